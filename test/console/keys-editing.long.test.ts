@@ -1,4 +1,5 @@
 /** The Keys view in a browser: creating, editing and deleting keys. */
+import { readFile } from 'node:fs/promises';
 import t from 'tap';
 import { consoleTest } from './harness.js';
 import { KeysPage, put, stored } from './keys-page.js';
@@ -141,6 +142,27 @@ await consoleTest(t, 'changing keys', { count: 1 }, async (t, rig) => {
       await keys.shows('This key does not exist');
     },
   );
+
+  await t.test('a long collection is paged, also while it shrinks, and downloaded whole', async (t) => {
+    const elements = Array.from({ length: 450 }, (_, i) => `${i}`.padEnd(200, '.'));
+    const store = (value: string[]) => put(rig, 'queue', JSON.stringify({ value }), '&type=list');
+    const turn = async (button: string, status: string) => {
+      await keys.button(`${button} elements`).click();
+      await keys.shows(status);
+    };
+    await store(elements);
+    await keys.open('queue');
+    await keys.shows('450 elements');
+    await turn('Next', 'Elements 201 to 400 of 450.');
+    t.strictSame(JSON.parse(await keys.value()).value, elements.slice(200, 400));
+    await rig.screenshot(page, 'keys-elements');
+    const [file] = await Promise.all([page.waitForEvent('download'), keys.button('Download').click()]);
+    t.strictSame(JSON.parse(await readFile(await file.path(), 'utf8')).value, elements);
+    await store(elements.slice(0, 300));
+    await turn('Next', 'These elements no longer exist');
+    await turn('Previous', 'Elements 201 to 300 of 300. The key has changed');
+    t.equal(await keys.button('Next elements').getAttribute('aria-disabled'), 'true');
+  });
 
   await t.test('a delete asks first, and spares a value that the user has not seen', async (t) => {
     await keys.link('fresh').click();

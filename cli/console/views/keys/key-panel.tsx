@@ -1,6 +1,6 @@
 /** One key: its value, and the actions on it. */
 
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { useResource } from '../../api/use-resource.js';
 import { formatBytes, plural } from '../../format.js';
 import { useDenial } from '../../session/session.js';
@@ -8,6 +8,8 @@ import { announce } from '../../ui/announce.js';
 import { Button } from '../../ui/button.js';
 import { Card } from '../../ui/card.js';
 import { Empty, ErrorState, Loading, Notice } from '../../ui/states.js';
+import { CollectionView } from './collection-view.js';
+import { download } from './download.js';
 import { escapeKey } from './escapes.js';
 import { TimeLeft } from './expiry.js';
 import { DeleteDialog, TtlDialog } from './key-dialogs.js';
@@ -16,7 +18,6 @@ import { KeyName } from './key-name.js';
 import { type Entry, readKey } from './key-requests.js';
 import { newEdit, useEdit } from './open-edits.js';
 import type { Listing } from './use-listing.js';
-import { elementCount } from './value-formats.js';
 import { ValueView } from './value-view.js';
 
 interface KeyPanelProps {
@@ -39,7 +40,7 @@ export function KeyPanel({ bytes, listing, onFocusLost, onClose }: KeyPanelProps
   const name = escapeKey(bytes);
   // Each new object discards the entry and reads it again, so that no action starts from a replaced version.
   const [last, setLast] = useState<{ outcome?: Outcome | undefined }>({});
-  const { data: entry, error } = useResource((signal) => readKey(bytes, signal), [last]);
+  const { data: entry, error } = useResource((signal) => readKey(bytes, { signal }), [last]);
   const [edit, setEdit] = useEdit(name);
   const writeDenial = useDenial('set');
   useEffect(() => {
@@ -108,10 +109,11 @@ interface StoredProps {
 function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
   const { type, value, expiresAtMs } = entry;
   const isString = type === 'string';
-  const size = useMemo(
-    () => (isString ? formatBytes(value.length) : plural(elementCount(value), 'element')),
-    [entry],
-  );
+  const size = isString ? formatBytes(value.length) : plural(entry.elements, 'element');
+  const onDownload = async (): Promise<void> => {
+    const problem = await download(bytes, entry);
+    if (problem !== undefined) onOutcome({ tone: 'warn', text: `Not downloaded: ${problem}` });
+  };
   const [dialog, setDialog] = useState<'ttl' | 'delete'>();
   const [writeDenial, deleteDenial] = [useDenial('set'), useDenial('delete')];
   const tooLarge = `A value above ${formatBytes(EDITABLE_BYTES_MAX)} cannot be edited here. Replace it with kvcli set.`;
@@ -153,7 +155,7 @@ function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
           <dd class="mono">{entry.etag.replaceAll('"', '')}</dd>
         </div>
       </dl>
-      <ValueView label="Value" value={value} />
+      {isString ? <ValueView label="Value" value={value} /> : <CollectionView bytes={bytes} first={entry} />}
       <div class="row">
         <Button variant="primary" disabledReason={editDenial} onClick={onEdit}>
           Edit
@@ -161,7 +163,7 @@ function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
         <Button disabledReason={writeDenial} onClick={() => setDialog('ttl')}>
           Change TTL
         </Button>
-        <Button onClick={() => download(escapeKey(bytes), value, isString ? 'bin' : 'json')}>Download</Button>
+        <Button onClick={() => void onDownload()}>Download</Button>
         <Button
           variant="danger"
           class="keys-last"
@@ -176,12 +178,4 @@ function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
       {dialog === 'delete' && <DeleteDialog {...dialogProps('Deleted.', 'Not deleted')} />}
     </>
   );
-}
-
-/** The fixed type and extension keep a stored page or program from being opened as one. */
-function download(name: string, value: Entry['value'], extension: 'bin' | 'json'): void {
-  const href = URL.createObjectURL(new Blob([value], { type: 'application/octet-stream' }));
-  const file = `${name.replace(/[^\w-]+/g, '_').slice(0, 100)}.${extension}`;
-  Object.assign(document.createElement('a'), { href, download: file }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }

@@ -13,8 +13,10 @@ import type { ExpiryQuery } from './ttl-choice.js';
 export interface Entry {
   /** `string`, `hash`, `set`, `zset` or `list`. */
   readonly type: string;
-  /** For a collection, its JSON form, which must never be stored as a value. */
+  /** For a collection, the JSON form of one page, which must never be stored as a value. */
   readonly value: Uint8Array<ArrayBuffer>;
+  /** The size of the whole collection. */
+  readonly elements: number;
   readonly etag: string;
   readonly expiresAtMs: number | undefined;
 }
@@ -42,7 +44,15 @@ export interface KeyQuery {
   readonly isReverse: boolean;
 }
 
+interface ReadOptions {
+  /** The rank of the first element of a collection's page. */
+  readonly offset?: number;
+  readonly isWhole?: boolean;
+  readonly signal?: AbortSignal;
+}
+
 const PATH = 'v1/kv/';
+const PAGE_ELEMENTS = 200;
 
 /** Empty if the fields have no key. */
 export function keyOf({ key, keyBase64 = '' }: KeyFields): Uint8Array {
@@ -86,13 +96,18 @@ function percentEncode(bytes: Uint8Array): string {
 }
 
 /** Null if the key does not exist. */
-export async function readKey(key: Uint8Array, signal?: AbortSignal): Promise<Entry | null> {
+export async function readKey(
+  key: Uint8Array,
+  { offset, isWhole, signal }: ReadOptions = {},
+): Promise<Entry | null> {
+  const query = { ...queryOf(key), offset, limit: isWhole ? undefined : PAGE_ELEMENTS };
   try {
-    const response = await request(PATH, { query: queryOf(key), ...(signal && { signal }) });
+    const response = await request(PATH, { query, ...(signal && { signal }) });
     const body = await response.arrayBuffer().catch(() => Promise.reject(unreachableError()));
     return {
       type: response.headers.get('Quoral-Type') ?? 'string',
       value: new Uint8Array(body),
+      elements: Number(response.headers.get('Quoral-Elements')),
       // A proxy that compresses the response marks its ETag as weak, and a weak one never satisfies If-Match.
       etag: (response.headers.get('ETag') ?? '').replace(/^W\//, ''),
       expiresAtMs: Number(response.headers.get('Quoral-Expires-At')) || undefined,

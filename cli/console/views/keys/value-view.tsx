@@ -16,12 +16,18 @@ const FORMATS = [
 ] as const;
 const SHOWN_BYTES_MAX = 32 * 1024;
 
-export function ValueView({ label, value }: { label: string; value: Uint8Array }) {
+interface ValueViewProps {
+  readonly label: string;
+  readonly value: Uint8Array;
+  readonly bytesMax?: number;
+}
+
+export function ValueView({ label, value, bytesMax = SHOWN_BYTES_MAX }: ValueViewProps) {
   const json = useMemo(() => jsonTextOf(value), [value]);
-  const isText = useMemo(() => textOf(startOf(value, SHOWN_BYTES_MAX)) !== undefined, [value]);
+  const isText = useMemo(() => textOf(startOf(value, bytesMax)) !== undefined, [value]);
   const [chosen, setChosen] = useState<Format>();
   const format = chosen ?? (/^\s*[[{]/.test(json ?? '') ? 'json' : isText ? 'text' : 'hex');
-  const shown = useMemo(() => render(format, value, json), [format, value, json]);
+  const shown = useMemo(() => render(format, { value, json }, bytesMax), [format, value, json]);
   return (
     <Tabs label={`${label}: format`} tabs={FORMATS} selected={format} onSelect={setChosen}>
       {value.length === 0 ? (
@@ -45,18 +51,22 @@ export function ValueView({ label, value }: { label: string; value: Uint8Array }
   );
 }
 
-function render(format: Format, value: Uint8Array, json: string | undefined) {
+function render(
+  format: Format,
+  { value, json }: { value: Uint8Array; json: string | undefined },
+  bytesMax: number,
+) {
   if (format === 'hex')
-    return { content: hexDump(value.subarray(0, SHOWN_BYTES_MAX)), isCut: value.length > SHOWN_BYTES_MAX };
-  if (format === 'text') return renderText(value);
+    return { content: hexDump(value.subarray(0, bytesMax)), isCut: value.length > bytesMax };
+  if (format === 'text') return renderText(value, bytesMax);
   return json === undefined
     ? undefined
-    : renderText(new TextEncoder().encode(indentJson(json, SHOWN_BYTES_MAX)));
+    : renderText(new TextEncoder().encode(indentJson(json, bytesMax)), bytesMax);
 }
 
-function renderText(bytes: Uint8Array) {
-  const content = valueSegments(startOf(bytes, SHOWN_BYTES_MAX)).map(({ text, isEscape }) =>
+function renderText(bytes: Uint8Array, bytesMax: number) {
+  const content = valueSegments(startOf(bytes, bytesMax)).map(({ text, isEscape }) =>
     isEscape ? <span class="key-escape">{text}</span> : text,
   );
-  return { content, isCut: bytes.length > SHOWN_BYTES_MAX };
+  return { content, isCut: bytes.length > bytesMax };
 }
