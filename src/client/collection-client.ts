@@ -7,13 +7,29 @@ import { type CollectionJson, collectionFromJson } from '../collections/json.js'
 import type { Version } from '../version/version.js';
 import type { Reply } from '../wire/resp/reply-reader.js';
 import { AtomicClient } from './atomic-client.js';
-import type { Converter } from './collections/results.js';
-import type { ReadOptions, SetCollectionOptions } from './options/options.js';
-import { setCollectionRequest } from './requests/atomic-requests.js';
-import { type Command, commandRequest, EMPTY_REPLY } from './requests/command-request.js';
+import { on } from './collections/arguments.js';
+import {
+  asScore,
+  type ElementScan,
+  type ElementScanOptions,
+  inPairs,
+  type PageConverter,
+  scanElements,
+  singly,
+} from './collections/element-scan.js';
+import { asBytes, asText, type Converter } from './collections/results.js';
+import type { ReadOptions, SetCollectionOptions, SetOptions } from './options/options.js';
+import { expiryFields, setCollectionRequest } from './requests/atomic-requests.js';
+import {
+  type Command,
+  type CommandArgument,
+  commandRequest,
+  EMPTY_REPLY,
+} from './requests/command-request.js';
 import { getRequest } from './requests/operations.js';
-import { readAnyEntry, readType } from './requests/replies.js';
+import { readAnyEntry, readHeader, readType } from './requests/replies.js';
 import { limitsRequest, type StoreLimits } from './requests/store-limits.js';
+import { commitRequest } from './requests/transaction-requests.js';
 import type { AnyEntry } from './requests/typed-value.js';
 import type { ReplyReader } from './transport/request.js';
 
@@ -49,6 +65,50 @@ export class CollectionClient extends AtomicClient {
     );
   }
 
+  /**
+   * Iterates over a hash of any size, a page at a time. A field that exists throughout is returned at least once; one that
+   * is added or deleted meanwhile may or may not be. `timeoutMs` applies to each page.
+   *
+   * `for await (const [field, value] of kv.hashScan('users', { match: 'a*' })) …`
+   */
+  hashScan(key: BytesLike, options: ElementScanOptions = NONE): ElementScan<[field: string, value: string]> {
+    return this.#scan('hscan', key, inPairs(asText, asText), options);
+  }
+
+  /** Like {@link hashScan}, but returns bytes. */
+  hashScanBuffers(
+    key: BytesLike,
+    options: ElementScanOptions = NONE,
+  ): ElementScan<[field: Uint8Array, value: Uint8Array]> {
+    return this.#scan('hscan', key, inPairs(asBytes, asBytes), options);
+  }
+
+  /** Iterates over a set, as {@link hashScan} does over a hash. */
+  setScan(key: BytesLike, options: ElementScanOptions = NONE): ElementScan<string> {
+    return this.#scan('sscan', key, singly(asText), options);
+  }
+
+  /** Like {@link setScan}, but returns bytes. */
+  setScanBuffers(key: BytesLike, options: ElementScanOptions = NONE): ElementScan<Uint8Array> {
+    return this.#scan('sscan', key, singly(asBytes), options);
+  }
+
+  /** Iterates over a sorted set in no particular order, as {@link hashScan} does over a hash. */
+  sortedSetScan(
+    key: BytesLike,
+    options: ElementScanOptions = NONE,
+  ): ElementScan<[member: string, score: number]> {
+    return this.#scan('zscan', key, inPairs(asText, asScore), options);
+  }
+
+  /** Like {@link sortedSetScan}, but returns bytes. */
+  sortedSetScanBuffers(
+    key: BytesLike,
+    options: ElementScanOptions = NONE,
+  ): ElementScan<[member: Uint8Array, score: number]> {
+    return this.#scan('zscan', key, inPairs(asBytes, asScore), options);
+  }
+
   protected async runCommand<T>(build: () => Command, convert: Converter<T>): Promise<T> {
     const command = build();
     const request = commandRequest(command, this.targetOf('', command.options).timeoutMs);
@@ -58,6 +118,37 @@ export class CollectionClient extends AtomicClient {
   /** For kvcli. Not for applications: it may change between releases. */
   storeLimits(): Promise<StoreLimits> {
     return this.runRequest(limitsRequest);
+  }
+
+  /** For kvcli: an entry without its value. */
+  getHeader(key: BytesLike, options: ReadOptions = NONE): Promise<AnyEntry | null> {
+    return this.#getAny(key, options, readHeader, true);
+  }
+
+  /** For kvcli: sets the expiry, or removes it if none is given. Resolves with whether the key had this version. */
+  async compareAndExpire(key: Uint8Array, version: Version, options: SetOptions = NONE): Promise<boolean> {
+    const expiry = expiryFields(options);
+    const commit = {
+      conditions: [{ key, if: [version.time, version.node] }],
+      operations: [{ key, op: expiry === undefined ? 'persist' : 'expire', ...expiry }],
+    };
+    const { timeoutMs = this.targetOf(key, options).timeoutMs, signal } = options;
+    return (await this.runRequest(() => commitRequest(commit, undefined, { timeoutMs, signal }))) === true;
+  }
+
+  #scan<T>(
+    name: string,
+    key: BytesLike,
+    convert: PageConverter<T>,
+    options: ElementScanOptions,
+  ): ElementScan<T> {
+    const send = (args: CommandArgument[], read: ReadOptions) =>
+      this.call(
+        () => on(name, key, ...args),
+        (reply) => reply,
+        read,
+      );
+    return scanElements(send, convert, options);
   }
 
   #getAny<T>(key: BytesLike, options: ReadOptions, readReply: ReplyReader<T>, noValue: boolean): Promise<T> {

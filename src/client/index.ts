@@ -30,6 +30,7 @@ export type { Versioned } from './atomic-client.js';
 export { type KeyFailure, KvBatchError } from './batch.js';
 export type { Elements, ExpiryOptions } from './collections/arguments.js';
 export type { CommandArguments } from './collections/command-methods.js';
+export type { ElementScanOptions } from './collections/element-scan.js';
 export type { HashFields } from './collections/hash-methods.js';
 export type { ListDeleteOptions, ListEnd, ListEndOptions } from './collections/list-methods.js';
 export type {
