@@ -39,6 +39,8 @@ export interface TypedValue {
   readonly type: ValueType;
   readonly value?: Uint8Array;
   readonly collection?: Collection;
+  /** The collection is left out, because it exceeds a reply. */
+  readonly isTooLarge?: boolean;
 }
 
 export interface AnyEntry extends TypedValue, Omit<Entry, 'value'> {}
@@ -60,10 +62,12 @@ export interface RingInfo
   readonly members: readonly RingMember[];
 }
 
-export interface CliClient {
+export interface CliClient extends Pick<KvClient, 'readParts' | 'writeParts' | 'compareAndExpire'> {
   /** The default timeout of an operation. */
   readonly timeoutMs: number;
   getAny(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;
+  /** An entry without its value. */
+  getHeader(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;
   type(key: Uint8Array, options?: RequestOptions): Promise<ValueType | null>;
   /** Replaces the value atomically. Returns the new version, or null if the condition is not met. */
   setCollection(
@@ -115,7 +119,6 @@ export interface CliClient {
   planChange(change: ClusterChange | ImaginedJoin, options?: RequestOptions): Promise<ChangePlan>;
   /** Sends one step of a restore to a replica of `near`, or to any node. */
   restoreStep(body: Body, options: { near?: Uint8Array | undefined; signal?: AbortSignal }): Promise<Body>;
-  readonly writeParts: KvClient['writeParts'];
   storeLimits(): Promise<StoreLimits>;
   /** Makes one attempt to begin a backup. */
   beginBackup(): Promise<RunningBackup>;

@@ -2,6 +2,8 @@
  * The context passed to every kvcli command: a client, an output and the global options. Commands do not touch
  * processes, sockets or argument parsing, so tests can run them against an in-memory client.
  */
+
+import { definite } from '../src/base/errors.js';
 import type { Clock } from '../src/ports/clock.js';
 import type { Network } from '../src/ports/network.js';
 import type { Access } from './access.js';
@@ -84,4 +86,10 @@ export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
     const timer = clock.setTimer(delayMs, end);
     signal?.addEventListener('abort', end);
   });
+}
+
+/** Lets sockets and signals be handled during a long computation. @throws KvError `ABORTED` after an interrupt. */
+export async function nextTurn({ clock, signal }: Pick<Session, 'clock' | 'signal'>): Promise<void> {
+  await new Promise<void>((resolve) => clock.defer(resolve));
+  if (signal.aborted) throw definite('ABORTED', 'interrupted');
 }

@@ -7,9 +7,11 @@ import { versionText } from '../../src/version/version-text.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { ABSENT, DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.js';
 import { decodeArgument, isSafeOnTerminal, jsonBytes, shortKey, showBytes } from '../text/byte-encoding.js';
-import { showCollection } from '../text/typed-value.js';
+import { readWhole } from '../transfer/cluster-values.js';
+import { closeValue } from '../transfer/large/spooled-collection.js';
 import { UsageError } from '../usage-error.js';
-import { checkSize, entryJson, keyOf, tooLarge, ttlOption } from './arguments.js';
+import { checkSize, keyOf, tooLarge, ttlOption } from './arguments.js';
+import { printLine, printRecords } from './print-value.js';
 
 /**
  * `get KEY`: writes exactly the value's bytes. On a terminal it adds a newline and escapes unsafe characters. With
@@ -19,15 +21,18 @@ export async function get(session: Session, keyText: string, withVersion = false
   const { output, settings } = session;
   const key = keyOf(keyText, settings);
   const client = await session.client();
-  const entry = await client.getAny(key, readOptions(settings, session.signal));
-  if (settings.json) {
-    const version = withVersion ? { version: entry === null ? null : versionText(entry.version) } : {};
-    await writeJson(output, { ...entryJson(key, entry), ...version });
-  } else if (entry === null) await reportMissingKey(session, key);
-  else {
-    if (withVersion) await writeLine(output, versionText(entry.version));
-    if (entry.collection === undefined) await writeValue(session, entry.value!);
-    else await writeLine(output, showCollection(entry.collection));
+  const entry = await readWhole(client, key, readOptions(settings, session.signal));
+  try {
+    const version = entry && versionText(entry.version);
+    if (settings.json) await printRecords(session, key, entry, withVersion ? { version } : {});
+    else if (entry === null) await reportMissingKey(session, key);
+    else {
+      if (withVersion) await writeLine(output, version!);
+      if (entry.value instanceof Uint8Array) await writeValue(session, entry.value);
+      else await printLine(session, entry.value);
+    }
+  } finally {
+    closeValue(entry?.value);
   }
   return entry === null ? ABSENT : DONE;
 }

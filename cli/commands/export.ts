@@ -5,15 +5,17 @@
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { formatDuration } from '../../src/base/duration.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { formatBytes, plural } from '../../src/base/quantity.js';
 import { isCollection } from '../../src/collections/collection.js';
 import type { ScanEntry } from '../client.js';
 import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type Progress, startProgress } from '../output/progress.js';
-import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
+import { DONE, type ExitCode, FAILED, nextTurn, readOptions, type Session } from '../session.js';
 import { decodeArgument, shortKey } from '../text/byte-encoding.js';
-import { scanCluster, valueIn } from '../transfer/cluster-keys.js';
+import { clientKey, type Retries, scanCluster, withAttempts } from '../transfer/cluster-keys.js';
+import { readWhole, valueIn, type WholeEntry } from '../transfer/cluster-values.js';
 import {
   type ExportFormat,
   formatOfPath,
@@ -22,7 +24,8 @@ import {
   WRITERS,
 } from '../transfer/export-format.js';
 import { AtomicFile } from '../transfer/files.js';
-import type { RecordLine } from '../transfer/record-line.js';
+import { closeValue } from '../transfer/large/spooled-collection.js';
+import { type RecordLine, splitRecord } from '../transfer/record-line.js';
 import { UsageError } from '../usage-error.js';
 
 export interface ExportOptions {
@@ -31,7 +34,7 @@ export interface ExportOptions {
   readonly quiet: boolean;
   /** Undefined to choose the format from the file name. */
   readonly format: ExportFormat | undefined;
-  /** The maximum number of attempts per page of the scan. */
+  /** The maximum number of attempts per page of the scan, and per large collection. */
   readonly attempts: number;
 }
 
@@ -56,8 +59,8 @@ export async function exportRecords(
   const progress = startProgress({ output, clock, label: 'export', totalBytes: undefined, quiet });
   const exported = { records: 0, bytes: 0 };
   try {
-    const entries = scanEntries(session, options, progress);
-    const batches = batchesOf(entries, writerOf(session, path, options), exported);
+    const records = scanRecords(session, options, progress);
+    const batches = batchesOf(records, writerOf(session, path, options), exported);
     if (isToFile) await writeFile(session, path, batches, { exported, progress });
     else await writeAll(batches, (data) => output.write(data), { exported, progress });
   } finally {
@@ -102,11 +105,11 @@ function forTable({ head, line }: RecordWriter, database: number): RecordWriter 
   return { head, line: checkedLine };
 }
 
-function scanEntries(
+async function* scanRecords(
   session: Session,
   options: ExportOptions,
   progress: Progress,
-): AsyncGenerator<ScanEntry> {
+): AsyncGenerator<RecordLine> {
   const { settings } = session;
   const prefix =
     options.prefix === undefined ? {} : { prefix: decodeArgument(options.prefix, settings.keys, 'prefix') };
@@ -114,18 +117,49 @@ function scanEntries(
     if (!options.quiet && !settings.json)
       progress.note(`kvcli: retrying after ${errorLine(viewError(error, 'reads'), 'reads')}`);
   };
-  return scanCluster(session, { attempts: options.attempts, onRetry }, { ...prefix, values: true });
+  const retries = { attempts: options.attempts, onRetry };
+  for await (const entry of scanCluster(session, retries, { ...prefix, values: true })) {
+    const { db = 0, key, expiresAtMs } = entry;
+    if (entry.isTooLarge) yield* largeRecords(session, retries, entry);
+    else yield { key, db, value: valueIn(entry), expiresAtMs };
+  }
+}
+
+/** Like the scan, it ends quietly at an interrupt. */
+async function* largeRecords(
+  session: Session,
+  retries: Retries,
+  { db = 0, key }: ScanEntry,
+): AsyncGenerator<RecordLine> {
+  const { settings, signal } = session;
+  const client = await session.client();
+  const options = { timeoutMs: REQUEST_TIMEOUT_MS_MAX, ...readOptions(settings, signal) };
+  let entry: WholeEntry | null = null;
+  try {
+    entry = await withAttempts(session, retries, () =>
+      readWhole(client, clientKey(session, db, key), options),
+    );
+    if (entry === null) return;
+    for (const record of splitRecord({ key, db, ...entry })) {
+      yield record;
+      await nextTurn(session);
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    closeValue(entry?.value);
+  }
 }
 
 async function* batchesOf(
-  entries: AsyncIterable<ScanEntry>,
+  records: AsyncIterable<RecordLine>,
   { head, line }: RecordWriter,
   exported: Exported,
 ): AsyncGenerator<string> {
   let batch = head;
-  for await (const entry of entries) {
-    batch += line(recordIn(entry));
-    exported.records += 1;
+  for await (const record of records) {
+    batch += line(record);
+    if (!record.part?.offset) exported.records += 1;
     if (batch.length < BATCH_CHARACTERS) continue;
     yield batch;
     batch = '';
@@ -160,11 +194,6 @@ async function writeAll(
     exported.bytes += Buffer.byteLength(chunk);
     progress.update(exported.bytes, exported.records);
   }
-}
-
-function recordIn(entry: ScanEntry): RecordLine {
-  const { db, key, expiresAtMs } = entry;
-  return { key, value: valueIn(entry), expiresAtMs, ...(db ? { db } : {}) };
 }
 
 function summarize(

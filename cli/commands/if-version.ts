@@ -3,12 +3,19 @@
  * compare-and-set. A version identifies exactly one value, so a successful write is based on the value that was read.
  */
 import type { SetOptions } from '../../src/client/index.js';
-import { isCollection, type Value } from '../../src/collections/collection.js';
+import {
+  Collection,
+  isCollection,
+  VALUE_TYPES,
+  type Value,
+  type ValueType,
+} from '../../src/collections/collection.js';
 import { evaluate } from '../../src/ops/evaluate.js';
 import type { Operation, ResultOf } from '../../src/ops/table.js';
 import { NO_VERSION, type Version } from '../../src/version/version.js';
 import type { CliClient, RequestOptions } from '../client.js';
 import type { Session } from '../session.js';
+import { readEntry } from '../transfer/cluster-values.js';
 import { versionOf } from './arguments.js';
 
 type AtomicOperations = Pick<CliClient, 'increment' | 'append' | 'expire' | 'persist' | 'getAndDeleteBuffer'>;
@@ -82,10 +89,11 @@ class VersionedOperations implements AtomicOperations {
   }
 
   async #store(key: Uint8Array, value: Value, options: SetOptions | undefined): Promise<void> {
+    // Of a collection, these commands change only the expiry.
     const stored = isCollection(value)
-      ? await this.#client.setCollection(key, value, { ...options, if: this.#version ?? 'absent' })
+      ? await this.#client.compareAndExpire(key, this.#version!, options)
       : await this.#client.compareAndSet(key, this.#version, value, options);
-    if (stored === null) throw new VersionMismatch();
+    if (!stored) throw new VersionMismatch();
   }
 
   /** Reads the key, and throws unless it has the expected version. */
@@ -94,9 +102,15 @@ class VersionedOperations implements AtomicOperations {
     { timeoutMs, signal }: RequestOptions = {},
   ): Promise<{ value: Value | undefined; expiryMs: number }> {
     const options = { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(signal && { signal }) };
-    const entry = await this.#client.getAny(key, options);
+    const entry = await readEntry(this.#client, key, options);
     const isSame = entry?.version.time === this.#version?.time && entry?.version.node === this.#version?.node;
     if (!isSame) throw new VersionMismatch();
-    return { value: entry?.collection ?? entry?.value, expiryMs: entry?.expiresAtMs ?? 0 };
+    const value = entry?.isTooLarge ? standInFor(entry.type) : (entry?.collection ?? entry?.value);
+    return { value, expiryMs: entry?.expiresAtMs ?? 0 };
   }
+}
+
+/** No operation here reads the elements of a collection. */
+function standInFor(type: ValueType): Collection {
+  return Collection.decode(Uint8Array.of(VALUE_TYPES.indexOf(type)));
 }

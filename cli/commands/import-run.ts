@@ -3,7 +3,7 @@
  * retried even after an indeterminate outcome; only a concurrent writer of the same key could observe the repeat.
  *
  * Records are stored concurrently, but those with the same key in file order. A record that fails is reported with its
- * number and does not stop the import.
+ * number and does not stop the import. The parts of a large collection count as one record, which is stored alone.
  */
 
 import { formatDuration } from '../../src/base/duration.js';
@@ -13,16 +13,19 @@ import type { CliClient } from '../client.js';
 import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type Progress, startProgress } from '../output/progress.js';
-import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
+import { DONE, type ExitCode, FAILED, nextTurn, type Session } from '../session.js';
 import { fileError } from '../system-error.js';
-import { clientKey, storeValue, withAttempts } from '../transfer/cluster-keys.js';
+import { clientKey, withAttempts } from '../transfer/cluster-keys.js';
+import { storeValue } from '../transfer/cluster-values.js';
 import type { AtomicFile } from '../transfer/files.js';
 import { InFlight } from '../transfer/in-flight.js';
 import type { Item } from '../transfer/input/item.js';
 import type { Items } from '../transfer/input/read-items.js';
+import { isPart, type PartRecord, SplitRecord } from '../transfer/input/split-record.js';
 import { MalformedLine } from '../transfer/malformed-line.js';
-import type { RecordLine } from '../transfer/record-line.js';
+import type { WholeRecord } from '../transfer/record-line.js';
 import { CONSECUTIVE_FAILURES_MAX } from '../transfer/retry.js';
+import { UsageError } from '../usage-error.js';
 
 export interface RunOptions {
   /** The maximum number of records in flight. */
@@ -47,6 +50,8 @@ const BYTES_IN_FLIGHT_MAX = 32 * 1024 * 1024;
 const REJECTED_BYTES_MAX = 16 * 1024 * 1024;
 /** Failures beyond this number are counted but not listed. */
 const FAILURES_LISTED_MAX = 100;
+
+type WholeItem = Omit<Item, 'record'> & { readonly record: WholeRecord | MalformedLine };
 
 interface Failure {
   readonly line: number;
@@ -77,6 +82,8 @@ export class ImportRun {
   #rejectedBytes = 0;
   /** Whether the header row has been written to the rejects file. */
   #hasHeader = false;
+  /** The collection whose parts are being read. */
+  #split: SplitRecord | undefined;
 
   constructor(options: {
     session: Session;
@@ -107,8 +114,11 @@ export class ImportRun {
     try {
       await this.#readAll();
     } catch (error) {
-      this.#stopReason = fileError('read', path, error).message;
+      this.#stopReason = this.#session.signal.aborted
+        ? 'interrupted'
+        : (error instanceof UsageError ? error : fileError('read', path, error)).message;
     }
+    this.#split?.close();
     await this.#inFlight.idle();
     this.#progress.stop();
     await this.#rejected;
@@ -119,15 +129,45 @@ export class ImportRun {
   async #readAll(): Promise<void> {
     for await (const item of this.#input.items) {
       if (this.#session.signal.aborted) this.#stopReason = `interrupted before ${this.#position(item)}`;
+      const { record } = item;
+      if (this.#split?.isContinuedBy(record) === false) await this.#storeSplit();
       if (this.#stopReason !== undefined) return;
-      await this.#onItem(item);
+      this.#lines = item.number;
+      if (isPart(record)) this.#onPart(item, record);
+      else await this.#onItem(item);
       if (this.#rejectedBytes > REJECTED_BYTES_MAX) await this.#rejected;
     }
+    await this.#storeSplit();
   }
 
-  async #onItem(item: Item): Promise<void> {
+  #onPart(item: Item, record: PartRecord): void {
+    this.#split ??= new SplitRecord(item.number, record);
+    this.#split.add(record, this.#position(item));
+    if (this.#rejects !== undefined) this.#split.lines.add(item.raw()!);
+    this.#progress.update(this.#input.doneBytes(), this.#stored);
+  }
+
+  async #storeSplit(): Promise<void> {
+    const split = this.#split;
+    if (split === undefined) return;
+    await this.#inFlight.idle();
+    if (this.#stopReason !== undefined) return;
+    const value = await split.join(() => nextTurn(this.#session));
+    const record = value instanceof MalformedLine ? value : { ...split.first, value };
+    const item = { number: split.number, record, raw: () => undefined };
+    const failedBefore = this.#failed;
+    await this.#onItem(item);
+    await this.#inFlight.idle();
+    for (const line of this.#failed > failedBefore ? split.lines.blocks() : []) {
+      this.#reject({ ...item, raw: () => line });
+      await this.#rejected;
+    }
+    split.close();
+    this.#split = undefined;
+  }
+
+  async #onItem(item: WholeItem): Promise<void> {
     const { record } = item;
-    this.#lines = item.number;
     if (record instanceof MalformedLine) return this.#onFailure(item, record.message);
     if (record.expiresAtMs !== null && record.expiresAtMs <= this.#session.clock.wallMs()) {
       this.#expired += 1;
@@ -153,11 +193,11 @@ export class ImportRun {
   }
 
   /** The item's position for messages, such as `line 3`. */
-  #position({ number }: Item): string {
+  #position({ number }: Pick<Item, 'number'>): string {
     return `${this.#input.unit} ${number}`;
   }
 
-  async #store(item: Item, key: Uint8Array, record: RecordLine): Promise<void> {
+  async #store(item: WholeItem, key: Uint8Array, record: WholeRecord): Promise<void> {
     const error = await this.#send(key, record);
     if (error === undefined) {
       this.#stored += 1;
@@ -173,7 +213,7 @@ export class ImportRun {
   }
 
   /** Writes the record, with retries. Returns the last error, or undefined on success. */
-  #send(key: Uint8Array, { value, expiresAtMs }: RecordLine): Promise<unknown> {
+  #send(key: Uint8Array, { value, expiresAtMs }: WholeRecord): Promise<unknown> {
     const write = { key, value, ...(expiresAtMs !== null && { expiresAtMs }) };
     const retries = { attempts: this.#options.attempts, onRetry: () => this.#resent++ };
     return withAttempts(this.#session, retries, () => storeValue(this.#session, this.#client, write)).then(
@@ -182,7 +222,7 @@ export class ImportRun {
     );
   }
 
-  #onFailure(item: Item, reason: string): void {
+  #onFailure(item: WholeItem, reason: string): void {
     this.#failed += 1;
     this.#reject(item);
     if (this.#options.strict) this.#stopReason ??= `stopped at ${this.#position(item)} (--strict)`;
@@ -191,7 +231,7 @@ export class ImportRun {
     if (!this.#session.settings.json) this.#progress.note(`${this.#position(item)}: ${reason}`);
   }
 
-  #reject(item: Item): void {
+  #reject(item: WholeItem): void {
     const bytes = this.#rejects === undefined ? undefined : item.raw();
     if (this.#rejects === undefined || bytes === undefined) return;
     const rejects = this.#rejects;

@@ -20,8 +20,10 @@ import {
 } from '../session.js';
 import { decodeArgument, jsonBytes, shortKey, showBytes } from '../text/byte-encoding.js';
 import { showValue } from '../text/typed-value.js';
+import { readEntry } from '../transfer/cluster-values.js';
 import { UsageError } from '../usage-error.js';
 import { checkSize, entryJson, keyOf, ttlOption } from './arguments.js';
+import { needsDownload, printLarge } from './print-value.js';
 
 /** `mset KEY VALUE [KEY VALUE…] [--ttl T]`. */
 export async function setMany(session: Session, args: readonly string[], ttlMs?: number): Promise<ExitCode> {
@@ -74,16 +76,14 @@ export async function getMany(session: Session, keyTexts: readonly string[]): Pr
   const keys = keyTexts.map((text) => keyOf(text, settings));
   const client = await session.client();
   const options = readOptions(settings, session.signal);
-  const outcomes = await forEachKey(keys, (key) => client.getAny(key, options));
+  const outcomes = await forEachKey(keys, (key) => readEntry(client, key, options));
   const succeeded = outcomes.filter(({ result }) => result !== undefined);
   const entries = succeeded.map(({ key, result }) => ({ key, entry: result ?? null }));
-  if (settings.json) {
-    for (const { key, entry } of entries) await writeJson(output, entryJson(key, entry));
-  } else if (output.isTerminal && entries.length > 0) {
+  if (!settings.json && output.isTerminal && entries.length > 0) {
     const rows = entries.map(({ key, entry }) => [showBytes(key, settings.keys), valueCell(entry, session)]);
     await output.write(renderTable([{ title: 'KEY' }, { title: 'VALUE' }], rows, output));
   } else {
-    for (const { key, entry } of entries) await writeLine(output, tabbed(key, entry, settings));
+    for (const { key, entry } of entries) await printEntry(session, key, entry);
   }
   return reportFailures(session, outcomes, 'reads');
 }
@@ -159,6 +159,15 @@ function pairsOf(args: readonly string[], settings: Settings): { key: Uint8Array
     pairs.set(args[i]!, { key: keyOf(args[i]!, settings), value });
   }
   return [...pairs.values()];
+}
+
+async function printEntry(session: Session, key: Uint8Array, entry: AnyEntry | null): Promise<void> {
+  const { output, settings } = session;
+  if (!needsDownload(session, entry))
+    return settings.json
+      ? writeJson(output, entryJson(key, entry))
+      : writeLine(output, tabbed(key, entry, settings));
+  if (!(await printLarge(session, key))) await printEntry(session, key, null);
 }
 
 function tabbed(key: Uint8Array, entry: AnyEntry | null, settings: Settings): string {

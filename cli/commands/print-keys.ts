@@ -5,8 +5,9 @@ import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
 import { showBytes } from '../text/byte-encoding.js';
 import { shellWord } from '../text/shell-word.js';
-import { showCollection, showValue } from '../text/typed-value.js';
+import { showValue } from '../text/typed-value.js';
 import { entryJson } from './arguments.js';
+import { needsDownload, printLarge } from './print-value.js';
 
 export const PAGE_SIZE_MAX = 1000;
 
@@ -26,7 +27,9 @@ export async function printKeys(
   let shown = 0;
   for await (const entry of entries) {
     if (signal.aborted) return FAILED;
-    if (settings.json) await writeJson(output, entryJson(entry.key, entry));
+    if (needsDownload(session, entry)) {
+      if (!(await printLarge(session, entry.key))) continue;
+    } else if (settings.json) await writeJson(output, entryJson(entry.key, entry));
     else await writeLine(output, entryLine(session, entry));
     shown += 1;
     if (shown === limit) break;
@@ -42,15 +45,15 @@ export async function printKeys(
 
 /** The key, or the key and value separated by a tab. On a terminal the value is truncated to fit the line. */
 function entryLine({ output, settings }: Session, entry: ScanEntry): string {
-  const { key, value, collection } = entry;
+  const { key, value, collection, isTooLarge } = entry;
   const name = showBytes(key, settings.keys);
-  if (value === undefined && collection === undefined) return name;
+  if (value === undefined && collection === undefined && !isTooLarge) return name;
   if (!output.isTerminal) return `${name}\t${showValue(entry, settings.values)}`;
   const room = Math.max(20, output.columns - name.length - 3);
   const text =
-    collection === undefined
-      ? showBytes(truncate(value!, room * 4), settings.values)
-      : showCollection(collection);
+    value === undefined
+      ? showValue(entry, settings.values)
+      : showBytes(truncate(value, room * 4), settings.values);
   return `${name}  ${text.length > room ? `${text.slice(0, room - 1)}${output.colour.dim('…')}` : text}`;
 }
 

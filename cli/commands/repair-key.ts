@@ -5,11 +5,14 @@
 import { definite, KvError } from '../../src/base/errors.js';
 import { readStatus } from '../../src/base/node-status.js';
 import type { OwnersView } from '../../src/client/requests/views.js';
-import type { AnyEntry, CliClient } from '../client.js';
+import type { CliClient } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.js';
 import { jsonBytes, shortKey } from '../text/byte-encoding.js';
-import { entryJson, keyOf } from './arguments.js';
+import { readEntry, readWhole, storeValue, type WholeEntry } from '../transfer/cluster-values.js';
+import { closeValue } from '../transfer/large/spooled-collection.js';
+import { formatRecord, splitRecord } from '../transfer/record-line.js';
+import { keyOf } from './arguments.js';
 
 type Outcome = 'readable' | 'written again' | 'deleted';
 
@@ -37,17 +40,18 @@ async function repaired(
   const options = readOptions(session.settings, session.signal);
   const { owners } = await client.owners(key);
   // Reading from all replicas triggers read repair on any that differ.
-  if ((await tryRead(client, key, { ...options, r: owners.length })) !== 'unreadable') return 'readable';
-  if ((await tryRead(client, key, options)) !== 'unreadable') return 'readable';
+  if ((await tryRead(readEntry(client, key, { ...options, r: owners.length }))) !== 'unreadable')
+    return 'readable';
+  if ((await tryRead(readEntry(client, key, options))) !== 'unreadable') return 'readable';
   await requireAll(client, owners);
   if (!acceptLoss) {
     const message = 'the key is corrupt on too many replicas, and its last write may be lost';
     throw definite('STORAGE_FAILED', `${message}: set or delete the key, or retry with --accept-loss`);
   }
   for (let r = owners.length - 1; r > 0; r--) {
-    const entry = await tryRead(client, key, { ...options, r });
+    const entry = await tryRead(readWhole(client, key, { ...options, r }));
     if (entry === 'unreadable') continue;
-    await write(session, client, key, entry);
+    await write(session, client, key, entry).finally(() => closeValue(entry?.value));
     return entry === null ? 'deleted' : 'written again';
   }
   await write(session, client, key, null);
@@ -63,13 +67,9 @@ async function requireAll(client: CliClient, owners: OwnersView['owners']): Prom
   }
 }
 
-async function tryRead(
-  client: CliClient,
-  key: Uint8Array,
-  options: ReturnType<typeof readOptions>,
-): Promise<AnyEntry | null | 'unreadable'> {
+async function tryRead<T>(read: Promise<T>): Promise<T | 'unreadable'> {
   try {
-    return await client.getAny(key, options);
+    return await read;
   } catch (error) {
     if (error instanceof KvError && error.code === 'QUORUM_UNAVAILABLE') return 'unreadable';
     throw error;
@@ -80,20 +80,22 @@ async function write(
   session: Session,
   client: CliClient,
   key: Uint8Array,
-  entry: AnyEntry | null,
+  entry: WholeEntry | null,
 ): Promise<void> {
   const options = writeOptions(session.settings, session.signal);
-  if (entry?.collection !== undefined) await requireStorable(client, entry.collection.length);
+  if (entry === null) return void (await client.delete(key, options));
+  const { value, expiresAtMs } = entry;
+  const expiry = expiresAtMs === null ? {} : { expiresAtMs };
+  if (value instanceof Uint8Array) return void (await client.set(key, value, { ...options, ...expiry }));
+  await requireStorable(client, value.length);
   // Only a plain write can replace a record that no quorum can read, and no plain write stores a collection.
-  if (entry?.value === undefined) await client.delete(key, options);
-  if (entry === null) return;
-  const { value, collection, expiresAtMs } = entry;
-  const withExpiry = { ...options, ...(expiresAtMs === null ? {} : { expiresAtMs }) };
-  if (collection === undefined) return void (await client.set(key, value!, withExpiry));
+  await client.delete(key, options);
   try {
-    await client.setCollection(key, collection, { ...withExpiry, if: 'absent' });
+    await storeValue(session, client, { key, value, ...expiry, if: 'absent' });
   } catch (error) {
-    await writeJson(session.output, entryJson(key, entry));
+    // This is the only copy, so not even an interrupt may cut it short.
+    for (const record of splitRecord({ key, ...entry }))
+      await writeLine(session.output, formatRecord(record));
     session.output.note(
       'kvcli: the key was deleted and may not be stored again; import the record on standard output',
     );

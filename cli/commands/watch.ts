@@ -6,7 +6,7 @@ import type { WatchEvent } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, type Session } from '../session.js';
 import { decodeArgument, jsonBytes, showBytes } from '../text/byte-encoding.js';
-import { showCollection } from '../text/typed-value.js';
+import { showCollection, TOO_LARGE_TEXT } from '../text/typed-value.js';
 import { UsageError } from '../usage-error.js';
 import { keyOf } from './arguments.js';
 
@@ -48,20 +48,25 @@ export async function watch(
 }
 
 /** A present key has the fields of an export. An absent one has the value null. */
-function eventJson({ key, type, value, collection, version, expiresAtMs }: WatchEvent): object {
+function eventJson({ key, type, value, collection, isTooLarge, version, expiresAtMs }: WatchEvent): object {
   const contents = collection ?? value;
   return {
     ...jsonBytes('key', key),
     ...(contents === null ? { value: null } : contents === undefined ? { type } : valueJson(contents)),
+    ...(isTooLarge && { isTooLarge }),
     ...(expiresAtMs === null ? {} : { expiresAt: expiresAtMs }),
     version: version === null ? null : versionText(version),
   };
 }
 
 /** The key's type or `absent`, the key and the value, separated by tabs. */
-function eventLine({ output, settings }: Session, { key, type, value, collection }: WatchEvent): string {
+function eventLine(
+  { output, settings }: Session,
+  { key, type, value, collection, isTooLarge }: WatchEvent,
+): string {
   const fields = [output.colour.dim(type ?? 'absent'), showBytes(key, settings.keys)];
   if (value) fields.push(showBytes(value, settings.values));
   else if (collection !== undefined) fields.push(showCollection(collection));
+  else if (isTooLarge) fields.push(TOO_LARGE_TEXT);
   return fields.join('\t');
 }

@@ -76,9 +76,9 @@ export class CsvOutput implements Output {
 
 /** Records have no column for a type. @throws UsageError for the value of a collection, which an import would store as text. */
 function withoutType(value: unknown): unknown {
-  const { type, ...record } = Object(value) as Fields;
+  const { type, part, ...record } = Object(value) as Fields;
   if (type === undefined || !isRecord(record)) return value;
-  if (!('value' in record || 'valueBase64' in record)) return record;
+  if (part === undefined && !('value' in record || 'valueBase64' in record)) return record;
   const key = JSON.stringify(record.key ?? record.keyBase64);
   throw new UsageError(`a table holds only strings, but ${key} is a ${type}`, { advice: 'use --json' });
 }

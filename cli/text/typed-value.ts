@@ -4,6 +4,8 @@ import { collectionToJson, valueJson } from '../../src/collections/json.js';
 import type { TypedValue } from '../client.js';
 import { type ByteEncoding, showBytes, showJson } from './byte-encoding.js';
 
+export const TOO_LARGE_TEXT = '(too large to show here; use "kvcli get")';
+
 /** The fields of a value in JSON output. A string has no `type`. */
 export function typedJson({ type, value, collection }: TypedValue): Record<string, unknown> {
   const held = collection ?? value;
@@ -11,8 +13,9 @@ export function typedJson({ type, value, collection }: TypedValue): Record<strin
   return type === 'string' ? {} : { type };
 }
 
-/** One line. @param typed must have its value. */
-export function showValue({ value, collection }: TypedValue, encoding: ByteEncoding): string {
+/** One line. @param typed must have its value, unless that is too large. */
+export function showValue({ value, collection, isTooLarge }: TypedValue, encoding: ByteEncoding): string {
+  if (isTooLarge) return TOO_LARGE_TEXT;
   return collection === undefined ? showBytes(value!, encoding) : showCollection(collection);
 }
 

@@ -1,11 +1,10 @@
 /** What the imports and the export share: access to keys of any type in any database, and its retries. */
 import { storedKey } from '../../src/base/databases.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import type { ScanOptions, SetOptions } from '../../src/client/index.js';
-import { isCollection, type Value } from '../../src/collections/collection.js';
+import type { ScanOptions } from '../../src/client/index.js';
 import { COLLECTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
-import type { CliClient, ScanEntry, TypedValue } from '../client.js';
-import { pause, readOptions, type Session, writeOptions } from '../session.js';
+import type { ScanEntry } from '../client.js';
+import { pause, readOptions, type Session } from '../session.js';
 import { UsageError } from '../usage-error.js';
 import { backoffMs, isTransient } from './retry.js';
 
@@ -18,24 +17,6 @@ export interface Retries {
 /** The key to give to the session's client. If the user has named a database, `database` must be that one. */
 export function clientKey({ db }: Session, database: number, key: Uint8Array): Uint8Array {
   return db ? key : storedKey(database, key);
-}
-
-/** A string is a plain write, and a collection an atomic one, which has no write quorum to choose. */
-export function storeValue(
-  { settings }: Session,
-  client: CliClient,
-  { key, value, ...expiry }: { key: Uint8Array; value: Value } & Pick<SetOptions, 'ttlMs' | 'expiresAtMs'>,
-): Promise<unknown> {
-  return isCollection(value)
-    ? client.setCollection(key, value, { ...writeOptions({ ...settings, w: undefined }), ...expiry })
-    : client.set(key, value, { ...writeOptions(settings), ...expiry });
-}
-
-export function valueIn({ value, collection }: TypedValue): Value {
-  const found = value ?? collection;
-  // Fail, because a copy with missing values would look complete.
-  if (found === undefined) throw new Error('the cluster returned a key without its value');
-  return found;
 }
 
 /** Repeats a request that is safe to repeat after a transient error. */

@@ -11,6 +11,12 @@
  * time in milliseconds, and is omitted if the record does not expire; the parser also accepts `null` and an ISO date
  * with a time zone. Every record round-trips exactly.
  *
+ * A collection that exceeds a reply takes several consecutive records. Their elements are nested in `part`, so that an older
+ * kvcli rejects them instead of storing each part as the whole:
+ *
+ *     {"key":"tags","type":"set","part":{"offset":0,"total":3,"value":["a","b"]}}
+ *     {"key":"tags","type":"set","part":{"offset":2,"total":3,"value":["c"]}}
+ *
  * Files from other programs have fields named `type` and `db` too, which mean something else. So `type` counts only beside
  * a collection's array or object or beside a `db`, and `db` only beside such a `type`.
  */
@@ -21,6 +27,7 @@ import { formatCount } from '../../src/base/quantity.js';
 import {
   type Collection,
   type CollectionType,
+  isCollection,
   typeOf,
   VALUE_TYPES,
   type Value,
@@ -30,6 +37,7 @@ import { collectionFromJson, valueJson } from '../../src/collections/json.js';
 import { fromBase64, jsonBytes, textOf, utf8Of } from '../text/byte-encoding.js';
 import { parseExpiry } from './expiry.js';
 import { type OtherField, objectionToRecord } from './foreign-record.js';
+import { type AnyValue, SpooledCollection } from './large/spooled-collection.js';
 import { MalformedLine } from './malformed-line.js';
 import { fieldOf, objectionTo, RECORD_FIELDS } from './record-fields.js';
 
@@ -40,7 +48,11 @@ export interface RecordLine {
   readonly db?: number;
   /** Unix time in milliseconds, or null for no expiry. */
   readonly expiresAtMs: number | null;
+  /** The value has only the elements from `offset` on, of a collection with `total` elements. */
+  readonly part?: { readonly offset: number; readonly total: number };
 }
+
+export type WholeRecord = Omit<RecordLine, 'value' | 'part'> & { readonly value: AnyValue };
 
 /** The `type` and `db` of a record. */
 interface Typing {
@@ -48,21 +60,70 @@ interface Typing {
   readonly db?: number;
 }
 
+type Fields = Readonly<Record<string, unknown>>;
+type OnIgnored = (names: readonly string[]) => void;
+
 export const ENCODING_ADVICE = 'specify the encoding, such as --encoding windows-1252';
 
+export function* splitRecord({ value, ...record }: WholeRecord): Generator<RecordLine> {
+  if (!(value instanceof SpooledCollection)) return yield { ...record, value };
+  let offset = 0;
+  for (const slice of value.slices()) {
+    yield { ...record, value: slice, part: { offset, total: value.size } };
+    offset += slice.size;
+  }
+}
+
 /** Formats a record, without a trailing newline. */
-export function formatRecord({ key, value, db, expiresAtMs }: RecordLine): string {
+export function formatRecord(record: RecordLine): string {
+  return JSON.stringify(recordJson(record));
+}
+
+export function recordJson({ key, value, db, expiresAtMs, part }: RecordLine): object {
   const database = db ? { db, type: typeOf(value) } : {};
   const expiry = expiresAtMs === null ? {} : { expiresAt: expiresAtMs };
-  return JSON.stringify({ ...jsonBytes('key', key), ...database, ...valueJson(value), ...expiry });
+  const contents = part === undefined ? valueJson(value) : partJson(value, part);
+  return { ...jsonBytes('key', key), ...database, ...contents, ...expiry };
+}
+
+function partJson(value: Value, part: RecordLine['part']): object {
+  const { type, ...elements } = valueJson(value);
+  return { type, part: { ...part, ...elements } };
 }
 
 /**
  * @param onIgnored receives the names of the other fields of a valid record, if it has any.
  * @throws MalformedLine
  */
-export function parseRecord(line: Uint8Array, onIgnored?: (names: readonly string[]) => void): RecordLine {
+export function parseRecord(line: Uint8Array, onIgnored?: OnIgnored): RecordLine {
   const given = parseObject(line);
+  return hasPart(given) ? parsePart(given, onIgnored) : parseFields(given, onIgnored);
+}
+
+/** Beside a value, `part` is a field of another program. */
+function hasPart(given: Fields): boolean {
+  if (typeof given.part !== 'object' || given.part === null) return false;
+  return !Object.keys(given).some((name) => ['value', 'valueBase64'].includes(fieldOf(name)));
+}
+
+function parsePart({ part, ...given }: Fields, onIgnored?: OnIgnored): RecordLine {
+  const { offset, total, value, valueBase64 } = part as Fields;
+  const record = parseFields({ ...given, value, valueBase64 }, onIgnored);
+  if (
+    !isCollection(record.value) ||
+    !isCount(offset) ||
+    !isCount(total) ||
+    offset + record.value.size > total
+  )
+    throw new MalformedLine('"part" must have an "offset", a "total", and elements that fit between them');
+  return { ...record, part: { offset, total } };
+}
+
+function isCount(given: unknown): given is number {
+  return typeof given === 'number' && Number.isSafeInteger(given) && given >= 0;
+}
+
+function parseFields(given: Fields, onIgnored?: OnIgnored): RecordLine {
   const fields: Record<string, unknown> = {};
   const otherNames: string[] = [];
   for (const name of Object.keys(given)) {
@@ -89,10 +150,7 @@ export function parseRecord(line: Uint8Array, onIgnored?: (names: readonly strin
 }
 
 /** Validates the record fields of a JSON object or a table row. @throws MalformedLine */
-export function recordOf(
-  fields: Readonly<Record<string, unknown>>,
-  { type, ...database }: Typing = { type: 'string' },
-): RecordLine {
+export function recordOf(fields: Fields, { type, ...database }: Typing = { type: 'string' }): RecordLine {
   const key = parseBytes(fields, 'key', KEY_BYTES_MAX);
   if (key.length === 0) throw new MalformedLine('the key is empty');
   const value =
@@ -101,10 +159,7 @@ export function recordOf(
 }
 
 /** Undefined unless `type` and `db` are as an export writes them. */
-function typingOf(
-  { type: name, db }: Readonly<Record<string, unknown>>,
-  fields: Readonly<Record<string, unknown>>,
-): Typing | undefined {
+function typingOf({ type: name, db }: Fields, fields: Fields): Typing | undefined {
   const type = VALUE_TYPES.find((each) => each === name);
   const isDatabase = typeof db === 'number' && Number.isInteger(db) && db >= 0 && db < DATABASE_COUNT;
   if (type === 'string') return isDatabase && db !== 0 ? { type, db } : undefined;
@@ -114,10 +169,7 @@ function typingOf(
   throw new MalformedLine(`"db" must be a number from 0 to ${DATABASE_COUNT - 1}`);
 }
 
-function parseContents(
-  { value, valueBase64 }: Readonly<Record<string, unknown>>,
-  type: CollectionType,
-): Collection {
+function parseContents({ value, valueBase64 }: Fields, type: CollectionType): Collection {
   if (value !== undefined && valueBase64 !== undefined)
     throw new MalformedLine('give only one of "value" or "valueBase64"');
   try {
@@ -127,7 +179,7 @@ function parseContents(
   }
 }
 
-function parseObject(line: Uint8Array): Readonly<Record<string, unknown>> {
+function parseObject(line: Uint8Array): Fields {
   const text = textOf(line);
   if (text === undefined) throw new MalformedLine(`not UTF-8; ${ENCODING_ADVICE}`);
   let parsed: unknown;
@@ -143,7 +195,7 @@ function parseObject(line: Uint8Array): Readonly<Record<string, unknown>> {
   return parsed as Record<string, unknown>;
 }
 
-function parseBytes(fields: Readonly<Record<string, unknown>>, name: string, bytesMax: number): Uint8Array {
+function parseBytes(fields: Fields, name: string, bytesMax: number): Uint8Array {
   const text = fields[name];
   const base64 = fields[`${name}Base64`];
   if ((text === undefined) === (base64 === undefined)) {

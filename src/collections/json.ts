@@ -41,14 +41,15 @@ export function valueJson(value: Value): CollectionJson | Record<string, string>
   return isCollection(value) ? collectionToJson(value) : jsonBytes('value', value);
 }
 
-export function collectionToJson(collection: Collection): CollectionJson {
+/** @param isBase64 uses base64 even if all strings are UTF-8. */
+export function collectionToJson(collection: Collection, isBase64 = false): CollectionJson {
   const { type, size } = collection;
   const elements = elementsOf(collection, 0, size);
   const contents = (convert: Conversion): CollectionContents =>
     hasPairs(type)
       ? Object.fromEntries(elements.map(([name, value]) => [convert(name), scalarJson(value!, convert)]))
       : elements.map(([name]) => convert(name));
-  return elements.every(isText)
+  return !isBase64 && elements.every(isText)
     ? { type, value: contents(asText) }
     : { type, valueBase64: contents(asBase64) };
 }

@@ -60,10 +60,13 @@ export class FakeClient implements CliClient {
   readonly changes: ClusterChange[] = [];
   /** Called before each answer to `status`. */
   onStatus: (address: string) => void = () => {};
-  writeParts = () => Promise.reject(definite('UNKNOWN_TYPE', 'unknown type 0x35'));
   /** Tests of backups replace it. */
   beginBackup = (): Promise<RunningBackup> => Promise.reject(definite('UNKNOWN_TYPE', 'unknown type 0x1b'));
   storeLimits = async () => ({ anyType: true, collectionBytesMax: undefined, nowMs: undefined });
+  getHeader = needsRealNodes;
+  compareAndExpire = needsRealNodes;
+  readParts = needsRealNodes;
+  writeParts = needsRealNodes;
   inFlight = 0;
   inFlightPeak = 0;
   isClosed = false;
@@ -381,4 +384,8 @@ function scramble(key: Uint8Array): number {
 
 function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
+}
+
+function needsRealNodes(): never {
+  throw new Error('the fake client lacks this method; use a virtual cluster');
 }

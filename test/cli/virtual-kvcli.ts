@@ -2,7 +2,7 @@
 import { PassThrough, Readable } from 'node:stream';
 import { runKvcli } from '../../cli/kvcli-main.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { openClient } from '../../src/client/kv-client.js';
+import { type KvClient, openClient } from '../../src/client/kv-client.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { Cluster } from '../support/cluster.js';
 import { MemoryOutput } from './memory-output.js';
@@ -13,14 +13,33 @@ export function kvcli(cluster: Cluster, host: string, ...args: string[]) {
 }
 
 /** The same, with a Ctrl-C when the signal fires. */
-export async function interruptible(cluster: Cluster, signal: AbortSignal, ...args: string[]) {
-  const output = new MemoryOutput();
+export function interruptible(cluster: Cluster, signal: AbortSignal, ...args: string[]) {
+  return kvcliWith(cluster, args, { signal });
+}
+
+export interface VirtualOptions {
+  readonly signal?: AbortSignal;
+  readonly isTerminal?: boolean;
+  /** Sees the client before kvcli does. */
+  readonly onClient?: (client: KvClient) => void;
+}
+
+export async function kvcliWith(
+  cluster: Cluster,
+  args: readonly string[],
+  { signal = new AbortController().signal, isTerminal, onClient }: VirtualOptions,
+) {
+  const output = new MemoryOutput(isTerminal);
   const hasher = await loadKeyHasher();
   const { clock } = cluster;
   const network = cluster.network.host('operator');
   const random = new SeededRandom(cluster.random.u32());
   const running = runKvcli(args, {
-    connect: (addresses, options) => openClient({ clock, network, random, hasher }, addresses, options),
+    connect: async (addresses, options) => {
+      const client = await openClient({ clock, network, random, hasher }, addresses, options);
+      onClient?.(client);
+      return client;
+    },
     network: () => network,
     shares: async () => [],
     output,

@@ -6,7 +6,10 @@ import { accepted, KeyChanged } from './key-replies.js';
 import { type Command, errorOf, integerIn, itemsIn } from './pipeline.js';
 import type { RedisSource, SourceKey } from './source.js';
 
-export type KeyState = readonly [contents: Reply, ttlMs: number];
+type KeyState = readonly [contents: Reply, ttlMs: number];
+
+/** Why the source runs no transaction: it is not permitted, or there is nothing left to evict. */
+export type Obstacle = 'denied' | 'out of memory';
 
 const EXCLUSIVE = Number.MAX_SAFE_INTEGER;
 
@@ -31,20 +34,25 @@ export class ConsistentReads {
   }
 
   /**
-   * Runs `read`, which may send many commands, under WATCH.
-   * @returns 'denied' if the source does not permit that; undefined if it is out of memory, with nothing to evict.
+   * Runs `read`, which may send many commands, under WATCH. Resolves with the key's TTL in ms.
    * @throws KeyChanged or KeyProblem
    */
-  async watched(key: SourceKey, read: () => Promise<Reply>): Promise<KeyState | 'denied' | undefined> {
+  async watched(
+    key: SourceKey,
+    read: () => Promise<void>,
+    { allowsChanges = false } = {},
+  ): Promise<number | Obstacle> {
     if (!this.#source.survey.hasTransactions) return 'denied';
     return this.#transactions.spend(EXCLUSIVE, async () => {
       const [watch] = await this.#source.send(key.database, [['WATCH', key.name]]);
       if (watch?.type === 'error') return 'denied';
       // EXEC must end the WATCH after a failed read too.
       const [contents] = await Promise.allSettled([read()]);
-      const results = await this.#transact(key, [], 0);
+      const results = await this.#transact(key, [], 0).catch((error: unknown) =>
+        allowsChanges && error instanceof KeyChanged ? this.#transact(key, [], 0) : Promise.reject(error),
+      );
       if (contents.status === 'rejected') throw contents.reason;
-      return results && [contents.value, integerIn(results[0])];
+      return results === undefined ? 'out of memory' : integerIn(results[0]);
     });
   }
 

@@ -2,14 +2,7 @@
 import { equalBytes } from '../../../src/base/bytes.js';
 import { formatDuration } from '../../../src/base/duration.js';
 import { plural } from '../../../src/base/quantity.js';
-import {
-  encodeValue,
-  isCollection,
-  typeOf,
-  type Value,
-  WIDTHS,
-} from '../../../src/collections/collection.js';
-import { Entries } from '../../../src/collections/entries.js';
+import { type AnyCollection, type AnyValue, stringsOf, typeOfAny } from '../large/spooled-collection.js';
 import { KeyProblem } from './findings.js';
 import type { SourceValue } from './key-reader.js';
 
@@ -17,26 +10,28 @@ export interface Comparison {
   /** On the clock of the `endsAtMs` fields. */
   readonly nowMs: number;
   readonly toleranceMs: number;
+  /** Is awaited between the parts of a collection. */
+  readonly pause: () => Promise<void>;
 }
 
 /** Undefined if the two match. A key that is about to expire in the source may be gone from the cluster already. */
-export function differenceOf(
+export async function differenceOf(
   source: SourceValue,
   copy: SourceValue | undefined,
-  { nowMs, toleranceMs }: Comparison,
-): KeyProblem | undefined {
+  { nowMs, toleranceMs, pause }: Comparison,
+): Promise<KeyProblem | undefined> {
   if (copy === undefined)
     return source.endsAtMs - nowMs <= toleranceMs
       ? undefined
       : new KeyProblem('missing', 'missing from the cluster');
   const both = (show: (side: SourceValue) => string) =>
     `${show(source)} in the source, ${show(copy)} in the cluster`;
-  if (typeOf(source.value) !== typeOf(copy.value))
+  if (typeOfAny(source.value) !== typeOfAny(copy.value))
     return new KeyProblem(
       'other-type',
-      both(({ value }) => `a ${typeOf(value)}`),
+      both(({ value }) => `a ${typeOfAny(value)}`),
     );
-  if (!hasSameContents(source.value, copy.value))
+  if (!(await hasSameContents(source.value, copy.value, pause)))
     return new KeyProblem('other-value', `the contents differ: ${both(({ value }) => sizeOf(value))}`);
   if (source.endsAtMs === copy.endsAtMs || Math.abs(source.endsAtMs - copy.endsAtMs) <= toleranceMs)
     return undefined;
@@ -46,17 +41,24 @@ export function differenceOf(
   );
 }
 
-/** Equal collections that were built in different ways can have different pages. */
-function hasSameContents(a: Value, b: Value): boolean {
-  if (equalBytes(encodeValue(a), encodeValue(b))) return true;
-  if (!isCollection(a) || !isCollection(b) || a.size !== b.size) return false;
-  const width = WIDTHS[a.type][0]!;
-  const others = new Entries(b.sections[0]!, width).slice();
-  return new Entries(a.sections[0]!, width).slice().every((each, i) => each === others[i]);
+/** The values must have the same type. Equal collections can be split into different parts. */
+async function hasSameContents(a: AnyValue, b: AnyValue, pause: Comparison['pause']): Promise<boolean> {
+  if (a instanceof Uint8Array || b instanceof Uint8Array) return equalBytes(a as Uint8Array, b as Uint8Array);
+  if (a.size !== b.size) return false;
+  const others = eachString(b);
+  for (const strings of stringsOf(a, 0)) {
+    if (strings.some((each) => each !== others.next().value)) return false;
+    await pause();
+  }
+  return true;
 }
 
-function sizeOf(value: Value): string {
-  return isCollection(value) ? plural(value.size, 'element') : plural(value.length, 'byte');
+function* eachString(collection: AnyCollection): Generator<string> {
+  for (const strings of stringsOf(collection, 0)) yield* strings;
+}
+
+function sizeOf(value: AnyValue): string {
+  return value instanceof Uint8Array ? plural(value.length, 'byte') : plural(value.size, 'element');
 }
 
 function ttlText(ttlMs: number): string {

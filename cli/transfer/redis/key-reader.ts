@@ -1,31 +1,36 @@
 /**
  * Reads one key of the source: first its type and size, so that the source never has to send a value that cannot be
- * stored, and then its contents and TTL together. Many keys are read at once, which fills the pipeline.
+ * stored, and then its contents and TTL together. Many keys are read at once, which fills the pipeline. A large collection
+ * is read in pieces, which are sorted in temporary files.
  */
 import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
 import { formatBytes, formatCount, plural } from '../../../src/base/quantity.js';
-import {
-  type CollectionType,
-  VALUE_TYPES,
-  type Value,
-  type ValueType,
-} from '../../../src/collections/collection.js';
-import type { Clock } from '../../../src/ports/clock.js';
+import { type CollectionType, VALUE_TYPES, type ValueType } from '../../../src/collections/collection.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import { nextTurn, type Session } from '../../session.js';
+import { CollectionSorter } from '../large/collection-sorter.js';
+import { type AnyValue, closeValue } from '../large/spooled-collection.js';
 import { ByteBudget } from './byte-budget.js';
-import { ConsistentReads, type KeyState } from './consistent-reads.js';
+import { ConsistentReads, type Obstacle } from './consistent-reads.js';
+import { requireNoFieldTtl } from './field-ttls.js';
 import { KeyProblem } from './findings.js';
-import { accepted, KeyChanged } from './key-replies.js';
-import { collectionPieces, fieldPieces, PIECE_BYTES, type Shape, stringPieces } from './pieces.js';
+import { accepted, KeyChanged, TTL_ABSENT } from './key-replies.js';
+import { collectionPieces, PIECE_BYTES, type Shape, stringPieces } from './pieces.js';
 import { bytesIn, type Command, integerIn, itemsIn, stringIn } from './pipeline.js';
 import type { RedisSource, SourceKey } from './source.js';
 import { COMMANDS, collectionOf, storedBytesMin } from './types.js';
 
 /** A state that the key had at one instant. */
 export interface SourceValue {
-  readonly value: Value;
+  readonly value: AnyValue;
   /** When the key expires, on kvcli's monotonic clock; infinite if it does not. */
   readonly endsAtMs: number;
+}
+
+export interface ReaderOptions {
+  readonly collectionBytesMax: number;
+  /** The values are only checked, so the pieces of a large collection need not be of one instant. */
+  readonly isDryRun: boolean;
 }
 
 const BYTES_IN_FLIGHT_MAX = 32 * 1024 * 1024;
@@ -37,8 +42,10 @@ const ALLOCATION_FACTOR = 4;
 const SAMPLES = 1000;
 /** What a reply adds to the stored bytes of an element: its framing, and the digits of a number. */
 const FRAMING_BYTES = 32;
+const REPLY_ELEMENTS_MAX = 2_000_000;
 const ATTEMPTS_MAX = 10;
-const TTL_ABSENT = -2;
+/** For a collection that cannot be read whole, where each attempt is a long scan. */
+const LARGE_ATTEMPTS_MAX = 3;
 const TTL_NONE = -1;
 
 interface Size {
@@ -49,16 +56,18 @@ interface Size {
 
 export class KeyReader {
   readonly #source: RedisSource;
-  readonly #clock: Clock;
+  readonly #session: Session;
+  readonly #isDryRun: boolean;
   readonly #collectionBytesMax: number;
   readonly #budget = new ByteBudget(BYTES_IN_FLIGHT_MAX);
   readonly #reads: ConsistentReads;
   #hasMemoryUsage = true;
 
-  constructor(source: RedisSource, clock: Clock, collectionBytesMax: number) {
+  constructor(source: RedisSource, session: Session, { collectionBytesMax, isDryRun }: ReaderOptions) {
     this.#source = source;
-    this.#clock = clock;
-    this.#reads = new ConsistentReads(source, clock);
+    this.#session = session;
+    this.#isDryRun = isDryRun;
+    this.#reads = new ConsistentReads(source, session.clock);
     this.#collectionBytesMax = collectionBytesMax;
   }
 
@@ -68,21 +77,29 @@ export class KeyReader {
    * @throws KeyProblem; UsageError if the connection has failed.
    */
   async read(key: SourceKey, use: (found: SourceValue) => Promise<void>): Promise<boolean> {
-    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+    for (let attempt = 1, attemptsMax = ATTEMPTS_MAX; ; attempt++) {
       try {
         const type = await this.#typeOf(key);
         if (type === undefined) return false;
         const size = type === 'string' ? await this.#measureString(key) : await this.#measure(key, type);
-        return await this.#budget.spend(size.bytes + size.count * ELEMENT_BYTES, async () => {
-          const found = await this.#valueOf(key, type, await this.#fetch(key, size, attempt));
-          if (found !== undefined) await use(found);
-          return found !== undefined;
+        if (!fitsOneReply(size)) attemptsMax = LARGE_ATTEMPTS_MAX;
+        return await this.#budget.spend(memoryOf(size), async () => {
+          const found = await this.#fetch(key, size, attempt);
+          if (found === undefined) return false;
+          try {
+            this.#requireSize(found.value);
+            await use(found);
+            return true;
+          } finally {
+            closeValue(found.value);
+          }
         });
       } catch (error) {
         if (!(error instanceof KeyChanged)) throw error;
+        if (attempt >= attemptsMax)
+          throw new KeyProblem('source', `it changed during each of ${attempt} attempts to read it`);
       }
     }
-    throw new KeyProblem('source', `it changed during each of ${ATTEMPTS_MAX} attempts to read it`);
   }
 
   async #typeOf(key: SourceKey): Promise<ValueType | undefined> {
@@ -112,89 +129,117 @@ export class KeyReader {
       if (bytes <= PIECE_BYTES) return { type, count, bytes };
       if (bytes > ALLOCATION_FACTOR * this.#collectionBytesMax + overhead) throw this.#tooLarge(type, count);
     }
-    const measure = () => this.#walk(key, { type, count, bytes });
+    const measure = async () => {
+      let total = 0;
+      for await (const items of this.#pieces(key, { type, count, bytes })) {
+        total += storedBytesMin(type, items);
+        // From here on, the exact size changes nothing.
+        if (total > VALUE_BYTES_MAX) return Math.max(total, bytes ?? 0);
+      }
+      return total;
+    };
     return { type, count, bytes: await this.#budget.spend(2 * PIECE_BYTES, measure) };
   }
 
-  /** Reads a collection in pieces, and resolves with its size. @throws KeyProblem as soon as that exceeds the limit. */
-  async #walk(key: SourceKey, shape: Shape, onPiece?: (items: readonly Reply[]) => void): Promise<number> {
+  /** @throws KeyProblem as soon as the pieces exceed the limit. */
+  async *#pieces(key: SourceKey, shape: Shape): AsyncGenerator<readonly Reply[]> {
     let total = 0;
     for await (const items of collectionPieces(this.#source, key, shape)) {
       total += storedBytesMin(shape.type, items);
       if (total > this.#collectionBytesMax) throw this.#tooLarge(shape.type, shape.count);
-      onPiece?.(items);
+      yield items;
     }
-    return total;
   }
 
   /**
-   * Reads in pieces if the source has no room for the whole reply. A key that changes often can only be read whole, so
-   * a retry does that, unless it could cost the source its first keys. A reply that exceeds the window is read alone.
+   * Reads in pieces if the source or kvcli has no room for the whole reply. A key that changes often can only be read whole,
+   * so a retry does that, unless it is too large or could cost the source its first keys. A reply that exceeds the window is
+   * read alone.
    */
-  async #fetch(key: SourceKey, size: Size, attempt: number): Promise<KeyState> {
+  async #fetch(key: SourceKey, size: Size, attempt: number): Promise<SourceValue | undefined> {
     const { condition } = this.#source;
+    const { type } = size;
     const replyBytes = size.bytes + size.count * FRAMING_BYTES;
-    if (replyBytes > condition.windowBytes && (attempt === 1 || condition.risksFirstEviction(replyBytes))) {
-      const state = await this.#reads.watched(key, () => this.#assemble(key, size));
-      if (state === 'denied') {
-        condition.hasDeniedPieces = true;
-        if (condition.risksFirstEviction(replyBytes))
-          throw new KeyProblem(
-            'source',
-            'without WATCH and MULTI, reading it could make the source evict keys',
-          );
-      } else if (state !== undefined) return state;
+    const exceedsWindow = replyBytes > condition.windowBytes;
+    const risksEviction = exceedsWindow && condition.risksFirstEviction(replyBytes);
+    const lacksRoom = exceedsWindow || memoryOf(size) > BYTES_IN_FLIGHT_MAX;
+    if (!fitsOneReply(size) || risksEviction || (lacksRoom && attempt === 1)) {
+      const found = await (type === 'string'
+        ? this.#stringInPieces(key, size)
+        : this.#collectionInPieces(key, { ...size, type }));
+      if (typeof found !== 'string') return found;
+      if (found === 'denied') condition.hasDeniedPieces = true;
+      if (!fitsOneReply(size)) {
+        const cause = found === 'denied' ? 'refused them' : 'is out of memory';
+        throw new KeyProblem(
+          'source',
+          `a ${type} of this size needs WATCH and MULTI, but the source ${cause}`,
+        );
+      }
+      if (found === 'denied' && risksEviction)
+        throw new KeyProblem(
+          'source',
+          'without WATCH and MULTI, reading it could make the source evict keys',
+        );
     }
-    return this.#reads.whole(key, COMMANDS[size.type].read(key.name), replyBytes);
+    return this.#whole(key, type, replyBytes);
   }
 
-  /** Builds the reply to the type's `read` from pieces. */
-  async #assemble(key: SourceKey, { type, count, bytes }: Size): Promise<Reply> {
-    if (type !== 'string') {
-      const pieces: (readonly Reply[])[] = [];
-      await this.#walk(key, { type, count, bytes }, (items) => pieces.push(items));
-      return { type: 'array', items: pieces.flat() };
-    }
-    const pieces: Uint8Array[] = [];
-    let total = 0;
-    for await (const piece of stringPieces(this.#source, key)) {
-      total += piece.length;
-      if (total > bytes) throw new KeyChanged();
-      pieces.push(piece);
-    }
-    return { type: 'string', bytes: Buffer.concat(pieces) };
-  }
-
-  async #valueOf(
-    key: SourceKey,
-    type: ValueType,
-    [contents, ttlMs]: KeyState,
-  ): Promise<SourceValue | undefined> {
-    // Counted from the reply, so that the copy never expires before the original.
-    const endsAtMs = ttlMs === TTL_NONE ? Number.POSITIVE_INFINITY : this.#clock.monotonicMs() + ttlMs;
+  async #whole(key: SourceKey, type: ValueType, replyBytes: number): Promise<SourceValue | undefined> {
+    const [contents, ttlMs] = await this.#reads.whole(key, COMMANDS[type].read(key.name), replyBytes);
+    const endsAtMs = this.#endOf(ttlMs);
     if (ttlMs === TTL_ABSENT || contents.type === 'nil') return undefined;
-    if (type === 'string') {
-      const value = bytesIn(contents);
-      requireStringSize(value.length);
-      return { value, endsAtMs };
-    }
-    const value = collectionOf(type, itemsIn(contents));
-    if (value === undefined) return undefined;
-    if (value.length > this.#collectionBytesMax) throw this.#tooLarge(type, value.size);
-    if (type === 'hash' && this.#source.survey.hasFieldTtls)
-      await this.#requireNoFieldTtl(key, itemsIn(contents));
-    return { value, endsAtMs };
+    const value = type === 'string' ? bytesIn(contents) : collectionOf(type, itemsIn(contents));
+    if (type === 'hash') await requireNoFieldTtl(this.#source, key, itemsIn(contents));
+    return value && { value, endsAtMs };
   }
 
-  async #requireNoFieldTtl(key: SourceKey, pairs: readonly Reply[]): Promise<void> {
-    for (const fields of fieldPieces(this.#source, pairs)) {
-      const reply = await this.#ask(key, ['HPTTL', key.name, 'FIELDS', String(fields.length), ...fields]);
-      const ttls = itemsIn(reply).map(integerIn);
-      if (ttls.some((ttlMs) => ttlMs >= 0))
-        throw new KeyProblem('field-ttl', 'Quoral cannot store a hash whose fields have TTLs');
-      // A field that is gone may have had one.
-      if (ttls.includes(TTL_ABSENT)) throw new KeyChanged();
+  async #stringInPieces(key: SourceKey, { bytes }: Size): Promise<SourceValue | Obstacle | undefined> {
+    const pieces: Uint8Array[] = [];
+    const ttlMs = await this.#reads.watched(key, async () => {
+      let total = 0;
+      for await (const piece of stringPieces(this.#source, key)) {
+        total += piece.length;
+        if (total > bytes) throw new KeyChanged();
+        pieces.push(piece);
+      }
+    });
+    if (typeof ttlMs === 'string') return ttlMs;
+    return ttlMs === TTL_ABSENT ? undefined : { endsAtMs: this.#endOf(ttlMs), value: Buffer.concat(pieces) };
+  }
+
+  async #collectionInPieces(
+    key: SourceKey,
+    shape: Size & Shape,
+  ): Promise<SourceValue | Obstacle | undefined> {
+    const sorter = new CollectionSorter(shape.type);
+    const read = async () => {
+      for await (const items of this.#pieces(key, shape)) {
+        if (shape.type === 'hash') await requireNoFieldTtl(this.#source, key, items);
+        const piece = collectionOf(shape.type, items);
+        if (piece !== undefined) sorter.add(piece);
+      }
+    };
+    try {
+      const ttlMs = await this.#reads.watched(key, read, {
+        allowsChanges: this.#isDryRun && !fitsOneReply(shape),
+      });
+      if (typeof ttlMs === 'string') return ttlMs;
+      if (ttlMs === TTL_ABSENT) return undefined;
+      return { endsAtMs: this.#endOf(ttlMs), value: await sorter.finish(() => nextTurn(this.#session)) };
+    } finally {
+      sorter.close();
     }
+  }
+
+  /** Counted from the reply, so that the copy never expires before the original. */
+  #endOf(ttlMs: number): number {
+    return ttlMs === TTL_NONE ? Number.POSITIVE_INFINITY : this.#session.clock.monotonicMs() + ttlMs;
+  }
+
+  #requireSize(value: AnyValue): void {
+    if (value instanceof Uint8Array) requireStringSize(value.length);
+    else if (value.length > this.#collectionBytesMax) throw this.#tooLarge(value.type, value.size);
   }
 
   async #ask({ database }: SourceKey, command: Command): Promise<Reply> {
@@ -205,6 +250,14 @@ export class KeyReader {
     const limit = `${formatBytes(this.#collectionBytesMax)} (kvd --max-collection-size)`;
     return new KeyProblem('size', `the ${type} of ${plural(count, 'element')} is larger than ${limit}`);
   }
+}
+
+function fitsOneReply({ bytes, count }: Size): boolean {
+  return bytes <= VALUE_BYTES_MAX && count <= REPLY_ELEMENTS_MAX;
+}
+
+function memoryOf({ bytes, count }: Size): number {
+  return bytes + count * ELEMENT_BYTES;
 }
 
 function requireStringSize(bytes: number): void {

@@ -3,6 +3,9 @@ import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { KeyProblem } from './findings.js';
 import { errorOf } from './pipeline.js';
 
+/** What PTTL and HPTTL return for an absent key or field. */
+export const TTL_ABSENT = -2;
+
 /** The key changed between two commands in a way that invalidates the read. */
 export class KeyChanged extends Error {}
 

@@ -6,12 +6,14 @@ import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { DATABASE_COUNT } from '../../../src/base/databases.js';
 import { KvError } from '../../../src/base/errors.js';
 import { formatCount } from '../../../src/base/quantity.js';
-import { typeOf, VALUE_TYPES, type ValueType } from '../../../src/collections/collection.js';
+import { VALUE_TYPES, type ValueType } from '../../../src/collections/collection.js';
 import { errorLine, viewError } from '../../output/error-view.js';
 import type { Progress } from '../../output/progress.js';
-import { readOptions, type Session } from '../../session.js';
-import { levelError, type Retries, scanCluster, storeValue, valueIn, withAttempts } from '../cluster-keys.js';
+import { nextTurn, readOptions, type Session } from '../../session.js';
+import { levelError, type Retries, scanCluster, withAttempts } from '../cluster-keys.js';
+import { readWhole, storeValue } from '../cluster-values.js';
 import { InFlight } from '../in-flight.js';
+import { closeValue, typeOfAny } from '../large/spooled-collection.js';
 import { CONSECUTIVE_FAILURES_MAX } from '../retry.js';
 import { differenceOf } from './difference.js';
 import { type Findings, KeyProblem } from './findings.js';
@@ -64,7 +66,10 @@ export class Migration {
   constructor(parts: MigrationParts, options: MigrationOptions) {
     this.#parts = parts;
     this.#options = options;
-    this.#reader = new KeyReader(parts.source, parts.session.clock, parts.target.collectionBytesMax);
+    this.#reader = new KeyReader(parts.source, parts.session, {
+      collectionBytesMax: parts.target.collectionBytesMax,
+      isDryRun: options.mode === 'dry-run',
+    });
     // The reader bounds the bytes.
     this.#inFlight = new InFlight({ tasksMax: options.concurrency, bytesMax: 0 });
     this.#retries = { attempts: options.attempts, onRetry: () => this.resent++ };
@@ -145,10 +150,11 @@ export class Migration {
 
   async #onValue(key: Uint8Array, found: SourceValue): Promise<void> {
     const { mode } = this.#options;
+    const type = typeOfAny(found.value);
     this.#parts.target.requireStorable(found);
     if (mode === 'verify') await this.#compare(key, found);
     if (mode === 'import' && !(await this.#ask(() => this.#store(key, found)))) this.gone += 1;
-    else this.passed.set(typeOf(found.value), (this.passed.get(typeOf(found.value)) ?? 0) + 1);
+    else this.passed.set(type, (this.passed.get(type) ?? 0) + 1);
   }
 
   /** Sends the remaining TTL, so that no two clocks have to agree. Resolves with false if none remains. */
@@ -164,11 +170,17 @@ export class Migration {
   async #compare(key: Uint8Array, found: SourceValue): Promise<void> {
     const { session, target } = this.#parts;
     const client = await session.client();
-    const entry = await this.#ask(() => client.getAny(key, readOptions(session.settings)));
+    const entry = await this.#ask(() =>
+      readWhole(client, key, readOptions(session.settings, session.signal)),
+    );
     const copy =
-      entry === null ? undefined : { value: valueIn(entry), endsAtMs: target.endOf(entry.expiresAtMs) };
-    const comparison = { nowMs: session.clock.monotonicMs(), toleranceMs: this.#options.ttlToleranceMs };
-    const difference = differenceOf(found, copy, comparison);
+      entry === null ? undefined : { value: entry.value, endsAtMs: target.endOf(entry.expiresAtMs) };
+    const comparison = {
+      nowMs: session.clock.monotonicMs(),
+      toleranceMs: this.#options.ttlToleranceMs,
+      pause: () => nextTurn(session),
+    };
+    const difference = await differenceOf(found, copy, comparison).finally(() => closeValue(copy?.value));
     if (difference !== undefined) throw difference;
   }
 
@@ -190,7 +202,7 @@ export class Migration {
       this.#consecutiveFailures = 0;
       return result;
     } catch (error) {
-      if (!(error instanceof KvError)) throw error;
+      if (!(error instanceof KvError) || error.code === 'ABORTED') throw error;
       if (++this.#consecutiveFailures === CONSECUTIVE_FAILURES_MAX)
         this.stopped ??= `the cluster failed ${formatCount(CONSECUTIVE_FAILURES_MAX)} requests in a row`;
       const effect = this.#options.mode === 'import' ? 'writes' : 'reads';

@@ -4,7 +4,6 @@ import { DATABASE_COUNT, databaseOf, storedKey, storedLengthProblem } from '../.
 import { COLLECTION_BYTES_MAX_DEFAULT, EXPIRY_MS_MAX } from '../../../src/base/limits.js';
 import { isSystemKey } from '../../../src/base/system-keys.js';
 import type { StoreLimits } from '../../../src/client/requests/store-limits.js';
-import { isCollection } from '../../../src/collections/collection.js';
 import { COLLECTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import type { Session } from '../../session.js';
 import { clientKey } from '../cluster-keys.js';
@@ -54,7 +53,7 @@ export class Target {
 
   /** @throws KeyProblem */
   requireStorable({ value, endsAtMs }: SourceValue): void {
-    if (isCollection(value) && !this.anyType) throw levelProblem('collections');
+    if (!(value instanceof Uint8Array) && !this.anyType) throw levelProblem('collections');
     if (!Number.isFinite(endsAtMs) || endsAtMs + this.#clockOffsetMs <= EXPIRY_MS_MAX) return;
     const latest = new Date(EXPIRY_MS_MAX).toISOString().slice(0, 10);
     throw new KeyProblem('expiry', `it expires after ${latest}; shorten or remove its TTL`);

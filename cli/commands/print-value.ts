@@ -1,0 +1,82 @@
+/** Prints values of any size: as the records of an export, or as one line of text. */
+import { collectionToJson } from '../../src/collections/json.js';
+import type { ScanEntry } from '../client.js';
+import { writeJson, writeLine } from '../output/output.js';
+import { nextTurn, readOptions, type Session } from '../session.js';
+import { showBytes, showJson } from '../text/byte-encoding.js';
+import { showCollection } from '../text/typed-value.js';
+import { readWhole, type WholeEntry } from '../transfer/cluster-values.js';
+import { type AnyValue, closeValue, SpooledCollection } from '../transfer/large/spooled-collection.js';
+import { recordJson, splitRecord } from '../transfer/record-line.js';
+import { entryJson } from './arguments.js';
+
+/** Whether {@link printLarge} prints this entry of a list of keys. A terminal gets only a summary. */
+export function needsDownload(
+  { settings, output }: Session,
+  entry: Pick<ScanEntry, 'isTooLarge'> | null,
+): boolean {
+  return entry?.isTooLarge === true && (settings.json || !output.isTerminal);
+}
+
+/** Reads the key again, and prints it with its value. Resolves with false, and prints nothing, if it is gone. */
+export async function printLarge(session: Session, key: Uint8Array): Promise<boolean> {
+  const { output, settings, signal } = session;
+  const entry = await readWhole(await session.client(), key, readOptions(settings, signal));
+  if (entry === null) return false;
+  try {
+    if (settings.json) await printRecords(session, key, entry);
+    else {
+      await output.write(`${showBytes(key, settings.keys)}\t`);
+      await printLine(session, entry.value);
+    }
+    return true;
+  } finally {
+    closeValue(entry.value);
+  }
+}
+
+/** @param more fields to add to each record. */
+export async function printRecords(
+  session: Session,
+  key: Uint8Array,
+  entry: WholeEntry | null,
+  more: object = {},
+): Promise<void> {
+  if (entry === null) return writeJson(session.output, { ...entryJson(key, null), ...more });
+  for (const record of splitRecord({ key, ...entry })) {
+    await writeJson(session.output, { ...recordJson(record), ...more });
+    if (record.part !== undefined) await nextTurn(session);
+  }
+}
+
+export function printLine(session: Session, value: AnyValue): Promise<void> {
+  const { output, settings } = session;
+  if (value instanceof SpooledCollection) return printSlices(session, value);
+  return writeLine(
+    output,
+    value instanceof Uint8Array ? showBytes(value, settings.values) : showCollection(value),
+  );
+}
+
+/** The same JSON as `showCollection`. */
+async function printSlices(session: Session, collection: SpooledCollection): Promise<void> {
+  const isBase64 = await hasBinary(session, collection);
+  if (isBase64) await session.output.write(`{"type":"${collection.type}","valueBase64":`);
+  let closing = '';
+  for (const slice of collection.slices()) {
+    const json = collectionToJson(slice, isBase64);
+    const text = showJson('value' in json ? json.value : json.valueBase64);
+    await session.output.write((closing === '' ? text[0] : ',') + text.slice(1, -1));
+    closing = text.slice(-1);
+    await nextTurn(session);
+  }
+  await writeLine(session.output, isBase64 ? `${closing}}` : closing);
+}
+
+async function hasBinary(session: Session, collection: SpooledCollection): Promise<boolean> {
+  for (const slice of collection.slices()) {
+    if ('valueBase64' in collectionToJson(slice)) return true;
+    await nextTurn(session);
+  }
+  return false;
+}

@@ -1,0 +1,122 @@
+/** Reads and writes whole values of any size. A large collection travels in parts. */
+import { definite, KvError } from '../../src/base/errors.js';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import { formatCount } from '../../src/base/quantity.js';
+import type { SetOptions } from '../../src/client/index.js';
+import type { Value } from '../../src/collections/collection.js';
+import type { AnyEntry, CliClient, RequestOptions, TypedValue } from '../client.js';
+import { type Session, writeOptions } from '../session.js';
+import { type AnyValue, allPartsOf, inMemory, SpooledCollection } from './large/spooled-collection.js';
+
+/** One version of a key. Its value must be passed to `closeValue`. */
+export interface WholeEntry extends Pick<AnyEntry, 'version' | 'expiresAtMs'> {
+  readonly value: AnyValue;
+}
+
+export interface ValueWrite extends Pick<SetOptions, 'ttlMs' | 'expiresAtMs'> {
+  readonly key: Uint8Array;
+  readonly value: AnyValue;
+  /** Only for a collection. */
+  readonly if?: 'absent';
+}
+
+/** A node stores a collection from one request in one step, which delays its other clients. */
+const ONE_REQUEST_BYTES_MAX = 1024 * 1024;
+
+/** The end of each client's latest upload or download. A node allows a connection only a few at once. */
+const lastTransfers = new WeakMap<CliClient, Promise<unknown>>();
+
+/** Like `getAny`, but a collection that exceeds a reply has `isTooLarge` instead of its value, as in a scan. */
+export async function readEntry(
+  client: CliClient,
+  key: Uint8Array,
+  options: RequestOptions,
+): Promise<AnyEntry | null> {
+  try {
+    return await client.getAny(key, options);
+  } catch (error) {
+    if (!hasCode(error, 'TOO_LARGE')) throw error;
+    const header = await client.getHeader(key, options);
+    if (header?.type === 'string') return client.getAny(key, options);
+    return header && { ...header, isTooLarge: true };
+  }
+}
+
+export async function readWhole(
+  client: CliClient,
+  key: Uint8Array,
+  options: RequestOptions,
+): Promise<WholeEntry | null> {
+  const entry = await readEntry(client, key, options);
+  if (!entry?.isTooLarge) return wholeOf(entry);
+  try {
+    return await inTurn(client, () => download(client, key, options));
+  } catch (error) {
+    if (!hasCode(error, 'WRONG_TYPE')) throw error;
+    // A string has replaced the collection.
+    return wholeOf(await client.getAny(key, options));
+  }
+}
+
+/** A string is a plain write, and a collection an atomic one, which has no write quorum to choose. */
+export async function storeValue(
+  { settings, clock, signal }: Session,
+  client: CliClient,
+  { key, value, ...given }: ValueWrite,
+): Promise<unknown> {
+  if (value instanceof Uint8Array) return client.set(key, value, { ...writeOptions(settings), ...given });
+  const options = { ...writeOptions({ ...settings, w: undefined }), ...given };
+  if (value.length <= ONE_REQUEST_BYTES_MAX) return client.setCollection(key, inMemory(value), options);
+  const { parts, collectionBytesMax = VALUE_BYTES_MAX, nowMs = clock.wallMs() } = await client.storeLimits();
+  if (value.length > collectionBytesMax) {
+    const sizes = `${formatCount(value.length)} bytes, more than ${formatCount(collectionBytesMax)}`;
+    throw definite('TOO_LARGE', `the ${value.type} has ${sizes} (kvd --max-collection-size)`);
+  }
+  if (!parts) return client.setCollection(key, inMemory(value), options);
+  // A TTL would count from the end of the upload.
+  const { ttlMs, ...others } = options;
+  const upload = { ...others, signal, ...(ttlMs !== undefined && { expiresAtMs: nowMs + ttlMs }) };
+  return inTurn(client, () => client.writeParts(key, value.type, allPartsOf(value), upload));
+}
+
+export function valueIn({ value, collection }: TypedValue): Value {
+  const found = value ?? collection;
+  // Fail, because a copy with missing values would look complete.
+  if (found === undefined) throw new Error('the cluster returned a key without its value');
+  return found;
+}
+
+function wholeOf(entry: AnyEntry | null): WholeEntry | null {
+  return entry && { value: valueIn(entry), version: entry.version, expiresAtMs: entry.expiresAtMs };
+}
+
+/** Spools all parts before any is used, so that a failure can be retried, and a slow reader pins no pages. */
+async function download(
+  client: CliClient,
+  key: Uint8Array,
+  options: RequestOptions,
+): Promise<WholeEntry | null> {
+  const reader = await client.readParts(key, options);
+  if (reader === undefined) return null;
+  try {
+    const value = await SpooledCollection.build(reader.type, async (collection) => {
+      collection.size = reader.size;
+      collection.length = reader.bytes;
+      for (const [section, spool] of collection.sections.entries())
+        for await (const part of reader.parts(section)) spool.add(part);
+    });
+    return { value, version: reader.version, expiresAtMs: reader.expiresAt };
+  } finally {
+    await reader.close();
+  }
+}
+
+function inTurn<T>(client: CliClient, transfer: () => Promise<T>): Promise<T> {
+  const result = (lastTransfers.get(client) ?? Promise.resolve()).then(transfer, transfer);
+  lastTransfers.set(client, result);
+  return result;
+}
+
+function hasCode(error: unknown, code: KvError['code']): boolean {
+  return error instanceof KvError && error.code === code;
+}
