@@ -12,7 +12,7 @@ import type { ExploredEngine } from './formation.js';
 import { STEPS, takeStep } from './steps/all.js';
 import type { Offer } from './steps/step-kind.js';
 import { type Bias, BRIEF_GRACE_MS, STRATEGIES, type Strategy } from './strategies.js';
-import { awaitRest, findTransactionProblems, readAllLast } from './transaction-checks.js';
+import { awaitRest, checkTreesLast, findTransactionProblems, readAllLast } from './transaction-checks.js';
 import { World, type WorldOptions } from './world.js';
 
 export interface Plan {
@@ -21,6 +21,8 @@ export interface Plan {
   readonly steps: number;
   /** How often each kind of step is chosen, where that is not as usual; 0: never. */
   readonly weights: Readonly<Record<string, number>>;
+  /** The first steps. */
+  readonly prelude?: readonly string[];
 }
 
 export interface Outcome {
@@ -124,7 +126,7 @@ async function choosing(
   const kinds = STEPS.filter((kind) => weights.get(kind)! > 0);
   const weigh = (offer: Offer): number => weights.get(offer.kind)! * bias(offer);
   const offers: Offer[] = [];
-  const forced: string[] = [];
+  const forced = [...(plan.prelude ?? [])];
   // A plot that has begun is told to its end.
   while (schedule.length < plan.steps || forced.length > 0) {
     if (forced.length === 0) {
@@ -207,9 +209,10 @@ async function finish(world: World): Promise<readonly string[]> {
   await world.libraries.drain();
   // The join of a node that has crashed may have been agreed only now.
   if (!world.isWrong && world.members.some(({ isRunning }) => !isRunning)) return finish(world);
-  const { hasTransactions } = world.options;
+  const { hasTransactions, hasPages } = world.options;
   if (hasTransactions) await awaitRest(world);
-  for (const { name } of world.members) for (const key of world.keys) await readLast(world, name, key);
+  if (hasPages) await checkTreesLast(world);
+  else for (const { name } of world.members) for (const key of world.keys) await readLast(world, name, key);
   if (hasTransactions) await readAllLast(world, world.members[0]!);
   if (world.isWrong) return world.holdings.problems;
   if (hasTransactions) return findTransactionProblems(world.histories);

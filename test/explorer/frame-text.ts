@@ -1,6 +1,8 @@
 /** What frames say, in words. Versions are named by the values that they brought. */
+
 import { isSystemKey } from '../../src/base/system-keys.js';
-import { isProvisional } from '../../src/version/record.js';
+import { decodeValue } from '../../src/collections/collection.js';
+import { holdsCollection, holdsRoot, isProvisional } from '../../src/version/record.js';
 import { EXPIRED_BIT } from '../../src/version/version.js';
 import { isSame, readReplicaCompare, VersionList } from '../../src/wire/comparison-messages.js';
 import { readError } from '../../src/wire/error-message.js';
@@ -36,6 +38,7 @@ import {
 } from '../../src/wire/replica-messages.js';
 import { decodeRecord } from '../support/decoded-record.js';
 import type { Answer } from '../support/frame-client.js';
+import { valueText } from '../support/watch-recorder.js';
 import { withFrame } from '../support/wire.js';
 
 export class FrameText {
@@ -93,14 +96,13 @@ export class FrameText {
 
   #record(bytes: Uint8Array): string {
     const { version, tombstone, value } = decodeRecord(Uint8Array.from(bytes));
-    const isNumbered = tombstone || isProvisional(bytes, 0);
-    const text = tombstone
-      ? 'a tombstone'
-      : isNumbered
-        ? 'a provisional record'
-        : Buffer.from(value).toString();
+    const kind = tombstone ? 'a tombstone' : opaqueKindOf(bytes);
     const id = `${version.time}.${version.node}`;
-    const known = this.#names.get(id) ?? (isNumbered ? `${text} (${this.#names.size})` : text);
+    const known =
+      this.#names.get(id) ??
+      (kind === undefined
+        ? valueText({ value: decodeValue(value, holdsCollection(bytes, 0)) })
+        : `${kind} (${this.#names.size})`);
     this.#names.set(id, known);
     return known;
   }
@@ -112,6 +114,11 @@ export class FrameText {
     const ended = this.#names.get(`${time}.${(node & ~EXPIRED_BIT) >>> 0}`);
     return ended === undefined ? `version ${time}.${node}` : `${ended}, expired`;
   }
+}
+
+function opaqueKindOf(record: Uint8Array): string | undefined {
+  if (isProvisional(record, 0)) return 'a provisional record';
+  return holdsRoot(record, 0) ? 'a root' : undefined;
 }
 
 function keyText(key: Uint8Array): string {

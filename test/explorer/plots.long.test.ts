@@ -2,10 +2,12 @@
  * An instrument that never reaches what it was made for finds nothing, and does not say so: a rule of the store may have come in that ends a
  * plot early. So here it is counted what explorations really do.
  */
+
 import t from 'tap';
 import { collectGarbage } from '../support/collect-garbage.js';
 import { explore, type GivenPlan, ORDER_ONLY, planOf, replay } from './exploration.js';
 import { STEPS } from './steps/all.js';
+import { harm } from './steps/failures.js';
 import { TRANSACTION_STEPS } from './steps/transactions.js';
 import { PLAYING } from './strategies.js';
 
@@ -35,7 +37,7 @@ for (const { name } of PLAYING)
 
 t.test('every kind of step is taken', async (t) => {
   await isTakenWith({ strategy: 'chance', steps: 600, isChanging: true, weights: { damage: 0.05 } }, 'none');
-  const counts = STEPS.filter((kind) => !TRANSACTION_STEPS.includes(kind)).map(
+  const counts = STEPS.filter((kind) => kind !== harm && !TRANSACTION_STEPS.includes(kind)).map(
     ({ name }) => [name, taken.get(name) ?? 0] as const,
   );
   t.comment(counts.map(([name, count]) => `${name} ${count}`).join(', '));

@@ -1,6 +1,8 @@
 /** What explorations came to, for people: a count now and then, and for each that fails a short schedule that reads like a story. */
+
 import { collectGarbage } from '../support/collect-garbage.js';
 import { explore, type GivenPlan, type Plan, planOf, replay } from './exploration.js';
+import { pagePlanOf } from './page-plan.js';
 import { shrink } from './shrink.js';
 import { transactionPlanOf } from './transaction-plan.js';
 
@@ -26,8 +28,9 @@ export async function exploreSeeds(
   { isTold = false, given = {} }: { readonly isTold?: boolean; readonly given?: GivenPlan } = {},
 ): Promise<Tally> {
   let [runs, failed, steps] = [0, 0, 0];
+  const planner = given.hasPages ? pagePlanOf : given.hasTransactions ? transactionPlanOf : planOf;
   for (const seed of seeds) {
-    const plan = (given.hasTransactions ? transactionPlanOf : planOf)(seed, given);
+    const plan = planner(seed, given);
     const outcome = await explore(plan);
     runs++;
     if (isTold) await replay(plan, outcome.schedule, print);
@@ -51,12 +54,13 @@ export async function failureText(plan: Plan, schedule: readonly string[]): Prom
   const shortest = await shrink(schedule, fails);
   const story: string[] = [];
   const problems = await replay(plan, shortest, (line) => story.push(line));
-  const { seed, engine, hasTransactions } = plan.world;
+  const { seed, engine, hasTransactions, hasPages } = plan.world;
+  const option = hasPages ? ' --pages' : hasTransactions ? ' --transactions' : '';
   return [
     `FAIL exploration ${seed} (${plan.strategy.name}), ${shortest.length} of ${schedule.length} steps:`,
     ...story.map((line) => `  ${line}`),
     ...problems.map((problem) => `  → ${problem}`),
     `the steps: ${shortest.join(' · ')}`,
-    `repeat it with: npm run sim -- --explore${hasTransactions ? ' --transactions' : ''} --seed ${seed} --engine ${engine}`,
+    `repeat it with: npm run sim -- --explore${option} --seed ${seed} --engine ${engine}`,
   ].join('\n');
 }

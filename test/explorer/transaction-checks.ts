@@ -57,6 +57,18 @@ export async function readAllLast(world: World, site: Site): Promise<void> {
   if (!world.isWrong) world.holdings.blame(`${site.name} cannot take a snapshot of a healthy cluster`);
 }
 
+/** Reads every tree through every node, and waits until no disk leaks a page. A damaged tree may keep its pages until the scrub. */
+export async function checkTreesLast(world: World): Promise<void> {
+  for (const site of world.members) await readAllLast(world, site);
+  for (let waitedMs = 0; !world.isWrong; waitedMs += LOOK_EVERY_MS) {
+    const audits = world.members.map(({ name }) => world.pageAudits.get(name)!);
+    const leaks = audits.flatMap((audit) => (audit.findIncomplete().length > 0 ? [] : audit.findLeaks()));
+    if (leaks.length === 0) return;
+    if (waitedMs >= REST_MS_MAX) world.holdings.blame(`after ${waitedMs} ms of rest, ${leaks.join(', ')}`);
+    await world.pass(LOOK_EVERY_MS);
+  }
+}
+
 export function findTransactionProblems({ byKey, transactions, scans }: Histories): string[] {
   const plain = [...byKey].flatMap(([key, history]) => [...history].map((each) => transactionOf(key, each)));
   const all = [...plain, ...transactions];

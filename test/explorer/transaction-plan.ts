@@ -28,17 +28,21 @@ export const TRANSACTION_PLAYING: readonly Strategy[] = [
   playing('sender cut off', plots.senderCutOff, anyCluster),
 ];
 
-export function transactionPlanOf(seed: number, given: GivenPlan = {}): Plan {
+/** @param undrawn further strategies that `given` may name. */
+export function transactionPlanOf(
+  seed: number,
+  given: GivenPlan = {},
+  undrawn: readonly Strategy[] = [],
+): Plan {
   const random = new SeededRandom(seed + SEED_OFFSET);
   // Undefined stands for the strategy of the ordinary plan, which is mostly a plot about single keys.
   const strategies = [...TRANSACTION_PLAYING, ...UNSCRIPTED, undefined, undefined];
   const drawn = strategies[random.below(strategies.length)];
   const name = given.strategy ?? drawn?.name;
-  const plan = planOf(
-    seed,
-    { ...given, ...(name === undefined ? {} : { strategy: name }) },
-    TRANSACTION_PLAYING,
-  );
+  const plan = planOf(seed, { ...given, ...(name === undefined ? {} : { strategy: name }) }, [
+    ...TRANSACTION_PLAYING,
+    ...undrawn,
+  ]);
   const keys = new Set(plan.world.keys);
   while (keys.size < KEYS) keys.add(`k${random.below(20)}`);
   return {

@@ -3,6 +3,7 @@
  * whose log takes what was written, what a client asks, who crashes. It keeps what the invariants and the checker look at:
  * every request with its answer, and what the disks hold.
  */
+
 import type { NodeOptions } from '../../src/node/options.js';
 import { defaultOptions } from '../../src/options/table.js';
 import type { FsyncPolicy } from '../../src/storage/group-committer.js';
@@ -24,6 +25,7 @@ import {
   UNSURE,
 } from '../../src/wire/message-type.js';
 import type { Answer } from '../support/frame-client.js';
+import { PageAudit } from '../support/page-audit.js';
 import { ExploredClient } from './explored-client.js';
 import type { SharedTime } from './explored-clock.js';
 import { type ConnectionEnd, ExploredNetwork } from './explored-network.js';
@@ -61,6 +63,8 @@ export interface WorldOptions {
   readonly isChanging: boolean;
   /** Redis clients run transactions on several keys; see `transaction-plan.ts`. */
   readonly hasTransactions?: boolean;
+  /** The keys hold collections with tiny pages; see `page-plan.ts`. */
+  readonly hasPages?: boolean;
 }
 
 /** Longer than any request can live. */
@@ -88,6 +92,8 @@ export class World {
   readonly operator: ExploredClient;
   readonly histories: Histories;
   readonly holdings: Holdings;
+  /** By node; empty without pages. */
+  readonly pageAudits = new Map<string, PageAudit>();
   /** Pairs `a b` of nodes: nothing that a sends arrives at b. */
   readonly heldLinks = new Set<string>();
   /** Nodes whose turn of the event loop has been left open: more may happen in it. */
@@ -121,6 +127,8 @@ export class World {
     this.keys = options.keys;
     this.histories = new Histories(this.keys);
     this.holdings = new Holdings(this.sites, this.keys);
+    for (const { name, disk } of options.hasPages ? this.sites.values() : [])
+      this.pageAudits.set(name, new PageAudit(name, disk, (problem) => this.holdings.blame(problem)));
     this.operator = new ExploredClient('operator', network);
   }
 
@@ -147,7 +155,8 @@ export class World {
   /** Whether all members are intact, and none is being removed. */
   get isWhole(): boolean {
     const isLost = ({ name, isBuried }: Site): boolean => isBuried || this.ownership.isBeingRemoved(name);
-    return !this.members.some(isLost) && !this.holdings.hasDamage;
+    const lacksPages = [...this.pageAudits.values()].some((audit) => audit.findIncomplete().length > 0);
+    return !this.members.some(isLost) && !lacksPages && !this.holdings.hasDamage;
   }
 
   get ownership(): Ownership {
@@ -418,7 +427,12 @@ function isOfRequest(frame: Uint8Array | undefined): boolean {
 export function nodeOptions(
   name: string,
   names: readonly string[],
-  { fsync, graceMs, isLevelHeld }: Pick<WorldOptions, 'fsync' | 'graceMs' | 'isLevelHeld'>,
+  {
+    fsync,
+    graceMs,
+    isLevelHeld,
+    hasPages,
+  }: Pick<WorldOptions, 'fsync' | 'graceMs' | 'isLevelHeld' | 'hasPages'>,
 ): NodeOptions {
   return {
     ...defaultOptions(name),
@@ -428,6 +442,7 @@ export function nodeOptions(
     tombstoneGraceMs: graceMs,
     holdFeatureLevel: isLevelHeld,
     cacheBytes: 16 * 1024,
+    ...(hasPages && { pageBytes: 32 }),
     storage: 'virtual',
     software: 'quoral/test',
   };

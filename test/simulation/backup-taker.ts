@@ -34,9 +34,9 @@ export class BackupTaker {
   }
 
   async #take(node: string): Promise<void> {
-    const { cluster, history, transcript } = this.#context;
+    const { cluster, history, transcript, options } = this.#context;
     const calledAt = cluster.clock.monotonicMs();
-    const begun = await this.#call(node, { op: 'begin' });
+    const begun = await this.#call(node, { op: 'begin', ...(options.pages && { anyType: true }) });
     const begunAt = cluster.clock.monotonicMs();
     let outcome = begun;
     if (begun.kind === 'result') {

@@ -20,7 +20,6 @@ import { findSetbacks } from './checkers/version-order.js';
 import { findDisorder, findUncommitted, findUnserializableWatches } from './checkers/watches.js';
 import { findStaleReads } from './checkers/weak-reads.js';
 import type { Checker, FinishedRun, Settled } from './finished-run.js';
-import { GROUPS } from './transactions/groups.js';
 
 const linearizability: Checker = {
   name: 'linearizability',
@@ -98,6 +97,8 @@ const listings: Checker = {
 
 const indexes: Checker = { name: 'indexes', check: ({ wrongIndexes }) => [...wrongIndexes] };
 
+const pages: Checker = { name: 'pages', check: ({ wrongTrees }) => [...wrongTrees] };
+
 const backups: Checker = {
   name: 'backups',
   check: (run) => run.backups.flatMap((backup) => findBackupProblems(backup, run.histories, run.replicas)),
@@ -105,13 +106,13 @@ const backups: Checker = {
 
 const serializability: Checker = {
   name: 'serializability',
-  check({ transactions, backups, hasClockSkew }) {
+  check({ transactions, groups, backups, hasClockSkew }) {
     const timed = hasClockSkew ? transactions : withExpiryWindows(transactions);
-    const problems = [...findUnserializable(timed), ...findFracturedReads(transactions, GROUPS)];
+    const problems = [...findUnserializable(timed), ...findFracturedReads(transactions, groups)];
     // Every later backup would repeat a violation.
     return problems.length > 0
       ? problems
-      : backups.flatMap((backup) => findTornBackup(backup, transactions, GROUPS));
+      : backups.flatMap((backup) => findTornBackup(backup, transactions, groups));
   },
 };
 
@@ -162,6 +163,7 @@ export const ALL_CHECKERS: readonly Checker[] = [
   scans,
   listings,
   indexes,
+  pages,
   backups,
   serializability,
   intents,

@@ -17,6 +17,7 @@ export const USAGE = `npm run sim -- [options]
   --transactions          with clients that run multi-key transactions, for 30 virtual seconds by default
   --watch                 with watchers of keys and prefixes, and clients of a list
   --ordered               with listings in key order, and tiny ordered indexes
+  --pages                 like --transactions, on collections with tiny pages
   --latency 300ms         in three regions, with unequal round trips up to this, and jitter
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
   --explore [--runs 10000] explorations of the order of messages; with --seed 42 that one, with --minutes 10 for so long
@@ -64,6 +65,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       transactions: { type: 'boolean', default: false },
       watch: { type: 'boolean', default: false },
       ordered: { type: 'boolean', default: false },
+      pages: { type: 'boolean', default: false },
       latency: { type: 'string' },
       scenario: { type: 'string' },
       explore: { type: 'boolean', default: false },
@@ -88,6 +90,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ...(values.transactions ? { transactions: true } : {}),
     ...(values.watch ? { watch: true } : {}),
     ...(values.ordered ? { ordered: true } : {}),
+    ...(values.pages ? { pages: true } : {}),
     ...(values.latency === undefined ? {} : { latencyMs: parseLatencyMs(values.latency) }),
   };
   const { scenario, explore, name, list, messages } = values;
@@ -101,18 +104,21 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
 
 /** The shortest command that repeats a run. */
 export function commandOf(seed: number, given: GivenOptions): string {
-  const { nodes, clients, engine, faults, virtualSeconds, transactions, watch, ordered, latencyMs } = given;
+  const { nodes, clients, engine, faults, virtualSeconds, transactions, watch, ordered, pages, latencyMs } =
+    given;
   const parts = [
     `npm run sim -- --seed ${seed}`,
     ...(transactions ? ['--transactions'] : []),
     ...(watch ? ['--watch'] : []),
     ...(ordered ? ['--ordered'] : []),
+    ...(pages ? ['--pages'] : []),
     ...(latencyMs === undefined ? [] : [`--latency ${latencyMs}ms`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
     ...(engine === undefined ? [] : [`--engine ${engine}`]),
     ...(faults === undefined ? [] : [`--faults ${faultsText(faults)}`]),
-    ...(virtualSeconds === undefined || (virtualSeconds === VIRTUAL_SECONDS_DEFAULT && !transactions)
+    ...(virtualSeconds === undefined ||
+    (virtualSeconds === VIRTUAL_SECONDS_DEFAULT && !transactions && !pages)
       ? []
       : [`--virtual-seconds ${virtualSeconds}`]),
   ];

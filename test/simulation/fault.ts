@@ -22,6 +22,8 @@ export interface Stage {
   readonly off: Set<string>;
   /** Since when (virtual ms) a record of a key may be damaged, by key. */
   readonly damagedSince: Map<string, number>;
+  /** Whether a node's tree of a key has a damaged or lost page. */
+  readonly lacksPages: (name: string, key: string) => boolean;
   readonly tell: (text: string) => void;
 }
 

@@ -12,6 +12,7 @@ import type { Glimpse, RecordedTransaction } from './checkers/transactions.js';
 import type { Circumstances, Sighting } from './checkers/version-order.js';
 import type { RecordedWatch } from './checkers/watches.js';
 import type { QuorumOperation } from './checkers/weak-reads.js';
+import type { Group } from './transactions/groups.js';
 
 export interface Checker {
   readonly name: string;
@@ -50,6 +51,7 @@ export interface FinishedRun extends Circumstances {
   readonly sightings: ReadonlyMap<string, readonly Sighting[]>;
   /** All operations on the keys that transactions use. */
   readonly transactions: readonly RecordedTransaction[];
+  readonly groups: readonly Group[];
   /** Some node's wall clock was wrong at some time, so a value may have expired early or late. */
   readonly hasClockSkew: boolean;
   readonly glimpses: readonly Glimpse[];
@@ -62,6 +64,8 @@ export interface FinishedRun extends Circumstances {
   readonly listingsMin: number;
   /** Ordered indexes that differed from their records or stayed incomplete, a sentence each. */
   readonly wrongIndexes: readonly string[];
+  /** Stored roots that lacked pages, and pages that leaked, a sentence each. */
+  readonly wrongTrees: readonly string[];
   /** Backups that were read completely. */
   readonly backups: readonly TakenBackup[];
   readonly watches: readonly RecordedWatch[];

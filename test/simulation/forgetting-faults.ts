@@ -24,9 +24,14 @@ function mayForget(stage: Stage, name: string): boolean {
   });
 }
 
-function hasDamagedReplica({ cluster, replicas, lost, off }: Stage, key: string): boolean {
+export function hasDamagedReplica({ cluster, replicas, lost, off, lacksPages }: Stage, key: string): boolean {
   return replicas(key).some(
-    (name) => lost.has(name) || off.has(name) || cluster.losses.has(name) || !cluster.isSound(name, key),
+    (name) =>
+      lost.has(name) ||
+      off.has(name) ||
+      cluster.losses.has(name) ||
+      !cluster.isSound(name, key) ||
+      lacksPages(name, key),
   );
 }
 

@@ -21,6 +21,9 @@ const ROUNDS_MAX = 2;
 const ROUNDS_OF_LOG_MAX = 4;
 /** Keys and values are short, but for those of large keys. */
 const REQUEST_BYTES_MAX = 100;
+/** An upload, a copy or a step of the sweep queues a whole tree of tiny pages. */
+const TREE_PAGES_MAX = 1000;
+const PAGE_BYTES = 128;
 const OUTBOX_BYTES_MAX = 64 * 1024;
 /** Gossip, probes, comparisons and hints that a link waits for until it is given up. */
 const CALLS_OF_LINK_MAX = 40;
@@ -96,14 +99,15 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
   const blocked = options.transactions
     ? TRANSACTION_CLIENTS * Math.max(...GROUPS.map((group) => group.keys.length))
     : 0;
+  const pages = options.pages ? TRANSACTION_CLIENTS * TREE_PAGES_MAX : 0;
   const recent = history.mostWithin(2 * REQUEST_TIMEOUT_MS_MAX);
   return {
     requestsInFlight: asked + perKey,
-    requestBytes: (asked + perKey) * REQUEST_BYTES_MAX + large,
+    requestBytes: (asked + perKey) * REQUEST_BYTES_MAX + large + pages * PAGE_BYTES,
     rememberedVersions: Math.ceil(recent / 4) + perKey,
     answersWaiting: written + perKey * nodes,
-    commitsQueued: written + perKey * nodes,
-    outboxBytes: nodes * OUTBOX_BYTES_MAX + large * options.replicas,
+    commitsQueued: written + perKey * nodes + pages,
+    outboxBytes: nodes * OUTBOX_BYTES_MAX + large * options.replicas + pages * PAGE_BYTES,
     pendingCalls: nodes * (clients + CALLS_OF_LINK_MAX),
     // A scan that not enough members answered waits a moment before it asks again.
     timers:

@@ -1,6 +1,6 @@
 /** The keys of a run, by what is done to them. */
 import type { SimulationOptions } from './options.js';
-import { GROUPS } from './transactions/groups.js';
+import { groupsOf } from './transactions/groups.js';
 
 const QUEUE_KEYS = 24;
 
@@ -37,7 +37,7 @@ export function keysOf(options: SimulationOptions): Keys {
   const growing = names('growing', options.growingKeys);
   const queue = names('queue', options.ordered ? QUEUE_KEYS : 0).sort();
   const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing, ...queue];
-  const transactional = options.transactions ? GROUPS.flatMap(({ keys }) => keys) : [];
+  const transactional = groupsOf(options).flatMap(({ keys }) => keys);
   return {
     hot,
     cold,

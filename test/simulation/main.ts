@@ -82,6 +82,7 @@ async function main(): Promise<void> {
       given: {
         ...(given.engine === undefined ? {} : { engine: given.engine }),
         hasTransactions: given.transactions === true,
+        hasPages: given.pages === true,
       },
     });
     process.exitCode = failed === 0 ? 0 : 1;

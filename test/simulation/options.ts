@@ -69,6 +69,8 @@ export interface SimulationOptions {
   readonly watch?: true;
   /** Adds the clients and faults of `listings/`, and makes the ordered index tiny. It is never drawn. */
   readonly ordered?: true;
+  /** Implies `transactions`, whose keys then hold collections with tiny pages (`pages/`). It is never drawn. */
+  readonly pages?: true;
   /** With `ordered`: the cluster starts below the feature level of the index, and is upgraded under load. */
   readonly upgrade?: boolean;
   /** Spreads the machines over three regions, with round trips of up to this long between them. It is never drawn. */
@@ -179,13 +181,15 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     backupEveryMs: pick(BACKUP_EVERY_MS),
   };
   const known = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
+  const hasTransactions = given.transactions ?? given.pages;
   const options = {
     seed,
     ...drawn,
     ...(isContended ? CONTENDED : {}),
-    ...(given.transactions ? TRANSACTIONAL : {}),
+    ...(hasTransactions ? TRANSACTIONAL : {}),
+    ...(given.pages ? { transactions: given.pages, backupEveryMs: drawn.backupEveryMs || 5000 } : {}),
     // The checker of transactions expects the lasting marks of the same level.
-    ...(given.ordered ? { upgrade: seed % 4 === 0 && !given.transactions } : {}),
+    ...(given.ordered ? { upgrade: seed % 4 === 0 && !hasTransactions } : {}),
     ...(given.latencyMs === undefined ? {} : acrossRegions(drawn)),
     ...(known as GivenOptions),
   };

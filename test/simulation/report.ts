@@ -18,6 +18,7 @@ export class Report {
   readonly #now: () => number;
   readonly #outcomes = new Map<string, number>();
   readonly faults = new Map<string, number>();
+  readonly pageActivity = new Map<string, number>();
   readonly failed: number[] = [];
   runs = 0;
   #virtualMs = 0;
@@ -44,6 +45,7 @@ export class Report {
     if (result.convergedMs !== undefined) this.#convergedMs.push(result.convergedMs);
     addAll(this.#outcomes, result.outcomes);
     addAll(this.faults, result.faults);
+    addAll(this.pageActivity, result.pageActivity);
     if (!result.ok) this.failed.push(result.options.seed);
   }
 
@@ -56,6 +58,7 @@ export class Report {
       `all disks agreed after the last fault within ${secondsOf(this.#convergedMs, 0.5)} s (median), ${secondsOf(this.#convergedMs, 0.99)} s (99 %), ${secondsOf(this.#convergedMs, 1)} s (all)`,
       `operations: ${listed(this.#outcomes)}`,
       `faults: ${listed(this.faults)}`,
+      ...(this.pageActivity.size === 0 ? [] : [`pages: ${listed(this.pageActivity)}`]),
       ...(this.failed.length === 0 ? [] : [`failed: ${this.failed.join(' ')}`]),
     ].join('\n');
   }

@@ -37,7 +37,9 @@ import {
   roundTripMs,
   type SimulationOptions,
 } from './options.js';
+import { PageWatch, pageOptionsOf } from './pages/page-watch.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
+import { groupsOf } from './transactions/groups.js';
 import { TransactionWorkload } from './transactions/workload.js';
 import { type LineSink, MessageWatch, Transcript } from './transcript.js';
 import { named, nameOf, Values, valueNamed } from './values.js';
@@ -63,6 +65,8 @@ export interface SimulationResult {
   readonly outcomes: ReadonlyMap<string, number>;
   /** How often each fault struck. */
   readonly faults: ReadonlyMap<string, number>;
+  /** Empty without `pages`. */
+  readonly pageActivity: ReadonlyMap<string, number>;
   readonly virtualMs: number;
   /** Pieces of bytes that arrived somewhere. */
   readonly pieces: number;
@@ -120,6 +124,7 @@ class Simulation {
   readonly #values = new Values();
   readonly #configs = new ConfigWatch();
   readonly #indexes: IndexWatch;
+  readonly #pages: PageWatch | undefined;
   /** The nodes in whose ordered index a bit was flipped. */
   readonly #flipped = new Set<string>();
   readonly #endMs: number;
@@ -150,6 +155,7 @@ class Simulation {
         rememberedMax,
         watchLimits: watchLimitsOf(options),
         ...orderedOptionsOf(options),
+        ...pageOptionsOf(options),
       },
       delayMs,
       onLog: (node, level, message, fields) => {
@@ -174,6 +180,7 @@ class Simulation {
       (name) =>
         this.#flipped.has(name) || CORRUPTING_FAULTS.some((fault) => this.#nemesis!.struck.has(fault)),
     );
+    this.#pages = options.pages && new PageWatch(this.#cluster, this.#keys.transactional);
     this.#endMs = options.virtualSeconds * 1000;
   }
 
@@ -194,6 +201,7 @@ class Simulation {
       operations: history.operations,
       outcomes: history.outcomes,
       faults: this.#nemesis?.struck ?? new Map(),
+      pageActivity: new Map(Object.entries(this.#pages?.activity ?? {})),
       virtualMs: this.#cluster.clock.monotonicMs(),
       pieces: this.#transcript.pieces,
       convergedMs: this.#convergedMs,
@@ -261,6 +269,7 @@ class Simulation {
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
+    const wrongTrees = (await this.#pages?.finish(backups.taken)) ?? [];
     const wrongIndexes = await this.#indexes.finish();
     if (lists.length > 0) await this.#awaitEqualList();
     const growth = watch.finish(limitsOf(this.#options, this.#keys, this.#history));
@@ -278,6 +287,7 @@ class Simulation {
       weakReads: this.#history.weakReads,
       sightings: this.#history.sightings,
       transactions: this.#history.transactions,
+      groups: groupsOf(this.#options),
       hasClockSkew: this.#nemesis!.strikes.some(({ fault }) => CLOCK_FAULTS.includes(fault)),
       glimpses: this.#history.glimpses,
       unresolved: [...unresolved, ...(transactions === undefined ? [] : findProvisional(cluster))],
@@ -285,6 +295,7 @@ class Simulation {
       pages: this.#history.pages,
       listingsMin: listings === undefined ? 0 : FINAL_QUERIES.length * cluster.names.length,
       wrongIndexes,
+      wrongTrees,
       backups: backups.taken,
       watches: watches?.recorded ?? [],
       outdatedWatches: watches?.problems ?? [],
@@ -338,6 +349,7 @@ class Simulation {
       lost: this.#lost,
       off: new Set(),
       damagedSince: this.#damagedSince,
+      lacksPages: (name, key) => this.#pages?.lacksPages(name, key) === true,
       tell: (text) => this.#transcript.tell('fault', text),
     };
     const clients = Array.from(
@@ -359,6 +371,9 @@ class Simulation {
       Promise.all([
         ...[...clients, operator, admin, ...others].map((each) => each.run()),
         ...(options.ordered ? this.#stressIndexes(stage, context.endMs) : []),
+        ...(this.#pages && options.faults.includes('bit-flip')
+          ? [this.#pages.harmUntil(stage, context.endMs)]
+          : []),
       ]),
       timeoutMs,
     );

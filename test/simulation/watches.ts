@@ -86,11 +86,15 @@ export class WatchWorkload {
   }
 
   async #readAll(): Promise<Map<string, string>> {
-    const { cluster, keys } = this.#context;
+    const { cluster, keys, options } = this.#context;
     const client = cluster.client(cluster.names[0]!);
     const latest = new Map<string, string>();
     for (const key of keys.stored) {
-      const answer = await withPatience(cluster.clock, READ_MS_MAX, client.get(key));
+      const answer = await withPatience(
+        cluster.clock,
+        READ_MS_MAX,
+        options.pages ? client.getAny(key) : client.get(key),
+      );
       if (answer.kind === 'value')
         latest.set(key, `${nameOf(answer.value)} at ${formatVersion(answer.version)}`);
       else latest.set(key, answer.kind === 'absent' ? 'absent' : 'unreadable');

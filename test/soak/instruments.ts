@@ -59,6 +59,13 @@ const EXPLORER_TRANSACTIONS: Instrument = {
   command: (first, last) => ({ args: [SIM, '--explore', '--transactions', ...seedOptions(first, last)] }),
 };
 
+const EXPLORER_PAGES: Instrument = {
+  ...EXPLORER,
+  name: 'explorer-pages',
+  seedFile: 'explorer-pages',
+  command: (first, last) => ({ args: [SIM, '--explore', '--pages', ...seedOptions(first, last)] }),
+};
+
 const DIFFERENTIAL: Instrument = {
   name: 'differential',
   seedFile: 'differential',
@@ -111,6 +118,8 @@ export const INSTRUMENTS: readonly Instrument[] = [
     ...simulator('simulator-ordered-transactions', '--ordered', '--transactions', '--watch'),
     seedFile: 'ordered',
   },
+  { ...simulator('simulator-pages', '--pages', '--faults', 'all'), seedFile: 'pages' },
+  { ...simulator('simulator-pages-watch', '--pages', '--watch', '--ordered'), seedFile: 'pages' },
   { ...simulator('simulator-regions', ...REGIONS), seedFile: 'regions' },
   {
     ...simulator('simulator-regions-transactions', '--transactions', '--watch', ...REGIONS),
@@ -118,6 +127,7 @@ export const INSTRUMENTS: readonly Instrument[] = [
   },
   EXPLORER,
   EXPLORER_TRANSACTIONS,
+  EXPLORER_PAGES,
   DIFFERENTIAL,
   FUZZ,
   TORTURE,

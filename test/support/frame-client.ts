@@ -1,14 +1,17 @@
 /** A client that speaks frames and nothing more: no pool, no retry, no routing. Answers are values, errors included. */
+
+import { parseCollection } from '../../src/collections/parse.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Address, Connection, Network } from '../../src/ports/network.js';
 import type { Version } from '../../src/version/version.js';
 import { type Body, decodeBody, writeBody } from '../../src/wire/body.js';
-import { writeDelete, writeGet, writeSet } from '../../src/wire/client-messages.js';
+import { TYPE_SHIFT, writeDelete, writeGet, writeSet } from '../../src/wire/client-messages.js';
 import type { Frame } from '../../src/wire/frame.js';
 import { FrameConnection } from '../../src/wire/frame-connection.js';
 import { ABSENT, CHANGE, DONE, ERROR, FLAG_EXISTED, RESULT, VALUE } from '../../src/wire/message-type.js';
 import { Flusher, type Outbox } from '../../src/wire/outbox.js';
 import { decodeRecord } from './decoded-record.js';
+import { spelledIn } from './spelled-values.js';
 
 /** What a node answered. */
 export type Answer =
@@ -82,6 +85,11 @@ export class FrameClient {
   get(key: string, options: AskOptions = {}): Promise<Answer> {
     const { quorum = 0, budgetMs = 0 } = options;
     return this.ask((outbox, id) => writeGet(outbox, id, encoder.encode(key), quorum, budgetMs, false));
+  }
+
+  /** Like {@link get}, but a collection gives the value that it spells. */
+  getAny(key: string, { quorum = 0, budgetMs = 0 }: AskOptions = {}): Promise<Answer> {
+    return this.ask((outbox, id) => writeGet(outbox, id, encoder.encode(key), quorum, budgetMs, false, true));
   }
 
   /** Whether there is a value; answered like {@link get}, without it. */
@@ -199,9 +207,10 @@ export function answerOf(frame: Frame): Answer {
     case VALUE: {
       // A VALUE is a record without its CRC.
       const record = decodeRecord(new Uint8Array([0, 0, 0, 0, ...frame.body()]));
+      const isSpelled = frame.flags >> TYPE_SHIFT !== 0 && record.value.length > 0;
       return {
         kind: 'value',
-        value: decoder.decode(record.value),
+        value: isSpelled ? spelledIn(parseCollection(record.value)) : decoder.decode(record.value),
         version: record.version,
         expiryMs: record.expiryMs,
       };

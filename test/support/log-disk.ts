@@ -195,6 +195,27 @@ export class LogDisk extends VirtualDisk {
     }
     if (this.#opened === undefined) super.corrupt(key, byte);
   }
+
+  override corruptEntry(key: Uint8Array): void {
+    this.#flipInEntries(key, 'value');
+    if (this.#opened === undefined) super.corrupt(key, 0);
+  }
+
+  /** An entry whose key is damaged belongs to no key. */
+  override loseEntry(key: Uint8Array): void {
+    this.#flipInEntries(key, 'key');
+    if (this.#opened === undefined) super.loseEntry(key);
+  }
+
+  #flipInEntries(key: Uint8Array, part: 'key' | 'value'): void {
+    const padded = Buffer.concat([key], 4 * Math.ceil(key.length / 4));
+    const entry = Buffer.concat([padded, this.get(key)!]);
+    for (const { bytes } of this.#disk.files.values()) {
+      const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+      for (let at = file.indexOf(entry); at >= 0; at = file.indexOf(entry, at + 1))
+        file[at + (part === 'key' ? key.length - 1 : padded.length)]! ^= 1;
+    }
+  }
 }
 
 class DiskLog extends LogEngine {

@@ -1,8 +1,10 @@
 /** Runs a transaction's program over the Redis protocol, in each form that Redis offers, on any kind of connection. */
+
 import { unreachable } from '../../src/base/errors.js';
 import type { Random } from '../../src/ports/random.js';
 import { type Reply, show } from '../clients/resp-reply.js';
 import type { RecordedTransaction } from './recorded-transaction.js';
+import { spelledBy, spellingCommand, spellingScript } from './spelled-values.js';
 import {
   ACCOUNT,
   accessesOf,
@@ -63,7 +65,7 @@ export async function runOverRedis(
 
 async function runWatched(program: Program, exchange: Exchange, record: RecordedTransaction): Promise<void> {
   const keys = keysOf(program);
-  const replies = await exchange([['WATCH', ...keys], ...snapshotOf(keys).map(commandOf)]);
+  const replies = await exchange([['WATCH', ...keys], ...snapshotOf(keys).map(typedCommandOf)]);
   const error = replies.find(({ kind }) => kind === 'error');
   if (error !== undefined) {
     await exchange([['UNWATCH']]);
@@ -79,12 +81,24 @@ async function runWatched(program: Program, exchange: Exchange, record: Recorded
 }
 
 function commandsOf(form: Exclude<RedisForm, 'watch'>, program: Program): string[][] {
-  const commands = program.map(commandOf);
+  const commands = program.map(typedCommandOf);
   if (form === 'plain')
     return commands.length === 1 ? commands : [['MGET', ...program.map(({ key }) => key)]];
   if (form === 'multi') return [['MULTI'], ...commands, ['EXEC']];
   const keys = keysOf(program).slice(0, form === 'eval' ? undefined : 1);
-  return [['EVAL', SCRIPT, `${keys.length}`, ...keys, ...commands.map((words) => words.join(' '))]];
+  return [
+    spellingScript(program, keys) ?? [
+      'EVAL',
+      SCRIPT,
+      `${keys.length}`,
+      ...keys,
+      ...commands.map((words) => words.join(' ')),
+    ],
+  ];
+}
+
+function typedCommandOf(instruction: Instruction): string[] {
+  return spellingCommand(instruction) ?? commandOf(instruction);
 }
 
 export function commandOf(instruction: Instruction): string[] {
@@ -118,6 +132,7 @@ function itemsOf(reply: Reply, count: number): readonly Reply[] {
 
 function resultOf(reply: Reply): Result {
   if (reply.kind === 'bulk') return reply.bytes.toString();
+  if (reply.kind === 'array') return spelledBy(reply.items.map(resultOf).map(String));
   if (reply.kind === 'integer') return Number(reply.text);
   if (reply.kind === 'null' || reply.kind === 'simple') return '';
   throw new Error(`an instruction was answered with ${show(reply)}`);

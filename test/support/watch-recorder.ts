@@ -4,7 +4,6 @@ import { latin1, latin1Bytes } from '../../src/base/bytes.js';
 import type { KvError } from '../../src/base/errors.js';
 import { FROM_FRAME } from '../../src/base/origin.js';
 import { isCollection } from '../../src/collections/collection.js';
-import { ListEditor } from '../../src/collections/editors.js';
 import type { ServiceSession } from '../../src/service/session.js';
 import type {
   StateEvent,
@@ -14,6 +13,7 @@ import type {
   WatchSink,
 } from '../../src/service/watch/events.js';
 import type { Cluster } from './cluster.js';
+import { spelledIn } from './spelled-values.js';
 
 /** A key, or a prefix followed by `*`. */
 export type Pattern = string;
@@ -28,10 +28,10 @@ export function sessionAt(cluster: Cluster, node: string): ServiceSession {
   return service.open(service.newCaller(FROM_FRAME, 'watcher:1'));
 }
 
-/** Empty if the key is absent. A collection must be a list, whose elements are concatenated. */
+/** Empty if the key is absent. A collection gives the value that it spells. */
 export function valueText({ value }: Pick<StateEvent, 'value'>): string {
   if (value === undefined) return '';
-  return isCollection(value) ? new ListEditor(value).elements().join('') : latin1(value);
+  return isCollection(value) ? spelledIn(value) : latin1(value);
 }
 
 export class WatchRecorder implements WatchSink {

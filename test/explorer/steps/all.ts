@@ -4,7 +4,7 @@ import { change, join, onward } from './changes.js';
 import { redis, request, scan } from './clients.js';
 import { log, message, timer, turn } from './course.js';
 import { hold, pass, release, stall, wake } from './delays.js';
-import { bury, crash, damage, disk, fail, mend, power, start, unearth } from './failures.js';
+import { bury, crash, damage, disk, fail, harm, mend, power, start, unearth } from './failures.js';
 import { attempt, call, complete, late, reply, retry } from './library.js';
 import type { StepKind } from './step-kind.js';
 import { point, until } from './stories.js';
@@ -34,6 +34,7 @@ export const STEPS: readonly StepKind[] = [
   power,
   disk,
   damage,
+  harm,
   fail,
   mend,
   start,

@@ -130,6 +130,24 @@ export const damage: StepKind = {
   },
 };
 
+/** `harm a k lose 3`: a loses page 3 of its tree of k, or that page gets `damage`. Only plans of pages give it a weight. */
+export const harm: StepKind = {
+  name: 'harm',
+  weight: 0,
+  offer: damage.offer,
+  draw: (_world, { words }, random) => [
+    ...words,
+    random.below(2) === 0 ? 'damage' : 'lose',
+    String(random.below(100)),
+  ],
+  take(world, [name, key, how, page]) {
+    if (!world.site(name!).hasVote || !mayForget(world, name!)) return false;
+    if (!world.pageAudits.get(name!)!.harm(key!, Number(page), how as 'damage' | 'lose')) return false;
+    world.tell?.(`a page of ${key} at ${name} is ${how === 'lose' ? 'lost' : 'damaged'}`);
+    return true;
+  },
+};
+
 /** `fail a`: from now on a's disk takes nothing; what was on its way may be on it. */
 export const fail: StepKind = {
   name: 'fail',

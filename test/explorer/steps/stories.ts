@@ -2,10 +2,11 @@
 
 import { CHANGES } from '../../../src/service/forwarded-batch.js';
 import { FORWARD, OFFER } from '../../../src/transactions/forwarding/rpcs.js';
+import { isTombstone } from '../../../src/version/record.js';
 import { LENGTH_BYTES } from '../../../src/wire/frame.js';
 import { REPLICA_COMPARE, REPLICA_READ } from '../../../src/wire/message-type.js';
 import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
-import { keySlot } from '../holdings.js';
+import { keySlot, placeOf } from '../holdings.js';
 import type { World } from '../world.js';
 import { isWriteBack } from './course.js';
 import type { StepKind } from './step-kind.js';
@@ -31,6 +32,10 @@ const CONDITIONS: Readonly<Record<string, (world: World, ...words: string[]) => 
   alone: (world, node, key) => world.holdings.owners(key!).join() === node,
   voteless: (world, node, key) => !world.ownership.voters(keySlot(key!)).includes(node!),
   gone: (world, key) => world.holdings.isGone(key!),
+  deleted: (world, node, key) => {
+    const record = world.site(node!).disk.get(placeOf(key!));
+    return record !== undefined && isTombstone(record);
+  },
   locked: (world, key) => world.holdings.intents(key!) > 0,
   // A coordinator that is a replica stores its own intent at once.
   unlocked: (world, key) => world.holdings.intents(key!) <= 1,

@@ -63,7 +63,10 @@ const finish: StepKind = {
 export const TRANSACTION_STEPS: readonly StepKind[] = [transact, advance, finish];
 
 function drawProgram(world: World, random: SeededRandom): Program {
-  const isBank = random.below(3) === 0;
+  const { hasPages } = world.options;
+  // Single commands take the place of the plain requests.
+  if (hasPages && random.below(2) === 0) return drawUpdate(world.keys, world.newValue(), random).slice(-1);
+  const isBank = !hasPages && random.below(3) === 0;
   const keys = isBank ? ACCOUNTS : world.keys;
   if (random.below(3) === 0) return snapshotOf(drawKeys(keys, random));
   return isBank ? drawTransfer(keys, random) : drawUpdate(keys, world.newValue(), random);

@@ -10,6 +10,8 @@ import { isFailure, type Outcome, recordOf, type Step, type TransactionPort } fr
 
 /** A short TTL ends during the next transaction. */
 const TTL_MS_MAX = [100, 1500] as const;
+/** The choices in {@link TransactionClient.step} that need no transaction. */
+const SINGLE_STEPS = [0, 3, 4, 5] as const;
 /** The values of lists and ledgers are long, and differ at their ends. */
 const LONG_VALUE = /=[^\s,]{40,}?([^\s,]{30})(?=[,\]])/g;
 
@@ -38,7 +40,7 @@ export class TransactionClient {
   step(group: Group): Promise<Outcome> {
     const random = this.#random;
     const keys = shuffled(group.keys, random).slice(0, 2 + random.below(group.keys.length - 1));
-    const choice = random.below(10);
+    const choice = this.#port.methods.length === 0 ? pick(SINGLE_STEPS, random) : random.below(10);
     if (choice === 0) return this.#runAlone({ kind: 'get', key: keys[0]! });
     if (choice === 1) return this.#getMany(group, keys);
     if (choice === 2) return this.#transact('snapshot', keys.map(get));
@@ -91,7 +93,8 @@ export class TransactionClient {
   }
 
   #write({ kind }: Group, key: string, name: string): Step {
-    const choice = kind === 'list' ? 0 : this.#random.below(8);
+    const isGrowing = kind === 'list' || (kind === 'trees' && this.#random.below(8) > 0);
+    const choice = isGrowing ? 0 : this.#random.below(8);
     if (choice < 3) return { kind: 'append', key, value: markOf(name) };
     if (choice === 3) return { kind: 'delete', key };
     return {
@@ -112,7 +115,7 @@ export class TransactionClient {
   }
 
   #getMany(group: Group, keys: readonly string[]): Promise<Outcome> {
-    if (this.#port.getMany === undefined) return this.readAll(group);
+    if (this.#port.getMany === undefined || group.kind === 'trees') return this.readAll(group);
     return this.#record('mget', [], () => this.#port.getMany!(keys), !hasSingleKeyWrites(group));
   }
 

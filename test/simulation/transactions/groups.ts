@@ -1,4 +1,6 @@
 /** The keys that transactions use, in independent groups. The kind of a group says which operations its keys receive. */
+import { SPELLING_TYPES, spellingKey } from '../../support/spelled-values.js';
+import type { SimulationOptions } from '../options.js';
 
 export interface Group {
   /**
@@ -6,8 +8,9 @@ export interface Group {
    * - `lease`: each transaction overwrites both keys and lets one expire, so that MGET must return a snapshot too.
    * - `list`: appends only, by transactions and by atomic operations, so that a value shows all its writers.
    * - `mixed`: every kind of write, including blind writes, deletes and expiry.
+   * - `trees`: like `mixed`, on collections that spell their values. Most writes are appends, so that they grow.
    */
-  readonly kind: 'bank' | 'lease' | 'list' | 'mixed';
+  readonly kind: 'bank' | 'lease' | 'list' | 'mixed' | 'trees';
   readonly keys: readonly string[];
 }
 
@@ -22,6 +25,16 @@ export const GROUPS: readonly Group[] = [
   { kind: 'lease', keys: ['txLease0', 'txLease1'] },
 ];
 
+const TREE_GROUPS: readonly Group[] = [
+  { kind: 'trees', keys: [spellingKey('txC0', 'list'), spellingKey('txC1', 'list')] },
+  { kind: 'trees', keys: SPELLING_TYPES.map((type) => spellingKey('txD', type)) },
+];
+
+export function groupsOf({ transactions, pages }: SimulationOptions): readonly Group[] {
+  if (pages) return TREE_GROUPS;
+  return transactions ? GROUPS : [];
+}
+
 export function hasSingleKeyWrites({ kind }: Group): boolean {
-  return kind === 'list' || kind === 'mixed';
+  return kind === 'list' || kind === 'mixed' || kind === 'trees';
 }

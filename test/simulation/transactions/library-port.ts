@@ -68,11 +68,11 @@ async function perform(tx: Transaction, step: Step): Promise<Access[]> {
   return [{ kind: 'read', key, value }, ...writesOf(step)];
 }
 
-function expiryOf({ ttlMs }: { readonly ttlMs: number }): { ttlMs?: number } {
+export function expiryOf({ ttlMs }: { readonly ttlMs: number }): { ttlMs?: number } {
   return ttlMs === 0 ? {} : { ttlMs };
 }
 
-async function outcomeOf(running: Promise<Access[]>): Promise<Outcome> {
+export async function outcomeOf(running: Promise<Access[]>): Promise<Outcome> {
   try {
     return await running;
   } catch (error) {

@@ -24,6 +24,7 @@ export interface Method {
 export interface TransactionPort {
   /** For the transcript: the node or library that it talks to. */
   readonly where: string;
+  /** Empty if it can only run single steps. */
   readonly methods: readonly Method[];
   /** Runs one step as an ordinary request. */
   runAlone(step: Step): Promise<Outcome>;

@@ -1,5 +1,7 @@
 /** Transactions over the Redis protocol: MULTI, WATCH, and scripts that declare all their keys or only the first. */
+
 import type { Reply } from '../../clients/resp-reply.js';
+import { spelledBy, spellingCommand, spellingScript } from '../../support/spelled-values.js';
 import type { Access } from '../../support/transaction-history.js';
 import { itemsOf, numberOf, type RedisPort, textOf } from '../redis-port.js';
 import {
@@ -84,8 +86,9 @@ export class RedisTransactionPort implements TransactionPort {
   #script(steps: readonly Step[], declared: readonly Step[]): Promise<Outcome> {
     const keys = declared.map(({ key }) => key);
     const lines = steps.map((step) => commandOf(step).join(' '));
-    return this.#ask(['EVAL', SCRIPT, `${keys.length}`, ...keys, ...lines], (reply) =>
-      accessesOf(steps, itemsOf(reply)),
+    return this.#ask(
+      spellingScript(steps, keys) ?? ['EVAL', SCRIPT, `${keys.length}`, ...keys, ...lines],
+      (reply) => accessesOf(steps, itemsOf(reply)),
     );
   }
 
@@ -96,6 +99,10 @@ export class RedisTransactionPort implements TransactionPort {
 }
 
 function commandOf(step: Step): string[] {
+  return spellingCommand(step) ?? stringCommandOf(step);
+}
+
+function stringCommandOf(step: Step): string[] {
   switch (step.kind) {
     case 'get':
       return ['GET', step.key];
@@ -110,14 +117,19 @@ function commandOf(step: Step): string[] {
   }
 }
 
+function valueIn(reply: Reply): string {
+  if (reply.kind === 'array') return spelledBy(reply.items.map(textOf));
+  return reply.kind === 'null' ? '' : textOf(reply);
+}
+
 function accessesOf(steps: readonly Step[], replies: readonly Reply[]): Access[] {
   return steps.flatMap((step, i): Access[] => {
     const reply = replies[i]!;
     const { key } = step;
-    if (reply.kind === 'error') throw new Error(`${commandOf(step).join(' ')} failed alone: ${reply.text}`);
+    if (reply.kind === 'error') throw new Error(`${step.kind} ${key} failed alone: ${reply.text}`);
     switch (step.kind) {
       case 'get':
-        return [{ kind: 'read', key, value: reply.kind === 'null' ? '' : textOf(reply) }];
+        return [{ kind: 'read', key, value: valueIn(reply) }];
       case 'delete':
         return [{ kind: 'exists', key, isPresent: numberOf(reply) === 1 }, ...writesOf(step)];
       case 'set':

@@ -1,14 +1,19 @@
 /** The transaction clients of a run, a reader that looks for intents, and the final transactions through every node. */
+
+import { latin1 } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { parseCollection } from '../../../src/collections/parse.js';
 import { SCAN } from '../../../src/wire/message-type.js';
 import type { Answer, FrameClient } from '../../support/frame-client.js';
+import { valueText } from '../../support/watch-recorder.js';
 import { pick } from '../fault.js';
+import { LibraryCollectionPort } from '../pages/library-port.js';
 import { openLibrary, withPatience } from '../port.js';
 import { RedisPort } from '../redis-port.js';
 import type { Values } from '../values.js';
 import { drawBudget, type WorkloadContext } from '../workload.js';
 import { TransactionClient } from './client.js';
-import { GROUP_PREFIX, GROUPS, type Group } from './groups.js';
+import { GROUP_PREFIX, type Group, groupsOf } from './groups.js';
 import { LibraryTransactionPort } from './library-port.js';
 import { isFailure, type Outcome, type TransactionPort } from './port.js';
 import { RedisTransactionPort } from './redis-port.js';
@@ -25,11 +30,13 @@ export class TransactionWorkload {
   readonly #context: WorkloadContext;
   readonly #values: Values;
   readonly #random: SeededRandom;
+  readonly #groups: readonly Group[];
   readonly #clients: TransactionClient[] = [];
 
   constructor(context: WorkloadContext, values: Values) {
     this.#context = context;
     this.#values = values;
+    this.#groups = groupsOf(context.options);
     this.#random = new SeededRandom(context.options.seed + 19);
   }
 
@@ -53,7 +60,9 @@ export class TransactionWorkload {
     // Half of the runs crowd all clients into one group at a time.
     const isCrowded = random.below(2) === 0;
     const nextGroup = (): Group =>
-      isCrowded ? GROUPS[Math.floor(this.#now / 2500) % GROUPS.length]! : pick(GROUPS, random);
+      isCrowded
+        ? this.#groups[Math.floor(this.#now / 2500) % this.#groups.length]!
+        : pick(this.#groups, random);
     const clients = this.#clients.map(async (client) => {
       await this.#repeat(thinkMs, () => client.step(nextGroup()));
       await client.close();
@@ -63,7 +72,7 @@ export class TransactionWorkload {
 
   /** The round trips that {@link useEverywhere} may take, one after the other. */
   get finalRoundTrips(): number {
-    return this.#context.cluster.names.length * GROUPS.length * ROUND_TRIPS_PER_GROUP;
+    return this.#context.cluster.names.length * this.#groups.length * ROUND_TRIPS_PER_GROUP;
   }
 
   /**
@@ -73,7 +82,7 @@ export class TransactionWorkload {
   async useEverywhere(isTooLate: (problem: string) => boolean): Promise<void> {
     for (const node of this.#context.cluster.names) {
       const client = this.#client('last', this.#redisPort('last', node));
-      for (const group of GROUPS)
+      for (const group of this.#groups)
         for (const run of [() => client.readAll(group), () => client.update(group)])
           await this.#retry(run, (error) =>
             isTooLate(`${node} cannot use ${group.keys.join(', ')}: ${error}`),
@@ -91,17 +100,20 @@ export class TransactionWorkload {
 
   /** Reads values in the ways that bypass quorum reads: a page of a scan, and a read of one replica. */
   async #glimpse(): Promise<void> {
-    const { cluster, history } = this.#context;
+    const { cluster, history, options } = this.#context;
     const node = pick(cluster.names, this.#random);
-    const key = pick(pick(GROUPS, this.#random).keys, this.#random);
+    const key = pick(pick(this.#groups, this.#random).keys, this.#random);
     const prefix = Buffer.from(GROUP_PREFIX);
-    const page = await this.#ask(node, (client) => client.call(SCAN, { prefix, limit: 100, values: true }));
+    const scan = { prefix, limit: 100, values: true, ...(options.pages && { anyType: true }) };
+    const page = await this.#ask(node, (client) => client.call(SCAN, scan));
     history.count('scan with values', page, this.#now);
     for (const entry of page.kind === 'result' ? (page.body.entries as Uint8Array[][]) : []) {
-      const [listed, value] = [entry[0]!, entry[2]!].map((bytes) => Buffer.from(bytes).toString());
-      history.glimpses.push({ by: `a scan through ${node}`, key: listed!, value: value! });
+      const value = valueText({ value: entry[3] === undefined ? entry[2]! : parseCollection(entry[2]!) });
+      history.glimpses.push({ by: `a scan through ${node}`, key: latin1(entry[0]!), value });
     }
-    const read = await this.#ask(node, (client) => client.get(key, { quorum: 1 }));
+    const read = await this.#ask(node, (client) =>
+      client[options.pages ? 'getAny' : 'get'](key, { quorum: 1 }),
+    );
     if (read.kind === 'value')
       history.glimpses.push({ by: `a read with R = 1 through ${node}`, key, value: read.value });
   }
@@ -121,7 +133,10 @@ export class TransactionWorkload {
   async #libraryPort(host: string): Promise<TransactionPort> {
     const { cluster, options } = this.#context;
     const client = await openLibrary(cluster, this.#random, host);
-    return new LibraryTransactionPort(client, () => drawBudget(options, this.#random));
+    const timeoutMs = () => drawBudget(options, this.#random);
+    return options.pages
+      ? new LibraryCollectionPort(client, timeoutMs, this.#random)
+      : new LibraryTransactionPort(client, timeoutMs);
   }
 
   #client(name: string, port: TransactionPort): TransactionClient {

@@ -1,0 +1,34 @@
+/** The plan of an exploration of pages: a plan of transactions whose keys hold trees (`../support/spelled-values.ts`). */
+import { SeededRandom } from '../../src/base/seeded-random.js';
+import { pick } from '../simulation/fault.js';
+import { SPELLING_TYPES, spellingKey } from '../support/spelled-values.js';
+import type { GivenPlan, Plan } from './exploration.js';
+import { deadDelete, growing, laggingReplica } from './page-plots.js';
+import { transactStep } from './steps/transactions.js';
+import { playing, type Strategy, UNSCRIPTED } from './strategies.js';
+import { TRANSACTION_PLAYING, transactionPlanOf } from './transaction-plan.js';
+
+/** Keeps these choices independent of those of the underlying plans. */
+const SEED_OFFSET = 3;
+/** These clients know only strings. */
+const CLIENT_WEIGHTS = { request: 0, redis: 0, call: 0 };
+
+const PAGE_PLAYING: readonly Strategy[] = [
+  playing('lagging replica', laggingReplica, () => ({})),
+  playing('dead delete', deadDelete, () => ({})),
+];
+
+export function pagePlanOf(seed: number, given: GivenPlan = {}): Plan {
+  const random = new SeededRandom(seed + SEED_OFFSET);
+  const drawn = pick(pick([PAGE_PLAYING, TRANSACTION_PLAYING, UNSCRIPTED], random), random);
+  const plan = transactionPlanOf(seed, { strategy: drawn.name, ...given }, PAGE_PLAYING);
+  const keys = plan.world.keys.map((key, i) =>
+    spellingKey(key, i === 0 ? 'list' : pick(SPELLING_TYPES, random)),
+  );
+  return {
+    ...plan,
+    world: { ...plan.world, keys, hasPages: true },
+    weights: { ...plan.weights, ...CLIENT_WEIGHTS, harm: plan.weights.damage ?? 0.1 },
+    prelude: keys.flatMap((key) => [transactStep('a', 'plain', [growing(key, 'v0')]), 'finish 300']),
+  };
+}

@@ -1,0 +1,114 @@
+/** Scripts for the rules on pages that random runs rarely depend on. Each starts with one tree on three replicas, and a proxy. */
+import { pause } from '../../../src/ports/pause.js';
+import { PageFetcher } from '../../../src/replication/pages/fetcher.js';
+import { Replica } from '../../../src/replication/replica/replica.js';
+import { isProvisional } from '../../../src/version/record.js';
+import { BackupClient } from '../../support/backup-client.js';
+import { Cluster } from '../../support/cluster.js';
+import { PageAudit } from '../../support/page-audit.js';
+import { elementsOf } from '../../support/spelled-values.js';
+import { numberOf, RedisPort } from '../redis-port.js';
+import { type Finder, finder } from './finders.js';
+import { patch, undoAll } from './planted-bug.js';
+
+const KEY = 'tree';
+const LENGTH = 40;
+const SWEPT_MS = 15_000;
+
+interface Rig {
+  readonly cluster: Cluster;
+  /** Of replica `b`. */
+  readonly audit: PageAudit;
+  readonly port: RedisPort;
+}
+
+function scripted(script: (rig: Rig) => Promise<readonly string[]>, cacheBytes = 0): Finder {
+  return finder('script', async (seed) => {
+    const cluster = new Cluster({ seed, options: { pageBytes: 64, cacheBytes } });
+    cluster.add('proxy', { weight: 0 });
+    const problems: string[] = [];
+    const audit = new PageAudit('b', cluster.disk('b'), (problem) => problems.push(problem));
+    for (const name of cluster.names) await cluster.until(cluster.start(name));
+    await cluster.linked();
+    await cluster.settled();
+    const port = new RedisPort(cluster, cluster.random, 'client', 'proxy');
+    await cluster.until(port.command(['RPUSH', KEY, ...elementsOf('list', 'x'.repeat(LENGTH))]));
+    await cluster.run(SWEPT_MS);
+    if (audit.levelsMax === 0) return ['the list has no pages'];
+    return [...(await script({ cluster, audit, port })), ...problems];
+  });
+}
+
+/** No replica takes the pages of a push, which fails when its proposer loses its links. The fetches end after that. */
+export const refusedEverywhere = scripted(async ({ cluster, port }) => {
+  const { fetchBatch } = PageFetcher.prototype;
+  const restore = undoAll(
+    patch(Replica.prototype, { storePages: () => false }),
+    patch(PageFetcher.prototype, {
+      async fetchBatch(...args) {
+        await pause(cluster.clock, 6000);
+        return fetchBatch.apply(this, args);
+      },
+    }),
+  );
+  const pushing = port.command(['RPUSH', KEY, 'late']);
+  await cluster.run(300);
+  cluster.isolate('proxy');
+  for (const name of ['a', 'b', 'c']) cluster.network.reset('proxy', name);
+  const pushed = await cluster.until(pushing).finally(restore);
+  cluster.heal();
+  if (!('code' in pushed && pushed.definite))
+    return [`the push did not fail definitely: ${JSON.stringify(pushed)}`];
+  await cluster.run(SWEPT_MS);
+  const length = await cluster.until(port.command(['LLEN', KEY]));
+  if ('code' in length) return [length.message];
+  return numberOf(length) === LENGTH ? [] : ['a push that failed definitely has taken effect'];
+}, 1024 * 1024);
+
+export const deletedDuringBackup = scripted(async ({ cluster, port }) => {
+  const backup = await new BackupClient(cluster, 'a').begin();
+  await cluster.until(port.command(['DEL', KEY]));
+  await cluster.run(SWEPT_MS);
+  return backup.read().then(
+    (content) => (content.has(KEY) ? [] : ['the backup lacks the list']),
+    (error: Error) => [`the backup failed: ${error.message}`],
+  );
+});
+
+/** The second flip restores the record, and so shows whether its pages were kept. */
+export const sweptWhileCorrupt = scripted(async ({ cluster }) => {
+  cluster.isolate('b');
+  for (let flips = 0; flips < 2; flips++) {
+    cluster.disk('b').corrupt(cluster.engineKey(KEY), 0);
+    await cluster.restart('b');
+    await cluster.run(SWEPT_MS);
+  }
+  return [];
+});
+
+export const crashedBeforeSweep = scripted(async ({ cluster, port, audit }) => {
+  await cluster.until(port.command(['DEL', KEY]));
+  await cluster.run(100);
+  await cluster.restart('b');
+  await cluster.run(SWEPT_MS);
+  return audit.findLeaks();
+});
+
+export const pageLostWithPower = scripted(async ({ cluster, audit }) => {
+  cluster.losePower('b');
+  audit.harm(KEY, -1, 'lose');
+  await cluster.restart('b');
+  await cluster.eventually(() => !cluster.losses.has('b'));
+  return audit.findIncomplete();
+});
+
+/** A replica is cut off while it holds an intent. */
+export const sweptWhileLocked = scripted(async ({ cluster, port }) => {
+  for (const words of [['MULTI'], ['RPUSH', KEY, 'x'], ['SET', 'other', 'x'], ['EXEC']])
+    void port.command(words);
+  const isLocked = () => isProvisional(cluster.storedBytes('b', KEY)!);
+  await cluster.clock.runUntil(cluster.clock.monotonicMs() + 1000, isLocked);
+  cluster.isolate('b');
+  await cluster.run(SWEPT_MS);
+  return isLocked() ? [] : ['b holds no intent'];
+});
