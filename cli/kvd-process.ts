@@ -33,7 +33,7 @@ const serve: Serve = async (options) =>
 /** Tests shrink the pages, so that a few elements make a deep tree. */
 function testPageBytes(): number | undefined {
   const bytes = Number(process.env.QUORAL_TEST_PAGE_BYTES);
-  return Number.isInteger(bytes) && bytes >= 16 && bytes <= 2048 ? bytes : undefined;
+  return Number.isInteger(bytes) && bytes >= 4 && bytes <= 2048 ? bytes : undefined;
 }
 
 function queries(access: Access): DevQueries {

@@ -156,12 +156,19 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
     await checkRandomChoices(t, pair.quoral);
   });
 
+  const paged = await startWithTinyPages(t);
+
+  await t.test('options, errors and random choices with tiny pages', async (t) => {
+    await compareCases(t, await open(t, 3, paged), [...EXAMPLE_CASES, ...OPTION_CASES], 'plain');
+    await checkRandomChoices(t, (await open(t, 2, paged)).quoral);
+  });
+
   for (const seed of SEEDS)
     await t.test(`random commands on large collections (QUORAL_DIFFERENTIAL_SEED=${seed})`, async (t) => {
       const random = new SeededRandom(seed);
       const used = new Set<string>();
-      for (const protocol of PROTOCOLS) {
-        const pair = await open(t, protocol);
+      for (const [protocol, address] of [[2], [3], [3, paged]] as const) {
+        const pair = await open(t, protocol, address);
         const steps = pair.stepsOf(fillingCommands(random), 'plain');
         for (let i = 1; i <= GROUPS_PER_SEED / PROTOCOLS.length; i++) {
           const commands = Array.from({ length: 1 + random.below(5) }, () => randomCommand(random));
@@ -169,7 +176,11 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
           steps.push(...pair.stepsOf(commands, pick(random, ['plain', 'plain', 'multi', 'multi', 'script'])));
           if (i % 100 === 0) steps.push(dumpOf(ALL_KEYS));
         }
-        t.strictSame((await pair.differences(steps)).slice(0, 3), [], `RESP${protocol}`);
+        t.strictSame(
+          (await pair.differences(steps)).slice(0, 3),
+          [],
+          address === paged ? 'tiny pages' : `RESP${protocol}`,
+        );
       }
       t.strictSame(
         NAMES.filter((name) => !used.has(name)),
@@ -178,6 +189,16 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
       );
     });
 });
+
+/** @returns the address of a node on which even the fixtures are trees. */
+async function startWithTinyPages(t: Test): Promise<string> {
+  const cluster = await RealCluster.empty(t);
+  const node = await cluster.add({ name: 'n1', options: NODE_OPTIONS });
+  node.start('as before', { QUORAL_FOUNDER_WAIT: '0', QUORAL_TEST_PAGE_BYTES: '4' });
+  await node.serves();
+  await cluster.agree();
+  return node.address;
+}
 
 /** All but the tips. Of a key specification's flags, only whether the key is written: Quoral has its own access rules. */
 async function commandInfo(client: RespClient): Promise<string[]> {

@@ -81,9 +81,8 @@ export abstract class Node<Item extends object = object> {
     else this.slots.splice(index, removed, ...added);
   }
 
-  /** The page has its own memory, so a cache that keeps it keeps nothing else. */
   encode(): Uint8Array {
-    const page = Buffer.allocUnsafeSlow(this.length);
+    const page = Buffer.allocUnsafe(this.length);
     page[0] = this.height;
     this.writeItems(page, HEIGHT_BYTES);
     return plain(page);

@@ -24,6 +24,8 @@ export class TreeEntries implements SectionEditor {
   #top: Node;
   /** Marks the nodes that this editor has copied since it was sealed. */
   #owner: object | undefined;
+  /** Until the next edit. Many commands read an entry and then write it. */
+  #lastSearch: { readonly key: string; readonly path: Path<Leaf> } | undefined;
 
   constructor(top: Node, shape: SectionShape, reader: NodeReader) {
     this.#top = top;
@@ -145,7 +147,10 @@ export class TreeEntries implements SectionEditor {
   }
 
   #search(key: string): Path<Leaf> {
-    return this.#require(pathToKey(this.#reader, this.#top, key));
+    spendOnCopy(key.length);
+    if (this.#lastSearch?.key !== key)
+      this.#lastSearch = { key, path: this.#require(pathToKey(this.#reader, this.#top, key)) };
+    return this.#lastSearch.path;
   }
 
   #require<T>(found: T | undefined): T {
@@ -156,6 +161,7 @@ export class TreeEntries implements SectionEditor {
   /** Edits the node at the end of the path, and then each of its ancestors. */
   #splice(path: Path, removed: number, added?: Entry): void {
     if (added !== undefined) requireEntrySize(added);
+    this.#lastSearch = undefined;
     const { pageBytes } = this.#reader.source;
     const rule = {
       pageBytes,

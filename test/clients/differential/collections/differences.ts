@@ -3,7 +3,7 @@
  *
  * These differences are avoided instead, because the replies have nothing in common:
  *
- * - HSCAN, SSCAN and ZSCAN return everything at once. The tests pass a COUNT at which Redis does the same.
+ * - HSCAN, SSCAN and ZSCAN return up to 8 MiB at once. The tests pass a COUNT at which Redis does the same.
  * - Ranges by member are unspecified unless all scores are equal.
  * - HINCRBYFLOAT adds decimal numbers, as INCRBYFLOAT does. The tests add numbers that are exact in binary too.
  * - LPOS refuses the rank −2^63, whose negation overflows in Redis 7.0.
