@@ -175,6 +175,9 @@ export class Job<R> {
     this.lacksPages = false;
     try {
       this.deadline.check();
+      // In the same event-loop turn the next run would be postponed, and would lose these pages each time.
+      if (this.isHeavy)
+        await new Promise<void>((resolve) => this.#work.wait(new Ticket('transaction'), resolve));
       await this.deadline.wait(this.pages.load());
       return true;
     } catch (error) {

@@ -156,11 +156,13 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
     await checkRandomChoices(t, pair.quoral);
   });
 
-  const paged = await startWithTinyPages(t);
+  const tiny = await startWithTinyPages(t);
+  const paged = tiny.addresses[0]!;
 
   await t.test('options, errors and random choices with tiny pages', async (t) => {
     await compareCases(t, await open(t, 3, paged), [...EXAMPLE_CASES, ...OPTION_CASES], 'plain');
     await checkRandomChoices(t, (await open(t, 2, paged)).quoral);
+    t.matchStrict(JSON.stringify(await tiny.status('n1')), /"pages":\{"written":\d{4}/, 'they were trees');
   });
 
   for (const seed of SEEDS)
@@ -190,14 +192,14 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
     });
 });
 
-/** @returns the address of a node on which even the fixtures are trees. */
-async function startWithTinyPages(t: Test): Promise<string> {
+/** One node, on which even the fixtures are trees. */
+async function startWithTinyPages(t: Test): Promise<RealCluster> {
   const cluster = await RealCluster.empty(t);
   const node = await cluster.add({ name: 'n1', options: NODE_OPTIONS });
   node.start('as before', { QUORAL_FOUNDER_WAIT: '0', QUORAL_TEST_PAGE_BYTES: '4' });
   await node.serves();
   await cluster.agree();
-  return node.address;
+  return cluster;
 }
 
 /** All but the tips. Of a key specification's flags, only whether the key is written: Quoral has its own access rules. */

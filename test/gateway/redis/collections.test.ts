@@ -137,7 +137,7 @@ t.test('costs that the size of a collection does not bound', async (t) => {
       '["a"]',
     ]);
     t.matchStrict(await client.lines(`ZUNION 5000${many('z')}`, `ZINTERSTORE d 5000${many('z')}`, 'TYPE d'), [
-      TOO_MUCH,
+      /^-ERR the command reads more than 33554432 bytes/,
       TOO_MUCH,
       '+set',
     ]);
