@@ -1,6 +1,7 @@
 /**
  * Decides where a write runs. While several coordinators contend for a key, each forwards its writes to the key's first live replica, where
  * they share one queue. The writes that wait for a key travel as one batch, and one batch per key is in flight at a time.
+ * A node also forwards single commands on a paged collection whose pages it would have to fetch.
  *
  * Writes with an id are never forwarded: the client library sends them to the first replica itself, at once or after a redirect.
  */

@@ -74,13 +74,13 @@ export class PacedReads {
     const runIn = (scope: PageScope) => () =>
       run({ ...found, value: bindValue(found.value!, scope.source(latin1Bytes(name))) });
     const ticket = new Ticket('read');
+    const loadAndRun = () =>
+      memory.run(() => pages.using((scope) => scope.run(() => this.#work.run(runIn(scope), ticket))));
+    if (prefetched !== undefined) return prefetched.then(loadAndRun);
     const first = pages.open();
     const outcome = this.#attempt(ticket, memory, runIn(first));
     first.close();
-    if (outcome !== POSTPONED) return outcome;
-    const finish = () =>
-      memory.run(() => pages.using((scope) => scope.run(() => this.#work.run(runIn(scope), ticket))));
-    return prefetched?.then(finish) ?? finish();
+    return outcome === POSTPONED ? loadAndRun() : outcome;
   }
 
   /** {@link applyToTree} for a result that may be discarded. Undefined unless the operation is small and succeeds. */

@@ -34,7 +34,7 @@ const TIMEOUT_ROUND_TRIPS = 2;
 
 const pageName = s.where(s.bytes, ({ length }) => length === PAGE_NAME_BYTES);
 
-const PAGES_PREFETCH = peerRpc('PAGES_PREFETCH', 0x7d, {
+export const PAGES_PREFETCH = peerRpc('PAGES_PREFETCH', 0x7d, {
   request: s.map({ key: s.bytes, operation: s.opaqueMap }),
   reply: s.map({ pages: s.array(s.tuple(pageName, s.bytes)) }),
   level: PAGES_LEVEL,

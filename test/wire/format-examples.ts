@@ -47,6 +47,7 @@ import type { Slot } from '../../src/ring/slot.js';
 import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
 import { CHANGES } from '../../src/service/forwarded-batch.js';
+import { PAGES_PREFETCH } from '../../src/service/page-prefetch.js';
 import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
 import { SCRIPTS } from '../../src/service/scripts/shared-scripts.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
@@ -439,6 +440,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     writeReplicaPages(outbox, { key: () => KEY }, [{ name: pageName(0, 9, bytes, HASH_LO), bytes }]);
   },
   PAGES_FETCH: map(PAGES_FETCH.type, { key: Buffer.from('k'), refs: [[Buffer.alloc(12), 3, 0]] }),
+  PAGES_PREFETCH: map(PAGES_PREFETCH.type, { key: Buffer.from('k'), operation: {} }),
   PAGES_PIN: map(PAGES_PIN.type, { key: Buffer.from('k'), root: Buffer.of(1) }),
   REPLICA_COMPARE: (outbox) => {
     const named = new VersionList();

@@ -124,6 +124,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   REPLICA_COMPARE: 0x54,
   PAGES_FETCH: 0x4d,
   PAGES_PIN: 0x4e,
+  PAGES_PREFETCH: 0x7d,
   REPLICA_PAGES: 0x4f,
   REPLICA_LIST: 0x56,
   READ_SAME: 0x58,

@@ -35,13 +35,12 @@ export class BatchPages {
     const isAlone = this.#hasFailed || missing.length === 1;
     const error = await this.#tryLoad(isAlone ? missing.slice(0, 1) : missing);
     if (error === undefined) return 'run';
-    this.#hasFailed = true;
     const { time, node } = this.#incompleteBase;
     if (error instanceof PagesGone && compareVersions(base.time, base.node, time, node) !== 0) {
       this.#incompleteBase = base;
-      this.#hasFailed = false;
       return 'prepare';
     }
+    this.#hasFailed = true;
     return isAlone ? error : 'run';
   }
 
