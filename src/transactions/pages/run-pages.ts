@@ -2,7 +2,9 @@
  * Loads the pages that a transaction's runs lack, and keeps them until a run lacks none. Other requests may be waiting for that
  * memory, so release them before any wait for a key.
  */
+
 import { latin1Bytes } from '../../base/bytes.js';
+import { assert } from '../../base/errors.js';
 import { allOf } from '../../base/key-window.js';
 import type { PageSource, PagesMissing } from '../../collections/tree/page-source.js';
 import type { PageLoader } from '../../replication/pages/page-loader.js';
@@ -45,6 +47,7 @@ export class RunPages {
   }
 
   onMissing({ source, refs }: PagesMissing): void {
+    assert(refs.length > 0, 'a missing page voids the run');
     const { missing } = this.#open!.keys.get(source.keyId)!;
     const before = missing.size;
     for (const ref of refs) missing.set(ref.name, ref);

@@ -16,21 +16,22 @@ t.test('whole reads report its size, and load nothing', async (t) => {
   const sent = await trafficOf(async () => {
     await t.rejects(client.getAny(key), { code: 'TOO_LARGE' });
     await t.rejects(first(client.scan({ values: true })), { code: 'WRONG_TYPE' });
-    t.match(await first(client.scan(options)), omitted);
-    t.match(await first(client.list(options)), omitted);
-    t.match(await first(client.watch(key)), omitted);
-    t.match(await cluster.client('a').call(SCAN, options), { code: 'TOO_LARGE' }, 'an older client');
+    t.matchStrict(await first(client.scan(options)), omitted);
+    t.matchStrict(await first(client.list(options)), omitted);
+    t.matchStrict(await first(client.watch(key)), omitted);
+    t.matchStrict(await cluster.client('a').call(SCAN, options), { code: 'TOO_LARGE' }, 'an older client');
     t.equal(await a.ask('OBJECT', 'ENCODING', key), '"hashtable"');
     t.notMatch(await a.ask('MGET', key), /^-/);
-    t.match(await a.ask('RENAME', key, 'other'), /^-.*12582912/);
+    t.matchStrict(await a.ask('RENAME', key, 'other'), /^-.*12582912/);
   });
   t.ok(sent < 200_000, `${sent} bytes`);
 });
 
 t.test('so does HTTP', async (t) => {
-  const omitted = '"type":"hash","isTooLarge":true';
-  t.match((await http.ask(`GET /v1/kv/${key}`)).text, 'TOO_LARGE');
-  for (const path of ['kv', 'keys']) t.match((await http.ask(`GET /v1/${path}?values=true`)).text, omitted);
+  const omitted = /"type":"hash","isTooLarge":true/;
+  t.matchStrict((await http.ask(`GET /v1/kv/${key}`)).text, /TOO_LARGE/);
+  for (const path of ['kv', 'keys'])
+    t.matchStrict((await http.ask(`GET /v1/${path}?values=true`)).text, omitted);
   const firstEvent = async () => {
     const { body } = await http.gateway('a').onRequest({
       method: 'GET',
@@ -43,7 +44,7 @@ t.test('so does HTTP', async (t) => {
     for await (const chunk of body) if (String(chunk).includes('data:')) return String(chunk);
     return '';
   };
-  t.match(await cluster.until(firstEvent()), omitted);
+  t.matchStrict(await cluster.until(firstEvent()), omitted);
 });
 
 t.test('a transaction pays only for the pages that it touches', async (t) => {

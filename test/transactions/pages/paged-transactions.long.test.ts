@@ -3,6 +3,7 @@
 import t from 'tap';
 import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.js';
 import { PageFetcher } from '../../../src/replication/pages/fetcher.js';
+import { PageLoader } from '../../../src/replication/pages/page-loader.js';
 import { Attempt } from '../../../src/transactions/sharing/attempt.js';
 import { Steps } from '../../../src/transactions/steps.js';
 import { isProvisional } from '../../../src/version/record.js';
@@ -55,7 +56,7 @@ t.test('a MULTI loads each level of the tree once', async (t) => {
     () => a.run('EXEC'),
   );
   t.ok(loads > 0 && loads <= 3, `${loads} loads`);
-  t.same([await b.run('HGET', key, 'f980'), await b.run('GET', 'counter')], ['"981"', '"1"']);
+  t.strictSame([await b.run('HGET', key, 'f980'), await b.run('GET', 'counter')], ['"981"', '"1"']);
 });
 
 t.test('the traffic of a transaction hardly depends on the size of its collections', async (t) => {
@@ -82,8 +83,8 @@ t.test('shared and forwarded transactions move each element once, among plain pu
     await ask('RPUSH', pushed, 'y');
   });
   await cluster.until(Promise.all(moving));
-  t.same((await b.run('LRANGE', to, '0', '-1')).match(/\d+/g), numbers(400));
-  t.same([await b.run('LINDEX', from, '0'), await b.run('LLEN', pushed)], ['"400"', ':840']);
+  t.strictSame((await b.run('LRANGE', to, '0', '-1')).match(/\d+/g), numbers(400));
+  t.strictSame([await b.run('LINDEX', from, '0'), await b.run('LLEN', pushed)], ['"400"', ':840']);
   t.ok(cluster.names.some((name) => countersOn(cluster, name).forwarded > 0));
 });
 
@@ -97,7 +98,7 @@ t.test('the participants of a shared attempt load their pages together', async (
   const replies = await beforeLoads(count, () =>
     cluster.until(Promise.all(clients.map(({ ask }, i) => ask(...words, `f${i * 50}`)))),
   );
-  t.same(
+  t.strictSame(
     replies,
     clients.map((_, i) => `:${i * 50 + 1}`),
   );
@@ -119,7 +120,7 @@ t.test('a lock right behind a write keeps the pages of that write', async (t) =>
     }),
   );
   t.equal(await b.run('LMOVE', key, await newKey(), 'LEFT', 'LEFT'), '"0"');
-  t.same((await a.run('LRANGE', key, '-4', '-1')).match(/\w+/g), ['399', 'new', 'new', 'new']);
+  t.strictSame((await a.run('LRANGE', key, '-4', '-1')).match(/\w+/g), ['399', 'new', 'new', 'new']);
 });
 
 t.test('a transaction starts over if its pages are gone, but not for ever', async (t) => {
@@ -139,9 +140,24 @@ t.test('a transaction starts over if its pages are gone, but not for ever', asyn
     ] as const) {
       const words = script(`return redis.call('HGET', KEYS[1], 'f7')`, await hash(200), ...others);
       failures = count;
-      t.match(await a.run(command!, ...words.slice(1)), reply);
+      t.matchStrict(await a.run(command!, ...words.slice(1)), reply);
       failures = 0;
     }
+});
+
+t.test('long scripts that take turns finish, although the cache keeps none of their pages', async (t) => {
+  const rig = await pagedCluster(256, { workLimits: { turnSteps: 10_000 } });
+  const source = `for i = 1, 100000 do end return redis.call('HGET', KEYS[1], 'f7')`;
+  const calls = [];
+  for (const command of ['EVAL', 'EVAL_RO', 'EVAL', 'EVAL_RO', 'EVAL', 'EVAL_RO']) {
+    const [key, { ask }] = [await rig.hash(600), await rig.connect('a')];
+    calls.push(() => ask(command, source, '1', key));
+  }
+  t.teardown(patch(PageLoader.prototype, { get: () => undefined }));
+  t.strictSame(
+    await rig.cluster.until(Promise.all(calls.map((call) => call()))),
+    calls.map(() => '"7"'),
+  );
 });
 
 t.test('the library previews and commits commands', async (t) => {
@@ -149,7 +165,7 @@ t.test('the library previews and commits commands', async (t) => {
   await cluster.until(
     client.transaction(async (tx) => tx.set('sum', String(await tx.hashIncrement(key, 'f9', 1)))),
   );
-  t.same([await b.run('HGET', key, 'f9'), await b.run('GET', 'sum')], ['"10"', '"10"']);
+  t.strictSame([await b.run('HGET', key, 'f9'), await b.run('GET', 'sum')], ['"10"', '"10"']);
   await cluster.until(client.close());
 });
 
@@ -161,13 +177,13 @@ t.test('COPY, RENAME and MOVE give the destination pages of its own', async (t) 
     ),
     ':1',
   );
-  t.same(
+  t.strictSame(
     [await a.run('RENAME', 'copy', 'renamed'), await a.run('MOVE', 'renamed', '1'), await a.run('DEL', key)],
     ['+OK', ':1', ':1'],
   );
   const c = await connect('c');
   await c.run('SELECT', '1');
-  t.same((await c.run('LRANGE', 'renamed', '0', '-1')).match(/\d+/g), numbers(501));
+  t.strictSame((await c.run('LRANGE', 'renamed', '0', '-1')).match(/\d+/g), numbers(501));
 });
 
 for (const [when, stall, moved] of [
@@ -182,8 +198,8 @@ for (const [when, stall, moved] of [
     t.ok(isProvisional(cluster.storedBytes('b', from)!));
     cluster.crash('a');
     await cluster.run(3000);
-    t.same((await b.run('LRANGE', from, '0', '-1')).match(/\d+/g), numbers(501 - moved));
-    t.same((await b.run('LRANGE', to, '0', '-1')).match(/\d+/g), numbers(500 + moved));
+    t.strictSame((await b.run('LRANGE', from, '0', '-1')).match(/\d+/g), numbers(501 - moved));
+    t.strictSame((await b.run('LRANGE', to, '0', '-1')).match(/\d+/g), numbers(500 + moved));
     await cluster.until(cluster.start('a'));
     await cluster.linked();
   });

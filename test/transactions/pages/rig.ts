@@ -7,7 +7,7 @@ import { loadKeyHasher } from '../../../src/ring/hash.js';
 import { RunPages } from '../../../src/transactions/pages/run-pages.js';
 import { show } from '../../clients/resp-reply.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
-import { addressOf, Cluster } from '../../support/cluster.js';
+import { addressOf, Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 import { bytes, sessionOn } from '../rig.js';
 
@@ -20,8 +20,8 @@ export async function first<T>(items: AsyncIterable<T>): Promise<T | undefined> 
   return undefined;
 }
 
-export async function pagedCluster(pageBytes: number) {
-  const cluster = await Cluster.formed({ nodes: [...'abcd'], options: { pageBytes } });
+export async function pagedCluster(pageBytes: number, options?: ClusterOptions['options']) {
+  const cluster = await Cluster.formed({ nodes: [...'abcd'], options: { ...options, pageBytes } });
   let keys = 0;
 
   async function connect(node: string) {

@@ -13,6 +13,7 @@ const http = new HttpRig(cluster);
 const client = library();
 const SIZE = 150;
 const contents = { type: 'list', value: numbers(SIZE) };
+const ELEMENTS = new RegExp(`\\["${contents.value.join('","')}"]`);
 
 const { fetch } = PageFetcher.prototype;
 let [fetches, failures] = [0, 0];
@@ -37,7 +38,7 @@ t.test('the library', async (t) => {
   for (const [name, read] of Object.entries(routes)) {
     const key = await list(SIZE);
     t.ok(holdsRoot(cluster.storedBytes('b', key)!));
-    t.same((await cluster.until(read(key)))?.contents, contents, name);
+    t.strictSame((await cluster.until(read(key)))?.contents, contents, name);
   }
 });
 
@@ -52,7 +53,7 @@ t.test('HTTP, although the first pages that it asks for are gone', async (t) => 
     const key = await list(SIZE);
     failures = 1;
     const { text } = await http.ask(line!.replace('KEY', key), { body: body.replace('KEY', key) });
-    t.match(text, JSON.stringify(contents.value), line!);
+    t.matchStrict(text, ELEMENTS, line!);
   }
   failures = 0;
 });
@@ -60,7 +61,7 @@ t.test('HTTP, although the first pages that it asks for are gone', async (t) => 
 t.test('scans and listings of another database', async (t) => {
   await b.run('MOVE', await list(SIZE), '3');
   for (const path of ['kv', 'keys'])
-    t.match((await http.ask(`GET /v1/${path}?db=3&values=true`)).text, JSON.stringify(contents.value));
+    t.matchStrict((await http.ask(`GET /v1/${path}?db=3&values=true`)).text, ELEMENTS);
 });
 
 t.test('a watch follows the changes, and outlasts pages that are gone', async (t) => {
@@ -80,7 +81,7 @@ t.test('requests that return no elements load no page', async (t) => {
   const recorder = new WatchRecorder(sessionOn(cluster, 'a'), key, { values: false });
   await cluster.eventually(() => recorder.isSynced);
   for (const line of ['GET /v1/kv', `GET /v1/keys?prefix=${key}`])
-    t.match((await http.ask(line)).text, `"key":"${key}","type":"list"`);
+    t.matchStrict((await http.ask(line)).text, new RegExp(`"key":"${key}","type":"list"`));
   for (const line of ['MGET KEY', 'MGET KEY x', 'EXISTS KEY x', 'TYPE KEY', 'MEMORY USAGE KEY'])
     t.notMatch(await a.run(...line.replace('KEY', key).split(' ')), /^-/);
   t.equal((await http.ask(`DELETE /v1/kv/${key}`, { headers: { 'if-none-match': '"other"' } })).status, 204);
