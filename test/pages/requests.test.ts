@@ -118,6 +118,7 @@ t.test('on one node', async (t) => {
       const reads = ['f0', 'f150', 'f99'].map((field) => `HGET ${mode} ${field}`);
       const replies = await reader.run(`HLEN ${mode}`, ...reads, `GET ${mode}`, `SET ${mode} later`);
       t.matchStrict(replies, [':300', '"old"', '"new"', '"new"', /^-WRONGTYPE/, '+OK']);
+      t.strictSame(await reader.run(`GET ${mode}`), ['"later"'], 'the write waited for the reads');
     });
 
   await t.test("the library's reads do too", async (t) => {
