@@ -2,6 +2,7 @@
 import { databaseOf, storedLengthProblem } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { COLLECTION_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import type { Origin } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { copyValue, isCollection } from '../../collections/collection.js';
 import { TreeBuilder } from '../../collections/tree/builder.js';
@@ -9,21 +10,38 @@ import { requireFeature } from '../../membership/availability.js';
 import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { pairOf, SET } from '../../ops/keys.js';
+import type { Operation } from '../../ops/table.js';
+import type { Responder } from '../../replication/peer.js';
 import { PromiseResponder } from '../../replication/promise-responder.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import type { Payer } from '../../scheduling/memory/account.js';
 import type { Version } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
 import { PARTS_BODY, type PartsBody, type RestorePosition } from '../../wire/parts-messages.js';
 import { parse } from '../../wire/schema.js';
+import type { CallerAccess } from '../access/caller-access.js';
 import { READ, WRITE } from '../access/key-access.js';
 import * as permissions from '../access/permission.js';
 import { PinnedCollection, sourceOf } from '../cluster/pinned-collection.js';
+import type { Executed } from '../executor.js';
 import { type RestoreBackend, RestoreSteps } from '../restore/restore-steps.js';
-import type { ServiceSession } from '../session.js';
 import type { Transfer, TransferTable } from './transfer-table.js';
 import { Upload } from './upload.js';
 
 export interface TransferBackend extends RestoreBackend {
   readonly transfers: TransferTable;
+}
+
+/** The caller's session, in database 0. */
+interface TransferSession extends Payer {
+  readonly origin: Origin;
+  readonly access: CallerAccess;
+  get(key: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number): void;
+  execute(
+    key: Uint8Array,
+    operation: Operation,
+    options: { wantsVersion: boolean; timeoutMs: number },
+  ): Promise<Executed>;
 }
 
 type Step<Name> = Extract<PartsBody, { step: Name }>;
@@ -36,10 +54,10 @@ const COMMIT_MS = REQUEST_TIMEOUT_MS_MAX / 2;
 export class TransferSteps {
   readonly #backend: TransferBackend;
   readonly #table: TransferTable;
-  readonly #session: ServiceSession;
+  readonly #session: TransferSession;
   readonly #restores: RestoreSteps;
 
-  constructor(backend: TransferBackend, session: ServiceSession) {
+  constructor(backend: TransferBackend, session: TransferSession) {
     this.#backend = backend;
     this.#table = backend.transfers;
     this.#session = session;
