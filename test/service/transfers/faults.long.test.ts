@@ -43,7 +43,10 @@ t.test('an idle upload keeps its pages, and is invisible until it commits', asyn
   const rig = await Rig.start();
   await upload(rig, async () => {
     await rig.kv.set('k', 'meanwhile');
+    const pages = rig.pages('b');
     await pause(rig.cluster.clock, LONG_MS);
+    // The commit alone proves nothing, because the caches would supply freed pages.
+    t.ok(pages > 0 && rig.pages('b') === pages);
     t.equal(await rig.kv.get('k'), 'meanwhile');
   });
   t.strictSame(await rig.read('k'), HASH);
