@@ -3,7 +3,8 @@
  * never stores a record.
  *
  * A hot key gets new roots faster than a paced copy could follow. Their new pages arrive with them, so each is only
- * compared with its predecessor, and the newest is complete as soon as the first one is.
+ * compared with its predecessor, and the newest is complete as soon as the first one is. If that chain breaks,
+ * as it does while inner pages are missing, a second and shorter copy follows.
  */
 import { copyBytes, equalBytes } from '../../base/bytes.js';
 import { requireKvError } from '../../base/errors.js';
@@ -26,8 +27,8 @@ const KEYS_MAX = 4096;
 const JOBS_MAX = 512;
 const KEY_JOBS_MAX = 16;
 const REFUSED_JOBS_MAX = 64;
-/** During a catch-up the held tree is probably far behind, so the comparison with it ends early. */
-const LAGGING_PAGES_MAX = 256;
+/** The comparison with a distant tree takes milliseconds, so after a refusal it ends early for a while. */
+const LAGGING_PAGES_MAX = 16;
 /** What a key may store on an exhausted node: the pages of one write, such as the release of an intent. */
 const OVERDRAFT_BYTES = FRAME_BYTES_MAX;
 
@@ -88,15 +89,16 @@ export class TreeCompletion implements TreeCopies {
   admits(key: KeyRef, root: Uint8Array, extendsHeld: (pagesMax?: number) => boolean): boolean {
     const copies = this.#keys.size === 0 ? undefined : this.#keys.get(key.id());
     if (copies === undefined) return extendsHeld();
-    const { copied, successor } = copies;
+    const { copied } = copies;
     if (copies.isComplete(root)) {
       // Another copy may be newer, and stays for the next write.
       if (copied === undefined || equalBytes(copied, root)) copies.onStored();
       return true;
     }
+    const pagesMax = copies.isLagging ? LAGGING_PAGES_MAX : undefined;
     const isComplete =
-      extendsHeld(successor === undefined ? undefined : LAGGING_PAGES_MAX) ||
-      (copied !== undefined && this.#extends(key, root, copied));
+      extendsHeld(pagesMax) ||
+      (copied !== undefined && hasAddedPages(this.#options.pages, key, { root, base: copied, pagesMax }));
     if (isComplete) copies.onStored();
     return isComplete;
   }
@@ -106,12 +108,19 @@ export class TreeCompletion implements TreeCopies {
     if (copies === undefined) return;
     const root = copyBytes(given);
     const { successor } = copies;
+    copies.isLagging = true;
     if (successor === undefined) {
       if (this.#refusedJobs < REFUSED_JOBS_MAX) void this.#catchUp(copies, { root, from, isWanted });
-    } else if (this.#extends(key, root, successor.root)) {
+    } else if (
+      !copies.isChainBroken &&
+      hasAddedPages(this.#options.pages, key, { root, base: successor.root })
+    ) {
       copies.successor = copies.pin(root);
       successor.release();
-    } else copies.keep('refused', root);
+    } else {
+      copies.isChainBroken = true;
+      copies.keep('refused', root);
+    }
   }
 
   /** A page of the key is lost, and the trees copied so far may share it. */
@@ -121,6 +130,7 @@ export class TreeCompletion implements TreeCopies {
 
   onTick(nowMs: number): void {
     for (const [id, copies] of this.#keys) {
+      copies.isLagging = false;
       copies.expire(nowMs);
       if (copies.isIdle) this.#keys.delete(id);
       if (nowMs < copies.renewAtMs) continue;
@@ -144,13 +154,10 @@ export class TreeCompletion implements TreeCopies {
     return this.#keys.get(id);
   }
 
-  #extends(key: KeyRef, root: Uint8Array, base: Uint8Array): boolean {
-    return hasAddedPages(this.#options.pages, key, { root, base });
-  }
-
   async #catchUp(copies: KeyCopies, job: Job): Promise<void> {
     const { generation } = copies;
     copies.successor = copies.pin(job.root);
+    copies.isChainBroken = false;
     this.#refusedJobs++;
     const release = await this.complete(copies.key, job.root, job.from, job);
     this.#refusedJobs--;

@@ -26,6 +26,10 @@ export class KeyCopies {
   readonly jobs = new Map<Uint8Array, Promise<boolean>>();
   /** Set while a refused tree is copied: the newest tree that will be complete when that one is. */
   successor: PinnedTree | undefined;
+  /** A refused tree did not extend the successor, and later ones are further from it. */
+  isChainBroken = false;
+  /** A tree was refused since the last tick, finished copy or stored record. */
+  isLagging = false;
   /** The bytes that the `partial` copy has stored. */
   #partialBytes = 0;
   /** The bytes that copies have stored although the node's space is exhausted. */
@@ -80,6 +84,7 @@ export class KeyCopies {
   /** Replaces the kept tree of this kind. */
   keep(kind: KeptKind, root: Uint8Array): void {
     const tree = this.pin(root, kind === 'copied');
+    if (kind === 'copied') this.isLagging = false;
     this.#kept.get(kind)?.tree.release();
     this.#kept.set(kind, { tree, untilMs: this.#parts.clock.monotonicMs() + KEPT_MS });
   }
@@ -97,6 +102,7 @@ export class KeyCopies {
 
   /** A stored record protects its tree from now on, and is the base of later copies. */
   onStored(): void {
+    this.isLagging = false;
     this.#kept.get('copied')?.tree.release();
     this.expire(Infinity);
   }

@@ -82,7 +82,7 @@ export function hasAddedPages(
       if (height === 0) break;
       const parents = read(added);
       if (parents.includes(undefined)) return false;
-      expand(parents, read(dropped.slice(0, added.length + SPARE_BASE_PAGES)));
+      expand(parents, read(dropped.slice(0, added.length + Math.min(left, SPARE_BASE_PAGES))));
     }
     return true;
   } catch (error) {

@@ -152,6 +152,24 @@ t.test('the newest of many refused trees is complete as soon as the first one is
   t.equal(await apply(tree.recordValue(), 30), '1 applied');
 });
 
+t.test('a refusal costs no more as the replica falls further behind', async (t) => {
+  const { replica, peers, propose, apply, pages } = await pagedRig();
+  for (const peer of peers) peer.delayMs = 5000;
+  replica.storePages(key, FIRST.freshPages.slice(1));
+  await apply(FIRST.recordValue(), 10);
+  let tree = toggled(FIRST, [99]);
+  replica.storePages(key, tree.freshPages.slice(1));
+  let lookups = 0;
+  const has = pages.has.bind(pages);
+  pages.has = (key, name) => ++lookups > 0 && has(key, name);
+  for (let i = 0; i < 30; i++) {
+    lookups = 0;
+    tree = toggled(tree, [200 + 13 * i]);
+    t.equal(await propose(tree, 11 + i), '1 refused SYNCING');
+  }
+  t.ok(lookups <= 16, `${lookups} lookups`);
+});
+
 t.test('a failed copy keeps its pages pinned for the next one, for a while', async (t) => {
   const { completion, peers, pages, clock, after } = await pagedRig();
   let pins = 0;
