@@ -75,7 +75,7 @@ t.test('a full cluster refuses to grow a tree, but shrinks it', async (t) => {
       cluster.names.every((name) => cluster.machine(name).node!.space!.shortage === resource),
     );
     await cluster.run(1000);
-    t.match(await paged.run('a', 'HSET h new 1'), `out of ${resource}`);
+    t.matchStrict(await paged.run('a', 'HSET h new 1'), new RegExp(`out of ${resource}`));
     t.equal(await paged.run('a', `HDEL h f${resource.length}`), ':1');
     await paged.converged(cluster.names, 100);
   }

@@ -54,10 +54,10 @@ t.test('a key does not vote while the only copy of a page is down', async (t) =>
     paged.damage(node, leaf);
     await paged.reopen(node);
   }
-  t.match(await paged.run('c', 'HGETALL h'), /^-/);
+  t.matchStrict(await paged.run('c', 'HGETALL h'), /^-/);
   await paged.logged(`c ${LOST}`);
-  t.match(await paged.run('c', 'HLEN h'), /^-/);
-  t.match(await paged.run('c', 'HSET h f0 other'), /^-/);
+  t.matchStrict(await paged.run('c', 'HLEN h'), /^-/);
+  t.matchStrict(await paged.run('c', 'HSET h f0 other'), /^-/);
   await cluster.run(20_000);
   await cluster.restart('a');
   await paged.converged();
@@ -72,7 +72,7 @@ t.test('an uncommitted tree whose page exists nowhere gives way to the committed
   const fields = await paged.run('a', 'HGETALL h');
   cluster.isolate('a');
   const committed = new Set(paged.treeOn('a').refs.map(({ name }) => name));
-  t.match(await paged.run('a', 'HSET h f7 dead'), /^-/);
+  t.matchStrict(await paged.run('a', 'HSET h f7 dead'), /^-/);
   paged.lose('a', paged.treeOn('a').refs.findLast(({ name }) => !committed.has(name))!);
   cluster.crash('a');
   for (const peer of ['b', 'c']) cluster.network.reset('a', peer);
@@ -99,10 +99,10 @@ t.test('a single node keeps serving the other pages', async (t) => {
   const paged = await PagedCluster.withFields(200, { nodes: ['a'] });
   paged.damage('a', paged.treeOn('a').refs.at(-1)!);
   await paged.reopen('a');
-  t.match(await paged.run('a', 'HGETALL h'), /^-/);
+  t.matchStrict(await paged.run('a', 'HGETALL h'), /^-/);
   await paged.logged(`a ${LOST}`);
   await paged.cluster.run(20_000);
-  t.match(await paged.run('a', 'HGET h f0'), 'first');
+  t.matchStrict(await paged.run('a', 'HGET h f0'), /first/);
   t.equal(await paged.run('a', 'DEL h'), ':1');
   await paged.swept();
 });
