@@ -36,28 +36,32 @@ export async function requestRig(nodes: readonly string[], options: Partial<Node
     connect,
     coordinatorOf,
     isPaged: (name: string, key: string) => holdsRoot(cluster.storedBytes(name, key)!),
-    /** Until `restore`, the node's requests get no page without a load. */
-    chill(name: string) {
-      const { pages } = coordinatorOf(name);
-      const { get, load } = pages;
+    /** Until `restore`, the nodes' requests get no page without a load. */
+    chill(...names: string[]) {
+      const loaders = names.map((name) => coordinatorOf(name).pages);
+      const { get, load } = loaders[0]!;
       const cold = {
         loads: 0,
         /** Runs before each load. */
         before: (): unknown => undefined,
         /** No node supplies the pages that contain this text. */
         lostText: undefined as string | undefined,
-        restore: () => void Object.assign(pages, { get, load }),
+        restore() {
+          for (const pages of loaders) Object.assign(pages, { get, load });
+        },
       };
-      pages.get = () => undefined;
-      pages.load = async (key, refs) => {
-        cold.loads++;
-        await cold.before();
-        const { lostText } = cold;
-        const loaded = [...(await load.call(pages, key, refs))];
-        return new Map(
-          loaded.filter(([, bytes]) => lostText === undefined || !Buffer.from(bytes).includes(lostText)),
-        );
-      };
+      for (const pages of loaders) {
+        pages.get = () => undefined;
+        pages.load = async (key, refs) => {
+          cold.loads++;
+          await cold.before();
+          const { lostText } = cold;
+          const loaded = [...(await load.call(pages, key, refs))];
+          return new Map(
+            loaded.filter(([, bytes]) => lostText === undefined || !Buffer.from(bytes).includes(lostText)),
+          );
+        };
+      }
       return cold;
     },
   };

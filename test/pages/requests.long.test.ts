@@ -9,16 +9,17 @@ import { Executor } from '../../src/service/executor.js';
 import { connected } from '../client/on-cluster.js';
 import { ROUND_TRIP_MS, requestRig, times } from './request-rig.js';
 
-t.test('on one node', async (t) => {
-  const { cluster, connect, chill, coordinatorOf, isPaged } = await requestRig(['a'], {
+// A single node would answer each quorum read at once, so no commands would share one.
+t.test('on two nodes', async (t) => {
+  const { cluster, connect, chill, coordinatorOf, isPaged } = await requestRig(['a', 'b'], {
     clientMemoryBytes: 1024 * 1024,
   });
   const [client, other, kv] = [await connect('a'), await connect('a'), await connected(cluster)];
   const { memory, counters } = coordinatorOf('a');
-  let cold = chill('a');
+  let cold = chill('a', 'b');
   t.afterEach(async () => {
     cold.restore();
-    cold = chill('a');
+    cold = chill('a', 'b');
     await cluster.run(20);
     t.equal(memory.status().usedBytes, 0, 'no memory stays reserved');
   });
