@@ -12,6 +12,9 @@ import type { PageSlots } from './page-slots.js';
 /** Undefined if the key has no tree. */
 export type FoundRoot = Uint8Array | undefined | 'unreadable';
 
+/** Deletions can outrun the sweeper, and a snapshot can stop it. */
+export const TRACKED_KEYS_MAX = 32_768;
+
 export class Ledgers {
   readonly #clock: Clock;
   readonly #engine: StorageEngine;
@@ -45,6 +48,13 @@ export class Ledgers {
     ledger.base = root instanceof Uint8Array ? copyBytes(root) : undefined;
     ledger.onRoot(ledger.base);
     return ledger;
+  }
+
+  /** Like {@link changing}, but without room for another ledger it leaves the key's garbage to a listing. */
+  tryChanging(key: KeyRef): Ledger | undefined {
+    if (this.size < TRACKED_KEYS_MAX || this.#byId.has(key.id())) return this.changing(key);
+    this.#slots.requestListing(slotOf(key.hashHi));
+    return undefined;
   }
 
   /** Pins a tree of the key, or holds all its pages. The returned release may be called more than once. */

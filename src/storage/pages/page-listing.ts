@@ -1,6 +1,6 @@
 /**
- * Finds the pages that no ledger knows: after a start or a storage failure, below an unreadable page, and once a day.
- * It only adds their names to the ledgers, and leaves the decision to the sweep.
+ * Finds the pages that no ledger knows: after a start or a storage failure, below an unreadable page, after the ledgers were full,
+ * and once a day. It only adds their names to the ledgers, and leaves the decision to the sweep.
  */
 import { messageOf } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
@@ -13,6 +13,7 @@ import type { Scheduler } from '../../scheduling/scheduler.js';
 import type { GroupCommitter } from '../group-committer.js';
 import { pageRange, parsePageKey } from '../keyspace.js';
 import { TYPICAL_PAGE_BYTES } from './ledger.js';
+import { TRACKED_KEYS_MAX } from './ledgers.js';
 import type { PageStore } from './page-store.js';
 
 const PASS_MS = 24 * 3_600_000;
@@ -69,13 +70,15 @@ export class PageListing {
   async #listSome(): Promise<void> {
     const { pages } = this.#options;
     const { slots, ledgers } = pages;
-    const ledgersMax = ledgers.size + LEDGERS_PER_TICK;
+    const ledgersMax = Math.min(ledgers.size + LEDGERS_PER_TICK, TRACKED_KEYS_MAX);
     while (this.#canList && !pages.isAllHeld && slots.unlistedCount > 0 && ledgers.size < ledgersMax)
       await slots.listNext((slot) => this.#list(slot));
   }
 
   async #list(slot: Slot): Promise<void> {
-    const { engine, scheduler } = this.#options;
+    const { engine, committer, scheduler } = this.#options;
+    // The iterator does not see queued pages. A failure requests the listing again.
+    if (!(await committer.whenCommitted())) return;
     const iterator = engine.iterate({ ...pageRange(slot), isKeysOnly: true });
     try {
       for (let count = CHUNK; count === CHUNK; ) {

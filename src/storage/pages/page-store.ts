@@ -63,7 +63,7 @@ export class PageStore {
   put(key: KeyRef, page: NamedPage): number {
     if (this.#options.committer.isFailed) return 0;
     this.slots.add(slotOf(key.hashHi));
-    this.ledgers.changing(key).onPage(page.name, page.bytes.length);
+    this.ledgers.tryChanging(key)?.onPage(page.name, page.bytes.length);
     return this.stored.put(key, page);
   }
 
@@ -138,7 +138,7 @@ export class PageStore {
     const slot = slotOf(key.hashHi);
     if (this.#options.committer.isFailed) return;
     if (root !== undefined) this.slots.add(slot);
-    if (this.slots.has(slot)) this.ledgers.changing(key).onRoot(root);
+    if (this.slots.has(slot)) this.ledgers.tryChanging(key)?.onRoot(root);
     for (const snapshot of this.#snapshots) snapshot.onRecord(key);
   }
 

@@ -4,9 +4,10 @@ import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { slotOf } from '../../../src/ring/slot.js';
 import { engineKey } from '../../../src/storage/keyspace.js';
 import { KeySweep } from '../../../src/storage/pages/key-sweep.js';
+import { TRACKED_KEYS_MAX } from '../../../src/storage/pages/ledgers.js';
 import { GRACE_MS } from '../../../src/storage/pages/page-sweeper.js';
 import { FUZZ_SEED } from '../../support/seeds.js';
-import { EXACT, newDisk, Rig, Tree } from './rig.js';
+import { EXACT, keyOf, newDisk, Rig, Tree } from './rig.js';
 
 /** A rig with one tree and no ledger. */
 async function settled(size?: number) {
@@ -85,6 +86,21 @@ t.test('a snapshot keeps the trees of the held batch, but not later ones', async
   release();
   await rig.run();
   t.strictSame(await rig.compare(), EXACT);
+});
+
+t.test('the ledgers are bounded, and a listing finds the garbage that they had no room for', async (t) => {
+  const { rig, tree } = await settled();
+  const releases = Array.from({ length: TRACKED_KEYS_MAX }, (_, i) => rig.pages.hold(keyOf(`k${i}`)));
+  rig.remove(tree);
+  await rig.run(500);
+  void rig.committer.hold();
+  const newest = rig.write(rig.write(Tree.of('b')).changed(1));
+  t.equal(rig.pages.ledgers.size, TRACKED_KEYS_MAX);
+  for (const release of releases) release();
+  await rig.run(500);
+  rig.committer.resume();
+  await rig.sweepAll();
+  t.strictSame(await rig.compare(newest), EXACT);
 });
 
 const recordKey = ({ key }: Tree) => engineKey(slotOf(key.hashHi), key.key());
