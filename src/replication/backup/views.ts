@@ -32,6 +32,8 @@ export interface BackupViewsOptions
 }
 
 const RESOURCES: readonly Resource[] = ['disk', 'memory'];
+/** In memory, a page takes only an index entry and a name in a ledger. */
+const COST_PER_PAGE_BYTE = { disk: 1, memory: 1 / 40 };
 
 interface Hold {
   readonly id: string;
@@ -169,7 +171,7 @@ export class BackupViews {
     const level = space.levelOf(resource);
     if (level === 'enough' || (level === 'short' && shortages.includes(resource))) return false;
     const retainedBytes = view.retained[resource] ?? committer.writtenBytes - writtenBytes;
-    const pinnedBytes = resource === 'disk' ? trees.bytes : 0;
+    const pinnedBytes = trees.bytes * COST_PER_PAGE_BYTE[resource];
     return retainedBytes + pinnedBytes > RETAINED_BYTES_MAX[resource] / this.#leases.size;
   }
 

@@ -8,10 +8,10 @@ import type { GroupCommitter } from '../group-committer.js';
 import type { Ledgers } from './ledgers.js';
 
 /** Bounds the memory for roots. Beyond it, no page is freed until the snapshot ends. */
-const KEYS_MAX = 16_384;
+export const PINNED_KEYS_MAX = 16_384;
 
 export class SnapshotPins {
-  /** The size of the pinned trees, including the pages that current records share. */
+  /** The size of the pinned trees, including the pages that current records share. Infinite once all pages are kept. */
   bytes = 0;
   readonly #ledgers: Ledgers;
   /** By key id; undefined if the key has no tree in the snapshot. */
@@ -27,13 +27,14 @@ export class SnapshotPins {
   }
 
   get holdsAll(): boolean {
-    return this.#waiting !== undefined || this.#releases.size >= KEYS_MAX;
+    return this.#waiting !== undefined || this.#releases.size >= PINNED_KEYS_MAX;
   }
 
   onRecord(key: KeyRef): void {
     const id = key.id();
-    if (this.#releases.has(id) || this.#releases.size >= KEYS_MAX) return;
+    if (this.#releases.has(id) || this.#releases.size >= PINNED_KEYS_MAX) return;
     this.#releases.set(id, undefined);
+    if (this.#releases.size === PINNED_KEYS_MAX) this.bytes = Infinity;
     if (this.#waiting === undefined) this.#pin(key);
     else this.#waiting.push(key.copy());
   }

@@ -6,6 +6,7 @@ import { engineKey } from '../../../src/storage/keyspace.js';
 import { KeySweep } from '../../../src/storage/pages/key-sweep.js';
 import { TRACKED_KEYS_MAX } from '../../../src/storage/pages/ledgers.js';
 import { GRACE_MS } from '../../../src/storage/pages/page-sweeper.js';
+import { PINNED_KEYS_MAX } from '../../../src/storage/pages/snapshot-pins.js';
 import { FUZZ_SEED } from '../../support/seeds.js';
 import { EXACT, keyOf, newDisk, Rig, Tree } from './rig.js';
 
@@ -85,6 +86,19 @@ t.test('a snapshot keeps the trees of the held batch, but not later ones', async
   t.strictSame(await rig.compare(tree, joined), EXACT);
   release();
   await rig.run();
+  t.strictSame(await rig.compare(), EXACT);
+});
+
+t.test('a snapshot with too many changed keys keeps every page, and reports that', async (t) => {
+  const { rig, tree } = await settled();
+  const snapshot = rig.pages.pinSnapshot();
+  for (let i = 0; i < PINNED_KEYS_MAX; i++) rig.pages.onRecord(keyOf(`k${i}`), undefined);
+  rig.remove(tree);
+  await rig.run();
+  t.strictSame(await rig.compare(tree), EXACT);
+  t.equal(snapshot.bytes, Infinity);
+  snapshot.release();
+  await rig.sweepAll();
   t.strictSame(await rig.compare(), EXACT);
 });
 
