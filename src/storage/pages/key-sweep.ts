@@ -144,8 +144,10 @@ export class KeySweep {
       const ref = unread.pop()!;
       const page = this.#read(ref);
       if (page === 'absent' && unread === this.#pinned) this.#absent.set(ref.name, ref);
-      else this.#mark(typeof page === 'string' ? undefined : refsOf(page, childRefs), unread);
-      if (page === 'damaged') this.#context.pages.reportDamaged(this.#ledger.key, ref);
+      else if (typeof page === 'string') {
+        this.#isUnreadable = true;
+        this.#context.pages.reportDamaged(this.#ledger.key, ref);
+      } else this.#mark(refsOf(page, childRefs), unread);
     }
     return unread.length === 0 && !this.#isUnreadable;
   }

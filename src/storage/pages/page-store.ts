@@ -36,7 +36,7 @@ export class PageStore {
   readonly stored: StoredPages;
   readonly slots: PageSlots;
   readonly ledgers: Ledgers;
-  /** Called when a stored page is unreadable or fails its checksum. Copy the key to keep it. */
+  /** Called when a stored page is unreadable or fails its checksum, or a sweep misses a page of a record. Copy the key to keep it. */
   onDamaged: (key: KeyRef, ref: PageRef) => void = () => {};
   readonly #options: PageStoreOptions;
   readonly #cache: PageCache;

@@ -133,6 +133,11 @@ for (const [name, damage] of Object.entries(DAMAGE)) {
     rig.store.forgetMemory();
     await rig.run(12_000);
     t.equal(rig.pages.status().freed, 0);
+    t.equal(
+      rig.damaged.includes(tree.pages[0]!.name),
+      name.endsWith('page'),
+      'a page is reported for repair',
+    );
     rig.pages.put(tree.key, tree.pages[0]!);
     rig.write(tree);
     await rig.sweepAll();
