@@ -4,6 +4,7 @@ import { latin1 } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { slotOf } from '../../../src/ring/slot.js';
 import { migrateEngine } from '../../../src/storage/engine-migration.js';
+import { pageRange } from '../../../src/storage/keyspace.js';
 import { LevelEngine } from '../../../src/storage/level-engine.js';
 import { LogEngine } from '../../../src/storage/log/log-engine.js';
 import { MemoryEngine } from '../../../src/storage/memory-engine.js';
@@ -53,6 +54,18 @@ for (const [name, disk] of Object.entries(DISKS)) {
     await rig.finish(rig.engine.close());
   });
 }
+
+t.test('LevelDB lists pages without their bytes', async (t) => {
+  const rig = await Rig.open({ engine: () => new LevelEngine({ path: `${directory}/listed` }) });
+  const { pages } = rig.write(Tree.of('a'));
+  await rig.commit();
+  const entries = await rig.engine.iterate({ ...pageRange(), isKeysOnly: true }).next(1000);
+  t.strictSame(
+    entries.map(([, value]) => value.length),
+    pages.map(() => 0),
+  );
+  await rig.engine.close();
+});
 
 t.test('queued pages are copied, and stay readable when the cache overflows or shrinks', async (t) => {
   const { pages, cache } = await Rig.open(newDisk(), CACHE_BYTES);
