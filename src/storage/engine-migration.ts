@@ -12,6 +12,7 @@ import {
   after,
   firstBytes,
   hintRange,
+  PAGE_SLOTS_KEY,
   pageRange,
   slotOfPageKey,
   slotRange,
@@ -26,7 +27,7 @@ const BATCH_BYTES = 1024 * 1024;
 export interface MigrationOptions {
   readonly from: StorageEngine;
   readonly to: StorageEngine;
-  /** Called after each batch, with the entries copied by this call and the fraction of slots completed. */
+  /** Called after each batch, with the entries copied by this call and the fraction of partitions completed. */
   readonly onProgress?: (entries: number, share: number) => void;
   /** Records that a slot has unreadable data. The copy continues only after that record is durable. */
   readonly onUnreadable: (slot: Slot) => Promise<void>;
@@ -47,6 +48,7 @@ export function beginMigration(to: StorageEngine, source: string): Promise<void>
 export async function migrateEngine(options: MigrationOptions): Promise<void> {
   const { from, to, onProgress = () => {} } = options;
   const source = new Source(from, to.getSync(TAKEOVER_KEY) ?? new Uint8Array(0), options.onUnreadable);
+  const dataParts = hasPages(from) ? HINTS : PAGES;
   let copied = 0;
   for (;;) {
     const entries = await source.next();
@@ -57,7 +59,7 @@ export async function migrateEngine(options: MigrationOptions): Promise<void> {
       await write(to, chunk, true);
       await write(to, [[TAKEOVER_KEY, end]], false);
       copied += chunk.length;
-      onProgress(copied, Math.min(1, firstBytes(end) / SLOT_COUNT));
+      onProgress(copied, Math.min(1, partOf(end) / dataParts));
     }
   }
   await write(to, [[TAKEOVER_KEY, hintRange().to]], true);
@@ -131,6 +133,15 @@ const PAGES = SLOT_COUNT;
 const HINTS = PAGES + SLOT_COUNT;
 const METADATA = HINTS + 1;
 const PARTS = METADATA + 1;
+
+function hasPages(engine: StorageEngine): boolean {
+  try {
+    return engine.getSync(PAGE_SLOTS_KEY) !== undefined;
+  } catch {
+    // The copy reports unreadable metadata.
+    return true;
+  }
+}
 
 function rangeOf(part: number): EngineRange {
   if (isSlot(part)) return slotRange(part);

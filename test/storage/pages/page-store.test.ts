@@ -143,11 +143,17 @@ t.test('a storage failure forgets queued pages, keeps pins, and leaks nothing', 
   t.strictSame(await rig.compare(tree, pinned), EXACT);
 });
 
-t.test('a migration copies pages', async (t) => {
+t.test('a migration copies pages, and counts them in its progress', async (t) => {
   const [from, to] = [await Rig.open(inMemory), await Rig.open(inMemory)];
-  const trees = ['a', 'b', 'c'].map((key) => from.write(Tree.of(key)));
+  const trees = ['a', 'b', 'c'].map((key) => from.write(Tree.of(key, 800)));
   await from.commit();
-  await to.finish(migrateEngine({ from: from.engine, to: to.engine, onUnreadable: async () => {} }));
+  const shares: number[] = [];
+  const onProgress = (_: number, share: number) => shares.push(share);
+  await to.finish(
+    migrateEngine({ from: from.engine, to: to.engine, onProgress, onUnreadable: async () => {} }),
+  );
+  t.ok(shares[0]! < 1);
+  t.equal(shares.at(-1), 1);
   t.strictSame(await to.compare(...trees), EXACT);
 });
 
