@@ -9,7 +9,7 @@ import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import { recordNode, recordTime } from '../../version/record.js';
 import type { Coordinator } from '../coordinator.js';
-import { hasSelf, type Placement } from '../peer.js';
+import { hasSelf, keepsSlot, type Placement } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 
 export interface SlotPurgeOptions
@@ -71,10 +71,7 @@ export class SlotPurge {
   }
 
   #keeps(slot: number): boolean {
-    const { placement } = this.#options.coordinator;
-    return (
-      hasSelf(placement.owners(slot)) || hasSelf(placement.incomingOwners(slot)) || this.isPreviousOwner(slot)
-    );
+    return keepsSlot(this.#options.coordinator.placement, slot);
   }
 
   #slotsToPurge(): readonly Slot[] {

@@ -11,7 +11,7 @@ import { checkPage, rootRefs } from '../../collections/tree/refs.js';
 import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
-import { KeyRef } from '../../ring/key-ref.js';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
 import { noSpaceMessage } from '../../storage/space.js';
 import { TRANSFER_LEASE_MS } from '../../wire/parts-messages.js';
 import { handle, peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
@@ -95,10 +95,8 @@ export class TreeLeases {
   #grant(request: Exclude<LeaseRequest, { step: 'release' }>): Lease {
     if (this.#leases.size >= LEASES_MAX) throw definite('BUSY', 'it takes part in too many transfers');
     const { hasher, pages } = this.#parts;
-    const key = new KeyRef();
-    hasher.hash(request.key);
     // A view would keep the whole request in memory.
-    key.set(new Uint8Array(request.key), 0, request.key.length, hasher.hi, hasher.lo);
+    const key = hashedKey(hasher, new Uint8Array(request.key));
     const release = request.step === 'pin' ? pages.pin(key, request.root) : pages.hold(key);
     const lease = { key, release, endsAtMs: 0 };
     this.#leases.set(request.lease, lease);

@@ -7,7 +7,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
-import { KeyRef } from '../../ring/key-ref.js';
+import { hashedKey } from '../../ring/key-ref.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Scheduler } from '../../scheduling/scheduler.js';
 import type { GroupCommitter } from '../group-committer.js';
@@ -34,7 +34,6 @@ export interface PageListingOptions {
 
 export class PageListing {
   readonly #options: PageListingOptions;
-  readonly #key = new KeyRef();
   #nextPassMs: number;
   #running: Promise<void> | undefined;
   #isStopped = false;
@@ -97,8 +96,6 @@ export class PageListing {
     const { hasher, pages } = this.#options;
     const page = parsePageKey(engineKey);
     if (page === undefined) return;
-    hasher.hash(page.key);
-    this.#key.set(page.key, 0, page.key.length, hasher.hi, hasher.lo);
-    pages.ledgers.changing(this.#key).onPage(page.name, TYPICAL_PAGE_BYTES);
+    pages.ledgers.changing(hashedKey(hasher, page.key)).onPage(page.name, TYPICAL_PAGE_BYTES);
   }
 }
