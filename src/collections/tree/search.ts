@@ -36,6 +36,15 @@ export function pathToKey(reader: NodeReader, top: Node, key: string): Path<Leaf
   return leaf && { node: leaf, index: leaf.search(key), parent };
 }
 
+/** {@link pathToKey} for a key within the leaf of an earlier search, as most of a sorted series are. Otherwise undefined. */
+export function pathNear(earlier: Path<Leaf> | undefined, key: string): Path<Leaf> | undefined {
+  if (earlier === undefined) return undefined;
+  const { node, parent } = earlier;
+  if (node.size === 0 || node.compare(node.size - 1, key) < 0 || node.compare(0, key) > 0) return undefined;
+  spend(LEVEL_STEPS + key.length / SCANNED_BYTES_PER_STEP);
+  return { node, index: node.search(key), parent };
+}
+
 /**
  * @param rank from 0 to the number of entries.
  * @param wholeMax the path ends above the leaves, at a child that begins with this rank, if that has at most so many entries.

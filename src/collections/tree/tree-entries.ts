@@ -10,7 +10,16 @@ import { Inner } from './inner.js';
 import { Leaf } from './leaf.js';
 import type { Node } from './node.js';
 import type { NodeReader } from './node-reader.js';
-import { bytesBefore, countWithin, leavesIn, type Path, pathToKey, pathToRank, rankOf } from './search.js';
+import {
+  bytesBefore,
+  countWithin,
+  leavesIn,
+  type Path,
+  pathNear,
+  pathToKey,
+  pathToRank,
+  rankOf,
+} from './search.js';
 import { type Edge, merge, type SplitRule, shouldMerge, split, topLengthMax } from './shape.js';
 
 const STEPS_PER_STRING = 6;
@@ -138,7 +147,8 @@ export class TreeEntries implements SectionEditor {
   }
 
   prefetch(keys: readonly string[]): void {
-    for (const key of keys) pathToKey(this.#reader, this.#top, key);
+    let path: Path<Leaf> | undefined;
+    for (const key of keys) path = this.#find(key, path);
     this.#reader.requireAll();
   }
 
@@ -149,8 +159,12 @@ export class TreeEntries implements SectionEditor {
   #search(key: string): Path<Leaf> {
     spendOnCopy(key.length);
     if (this.#lastSearch?.key !== key)
-      this.#lastSearch = { key, path: this.#require(pathToKey(this.#reader, this.#top, key)) };
+      this.#lastSearch = { key, path: this.#require(this.#find(key, this.#lastSearch?.path)) };
     return this.#lastSearch.path;
+  }
+
+  #find(key: string, earlier: Path<Leaf> | undefined): Path<Leaf> | undefined {
+    return pathNear(earlier, key) ?? pathToKey(this.#reader, this.#top, key);
   }
 
   #require<T>(found: T | undefined): T {
