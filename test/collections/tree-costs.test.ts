@@ -1,8 +1,12 @@
 /** The work and the rounds of loading that long commands and sequences take on trees. */
 import t from 'tap';
+import { latin1, latin1Bytes } from '../../src/base/bytes.js';
 import { definite } from '../../src/base/errors.js';
 import { WorkMeter } from '../../src/base/work-meter.js';
+import { evaluate } from '../../src/ops/evaluate.js';
+import { NO_VERSION } from '../../src/version/version.js';
 import { CommandRunner } from './command-runner.js';
+import { loading } from './page-shelf.js';
 
 const NAMES = Array.from({ length: 4000 }, (_, i) => String(1_000_000 + i));
 
@@ -17,6 +21,25 @@ function stepsOf(run: () => unknown): number {
   return used.steps;
 }
 
+/** Creates a collection with cold pages. The commands here omit their key. */
+function coldKey([command, ...args]: readonly string[]) {
+  const runner = new CommandRunner(512);
+  runner.run([command!, 'key', ...args]);
+  runner.flush();
+  const found = { value: runner.values.get('key'), expiryMs: 0, version: NO_VERSION };
+  return { found, shelf: runner.shelfOf('key') };
+}
+
+function sequenceOf(commands: readonly (readonly string[])[]) {
+  const common = { op: 'changeCollection', bytesMax: 2 ** 30, seed: 1 };
+  const operations = commands.map(([command, ...args]) => ({
+    ...common,
+    command,
+    args: args.map((arg) => latin1Bytes(arg)),
+  }));
+  return { op: 'sequence', operations } as const;
+}
+
 t.test('combining two trees takes about the work of flat sets', async (t) => {
   const runners = [new CommandRunner(Number.POSITIVE_INFINITY), new CommandRunner(512)];
   for (const runner of runners) {
@@ -27,5 +50,22 @@ t.test('combining two trees takes about the work of flat sets', async (t) => {
   for (const line of ['sinter a b', 'sdiff a b', 'zinter 2 a b']) {
     const [flat, paged] = runners.map((runner) => stepsOf(() => runner.run(line.split(' '))));
     t.ok(paged! < 1.3 * flat!, `${line}: ${paged} steps against ${flat}`);
+  }
+});
+
+t.test('a sequence of pops loads its pages together, and few others', async (t) => {
+  const elements = NAMES.slice(0, 600).map((name) => name.padEnd(250));
+  for (const [pop, last] of [
+    ['lpop', 99],
+    ['rpop', 500],
+  ] as const) {
+    const { found, shelf } = coldKey(['rpush', ...elements]);
+    const sequence = sequenceOf(Array.from({ length: 100 }, () => [pop]));
+    const { answers } = loading(() => evaluate(sequence, found, 0)).result;
+    t.equal(latin1(answers!.at(-1)!.reply as Uint8Array), `$250\r\n${elements[last]}\r\n`);
+    t.ok(
+      shelf.voidRuns <= 6 && shelf.loaded.size <= 56,
+      `${pop}: ${shelf.loaded.size} pages in ${shelf.voidRuns} rounds`,
+    );
   }
 });

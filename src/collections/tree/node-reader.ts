@@ -6,10 +6,11 @@ import { malformed } from '../strings.js';
 import { Inner } from './inner.js';
 import { Leaf } from './leaf.js';
 import type { Node } from './node.js';
-import { type PageName, type PageRef, type PageSource, PagesMissing } from './page-source.js';
+import { type PageName, type PageRef, type PageSource, PagesMissing, type ReadAhead } from './page-source.js';
 
 /** The most bytes of leaves. They all stay in memory until the command ends. */
 const READ_BYTES_MAX = 32 * 1024 * 1024;
+const READ_AHEAD_BYTES_MAX = 256 * 1024;
 const OPEN_STEPS = 100;
 const STEPS_PER_ITEM = 2;
 
@@ -68,11 +69,25 @@ export class NodeReader {
   }
 
   /** @throws PagesMissing with every page that {@link child} has lacked. */
-  requireAll(): void {
+  requireAll(readAhead?: ReadAhead): void {
     if (this.#missing.length === 0) return;
     this.#opened = undefined;
     this.#leafBytes = 0;
-    throw new PagesMissing(this.source, this.#missing.splice(0));
+    throw new PagesMissing(this.source, this.#missing.splice(0), readAhead);
+  }
+
+  /** The missing children with the first or last `count` entries, up to a moderate size. */
+  missingAtEnd(parent: Inner, isFirst: boolean, count: number): PageRef[] {
+    const refs: PageRef[] = [];
+    for (let i = 0, left = count, bytes = 0; i < parent.size && left > 0; i++) {
+      const index = isFirst ? i : parent.size - 1 - i;
+      left -= parent.countAt(index);
+      bytes += parent.lengthAt(index);
+      if (bytes > READ_AHEAD_BYTES_MAX) break;
+      const name = parent.pageAt(index);
+      if (typeof name === 'string' && !this.#fresh.has(name)) refs.push(refAt(parent, index, name));
+    }
+    return refs.filter((ref) => this.source.get(ref) === undefined);
   }
 
   #open(ref: PageRef, count: number): Node | undefined {

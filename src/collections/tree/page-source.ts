@@ -33,6 +33,9 @@ export interface PageSource {
   nameOf(bytes: Uint8Array): PageName;
 }
 
+/** For a read at one end of a section: the pages that this many pops of its length would need. */
+export type ReadAhead = (pops: number) => PageRef[];
+
 const MERGED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
@@ -42,10 +45,12 @@ const MERGED_BYTES_MAX = 4 * 1024 * 1024;
 export class PagesMissing {
   readonly source: PageSource;
   readonly refs: readonly PageRef[];
+  readonly #readAhead: ReadAhead | undefined;
 
-  constructor(source: PageSource, refs: readonly PageRef[]) {
+  constructor(source: PageSource, refs: readonly PageRef[], readAhead?: ReadAhead) {
     this.source = source;
     this.refs = refs;
+    this.#readAhead = readAhead;
   }
 
   /** The pages of the first evaluation, and those of the others on its key while the total stays moderate. */
@@ -59,6 +64,15 @@ export class PagesMissing {
       if (refs.size > 0 && bytes > MERGED_BYTES_MAX) break;
       for (const ref of missing.refs) refs.set(ref.name, ref);
     }
+    for (const ref of all[0]!.#pagesOfPops(all)) refs.set(ref.name, ref);
     return new PagesMissing(source, [...refs.values()]);
+  }
+
+  /** A void pop removes nothing, so all later ones lack the same page instead of their own. */
+  #pagesOfPops(all: readonly PagesMissing[]): PageRef[] {
+    const pops = all.filter(
+      (each) => each.#readAhead !== undefined && each.refs[0]!.name === this.refs[0]!.name,
+    );
+    return pops.length > 1 ? (this.#readAhead?.(pops.length) ?? []) : [];
   }
 }

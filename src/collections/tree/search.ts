@@ -4,6 +4,7 @@ import { Inner } from './inner.js';
 import type { Leaf } from './leaf.js';
 import type { Node } from './node.js';
 import { type NodeReader, requireReadable } from './node-reader.js';
+import type { ReadAhead } from './page-source.js';
 import { SEPARATOR_BYTES_MAX } from './shape.js';
 
 /** A position in a node, linked to the node's own position. In a leaf, the index may equal the size. */
@@ -119,10 +120,20 @@ export function leavesIn(reader: NodeReader, top: Node, from: number, to: number
         start = end;
       }
     }
-    reader.requireAll();
+    reader.requireAll(readAheadOf(reader, level as Placed<Inner>[], [from, to], top.count));
     level = below;
   }
   return level as Placed<Leaf>[];
+}
+
+function readAheadOf(
+  reader: NodeReader,
+  level: readonly Placed<Inner>[],
+  [from, to]: readonly [number, number],
+  count: number,
+): ReadAhead | undefined {
+  if (from > 0 && to < count) return undefined;
+  return (pops) => reader.missingAtEnd(level.at(from === 0 ? 0 : -1)!.node, from === 0, pops * (to - from));
 }
 
 /** Counts from the nearer end, so that both ends of a list are found at once. */
