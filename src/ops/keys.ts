@@ -7,6 +7,7 @@ import {
   type CollectionType,
   encodeValue,
   isCollection,
+  isPaged,
   type Value,
   withoutContents,
 } from '../collections/collection.js';
@@ -128,9 +129,11 @@ export function entryOf(
   if (isCollection(value) && anyType !== true) throw wrongType();
   if (isCollection(value) && value.length > contentsMax)
     return { value: encodeValue(withoutContents(value)), expiry: expiryMs, isCollection: true };
+  // A tree pays for its own encoding, unless it is refused for its size.
+  const flattened = isPaged(value) ? value.encode() : undefined;
   spendOnCopy(value.length);
   if (!isCollection(value)) return { value: copyBytes(value), expiry: expiryMs };
-  return { value: copyBytes(value.encode()), expiry: expiryMs, isCollection: true };
+  return { value: copyBytes(flattened ?? value.encode()), expiry: expiryMs, isCollection: true };
 }
 
 export function pairOf({ time, node }: Version): VersionPair {

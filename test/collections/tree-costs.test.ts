@@ -69,3 +69,9 @@ t.test('a sequence of pops loads its pages together, and few others', async (t) 
     );
   }
 });
+
+t.test('refusing to get a huge collection takes little work', async (t) => {
+  const { found } = coldKey(['rpush', ...Array<string>(17).fill('x'.repeat(2 ** 20))]);
+  const get = () => evaluate({ op: 'get', anyType: true }, found, 0);
+  t.ok(stepsOf(() => t.throws(get, { code: 'TOO_LARGE' })) < 1000);
+});
