@@ -69,7 +69,10 @@ export function sequenceOf(
       const missing: PagesMissing[] = [];
       let [answerBytes, copiedBytes] = [0, 0];
       const meter = currentMeter();
+      let stepsBeforeMiss = 0;
       for (const operation of operations) {
+        // A transaction repeats this work after every load, so it must find many pages however late it lacks the first.
+        if (answerBytesMax === undefined && missing.length === 0) stepsBeforeMiss = meter?.steps ?? 0;
         const { next, result } = attempt(operation, view.found, nowMs, missing);
         const mayEndEarly = answerBytesMax !== undefined || missing.length > 0;
         if (meter?.isExhausted === true) {
@@ -86,7 +89,8 @@ export function sequenceOf(
         view.write(next);
         answers.push(result);
         if (answerBytesMax !== undefined && fillsProposal(next)) break;
-        if (mayEndEarly && meter !== undefined && meter.steps >= meter.allowance.batchSteps) break;
+        if (mayEndEarly && meter !== undefined && meter.steps - stepsBeforeMiss >= meter.allowance.batchSteps)
+          break;
       }
       if (missing.length > 0) throw PagesMissing.merge(missing);
       return { next: view.changed, result: { answers } };

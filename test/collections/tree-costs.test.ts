@@ -75,3 +75,11 @@ t.test('refusing to get a huge collection takes little work', async (t) => {
   const get = () => evaluate({ op: 'get', anyType: true }, found, 0);
   t.ok(stepsOf(() => t.throws(get, { code: 'TOO_LARGE' })) < 1000);
 });
+
+t.test('a transaction that is longer than a batch still loads many pages at a time', async (t) => {
+  const { found, shelf } = coldKey(['sadd', ...NAMES]);
+  const sequence = sequenceOf(NAMES.filter((_, i) => i % 64 === 0).map((name) => ['srem', name]));
+  const { next } = loading(() => meter(10_000).measure(() => evaluate(sequence, found, 0)));
+  t.matchStrict(next?.value, { size: NAMES.length - sequence.operations.length });
+  t.ok(shelf.voidRuns <= 15, `${shelf.voidRuns} rounds`);
+});
