@@ -12,6 +12,9 @@ import { HttpError } from './problem.js';
 /** The operation that reads a value of any type. */
 export const GET_ANY = { op: 'get', anyType: true } as const;
 
+/** How much of a collection is read. */
+type ContentsLimit = Pick<AnyType, 'contentsMax'> & SliceArgs;
+
 export interface VersionedEntry {
   readonly value: Value;
   /** Milliseconds since 1970; 0 for none. */
@@ -25,7 +28,7 @@ export interface VersionedEntry {
 export async function findEntry(
   store: ServiceSession,
   key: Uint8Array,
-  limit?: Pick<AnyType, 'contentsMax'> & SliceArgs,
+  limit?: ContentsLimit,
 ): Promise<VersionedEntry | undefined> {
   const { result, version } = await store.execute(key, { ...GET_ANY, ...limit });
   return result.entry === null
@@ -37,9 +40,9 @@ export async function findEntry(
 export async function readEntry(
   store: ServiceSession,
   key: Uint8Array,
-  slice?: SliceArgs,
+  limit?: ContentsLimit,
 ): Promise<VersionedEntry> {
-  const entry = await findEntry(store, key, slice);
+  const entry = await findEntry(store, key, limit);
   if (entry === undefined) throw new HttpError(404, 'KEY_ABSENT', 'key not found');
   return entry;
 }

@@ -30,6 +30,7 @@ t.test('whole reads report its size, and load nothing', async (t) => {
 t.test('so does HTTP', async (t) => {
   const omitted = /"type":"hash","isTooLarge":true/;
   t.matchStrict((await http.ask(`GET /v1/kv/${key}`)).text, /TOO_LARGE/);
+  t.matchStrict((await http.ask(`GET /get?key=${key}`)).text, /holds a hash, not a string/);
   for (const path of ['kv', 'keys'])
     t.matchStrict((await http.ask(`GET /v1/${path}?values=true`)).text, omitted);
   const firstEvent = async () => {

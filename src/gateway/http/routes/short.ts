@@ -158,7 +158,7 @@ async function readString(
   key: Uint8Array,
 ): Promise<{ value: Uint8Array; version: Version }> {
   context.requestKey = key;
-  const { value, version } = await readEntry(context.store(), key);
+  const { value, version } = await readEntry(context.store(), key, { contentsMax: 0 });
   if (!isCollection(value)) return { value, version };
   throw definite('WRONG_TYPE', `the key holds a ${value.type}, not a string; read it at /v1/kv/KEY`);
 }
