@@ -14,7 +14,7 @@ import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import { NO_VERSION } from '../version/version.js';
 import type { RunPages } from './pages/run-pages.js';
-import { writtenBytesOf } from './pages/sizes.js';
+import { heldBytesOf } from './pages/sizes.js';
 
 /** The caller's access. Each method takes a stored key, and throws a KvError if the key is invalid or the access is denied. */
 export interface ViewAccess {
@@ -241,7 +241,7 @@ export class TransactionView {
   /** Earlier transactions of a shared attempt have paid for their own new pages. */
   #ownBytesOf(name: string, state: KeyState | undefined): number {
     if (!isPaged(state?.value)) return copiedBytesOf(state);
-    return Math.max(0, state.value.freshBytes - writtenBytesOf(this.#options.states.get(name)?.value));
+    return Math.max(0, state.value.freshBytes - heldBytesOf(this.#options.states.get(name)?.value));
   }
 
   #requireWritable(): void {

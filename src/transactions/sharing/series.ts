@@ -5,7 +5,7 @@ import { TRANSACTION_BYTES_MAX } from '../../base/limits.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import { failedRun, type Job, type Run, type RunInput, WATCH_CHANGED } from '../job.js';
-import { writtenBytesOf } from '../pages/sizes.js';
+import { heldBytesOf } from '../pages/sizes.js';
 import type { ViewStates, ViewWrites } from '../view.js';
 import type { Locks } from './locks.js';
 import { ALONE, CONFLICT, DEFERRED, isPresent, type Participant } from './participant.js';
@@ -159,5 +159,5 @@ export class Series {
 }
 
 function bytesOf(name: string, state: KeyState | undefined): number {
-  return state === undefined ? 0 : name.length + writtenBytesOf(state.value);
+  return state === undefined ? 0 : name.length + heldBytesOf(state.value);
 }
