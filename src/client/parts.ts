@@ -52,7 +52,7 @@ export interface CollectionParts {
 export type Parts = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 export interface WritePartsOptions extends SetCollectionOptions {
-  /** Makes the upload a write of `kvcli restore`. */
+  /** Makes the upload a write of `kvcli restore`, which gives stored keys in any database. */
   readonly restore?: RestorePosition;
 }
 

@@ -37,8 +37,9 @@ export function enterDatabase(request: Request, db: number): KvError | undefined
     case OWNERS:
       return enterKey(request, db);
     case PARTS:
-      // Only the first step of a transfer has a key.
-      return request.pinned === undefined ? enterKey(request, db) : undefined;
+      // Only the first step of a transfer has a key, and that of a restore is a stored key already.
+      if (request.pinned !== undefined) return undefined;
+      return enterKey(request, request.body!.restore === undefined ? db : 0);
     case TRANSACT:
       return enterBody(request, db, storedTransaction);
     case EVAL:

@@ -2,6 +2,7 @@
 import t from 'tap';
 import type { RunOptions } from '../../../cli/restore/restore-run.js';
 import { latin1, toBytes } from '../../../src/base/bytes.js';
+import { storedKey } from '../../../src/base/databases.js';
 import { definite, type KvError } from '../../../src/base/errors.js';
 import type { RunningBackup } from '../../../src/client/backup.js';
 import { encodeValue } from '../../../src/collections/collection.js';
@@ -14,7 +15,7 @@ import { viewsOf } from '../../node/backup-rig.js';
 import { nameAt, Rig, sample } from '../../service/transfers/rig.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { BackupClient } from '../../support/backup-client.js';
-import { restore } from './rig.js';
+import { clientOf, restore } from './rig.js';
 
 const CONTENT = {
   hash: sample('hash'),
@@ -147,6 +148,16 @@ t.test('a restore skips a collection that has expired or lacks the prefix', asyn
   const expired = blocks.map((records) => records.map((record) => ({ ...record, expiryMs: 1 })));
   const { run } = await restore(cluster, kv, expired, { prefix: toBytes('z'), overwrite: true });
   t.strictSame([run.stored, run.expired, await cluster.until(kv.get('zset'))], [0, 1, 'newer']);
+});
+
+t.test('a restore keeps the key of a collection when its database is selected', async (t) => {
+  const { cluster } = await Rig.start({ nodes: ['a'] });
+  const target = new Rig(cluster, await clientOf(cluster, { db: 3 }));
+  const moved = blocks.map((records) =>
+    records.map((record) => ({ ...record, key: storedKey(3, record.key) })),
+  );
+  await restore(cluster, target.kv, moved, { prefix: storedKey(3, toBytes('l')) });
+  t.strictSame(await target.read('list'), CONTENT.list);
 });
 
 t.test('a cut at any step of a transaction has all of it or none', async (t) => {
