@@ -13,6 +13,7 @@ import { databaseOf } from '../base/databases.js';
 import { definite } from '../base/errors.js';
 import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
 import { decodeValue, encodeValue, isCollection, isPaged, type Value } from '../collections/collection.js';
+import { PART_HEADER_BYTES } from '../collections/parts.js';
 
 export interface BackupRecord {
   readonly key: Uint8Array;
@@ -66,7 +67,8 @@ export function unpackRecords(bytes: Uint8Array): BackupRecord[] {
     const [lengthField, expiryMs] = [u32At(bytes, at + 2), u64At(bytes, at + 6)];
     const [flags, valueLength] = [Math.floor(lengthField / FLAGS_UNIT), lengthField % FLAGS_UNIT];
     const end = keyAt + keyLength + valueLength;
-    if (keyLength === 0 || keyLength > KEY_BYTES_MAX || valueLength > VALUE_BYTES_MAX) throw malformed(at);
+    const lengthMax = VALUE_BYTES_MAX + (flags & PART ? PART_HEADER_BYTES : 0);
+    if (keyLength === 0 || keyLength > KEY_BYTES_MAX || valueLength > lengthMax) throw malformed(at);
     if (expiryMs > EXPIRY_MS_MAX || end > bytes.length) throw malformed(at);
     const key = bytes.subarray(keyAt, keyAt + keyLength);
     const value = bytes.subarray(keyAt + keyLength, end);

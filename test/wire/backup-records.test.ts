@@ -1,5 +1,6 @@
 import t from 'tap';
-import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
+import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import { PART_HEADER_BYTES } from '../../src/collections/parts.js';
 import { packRecords, unpackRecords } from '../../src/wire/backup-records.js';
 import { fc } from '../support/fast-check.js';
 
@@ -24,6 +25,16 @@ t.test('the flags of a record are fixed, and other combinations are refused', as
     else t.strictSame(packRecords(unpackRecords(bytes)), bytes);
   }
   t.strictSame(unpackRecords(packed.with(2, 0x60))[0]!.part, { isFirst: true, isLast: false });
+});
+
+t.test('a part has room for the largest element, but a string may not be that long', async (t) => {
+  const record = {
+    key: Uint8Array.of(1),
+    expiryMs: 0,
+    value: new Uint8Array(PART_HEADER_BYTES + VALUE_BYTES_MAX),
+  };
+  t.doesNotThrow(() => unpackRecords(packRecords([{ ...record, part: { isFirst: true, isLast: true } }])));
+  t.throws(() => unpackRecords(packRecords([record])), { code: 'BAD_REQUEST' });
 });
 
 t.test('unpacking reverses packing', async (t) => {
