@@ -5,7 +5,7 @@
 import { definite, KvError } from '../../src/base/errors.js';
 import { readStatus } from '../../src/base/node-status.js';
 import type { OwnersView } from '../../src/client/requests/views.js';
-import type { CliClient } from '../client.js';
+import type { CliClient, RequestOptions } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.js';
 import { jsonBytes, shortKey } from '../text/byte-encoding.js';
@@ -40,17 +40,17 @@ async function repaired(
   const options = readOptions(session.settings, session.signal);
   const { owners } = await client.owners(key);
   // Reading from all replicas triggers read repair on any that differ.
-  if ((await tryRead(readEntry(client, key, { ...options, r: owners.length }))) !== 'unreadable')
-    return 'readable';
-  if ((await tryRead(readEntry(client, key, options))) !== 'unreadable') return 'readable';
+  if (await isReadable(client, key, { ...options, r: owners.length })) return 'readable';
+  if (await isReadable(client, key, options)) return 'readable';
   await requireAll(client, owners);
   if (!acceptLoss) {
     const message = 'the key is corrupt on too many replicas, and its last write may be lost';
     throw definite('STORAGE_FAILED', `${message}: set or delete the key, or retry with --accept-loss`);
   }
   for (let r = owners.length - 1; r > 0; r--) {
-    const entry = await tryRead(readWhole(client, key, { ...options, r }));
-    if (entry === 'unreadable') continue;
+    if (!(await isReadable(client, key, { ...options, r }))) continue;
+    // A download that fails must end the repair: the copy may be intact, so the key must not be deleted.
+    const entry = await readWhole(client, key, { ...options, r });
     await write(session, client, key, entry).finally(() => closeValue(entry?.value));
     return entry === null ? 'deleted' : 'written again';
   }
@@ -67,11 +67,12 @@ async function requireAll(client: CliClient, owners: OwnersView['owners']): Prom
   }
 }
 
-async function tryRead<T>(read: Promise<T>): Promise<T | 'unreadable'> {
+async function isReadable(client: CliClient, key: Uint8Array, options: RequestOptions): Promise<boolean> {
   try {
-    return await read;
+    await readEntry(client, key, options);
+    return true;
   } catch (error) {
-    if (error instanceof KvError && error.code === 'QUORUM_UNAVAILABLE') return 'unreadable';
+    if (error instanceof KvError && error.code === 'QUORUM_UNAVAILABLE') return false;
     throw error;
   }
 }

@@ -107,6 +107,12 @@ t.test('repair --accept-loss downloads from the last readable replica', async (t
   }
   for (const name of ['a', 'b']) await cluster.until(cluster.start(name));
   await cluster.linked();
+  const failing = beforeDownload(() => Promise.reject(definite('QUORUM_UNAVAILABLE', 'restarted')));
+  t.equal(
+    (await run('repair --key l --accept-loss', failing)).exitCode,
+    2,
+    'a failed download deletes nothing',
+  );
   const { text, notes } = await run('repair --key l --accept-loss');
   t.matchStrict(text + notes, /was rewritten/);
   t.ok((await usual('get l')) === before);
