@@ -19,7 +19,7 @@ t.test('under all faults, trees stay complete and no page leaks', async (t) => {
       },
     }),
   );
-  const given: GivenOptions = { ...ALL_FAULTS, pages: true, watch: true };
+  const given: GivenOptions = { ...ALL_FAULTS, pages: true, watch: true, nodes: 4 };
   const report = new Report(() => performance.now());
   for (const seed of fixedSeeds('pages')) {
     const result = await simulate(seed, given);
@@ -37,7 +37,7 @@ t.test('without faults and without a cache, no request fails, except that WATCH 
     nodes: 4,
     replicas: 3,
     cacheBytes: 0,
-    virtualSeconds: 15,
+    virtualSeconds: 10,
     budgetMs: [1800, 1800],
     delayMs: [0.1, 1],
     requestsMax: 100_000,

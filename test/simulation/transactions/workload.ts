@@ -21,6 +21,8 @@ import { RedisTransactionPort } from './redis-port.js';
 export const TRANSACTION_CLIENTS = 6;
 /** The longest pause of a client between two operations. */
 const THINK_MS = [100, 300, 1000] as const;
+/** An operation on trees of tiny pages costs several times as much. */
+const TREE_THINK_MS = [400, 800] as const;
 const RETRY_MS = 200;
 const TIMEOUT_MS = 6000;
 /** A snapshot and an update of one group, with the client's own reads. */
@@ -56,7 +58,7 @@ export class TransactionWorkload {
   /** Resolves when the clients' time is over. */
   async run(): Promise<void> {
     const random = this.#random;
-    const thinkMs = pick(THINK_MS, random);
+    const thinkMs = pick(this.#context.options.pages ? TREE_THINK_MS : THINK_MS, random);
     // Half of the runs crowd all clients into one group at a time.
     const isCrowded = random.below(2) === 0;
     const nextGroup = (): Group =>
