@@ -27,6 +27,8 @@ import {
 
 export class ClusterState {
   readonly identity: Identity;
+  /** Called before a new configuration is queued for the log, so that its own writes come first. */
+  onAdopting: ((config: ClusterConfig) => void) | undefined;
   readonly #storage: StateStorage;
   readonly #log: Log;
   #config: ClusterConfig | undefined;
@@ -98,6 +100,7 @@ export class ClusterState {
     if (this.#newest !== undefined && isUnformedFork(config) && !isUnformedFork(this.#newest)) return false;
     requireSupported(this.identity.name, config);
     assert(areValidAcceptors(config.acceptors, config), 'a stored configuration has valid acceptors');
+    this.onAdopting?.(config);
     this.#newest = config;
     try {
       await this.#store();

@@ -1,28 +1,68 @@
 import t from 'tap';
+import { latin1 } from '../../src/base/bytes.js';
+import { SlotIntake } from '../../src/replication/moving/slot-intake.js';
+import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 
-t.test('a node that loses its log back to its join does not vote on the lost writes', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
-  cluster.add('c');
-  await cluster.until(cluster.start('c'));
-  const restoreDisk = cluster.disk('c').copy();
-  await cluster.settled();
-  cluster.crash('a');
-  await cluster.run(15_000);
-  t.equal(brief(await cluster.until(cluster.client('b').set('k', 'v'))), 'done');
-  cluster.crash('b');
-  cluster.crash('c');
-  restoreDisk();
-  cluster.damageLog('c');
-  await cluster.restart('c');
-  await cluster.restart('a');
-  await cluster.run(15_000);
-  const read = async () => brief(await cluster.until(cluster.client('a').get('k')));
-  t.matchStrict(await read(), /^QUORUM_UNAVAILABLE/);
+/** Keeps moves between their cutover and their end, until the returned function is called. */
+function holdMoves(): () => void {
+  const original = Object.getOwnPropertyDescriptor(SlotIntake.prototype, 'votedParts')!;
+  Object.defineProperty(SlotIntake.prototype, 'votedParts', { get: () => 0 });
+  return () => void Object.defineProperty(SlotIntake.prototype, 'votedParts', original);
+}
 
-  await cluster.restart('b');
-  await cluster.eventually(async () => !cluster.losses.has('c'));
-  cluster.crash('b');
-  t.matchStrict(await read(), /\bv\b/);
-});
+function crashAfterNextConfig(cluster: Cluster, name: string): void {
+  const disk = cluster.disk(name);
+  const write = disk.write.bind(disk);
+  disk.write = (changes, sync, clock, isPoisoned, done) => {
+    const hasConfig = changes.some(([key]) => key === latin1(CLUSTER_KEY));
+    if (hasConfig) disk.write = write;
+    write(changes, sync, clock, isPoisoned, hasConfig ? () => cluster.crash(name) : done);
+  };
+}
+
+for (const { name, isRunning, crashes } of [
+  { name: 'the move has ended', isRunning: false, crashes: false },
+  { name: 'the move is still running', isRunning: true, crashes: false },
+  { name: 'it crashes on learning of the move', isRunning: false, crashes: true },
+]) {
+  t.test(
+    `a node that loses its log back to its join does not vote on the lost writes: ${name}`,
+    async (t) => {
+      const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
+      if (isRunning) t.teardown(holdMoves());
+      cluster.add('c');
+      await cluster.until(cluster.start('c'));
+      const restoreDisk = cluster.disk('c').copy();
+      await (isRunning ? cluster.run(3000) : cluster.settled());
+      cluster.crash('a');
+      await cluster.run(15_000);
+      t.equal(brief(await cluster.until(cluster.client('b').set('k', 'v'))), 'done');
+      cluster.crash('b');
+      cluster.crash('c');
+      restoreDisk();
+      cluster.damageLog('c');
+      await cluster.restart('c');
+      // The engine reports the damage only twice.
+      for (let i = 0; i < 2; i++) {
+        await cluster.stop('c');
+        await cluster.restart('c');
+      }
+      if (crashes) crashAfterNextConfig(cluster, 'c');
+      await cluster.restart('a');
+      if (crashes) {
+        await cluster.eventually(() => !cluster.isRunning('c'));
+        await cluster.restart('c');
+      }
+      await cluster.run(15_000);
+      const read = async () => brief(await cluster.until(cluster.client('a').get('k')));
+      t.matchStrict(await read(), isRunning ? /^QUORUM_TIMEOUT/ : /^QUORUM_UNAVAILABLE/);
+
+      await cluster.restart('b');
+      await cluster.eventually(async () => !cluster.losses.has('c'));
+      cluster.crash('b');
+      t.matchStrict(await read(), /\bv\b/);
+    },
+  );
+}

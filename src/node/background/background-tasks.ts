@@ -79,17 +79,19 @@ export function createBackgroundTasks(
   const pageTasks = pageTasksOf(parts, ports, antiEntropy);
   const { verifier, treeRepair } = pageTasks;
   const pull: PullSlots = async (peer, slots, deadUpTo) =>
-    (await verifier.exchange(peer, slots, { ...COPY, task: 'rebuild', deadUpTo })).completed;
+    (await verifier.exchange(peer, slots, { ...COPY, task: 'rebuild', deadUpTo }, true)).completed;
   const recovery = new ReplicaRecovery({
     ...parts,
     name,
     clock,
     engine,
     log,
+    hasher,
     pull,
     peers: () => peers.links(),
     slotsLost: () => slotsLost(engine),
   });
+  parts.state.onAdopting = (config) => recovery.onAdopting(config);
   const rollbackDetection = new RollbackDetection({ ...parts, recovery, log });
   const audit = new VersionAudit({
     ...parts,

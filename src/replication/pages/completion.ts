@@ -9,11 +9,13 @@
 import { copyBytes, equalBytes } from '../../base/bytes.js';
 import { requireKvError } from '../../base/errors.js';
 import { FRAME_BYTES_MAX } from '../../base/limits.js';
+import type { PageRef } from '../../collections/tree/page-source.js';
 import { rootRefs } from '../../collections/tree/refs.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import type { TaskName } from '../../scheduling/scheduler.js';
-import { keepsSlot, type Placement, type ReplicaPeer } from '../peer.js';
+import type { ReplyOf } from '../../wire/peer-rpc.js';
+import { holders, keepsSlot, type Placement, type ReplicaPeer } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { TreeCopies } from '../replica/page-gate.js';
 import { hasAddedPages } from '../replica/tree-difference.js';
@@ -55,6 +57,8 @@ interface Job extends CopyOptions {
 export class TreeCompletion implements TreeCopies {
   readonly #options: TreeCompletionOptions;
   readonly #keys = new Map<string, KeyCopies>();
+  /** By key, the trees in recovering slots that no replica can complete. */
+  readonly #lost = new Map<string, { readonly root: Uint8Array; readonly missing: PageRef }>();
   #jobs = 0;
   #refusedJobs = 0;
 
@@ -128,14 +132,23 @@ export class TreeCompletion implements TreeCopies {
     this.#keys.get(key.id())?.doubt();
   }
 
+  /** The page that an earlier copy of this tree found on no replica, if the slot is recovering. */
+  takeLostPage(key: KeyRef, root: Uint8Array): PageRef | undefined {
+    const lost = this.#lost.get(key.id());
+    if (lost === undefined || !equalBytes(lost.root, root)) return undefined;
+    this.#lost.delete(key.id());
+    return this.#options.unsynced.has(slotOf(key.hashHi)) ? lost.missing : undefined;
+  }
+
   onTick(nowMs: number): void {
+    if (this.#options.unsynced.count === 0) this.#lost.clear();
     for (const [id, copies] of this.#keys) {
       copies.isLagging = false;
       copies.expire(nowMs);
       if (copies.isIdle) this.#keys.delete(id);
       if (nowMs < copies.renewAtMs) continue;
       copies.renewAtMs = nowMs + PIN_MS / 4;
-      for (const root of copies.jobs.keys()) this.#pinOnPeers(copies.key, root, false);
+      for (const root of copies.jobs.keys()) void this.#pinOnPeers(copies.key, root, false);
     }
   }
 
@@ -196,7 +209,7 @@ export class TreeCompletion implements TreeCopies {
     const isComplete = result === 'complete' && generation === copies.generation;
     if (isComplete) copies.keep('copied', job.root);
     else copies.onFailed(job.root, storedBytes);
-    if (result instanceof PageLost) this.#pinOnPeers(key, job.root, true);
+    if (result instanceof PageLost) void this.#reportLost(key, job.root, result.ref);
     return isComplete;
   }
 
@@ -222,10 +235,25 @@ export class TreeCompletion implements TreeCopies {
     return root && copyBytes(root);
   }
 
+  /** A fetch also fails if a peer is down or busy, or has freed the tree. So all must reply, and a holder must confirm the loss. */
+  async #reportLost(key: KeyRef, root: Uint8Array, missing: PageRef): Promise<void> {
+    const replies = (await this.#pinOnPeers(key, root, true)).filter((reply) => reply !== undefined);
+    if (!replies.some(({ lost }) => lost) || this.#lost.size >= KEYS_MAX) return;
+    const others = holders(this.#options.placement(), slotOf(key.hashHi)).filter(({ isSelf }) => !isSelf);
+    if (replies.length >= others.length) this.#lost.set(key.id(), { root, missing });
+  }
+
   /** A lost request can only make the copy fail. */
-  #pinOnPeers(key: KeyRef, root: Uint8Array, doubted: boolean): void {
-    for (const peer of this.#options.fetcher.sources(key))
-      peer.call(PAGES_PIN, { key: key.key(), root, doubted }, PIN_MS).catch(requireKvError);
+  #pinOnPeers(
+    key: KeyRef,
+    root: Uint8Array,
+    doubted: boolean,
+  ): Promise<(ReplyOf<typeof PAGES_PIN> | undefined)[]> {
+    const request = { key: key.key(), root, doubted };
+    const peers = this.#options.fetcher.sources(key);
+    return Promise.all(
+      peers.map((peer) => peer.call(PAGES_PIN, request, PIN_MS).catch((error) => void requireKvError(error))),
+    );
   }
 }
 

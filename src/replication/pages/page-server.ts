@@ -17,8 +17,8 @@ const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
 const PINS_MAX = 1024;
 
 export interface PageServerOptions extends Parts<'clock' | 'hasher' | 'pages' | 'scheduler'> {
-  /** A peer found a page of this tree on no node. */
-  readonly onDoubted: (key: KeyRef, root: Uint8Array) => void;
+  /** A peer found a page of this tree on no node. @returns whether this node holds the tree, and has found the same. */
+  readonly onDoubted: (key: KeyRef, root: Uint8Array) => boolean;
 }
 
 export class PageServer {
@@ -74,11 +74,11 @@ export class PageServer {
     const key = hashedKey(hasher, request.key);
     // A root ends with its length, so the id is unambiguous.
     const id = key.id() + latin1(root);
-    if (request.doubted === true) onDoubted(key, root);
+    const isLost = request.doubted === true && onDoubted(key, root);
     if (this.#pins.size >= PINS_MAX && !this.#pins.has(id))
       throw definite('BUSY', 'too many collections are being copied from this node');
     const release = this.#pins.get(id)?.release ?? pages.pin(key, root);
     this.#pins.set(id, { release, untilMs: clock.monotonicMs() + PIN_MS });
-    return {};
+    return isLost ? { lost: true } : {};
   }
 }

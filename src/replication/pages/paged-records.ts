@@ -47,7 +47,7 @@ export class PagedRecords {
 
   /** Every record gets an outcome. */
   async apply(records: readonly PagedRecord[], outcomes: Outcomes, delivery: Delivery): Promise<void> {
-    const { clock, replica, committer, placement } = this.#options;
+    const { clock, replica, committer, placement, completion } = this.#options;
     const [before, { failures }] = [placement(), committer];
     // A cutover or a loss lowers the GC watermark, so a record from before it could resurrect a deleted key.
     const isCurrent = (slot: number): boolean =>
@@ -58,8 +58,13 @@ export class PagedRecords {
       const { key, index } = each;
       const record = new RecordRef().setWhole(each.record);
       const release = await this.#complete(key, record, delivery);
-      if (isCurrent(slotOf(key.hashHi)) && waiting.delete(each))
-        replica.apply(key, record, true, outcomes, index, delivery.task !== 'hints');
+      if (isCurrent(slotOf(key.hashHi)) && waiting.delete(each)) {
+        const apply = (): void =>
+          replica.apply(key, record, true, outcomes, index, delivery.task !== 'hints');
+        const missing = completion.takeLostPage(key, recordRoot(record.bytes)!);
+        if (release !== undefined || missing === undefined) apply();
+        else replica.pageGate.admitIncomplete({ key, missing }, record, apply);
+      }
       release?.();
     });
     await (delivery.isPushed ? within(clock, SENDER_WAIT_MS, all) : all);

@@ -32,5 +32,5 @@ export const PAGES_FETCH = peerRpc('PAGES_FETCH', 0x4d, {
 
 export const PAGES_PIN = peerRpc('PAGES_PIN', 0x4e, {
   request: s.map({ key, root: s.where(s.bytes, ({ length }) => length <= ROOT_BYTES_MAX), doubted: s.flag }),
-  reply: s.empty,
+  reply: s.map({ lost: s.flag }),
 });

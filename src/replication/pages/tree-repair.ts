@@ -2,7 +2,8 @@
  * Repairs the trees of held records (`src/docs/repair.md`). A damaged or missing page is fetched by name. If no peer
  * supplies it, the record counts as corrupt until one does, or until `recovery/corrupt-recovery.ts` has replaced it.
  */
-import { copyBytes, equalBytes } from '../../base/bytes.js';
+import { copyBytes, equalBytes, latin1 } from '../../base/bytes.js';
+import { databaseField, userKey } from '../../base/databases.js';
 import type { PageRef } from '../../collections/tree/page-source.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
@@ -23,6 +24,8 @@ const REST_MS = 10_000;
 const RETRY_MS = 1000;
 /** The peers may have freed a page because a write has replaced it, so a newer root gets another try. */
 const ATTEMPTS = 3;
+const PAGE_LOST =
+  'a page of a collection is lost: start any replica that is down, or else delete or overwrite the key';
 
 export interface TreeRepairOptions
   extends Parts<'clock' | 'log' | 'pages' | 'replica' | 'incomplete' | 'scheduler'> {
@@ -57,10 +60,12 @@ export class TreeRepair {
     else suspect.mustVerify = true;
   }
 
-  /** A peer could not copy this tree. */
-  onDoubted(key: KeyRef, root: Uint8Array): void {
-    const suspect = this.#holds(key, root) ? this.#suspect(key) : undefined;
+  /** A peer could not copy this tree. @returns whether it is known to be incomplete here. */
+  onDoubted(key: KeyRef, root: Uint8Array): boolean {
+    if (!this.#holds(key, root)) return false;
+    const suspect = this.#suspect(key);
     if (suspect !== undefined) suspect.mustVerify = true;
+    return this.#options.incomplete.has(key);
   }
 
   onTick(nowMs: number): void {
@@ -144,11 +149,9 @@ export class TreeRepair {
   #onLost(key: KeyRef, missing: PageRef): void {
     const { log, incomplete, completion, replica, placement, scheduler } = this.#options;
     if (scheduler.isStopped) return;
-    const { hashHi, hashLo } = key;
-    if (!incomplete.has(key))
-      log.error('a page of a collection is lost, and no other replica has supplied it', { hashHi, hashLo });
+    if (!incomplete.has(key)) log.error(PAGE_LOST, keyFields(key.key()));
     // Nothing could replace the only copy, so its other pages stay readable.
-    if (holders(placement(), slotOf(hashHi)).every(({ isSelf }) => isSelf)) return;
+    if (holders(placement(), slotOf(key.hashHi)).every(({ isSelf }) => isSelf)) return;
     incomplete.add({ key, missing });
     completion.doubt(key);
     replica.onCorruptFound(key);
@@ -159,4 +162,12 @@ export class TreeRepair {
     const held = replica.isServing ? replica.pageGate.heldRoot(key) : undefined;
     return held !== undefined && equalBytes(held, root);
   }
+}
+
+/** The whole key, in a form that `kvcli` accepts. */
+function keyFields(stored: Uint8Array): Record<string, string | number> {
+  const key = userKey(stored);
+  const text = latin1(key);
+  const name = /^[ -~]+$/.test(text) ? { key: text } : { hexKey: Buffer.from(key).toString('hex') };
+  return { ...name, ...databaseField(stored) };
 }

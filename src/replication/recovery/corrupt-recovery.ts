@@ -13,7 +13,8 @@
  * 4. If too few peers vote, because one is recovering or catching up and is itself waiting for this record, it reads
  *    from all peers and previous owners, voting or not. A version that none of them holds is gone
  *    (`recovery-quorum.ts`, rule 2). It does the same if the result of step 3 is below an outstanding promise, because
- *    resolving that promise may need this replica's vote.
+ *    resolving that promise may need this replica's vote. Non-voting peers cannot show that a version was never
+ *    committed, so an intact record that lacks a page does not give way to their older one.
  */
 import { copyBytes } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
@@ -49,6 +50,8 @@ interface PendingRepair {
 interface Fetched {
   readonly key: KeyRef;
   readonly from: 'enough' | 'all';
+  /** Step 3 has failed, so the result may be older than a committed version. */
+  readonly lacksVotes?: true;
 }
 
 export class CorruptRecovery implements Responder {
@@ -126,11 +129,10 @@ export class CorruptRecovery implements Responder {
     const id = this.#byToken.get(token);
     const fetched = this.#take(token);
     if (id === undefined || fetched === undefined) return;
-    const outcome = this.#replica!.maintenance.restore(
-      fetched.key,
-      length === 0 ? undefined : copyBytes(bytes.subarray(start, start + length)),
-      fetched.from === 'all',
-    );
+    const { maintenance } = this.#replica!;
+    const record = length === 0 ? undefined : copyBytes(bytes.subarray(start, start + length));
+    if (fetched.lacksVotes && maintenance.holdsNewerRoot(fetched.key, record)) return this.#retryLater(id);
+    const outcome = maintenance.restore(fetched.key, record, fetched.from === 'all');
     if (outcome === 'done') this.#pending.delete(id);
     else if (outcome === 'blocked') this.#fetch(id, { ...fetched, from: 'all' });
     else this.#retryLater(id);
@@ -144,7 +146,7 @@ export class CorruptRecovery implements Responder {
     const id = this.#byToken.get(token);
     const fetched = this.#take(token);
     if (id === undefined || fetched === undefined) return;
-    if (fetched.from === 'enough') this.#fetch(id, { ...fetched, from: 'all' });
+    if (fetched.from === 'enough') this.#fetch(id, { ...fetched, from: 'all', lacksVotes: true });
     else this.#retryLater(id);
   }
 

@@ -20,10 +20,11 @@ import { type Loss, type RecoveryDecision, RecoveryQuorum, type RecoveryReport }
 import type { BARRIER } from './recovery-reports.js';
 
 /**
- * The first byte of the stored state if only the log tail was lost. Two bitmaps follow: the non-voting slots and the
- * weak slots.
+ * The flags in the first byte of the stored state. Two bitmaps follow: the non-voting slots and the weak slots. Older
+ * releases take any byte but `LOST_TAIL` for a full loss, which is safe.
  */
 const LOST_TAIL = 1;
+const MAY_LACK_CONFIGS = 2;
 
 /** Decisions that take effect once they are on disk. */
 type Recovered = ReadonlyMap<Slot, Exclude<RecoveryDecision, 'wait'>>;
@@ -58,6 +59,10 @@ export class RecoveringSlots {
   #storing: Recovered | undefined;
   /** The worst loss among the recovering slots. */
   loss: Loss = 'everything';
+  /** The loss may include configurations under which this node has voted. Stored with the slots. */
+  mayLackConfigs = false;
+  /** By the epoch of a configuration that is still being stored, the lost slots that it gives this node. */
+  readonly #expected = new Map<number, readonly Slot[]>();
 
   constructor(options: RecoveringSlotsOptions) {
     this.#options = options;
@@ -79,6 +84,19 @@ export class RecoveringSlots {
     if (memberNamed(state.config!, name)?.mustSync !== true) return 'known';
     this.markLost('everything');
     return 'new here';
+  }
+
+  /** Stores slots as lost before the configuration that assigns them, so that a crash cannot keep only that. */
+  expectLost(epoch: number, slots: readonly Slot[]): void {
+    this.#expected.set(epoch, slots);
+    void this.#store();
+  }
+
+  /** The slots that {@link expectLost} has announced up to this epoch. */
+  takeExpected(epoch: number): Slot[] {
+    const due = [...this.#expected].filter(([expected]) => expected <= epoch);
+    for (const [expected] of due) this.#expected.delete(expected);
+    return due.flatMap(([, slots]) => slots);
   }
 
   /** Makes these slots non-voting; all slots by default. */
@@ -284,7 +302,9 @@ export class RecoveringSlots {
   #store(): Promise<Error | undefined> {
     const [unsynced, weak] = [copyOf(this.#options.unsynced), copyOf(this.#weak)];
     if (this.#storing !== undefined) markRecovered(this.#storing, unsynced, weak);
-    const first = this.loss === 'end' ? LOST_TAIL : 0;
+    for (const slot of [...this.#expected.values()].flat()) unsynced.add(slot);
+    const isTail = this.loss === 'end' && this.#expected.size === 0;
+    const first = (isTail ? LOST_TAIL : 0) | (this.mayLackConfigs ? MAY_LACK_CONFIGS : 0);
     const value = Uint8Array.of(first, ...unsynced.encode(), ...weak.encode());
     return new Promise((resolve) => this.#options.committer.putDurable(UNSYNCED_KEY, value, resolve));
   }
@@ -294,8 +314,10 @@ export class RecoveringSlots {
     const isKnown =
       this.#options.unsynced.restore(stored.subarray(1, 1 + half)) &&
       this.#weak.restore(stored.subarray(1 + half));
-    if (isKnown) this.loss = stored[0] === LOST_TAIL ? 'end' : 'everything';
-    return isKnown;
+    if (!isKnown) return false;
+    this.loss = (stored[0]! & LOST_TAIL) !== 0 ? 'end' : 'everything';
+    this.mayLackConfigs ||= (stored[0]! & MAY_LACK_CONFIGS) !== 0;
+    return true;
   }
 }
 

@@ -15,6 +15,9 @@ import { isFarther, nearestFirst } from '../../base/distance.js';
 import { messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { NodeStatus } from '../../base/node-status.js';
+import type { ClusterConfig } from '../../membership/config/cluster-config.js';
+import { isDead } from '../../membership/config/config-changes.js';
+import { SlotOwners } from '../../membership/config/slot-owners.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
@@ -22,7 +25,7 @@ import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import type { Space } from '../../storage/space.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import { hasSelf, isReplicaOf, type Placement, type RemotePeer } from '../peer.js';
+import { isReplicaOf, type RemotePeer } from '../peer.js';
 import { promisesToTransfer } from '../replica/acceptor/promise-transfer.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { Replica } from '../replica/replica.js';
@@ -38,12 +41,14 @@ const LOSSES: Readonly<Record<Loss, string>> = {
   end: 'the end of its log (after a power loss, a detached volume or disk damage)',
 };
 
-export interface ReplicaRecoveryOptions extends RecoveringSlotsOptions, Parts<'clock' | 'engine' | 'log'> {
+export interface ReplicaRecoveryOptions
+  extends RecoveringSlotsOptions,
+    Parts<'clock' | 'engine' | 'hasher' | 'log'> {
   /** This node's name. */
   readonly name: string;
   readonly replica: Pick<Replica, 'legacyTable'>;
   readonly space: Pick<Space, 'shortage'>;
-  readonly peers: () => Iterable<RemotePeer>;
+  readonly peers: () => Iterable<RemotePeer & { readonly handshakeEpoch: number }>;
   readonly pull: PullSlots;
   /** The slots in which the previous run may have lost writes (`node/startup/last-run.ts`). */
   readonly slotsLost: () => readonly number[];
@@ -59,7 +64,6 @@ export class ReplicaRecovery {
   #notBeforeMs = 0;
   /** The id of the cluster whose recovery state is loaded. */
   #loadedFor: string | undefined;
-  #placement: Placement | undefined;
   /** Counts losses during this run, so that a round can detect one that happened while it ran. */
   #losses = 0;
   #isBusy = false;
@@ -77,23 +81,51 @@ export class ReplicaRecovery {
 
   /** Loads the recovery state. Must run before the node votes on anything. */
   onClusterChange(): void {
-    const { clusterId } = this.#options.state.config!;
-    const { engine, name, slotsLost, coordinator } = this.#options;
-    const before = this.#placement;
-    this.#placement = coordinator.placement;
+    const { clusterId, epoch } = this.#options.state.config!;
+    const { engine, name, slotsLost } = this.#options;
     // The cluster id changes when a bootstrap node that lost its data rejoins its original cluster.
     if (this.#loadedFor === clusterId) {
-      const forgotten = forgottenSlots(before!, coordinator.placement);
+      const forgotten = this.#slots.takeExpected(epoch);
       if (forgotten.length > 0) this.#onLoss('everything', forgotten);
       return;
     }
     this.#loadedFor = clusterId;
     const lost = slotsLost();
     const hasLostTail = lost.length > 0;
+    this.#slots.mayLackConfigs = hasLostTail;
     const isReplacement = this.#slots.load(engine.getSync(UNSYNCED_KEY), name) === 'new here';
     if (hasLostTail && !isReplacement) this.#slots.markLost('end', lost);
     // Only a replacement node is fenced by a new epoch. Otherwise, wait for earlier requests to time out.
     this.#begin(isReplacement && !hasLostTail ? 0 : REQUEST_TIMEOUT_MS_MAX);
+  }
+
+  /**
+   * Finds the slots that this node has forgotten it owned. A move waits for its new owners, so that holds for all that it
+   * gains from a move that has ended. After a loss, it may also have voted in a move that is still running.
+   */
+  onAdopting(config: ClusterConfig): void {
+    const { coordinator, hasher, name } = this.#options;
+    const { placement } = coordinator;
+    const self = config.members.findIndex((member) => member.name === name);
+    if (placement.epoch === 0 || self < 0) return;
+    this.#confirmConfig();
+    const next = new SlotOwners(config, hasher);
+    const mayHaveVoted = (slot: Slot): boolean =>
+      (next.previous(slot) ?? next.owners(slot)).includes(self) ||
+      (this.#slots.mayLackConfigs && next.owners(slot).includes(self));
+    const forgotten = ALL_SLOTS.filter((slot) => mayHaveVoted(slot) && !isReplicaOf(placement, slot));
+    if (forgotten.length > 0) this.#slots.expectLost(config.epoch, forgotten);
+  }
+
+  /** No configuration is missing once this node has reached the epoch with which each peer has greeted it. */
+  #confirmConfig(): void {
+    const { state, peers } = this.#options;
+    const { config } = state;
+    if (!this.#slots.mayLackConfigs || config === undefined) return;
+    this.#slots.mayLackConfigs = [...peers()].some(
+      ({ name, handshakeEpoch }) =>
+        handshakeEpoch > config.epoch || (handshakeEpoch === 0 && !isDead(config, name)),
+    );
   }
 
   /**
@@ -106,6 +138,7 @@ export class ReplicaRecovery {
 
   /** A peer remembers a later log position than this node has: the data directory was restored from an old copy. */
   onRollback(): void {
+    this.#slots.mayLackConfigs = true;
     this.#onLoss('everything');
   }
 
@@ -123,6 +156,7 @@ export class ReplicaRecovery {
   }
 
   onTick(nowMs: number): void {
+    this.#confirmConfig();
     if (this.#slots.left === 0 || this.#isBusy || this.#isStopped || nowMs < this.#notBeforeMs) return;
     if (this.#backoff.mustWait) return;
     this.#isBusy = true;
@@ -277,15 +311,4 @@ export class ReplicaRecovery {
       promises: promisesToTransfer(promises, slots),
     };
   }
-}
-
-/**
- * The slots that this node gains by a move that has already ended. A move waits for its new owners, so the node has lost
- * the part of its log that held the move, and did not know then that it owned these slots.
- */
-function forgottenSlots(before: Placement, now: Placement): Slot[] {
-  if (before.epoch === 0) return [];
-  return ALL_SLOTS.filter(
-    (slot) => hasSelf(now.previousOwners(slot) ?? now.owners(slot)) && !isReplicaOf(before, slot),
-  );
 }

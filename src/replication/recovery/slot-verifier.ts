@@ -30,22 +30,27 @@ export class SlotVerifier {
     this.#options = options;
   }
 
-  /** Runs an exchange, and leaves only those slots as `completed` whose trees are complete. */
+  /**
+   * Runs an exchange, and leaves only those slots as `completed` whose trees are complete.
+   * @param isRecovery passes over the keys known to be incomplete, which do not vote anyway. A move must wait for them,
+   *   because the previous owners then purge their pages.
+   */
   async exchange(
     peer: ExchangePeer,
     slots: readonly Slot[],
     options: ExchangeOptions & { readonly task: TaskName },
+    isRecovery = false,
   ): Promise<ExchangeResult> {
     const { trees, committer, incomplete, antiEntropy } = this.#options;
     const { failures } = committer;
     for (const slot of slots)
       if (trees.isBuilt(slot) && trees.recordsIn(slot) === 0) this.#verified.set(slot, failures);
     const result = await antiEntropy.exchange(peer, slots, options);
-    const failed = new Set(incomplete.all().map(({ key }) => slotOf(key.hashHi)));
+    const failed = new Set(isRecovery ? [] : incomplete.all().map(({ key }) => slotOf(key.hashHi)));
     for (const slot of result.completed) {
       if (failed.has(slot) || this.#verified.get(slot) === committer.failures || !this.#mayHoldRoots(slot))
         continue;
-      if (await this.#verify(slot, options.task)) this.#verified.set(slot, failures);
+      if (await this.#verify(slot, options.task, isRecovery)) this.#verified.set(slot, failures);
       else failed.add(slot);
     }
     return { ...result, completed: result.completed.filter((slot) => !failed.has(slot)) };
@@ -56,8 +61,8 @@ export class SlotVerifier {
     return this.#options.pages.slots.has(slot) || !this.#options.trees.isBuilt(slot);
   }
 
-  async #verify(slot: Slot, task: TaskName): Promise<boolean> {
-    const { store, scheduler, hasher, treeRepair } = this.#options;
+  async #verify(slot: Slot, task: TaskName, isRecovery: boolean): Promise<boolean> {
+    const { store, scheduler, hasher, treeRepair, incomplete } = this.#options;
     const { from, to } = slotRange(slot);
     const iterator = store.iterate(from, to);
     let isComplete = true;
@@ -68,9 +73,11 @@ export class SlotVerifier {
         const bytes = chunk.reduce((sum, [, record]) => sum + record.length, 0);
         this.#chunk.onRead(chunk.length, bytes);
         await scheduler.turn(task, { read: chunk.length, bytes });
-        for (const [engineKey] of chunk.filter(([, record]) => holdsRoot(record)))
-          if (!(await treeRepair.verify(hashedKey(hasher, keyOfEngineKey(engineKey)), task)))
-            isComplete = false;
+        for (const [engineKey] of chunk.filter(([, record]) => holdsRoot(record))) {
+          const key = hashedKey(hasher, keyOfEngineKey(engineKey));
+          if (isRecovery && incomplete.has(key)) continue;
+          if (!(await treeRepair.verify(key, task))) isComplete = false;
+        }
       }
     } finally {
       await iterator.close();

@@ -47,6 +47,15 @@ export class Maintenance {
     return 'done';
   }
 
+  /** Whether the held record lacks only pages, and is newer than `record`, which is undefined for none. */
+  holdsNewerRoot(key: KeyRef, record: Uint8Array | undefined): boolean {
+    const { committer, incomplete } = this.#parts;
+    if (committer.isFailed || !incomplete.has(key)) return false;
+    const { time, node } = record === undefined ? NO_VERSION : recordVersion(record, 0);
+    this.#records.findEvenIfIncomplete(key);
+    return this.#records.compareToHeld(time, node) < 0;
+  }
+
   /** The held tree is complete, so a record that counted as corrupt for its pages votes again. */
   onTreeRepaired(key: KeyRef): void {
     const { incomplete, onStored } = this.#parts;

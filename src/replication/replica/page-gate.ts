@@ -5,7 +5,7 @@
  * A refusal starts a copy of the missing pages, but the record itself is dropped. Its proposer may conclude that it is
  * stored nowhere and run the batch again, so storing it later could apply the batch twice.
  */
-import { copyBytes } from '../../base/bytes.js';
+import { copyBytes, equalBytes } from '../../base/bytes.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
@@ -13,6 +13,7 @@ import { recordNode, recordRoot, recordTime } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import type { ReplicaPeer } from '../peer.js';
 import type { GrowthGate, RecordSource } from './growth-gate.js';
+import type { IncompleteKey } from './incomplete-keys.js';
 import type { LocalRecords } from './local-records.js';
 import type { ReplicaOptions } from './replica-options.js';
 import { StagedPages } from './staged-pages.js';
@@ -34,6 +35,8 @@ export class PageGate {
   readonly #records: LocalRecords;
   readonly #growth: GrowthGate;
   readonly #staged = new StagedPages();
+  /** Set during {@link admitIncomplete}. */
+  #exempt: RecordRef | undefined;
 
   constructor(parts: ReplicaOptions, records: LocalRecords, growth: GrowthGate) {
     this.#parts = parts;
@@ -64,13 +67,27 @@ export class PageGate {
     const { pages, incomplete } = this.#parts;
     const extendsHeld = (pagesMax?: number): boolean =>
       !incomplete.has(key) && hasAddedPages(pages, key, { root, base: this.heldRoot(key), pagesMax });
-    if (this.copies?.admits(key, root, extendsHeld) ?? extendsHeld()) {
+    if (record === this.#exempt || (this.copies?.admits(key, root, extendsHeld) ?? extendsHeld())) {
       this.#records.completeRecord = record;
       return true;
     }
     // Background tasks have tried to copy the pages already.
     if (source !== 'background') this.copies?.onRefused(key, root, from, this.demandFor(key, record, source));
     return false;
+  }
+
+  /**
+   * Lets `apply` store a root although one of its pages exists nowhere. Without the record, a recovering replica would
+   * either never vote on the slot, or vote that the key is absent.
+   */
+  admitIncomplete(entry: IncompleteKey, record: RecordRef, apply: () => void): void {
+    const { committer, incomplete } = this.#parts;
+    this.#exempt = record;
+    apply();
+    this.#exempt = undefined;
+    const held = committer.isFailed ? undefined : this.heldRoot(entry.key);
+    if (held !== undefined && equalBytes(held, recordRoot(record.bytes, record.start, record.length)!))
+      incomplete.add(entry);
   }
 
   /** A test of whether the record is still newer than the held one, and there is room for it. */
