@@ -194,9 +194,25 @@ t.test('a scan returns every page', async (t) => {
     Array.from({ length: 10 }, (_, i) => [`key ${i}`, `${i}`, i % 4 === 0 ? 1767225660000 : null]),
   );
   t.strictSame(bodies, [
-    { limit: 4, values: true, r: 1, takesUnreadable: true, anyType: true },
-    { limit: 4, values: true, r: 1, takesUnreadable: true, anyType: true, cursor: new Uint8Array([4]) },
-    { limit: 4, values: true, r: 1, takesUnreadable: true, anyType: true, cursor: new Uint8Array([8]) },
+    { limit: 4, values: true, r: 1, takesUnreadable: true, takesTooLarge: true, anyType: true },
+    {
+      limit: 4,
+      values: true,
+      r: 1,
+      takesUnreadable: true,
+      takesTooLarge: true,
+      anyType: true,
+      cursor: new Uint8Array([4]),
+    },
+    {
+      limit: 4,
+      values: true,
+      r: 1,
+      takesUnreadable: true,
+      takesTooLarge: true,
+      anyType: true,
+      cursor: new Uint8Array([8]),
+    },
   ]);
 });
 
