@@ -27,6 +27,8 @@ export interface Child extends Totals {
   readonly draftBytes: number;
 }
 
+type Children = Pick<Inner, 'size' | 'refs' | 'nameOffsetAt'>;
+
 /** Offsets from the end of the separator. */
 const COUNT_AT = PAGE_NAME_BYTES;
 const BYTES_AT = COUNT_AT + 4;
@@ -53,12 +55,33 @@ export class Inner extends Node<Child> {
 
   /** @throws KvError if the page is malformed. */
   static decode(page: Uint8Array): Inner {
-    const node = new Inner(page[0] ?? 0, page);
-    while (node.length < page.length) {
-      node.slots.push(node.length);
-      node.tally(node.length, 1);
+    const node = Inner.#locateItems(page);
+    let [count, bytes, bytesBelow] = [0, 0, 0];
+    for (let i = 1; i <= node.size; i++) {
+      const at = (i < node.size ? (node.slots[i] as number) : page.length) - node.#fieldBytes;
+      count += u32At(page, at + COUNT_AT);
+      bytes += u32At(page, at + BYTES_AT);
+      if (node.height > 1) bytesBelow += node.#lengthIn(at) + node.#bytesBelowIn(at);
     }
-    if (node.height === 0 || node.size === 0 || node.length > page.length)
+    node.length = page.length;
+    node.count = count;
+    node.bytes = bytes;
+    node.bytesBelow = node.height > 1 ? bytesBelow : bytes + node.size * HEIGHT_BYTES;
+    return node;
+  }
+
+  /** {@link decode} without the totals. */
+  static children(page: Uint8Array): Children {
+    return Inner.#locateItems(page);
+  }
+
+  static #locateItems(page: Uint8Array): Inner {
+    const node = new Inner(page[0] ?? 0, page);
+    const { slots } = node;
+    const fieldBytes = node.#fieldBytes;
+    let at = HEIGHT_BYTES;
+    for (; at < page.length; at = stringEnd(page, at) + fieldBytes) slots.push(at);
+    if (node.height === 0 || node.size === 0 || at > page.length)
       throw malformed('an inner page is incomplete');
     return node;
   }
@@ -103,12 +126,9 @@ export class Inner extends Node<Child> {
     return refs;
   }
 
-  /** Whether two items of decoded nodes refer to the same page. */
-  sharesChild(index: number, other: Inner, otherIndex: number): boolean {
-    const at = stringEnd(this.data, this.slots[index] as number);
-    const otherAt = stringEnd(other.data, other.slots[otherIndex] as number);
-    for (let i = 0; i < PAGE_NAME_BYTES; i++) if (this.data[at + i] !== other.data[otherAt + i]) return false;
-    return true;
+  /** Where the page of a decoded node has this child's name. */
+  nameOffsetAt(index: number): number {
+    return stringEnd(this.data, this.slots[index] as number);
   }
 
   /** A copy that can be encoded, because `store` has named its drafts. */

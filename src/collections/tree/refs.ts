@@ -1,5 +1,5 @@
 /** What storage and replication need to know about trees: the names of pages, and which pages refer to which. */
-import { latin1, setU32At } from '../../base/bytes.js';
+import { latin1, setU32At, viewOf } from '../../base/bytes.js';
 import { crc32 } from '../../base/crc32.js';
 import { Inner } from './inner.js';
 import { PAGE_NAME_BYTES, type PageName, type PageRef } from './page-source.js';
@@ -15,7 +15,7 @@ export function rootRefs(root: Uint8Array): PageRef[] {
 
 /** A leaf has none. @throws KvError if the page is malformed. */
 export function childRefs(page: Uint8Array): PageRef[] {
-  return page[0] === 0 ? [] : Inner.decode(page).refs();
+  return page[0] === 0 ? [] : Inner.children(page).refs();
 }
 
 /**
@@ -26,14 +26,20 @@ export function differingRefs(
   page: Uint8Array | undefined,
   other: Uint8Array | undefined,
 ): [PageRef[], PageRef[]] {
-  const [a, b] = [page, other].map((bytes) =>
-    bytes === undefined || bytes[0] === 0 ? undefined : Inner.decode(bytes),
-  );
-  if (a === undefined || b === undefined) return [a?.refs() ?? [], b?.refs() ?? []];
+  if (!page?.[0] || !other?.[0]) return [page ? childRefs(page) : [], other ? childRefs(other) : []];
+  const [a, b] = [Inner.children(page), Inner.children(other)];
+  const [view, otherView] = [viewOf(page), viewOf(other)];
+  const isShared = (index: number, otherIndex: number): boolean => {
+    const at = a.nameOffsetAt(index);
+    const otherAt = b.nameOffsetAt(otherIndex);
+    for (let i = 0; i < PAGE_NAME_BYTES; i += 4)
+      if (view.getInt32(at + i) !== otherView.getInt32(otherAt + i)) return false;
+    return true;
+  };
   const size = Math.min(a.size, b.size);
   let [head, tail] = [0, 0];
-  while (head < size && a.sharesChild(head, b, head)) head++;
-  while (head + tail < size && a.sharesChild(a.size - 1 - tail, b, b.size - 1 - tail)) tail++;
+  while (head < size && isShared(head, head)) head++;
+  while (head + tail < size && isShared(a.size - 1 - tail, b.size - 1 - tail)) tail++;
   return [a.refs(head, a.size - tail), b.refs(head, b.size - tail)];
 }
 
