@@ -77,6 +77,13 @@ export function wholeOf(bytes: Uint8Array): ByteSlice {
   return { bytes, view: viewOf(bytes), start: 0, length: bytes.length };
 }
 
+/** {@link copyBytes} of a range. A view of a short array would move its buffer off the heap, which costs more than the copy. */
+export function copyOfRange(bytes: Uint8Array, start: number, length: number): Uint8Array {
+  const copy = new Uint8Array(length);
+  copyRange(copy, 0, bytes, start, length);
+  return copy;
+}
+
 /** Below this, a loop beats `set(subarray)`, which allocates a view. */
 const RANGE_LOOP_BYTES_MAX = 32;
 

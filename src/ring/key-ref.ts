@@ -1,6 +1,6 @@
 /** Allocation-free ways to refer to a key. */
 
-import { copyRange, latin1 } from '../base/bytes.js';
+import { copyOfRange, latin1 } from '../base/bytes.js';
 import { databaseOf } from '../base/databases.js';
 import type { KeyHasher } from './hash.js';
 
@@ -33,10 +33,7 @@ export class KeyRef {
   /** A reference that owns its bytes. */
   copy(): KeyRef {
     const copy = new KeyRef();
-    // A view of a short key would move its buffer off the heap, which costs more than the copy.
-    const bytes = new Uint8Array(this.length);
-    copyRange(bytes, 0, this.bytes, this.start, this.length);
-    copy.set(bytes, 0, this.length, this.hashHi, this.hashLo);
+    copy.set(copyOfRange(this.bytes, this.start, this.length), 0, this.length, this.hashHi, this.hashLo);
     return copy;
   }
 

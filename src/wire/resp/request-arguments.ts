@@ -3,7 +3,7 @@
  * nor allocates. Offsets are relative to the start of the request, so an incomplete request can be moved without
  * parsing it again.
  */
-import { copyBytes, copyRange } from '../../base/bytes.js';
+import { copyOfRange, copyRange } from '../../base/bytes.js';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 const WINDOWS_FIRST = 32;
@@ -60,7 +60,7 @@ export class RequestArguments {
 
   /** An owned copy of argument `i`. */
   copy(i: number): Uint8Array {
-    return copyBytes(this.view(i));
+    return copyOfRange(this.bytes, this.start(i), this.length(i));
   }
 
   /** Argument `i` decoded as Latin-1. */
