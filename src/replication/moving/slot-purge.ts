@@ -9,7 +9,7 @@ import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import { recordNode, recordTime } from '../../version/record.js';
 import type { Coordinator } from '../coordinator.js';
-import { hasSelf, keepsSlot, type Placement } from '../peer.js';
+import { keepsSlot, type Placement } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 
 export interface SlotPurgeOptions
@@ -65,20 +65,16 @@ export class SlotPurge {
     return true;
   }
 
-  /** Whether new owners may still need to catch up on the slot from this node. */
-  isPreviousOwner(slot: number): boolean {
-    return hasSelf(this.#options.coordinator.placement.previousOwners(slot) ?? []);
-  }
-
-  #keeps(slot: number): boolean {
-    return keepsSlot(this.#options.coordinator.placement, slot);
+  /** A previous owner keeps a slot too, because new owners may still catch up from it. */
+  keeps(slot: number, placement: Placement): boolean {
+    return keepsSlot(placement, slot);
   }
 
   #slotsToPurge(): readonly Slot[] {
     const { trees, coordinator } = this.#options;
     if (coordinator.placement !== this.#placement) {
       this.#placement = coordinator.placement;
-      this.#foreign = ALL_SLOTS.filter((slot) => !this.#keeps(slot));
+      this.#foreign = ALL_SLOTS.filter((slot) => !this.keeps(slot, coordinator.placement));
     }
     return this.#foreign.filter((slot) => trees.isBuilt(slot) && trees.counts(slot).records > 0);
   }
@@ -106,7 +102,7 @@ export class SlotPurge {
         const bytes = chunk.reduce((sum, [, record]) => sum + record.length, 0);
         await scheduler.turn('move', { read: chunk.length, written: chunk.length, bytes });
         // The slot may have moved back to this node.
-        if (this.#isStopped || this.#keeps(slot)) return count;
+        if (this.#isStopped || this.keeps(slot, this.#options.coordinator.placement)) return count;
         for (const [engineKey, record] of chunk) if (this.#drop(keyOfEngineKey(engineKey), record)) count++;
         if (!(await committer.whenCommitted())) return count;
       }

@@ -115,7 +115,11 @@ const purgedEarly: PlantedBug = {
   name: 'a previous owner deletes a slot before the new owner has caught up',
   run: AFTER_WRITE,
   violation: NOT_COMMITTED,
-  plant: () => patch(SlotPurge.prototype, { isPreviousOwner: () => false }),
+  plant: () =>
+    patch(SlotPurge.prototype, {
+      keeps: (slot, placement) =>
+        [...placement.owners(slot), ...placement.incomingOwners(slot)].some(({ isSelf }) => isSelf),
+    }),
 };
 
 /** Once a node has had its vote in a part, it counts as having it whenever it gets slots of that part again. */
