@@ -5,9 +5,11 @@
  * A slot votes again only after the disk records it as recovered. Operators and peers act on that vote, for example by
  * removing a node; a replica that lost the record in a crash would wait forever to copy the slot from that node again.
  */
+
 import { assert } from '../../base/errors.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
+import { LOST_CONFIGS_LEVEL } from '../../membership/config/feature-level.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { epochMismatch } from '../../wire/epoch.js';
@@ -19,10 +21,7 @@ import { NonVotingSlots } from '../replica/non-voting-slots.js';
 import { type Loss, type RecoveryDecision, RecoveryQuorum, type RecoveryReport } from './recovery-quorum.js';
 import type { BARRIER } from './recovery-reports.js';
 
-/**
- * The flags in the first byte of the stored state. Two bitmaps follow: the non-voting slots and the weak slots. Older
- * releases take any byte but `LOST_TAIL` for a full loss, which is safe.
- */
+/** The flags in the first byte of the stored state. Two bitmaps follow: the non-voting slots and the weak slots. */
 const LOST_TAIL = 1;
 const MAY_LACK_CONFIGS = 2;
 
@@ -304,7 +303,8 @@ export class RecoveringSlots {
     if (this.#storing !== undefined) markRecovered(this.#storing, unsynced, weak);
     for (const slot of [...this.#expected.values()].flat()) unsynced.add(slot);
     const isTail = this.loss === 'end' && this.#expected.size === 0;
-    const first = (isTail ? LOST_TAIL : 0) | (this.mayLackConfigs ? MAY_LACK_CONFIGS : 0);
+    const hasLevel = this.#options.coordinator.placement.featureLevel >= LOST_CONFIGS_LEVEL;
+    const first = (isTail ? LOST_TAIL : 0) | (hasLevel && this.mayLackConfigs ? MAY_LACK_CONFIGS : 0);
     const value = Uint8Array.of(first, ...unsynced.encode(), ...weak.encode());
     return new Promise((resolve) => this.#options.committer.putDurable(UNSYNCED_KEY, value, resolve));
   }
