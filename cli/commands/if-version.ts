@@ -3,13 +3,7 @@
  * compare-and-set. A version identifies exactly one value, so a successful write is based on the value that was read.
  */
 import type { SetOptions } from '../../src/client/index.js';
-import {
-  Collection,
-  isCollection,
-  VALUE_TYPES,
-  type Value,
-  type ValueType,
-} from '../../src/collections/collection.js';
+import { isCollection, standInFor, type Value } from '../../src/collections/collection.js';
 import { evaluate } from '../../src/ops/evaluate.js';
 import type { Operation, ResultOf } from '../../src/ops/table.js';
 import { NO_VERSION, type Version } from '../../src/version/version.js';
@@ -105,12 +99,8 @@ class VersionedOperations implements AtomicOperations {
     const entry = await readEntry(this.#client, key, options);
     const isSame = entry?.version.time === this.#version?.time && entry?.version.node === this.#version?.node;
     if (!isSame) throw new VersionMismatch();
+    // No operation here reads the elements of a collection.
     const value = entry?.isTooLarge ? standInFor(entry.type) : (entry?.collection ?? entry?.value);
     return { value, expiryMs: entry?.expiresAtMs ?? 0 };
   }
-}
-
-/** No operation here reads the elements of a collection. */
-function standInFor(type: ValueType): Collection {
-  return Collection.decode(Uint8Array.of(VALUE_TYPES.indexOf(type)));
 }

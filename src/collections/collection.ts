@@ -250,8 +250,10 @@ export function copyValue(value: Value): Value {
 }
 
 /** A stand-in of which only the type may be read. */
+export function standInFor(type: ValueType): Value {
+  return type === 'string' ? new Uint8Array(0) : Collection.decode(Uint8Array.of(VALUE_TYPES.indexOf(type)));
+}
+
 export function withoutContents(value: Value): Value {
-  return isCollection(value)
-    ? Collection.decode(Uint8Array.of(VALUE_TYPES.indexOf(value.type)))
-    : new Uint8Array(0);
+  return standInFor(typeOf(value));
 }
