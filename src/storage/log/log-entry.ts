@@ -30,7 +30,7 @@ const FLAGS_SHIFT = 24;
 const LENGTH_MASK = 0xffffff;
 /** A two-word end mark follows the newest entry of a log. The next write overwrites it. */
 export const MARK_WORDS = 2;
-const MARK = 0x444e4551;
+export const MARK = 0x444e4551;
 /** Longer keys are refused. Engine keys can be a few hundred bytes longer than user keys. */
 export const KEY_BYTES_MAX = 16_384;
 

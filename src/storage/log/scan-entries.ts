@@ -5,6 +5,9 @@
  * After a corrupt entry, the scan searches word by word for the next valid one, so corruption loses only the entries
  * that it touches. In a closed file, anything missing had been acknowledged. An open log ends with the end mark unless
  * a write was in flight. Valid entries after corruption, or after an end mark, prove that data was lost in between.
+ *
+ * A power loss can keep any of the sectors that were not fsynced. The scan ends at the first one that is missing,
+ * because later entries depend on earlier ones: a root on its pages, and a page's deletion on the root that freed it.
  */
 
 import { FILE_HEADER_WORDS } from './data-file.js';
@@ -22,17 +25,21 @@ import {
   isMark,
   isValueIntact,
   keyLengthAt,
+  MARK,
   MARK_WORDS,
   valueLengthAt,
 } from './log-entry.js';
 import { DELETED, Operations } from './operations.js';
 
 const STEP = 8192;
+const SECTOR_WORDS = 128;
 
 export interface ScanOptions {
   readonly number: number;
   /** The file was still being written when the last run ended. */
   readonly isOpen: boolean;
+  /** Words that are known to have been fsynced. Default: all. */
+  readonly synced?: number;
   readonly index: KeyIndex;
   readonly hash: KeyHash;
   readonly pause: () => Promise<void>;
@@ -49,7 +56,7 @@ export interface Scan {
 }
 
 export async function scanEntries(words: Int32Array, options: ScanOptions): Promise<Scan> {
-  const { number, isOpen, hash, pause } = options;
+  const { number, isOpen, synced = Infinity, hash, pause } = options;
   const operations = new Operations();
   let whole = { count: 0, size: FILE_HEADER_WORDS };
   let hasHoles = false;
@@ -57,6 +64,11 @@ export async function scanEntries(words: Int32Array, options: ScanOptions): Prom
   let at = FILE_HEADER_WORDS;
   for (let steps = 1; at < words.length; steps++) {
     if (steps % STEP === 0) await pause();
+    const isIntact = isWhole(words, at, options) && isValueIntact(words, at);
+    if (!isIntact && at >= synced && isGap(words, at, options)) {
+      hasHoles = true;
+      break;
+    }
     if (isOpen && isMark(words, at, number, at)) {
       markAt = at;
       // The end mark is written together with its batch, so whatever remains of that batch counts.
@@ -64,7 +76,7 @@ export async function scanEntries(words: Int32Array, options: ScanOptions): Prom
       at += MARK_WORDS;
       continue;
     }
-    if (!isIndexable(words, at, options)) {
+    if (!isIntact && !isIndexable(words, at, options)) {
       at = nextEntry(words, at + 1, options);
       // Invalid data at the very end is a torn write in an open log, but a loss in a closed file.
       if (at < words.length || !isOpen) hasHoles = true;
@@ -83,17 +95,32 @@ export async function scanEntries(words: Int32Array, options: ScanOptions): Prom
   return { operations, size: whole.size, hasHoles, hasMark: markAt === whole.size };
 }
 
+/** Whether an entry with a valid header starts at `at`, and ends within the file. */
+function isWhole(words: Int32Array, at: number, { number, hash }: ScanOptions): boolean {
+  return isLogEntry(words, at, number, at, hash) && at + entryLength(words, at) <= words.length;
+}
+
 /**
- * Whether the entry at `at` can be indexed. An entry with a corrupt value qualifies unless it may be a torn write: its
- * key is known, and a later read reports the corruption.
+ * Whether the corrupt entry at `at` can be indexed. One with a corrupt value qualifies unless it may be a torn write:
+ * its key is known, and a later read reports the corruption.
  */
-function isIndexable(words: Int32Array, at: number, { number, hash, isOpen }: ScanOptions): boolean {
-  if (!isLogEntry(words, at, number, at, hash)) return false;
+function isIndexable(words: Int32Array, at: number, options: ScanOptions): boolean {
+  if (!isWhole(words, at, options)) return false;
   const end = at + entryLength(words, at);
-  if (end > words.length) return false;
-  return (
-    isValueIntact(words, at) || (end === words.length ? !isOpen : isEntryOrMark(words, end, number, hash))
-  );
+  return end === words.length ? !options.isOpen : isEntryOrMark(words, end, options.number, options.hash);
+}
+
+/** Whether an unwritten sector lies between `at` and a later entry. It shows an earlier end mark, or zeros. */
+function isGap(words: Int32Array, at: number, options: ScanOptions): boolean {
+  const next = nextEntry(words, at + 1, options);
+  if (next === words.length) return false;
+  if (words[at] === MARK) return true;
+  for (let start = at - (at % SECTOR_WORDS); start < next; start += SECTOR_WORDS) {
+    // Its first word may be the second half of an end mark.
+    const sector = words.subarray(Math.max(start + 1, FILE_HEADER_WORDS), start + SECTOR_WORDS);
+    if (sector.every((word) => word === 0)) return true;
+  }
+  return false;
 }
 
 function nextEntry(words: Int32Array, from: number, { number, hash }: ScanOptions): number {

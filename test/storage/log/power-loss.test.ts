@@ -1,0 +1,80 @@
+/** Whichever unsynced sectors survive a power loss, the log keeps a prefix of its batches. Corruption costs no later ones. */
+import t from 'tap';
+import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { SystemClock } from '../../../src/os/system-clock.js';
+import { LogEngine } from '../../../src/storage/log/log-engine.js';
+import { VirtualFiles } from '../../support/virtual-directory.js';
+
+const SECTOR = 512;
+const BATCHES = 12;
+const clock = new SystemClock();
+
+function keysOf(batch: number): Uint8Array[] {
+  return [Uint8Array.of(0, 1, batch, 0), Uint8Array.of(0, 1, batch, 1)];
+}
+
+async function open(disk: VirtualFiles): Promise<LogEngine> {
+  const engine = new LogEngine({ directory: disk.directory(clock), clock, random: new SeededRandom(1) });
+  await engine.open();
+  return engine;
+}
+
+function logOf({ files }: VirtualFiles): Uint8Array {
+  return files.get([...files.keys()].find((name) => name.endsWith('.data'))!)!.bytes;
+}
+
+/** @returns the disk of a killed process, and its log after each batch. */
+async function written(valueBytes: number, syncedBatches: number) {
+  const disk = new VirtualFiles(new SeededRandom(1));
+  const engine = await open(disk);
+  const logs: Uint8Array[] = [];
+  for (let i = 0; i < BATCHES; i++) {
+    const batch = engine.batch();
+    for (const key of keysOf(i)) batch.put(key, new Uint8Array(valueBytes + 4 * key[3]!).fill(7));
+    await new Promise((resolve) => batch.write(i < syncedBatches, resolve));
+    logs.push(logOf(disk).slice());
+  }
+  disk.kill();
+  return { disk, logs };
+}
+
+/** @returns a character for each entry: `+` if it is intact, `-` if it is absent, and `?` if it is corrupt. */
+async function survivors(disk: VirtualFiles): Promise<string> {
+  const engine = await open(disk);
+  const values = await engine.getMany(Array.from({ length: BATCHES }, (_, i) => keysOf(i)).flat());
+  disk.kill();
+  const entries = values.map((value) => (value === undefined ? '-' : value.length > 0 ? '+' : '?'));
+  return entries.join('') + (engine.hasDroppedWrites ? ' reported' : '');
+}
+
+t.test('an unwritten sector ends the log, also at the second start', async (t) => {
+  const wrong: string[] = [];
+  // The end mark of the first batch falls before, across and after a sector boundary.
+  for (const valueBytes of [40, 212, 216, 220])
+    for (const sector of [0, 1, 2]) {
+      const { disk, logs } = await written(valueBytes, 1);
+      const [start, end] = [sector * SECTOR, (sector + 1) * SECTOR];
+      if (end + 8 <= logs[0]!.length) continue;
+      logOf(disk).fill(0, start, end).set(logs[0]!.subarray(start, end), start);
+      const [first, second] = [await survivors(disk), await survivors(disk)];
+      if (!/^(\+\+)+(--)+ reported$/.test(first) || second !== first)
+        wrong.push(`${valueBytes} bytes, sector ${sector}: ${first}, then ${second}`);
+    }
+  t.strictSame(wrong, []);
+});
+
+t.test('an unwritten sector inside a value ends the log', async (t) => {
+  const { disk } = await written(1500, 1);
+  logOf(disk).fill(0, 7 * SECTOR, 8 * SECTOR);
+  t.matchStrict(await survivors(disk), /^\+\+-+ reported$/);
+});
+
+t.test(
+  'later batches survive a zeroed sector that was fsynced, and a flipped bit that was not',
+  async (t) => {
+    const [synced, unsynced] = [await written(1500, BATCHES), await written(1500, 1)];
+    logOf(synced.disk).fill(0, 7 * SECTOR, 8 * SECTOR);
+    logOf(unsynced.disk)[7 * SECTOR]! ^= 1;
+    for (const { disk } of [synced, unsynced]) t.matchStrict(await survivors(disk), /^\+\+\?\++$/);
+  },
+);
