@@ -6,7 +6,7 @@
  * 2. Indeterminate transactions are tried late, and of identical ones only the earliest. One that is used without need
  *    may be missed much later, and the search would have to go all the way back.
  * 3. A position is skipped if it was reached before with a subset of its indeterminate transactions.
- * 4. A write is taken back at once if it makes one of the key's next reads impossible.
+ * 4. A write is taken back at once if it makes one of the key's next reads impossible for the unplaced transactions.
  *
  * A value expires only when a transaction accesses it, because an earlier expiry looks the same. Each transaction is
  * placed at the earliest possible time. It cannot find a value after its expiry window, or miss it before.
@@ -44,15 +44,22 @@ interface Entry {
 interface Read {
   readonly entry: Entry;
   readonly value: string;
-  /** The transactions whose writes can lead to the value, latest first. Computed on demand. */
-  sources?: Entry[];
+  /** The writes that can lead to the value, latest first. Computed on demand. */
+  sources?: Write[];
+}
+
+interface Write {
+  readonly entry: Entry;
+  readonly content: KeyContent;
 }
 
 interface KeyIndex {
   /** In the order of their returns. */
   readonly reads: Read[];
-  readonly writes: { readonly entry: Entry; readonly content: KeyContent }[];
-  hasAppends: boolean;
+  readonly writes: Write[];
+  /** By the appended text. */
+  readonly appends: Map<string, Entry[]>;
+  readonly appendLengths: Set<number>;
   hasIncrements: boolean;
 }
 
@@ -98,7 +105,8 @@ export class SerializabilitySearch {
     this.#keys = this.#keyNames.map(() => ({
       reads: [],
       writes: [],
-      hasAppends: false,
+      appends: new Map(),
+      appendLengths: new Set(),
       hasIncrements: false,
     }));
     const indexes = new Map(this.#keyNames.map((key, i) => [key, i]));
@@ -163,7 +171,10 @@ export class SerializabilitySearch {
         index.reads.push({ entry, value: first.value });
       for (const access of accesses) {
         if (access.kind === 'write') index.writes.push({ entry, content: contentAfter(NO_CONTENT, access)! });
-        index.hasAppends ||= access.kind === 'append';
+        if (access.kind === 'append') {
+          index.appends.set(access.value, [...(index.appends.get(access.value) ?? []), entry]);
+          index.appendLengths.add(access.value.length);
+        }
         index.hasIncrements ||= access.kind === 'increment';
       }
     }
@@ -250,6 +261,7 @@ export class SerializabilitySearch {
     const index = this.#keys[key]!;
     if (index.hasIncrements) return undefined;
     const { reads, writes } = index;
+    const isLeft = (entry: Entry): boolean => !isPlaced(entry, position);
     let [low, high] = [0, reads.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -260,13 +272,14 @@ export class SerializabilitySearch {
       const read = reads[i]!;
       if (isPlaced(read.entry, position)) continue;
       left--;
-      if (canBecome(content, read.value, index)) continue;
+      if (canBecome(content, read.value, index, isLeft)) continue;
       read.sources ??= writes
         .filter((write) => write.entry.transaction.calledAt <= returnOf(read.entry))
-        .filter((write) => canBecome(write.content, read.value, index))
-        .map(({ entry }) => entry)
+        .filter((write) => canBecome(write.content, read.value, index, () => true))
         .reverse();
-      if (read.sources.every((source) => isPlaced(source, position))) return read.entry;
+      const isUsable = (write: Write): boolean =>
+        isLeft(write.entry) && canBecome(write.content, read.value, index, isLeft);
+      if (!read.sources.some(isUsable)) return read.entry;
     }
     return undefined;
   }
@@ -300,10 +313,24 @@ function returnOf({ transaction }: Entry): number {
   return transaction.returnedAt;
 }
 
-/** Whether appends and expiry alone can turn the content into the value. */
-function canBecome(content: KeyContent, value: string, { hasAppends }: KeyIndex): boolean {
-  if (hasAppends) return content.mayExpire || value.startsWith(content.value);
-  return value === content.value || (content.mayExpire && value === '');
+/** False only if expiry and the appends of the transactions that are left cannot turn the content into the value. */
+function canBecome(
+  content: KeyContent,
+  value: string,
+  { appends, appendLengths }: KeyIndex,
+  isLeft: (entry: Entry) => boolean,
+): boolean {
+  // A set also iterates over the members that are added meanwhile.
+  const ends = new Set<number>();
+  if (value.startsWith(content.value)) ends.add(content.value.length);
+  if (content.mayExpire) ends.add(0);
+  for (const end of ends) {
+    if (end === value.length) return true;
+    for (const length of appendLengths)
+      if (end + length <= value.length && appends.get(value.slice(end, end + length))?.some(isLeft))
+        ends.add(end + length);
+  }
+  return false;
 }
 
 function deadlineOf({ window }: KeyContent): number {

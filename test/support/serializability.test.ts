@@ -170,6 +170,23 @@ t.test('a search that gives up is no pass, and hides no violation on other keys'
   t.equal(checkSerializability([...hard, ...ILLEGAL['write skew']!], 1000).kind, 'violation');
 });
 
+t.test(
+  'it decides a snapshot of many concurrent appends, although a delete could hide any order',
+  async (t) => {
+    const marks = Array.from({ length: 30 }, (_, i) => markOf(`${i}`));
+    const writers = [
+      unknown(0, write('a', ''), write('b', '')),
+      ...marks.map((mark) => unknown(0, append('a', mark), append('b', mark))),
+    ];
+    const shown = marks.map((_, i) => marks[(7 * i) % marks.length]!);
+    const verdictOn = (b: string[]) =>
+      checkSerializability([...writers, ok(1, 2, read('a', shown.join('')), read('b', b.join('')))], 5000)
+        .kind;
+    t.equal(verdictOn(shown), 'serializable');
+    t.equal(verdictOn(shown.slice(0, -1)), 'violation');
+  },
+);
+
 /** Runs random transactions one by one, each inside an interval that overlaps about `overlap` others. */
 function randomHistory(
   random: SeededRandom,
