@@ -31,6 +31,11 @@ export const SCENARIOS = {
     { tree: BASE, carried: 0, isIntent: true },
     { tree: FINAL, carried: NEW },
   ],
+  // The next write was computed before the loss, and shares the lost page.
+  'a lost page': [
+    { tree: OLD | FORKED, carried: FORKED, mayFail: true },
+    { tree: FINAL, carried: NEW },
+  ],
   // Its pages are staged, and may be swept again, long before its root arrives.
   'an upload': [{ tree: NEW, carried: NEW }],
 } satisfies Record<string, readonly Write[]>;
@@ -44,6 +49,8 @@ export const REPLICATION_RULES = {
   'an intent keeps the previous pages': ['a transaction', 'every record is complete'],
   'a transaction record holds the new pages': ['a transaction', 'a committed transaction can be released'],
   'a backup view keeps its pages': ['a transaction', 'the backup is complete'],
+  'recovery marks a tree that it cannot complete': ['a lost page', 'every record is complete'],
+  'an incomplete tree vouches for no page': ['a lost page', 'every record is complete'],
 } as const;
 
 const NODES = [0, 1, 2];
@@ -55,11 +62,15 @@ const initial = {
   current: 1,
   /** The replicas that have refused version 1. */
   refused: 0,
+  /** The replicas that know that their tree lacks a page. Their records count as corrupt. */
+  incomplete: 0,
   isNowhere: false,
   hasMoved: false,
   /** The tree in a backup's view of replica 0. */
   view: 0,
 };
+/** Replica 2 has lost its disk, and the others one page. */
+const AFTER_LOSS = { versions: [0, 0, -1], pages: [SHARED, SHARED, 0], incomplete: 0b011, hasMoved: true };
 type State = typeof initial;
 type Steps = Iterable<[string, Partial<State>]>;
 
@@ -72,10 +83,14 @@ export function replicationModel(
   const treeOf = (version: number) => writes[version]?.tree ?? 0;
   const union = (sets: number[]) => sets.reduce((all, set) => all | set);
 
-  function* receive({ versions, pages, refused, isNowhere }: State, node: number, version: number): Steps {
+  function* receive(
+    { versions, pages, refused, incomplete, isNowhere }: State,
+    node: number,
+    version: number,
+  ): Steps {
     const { tree, carried, mayFail } = writes[version]!;
     const held = pages[node]!;
-    const stored = { versions: versions.with(node, version) };
+    const stored = { versions: versions.with(node, version), incomplete: incomplete & ~(1 << node) };
     const hasRefused = version === 1 && includes(refused, 1 << node);
     yield [`${node} gets the pages of ${version}`, { pages: pages.with(node, held | carried) }];
     const fetched = held | (tree & union(pages));
@@ -85,7 +100,17 @@ export function replicationModel(
     // A repair can deliver whatever some replica holds. The proposer sends once, and again only before it concludes.
     if (hasRefused && !isNowhere) yield [`resend to ${node}`, { refused: refused & ~(1 << node) }];
     if (!versions.includes(version) && (hasRefused || (version === 1 && isNowhere))) return;
-    let needed = tree & ~treeOf(versions[node]!);
+    if (
+      versions[node] === -1 &&
+      versions.includes(version) &&
+      incomplete !== 0 &&
+      !includes(union(pages), tree)
+    ) {
+      const mark = broken === 'recovery marks a tree that it cannot complete' ? 0 : 1 << node;
+      yield [`${node} recovers ${version} without a page`, { ...stored, incomplete: incomplete | mark }];
+    }
+    const isTrusted = !includes(incomplete, 1 << node) || broken === 'an incomplete tree vouches for no page';
+    let needed = isTrusted ? tree & ~treeOf(versions[node]!) : tree;
     if (broken === 'an accept checks pages that it did not carry') needed &= carried;
     if (broken === 'an accept checks pages that it carried') needed &= ~carried;
     if (broken === 'a new owner copies pages before the record' && versions[node] === -1) needed = 0;
@@ -110,7 +135,7 @@ export function replicationModel(
   }
 
   return {
-    initial,
+    initial: scenario === 'a lost page' ? { ...initial, ...AFTER_LOSS } : initial,
     *steps(state) {
       yield* coordinate(state);
       for (const node of NODES) {
@@ -123,8 +148,12 @@ export function replicationModel(
         yield [`${node} sweeps`, { pages: state.pages.with(node, state.pages[node]! & kept) }];
       }
     },
-    violation({ versions, pages, current, isNowhere, view }) {
-      if (NODES.some((node) => !includes(pages[node]!, treeOf(versions[node]!))))
+    violation({ versions, pages, current, incomplete, isNowhere, view }) {
+      if (
+        NODES.some(
+          (node) => !includes(incomplete, 1 << node) && !includes(pages[node]!, treeOf(versions[node]!)),
+        )
+      )
         return 'every record is complete';
       if (isNowhere && versions.includes(1)) return 'a refused write stays nowhere';
       if (writes[current - 1]!.isIntent && !includes(union(pages) | writes[current]!.carried, FINAL))

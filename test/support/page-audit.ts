@@ -1,6 +1,7 @@
 /**
  * Checks the trees on one disk. After each commit and each opening, every stored root must have all its pages, except those that
- * the test has damaged. At rest, the disk must hold no other pages.
+ * the test has damaged, and except a tree that recovery takes over with such damage. At rest,
+ * the disk must hold no other pages.
  */
 import { latin1, latin1Bytes } from '../../src/base/bytes.js';
 import type { PageRef } from '../../src/collections/tree/page-source.js';
@@ -25,6 +26,7 @@ const PAGE_KEYS = pageRange();
 
 /** Pages by their engine keys, in Latin-1. */
 interface StoredTree {
+  readonly root: string | undefined;
   readonly intact: string[];
   readonly missing: string[];
 }
@@ -33,6 +35,8 @@ export class PageAudit {
   /** Levels of pages under the tallest root so far. */
   levelsMax = 0;
   deletedPages = 0;
+  /** The audits of all disks while this node is recovering, and otherwise none. */
+  recoverySources = (): readonly PageAudit[] => [];
   readonly #name: string;
   readonly #disk: VirtualDisk;
   readonly #onProblem: (problem: string) => void;
@@ -41,6 +45,8 @@ export class PageAudit {
   /** Every page that was ever written, and its key. A power loss can undo a deletion. */
   readonly #written = new Map<string, string>();
   readonly #damaged = new Set<string>();
+  /** For each key, the root that recovery could not complete. Its copy stops at the lost page, so others may be missing. */
+  readonly #lostRoots = new Map<string, string | undefined>();
   /** A file of the log engine is damaged, and the pages written until the next opening may be affected. */
   #hasDamagedFile = false;
   #hasReported = false;
@@ -140,14 +146,27 @@ export class PageAudit {
   #check(keys: Iterable<string>, event: string): void {
     if (this.#hasReported || this.#hasDamagedFile) return;
     for (const key of keys) {
-      const missing = this.#treeOf(key).missing.find((id) => !this.#damaged.has(id));
-      if (missing === undefined) continue;
+      const tree = this.#treeOf(key);
+      if (tree.missing.length === 0) this.#lostRoots.delete(key);
+      else if (tree.missing.some((id) => this.#isBeyondRecovery(key, id)))
+        this.#lostRoots.set(key, tree.root);
+      const missing = tree.missing.find((id) => !this.#damaged.has(id));
+      if (missing === undefined || this.#lostRoots.get(key) === tree.root) continue;
       const fate = this.#written.has(missing) ? 'no longer has' : 'never had';
       this.#hasReported = true;
       return this.#onProblem(
         `after ${event}, ${this.#name} holds a root of ${key} with a page that it ${fate}`,
       );
     }
+  }
+
+  /** Whether the test has damaged the page in a source's tree, and no other source's tree has it. */
+  #isBeyondRecovery(key: string, id: string): boolean {
+    const sources = this.recoverySources().filter((source) => source !== this);
+    return (
+      sources.some((source) => source.#damaged.has(id) && source.#treeOf(key).missing.includes(id)) &&
+      !sources.some((source) => source.#treeOf(key).intact.includes(id))
+    );
   }
 
   /** Empty if the record has no root, or is corrupt. */
@@ -158,7 +177,7 @@ export class PageAudit {
     const record = this.#disk.get(engineKey(slot, bytes));
     const root = record !== undefined && checkRecord(record, hashLo) ? recordRoot(record) : undefined;
     const refs: PageRef[] = root === undefined ? [] : [...rootRefs(root)];
-    const tree: StoredTree = { intact: [], missing: [] };
+    const tree: StoredTree = { root: root && latin1(root), intact: [], missing: [] };
     for (const { name, height } of refs) {
       const place = pageKey(slot, bytes, name);
       const page = this.#disk.get(place);

@@ -5,6 +5,7 @@ import { loadKeyHasher } from '../../../src/ring/hash.js';
 import { hashedKey } from '../../../src/ring/key-ref.js';
 import { slotOf } from '../../../src/ring/slot.js';
 import { kvcli } from '../../cli/virtual-kvcli.js';
+import { PageAudit } from '../../support/page-audit.js';
 import { KEY, PagedCluster } from './paged-cluster.js';
 
 const hasher = await loadKeyHasher();
@@ -47,6 +48,26 @@ for (const { remedy, type } of [
     t.matchStrict(await paged.run('b', 'TYPE h'), type);
   });
 }
+
+t.test('the audit excuses the recovered root only if it has injected the damage', async (t) => {
+  for (const isInjected of [true, false]) {
+    const paged = await PagedCluster.withFields(200, { nodes: ['a', 'b'] });
+    const { cluster } = paged;
+    const problems: string[] = [];
+    const source = new PageAudit('a', cluster.disk('a'), () => {});
+    const audit = new PageAudit('b', cluster.disk('b'), (problem) => problems.push(problem));
+    audit.recoverySources = () => (cluster.losses.has('b') ? [source] : []);
+    if (isInjected) source.harm('h', -1, 'damage');
+    else paged.damage('a', paged.treeOn('a').refs.at(-1)!);
+    await paged.reopen('a');
+    cluster.loseDisk('b');
+    await cluster.restart('b');
+    await cluster.run(30_000);
+    await paged.reopen('b');
+    t.strictSame(audit.findIncomplete(), ['b lacks pages of h']);
+    t.equal(problems.length, isInjected ? 0 : 1);
+  }
+});
 
 t.test('a replica that is still empty does not make the other remove the key', async (t) => {
   const paged = await withDamagedLeaf(['a', 'b']);

@@ -40,8 +40,11 @@ export class PageWatch {
     this.#cluster = cluster;
     this.#keys = keys;
     const onProblem = (text: string) => this.#problems.push(`at ${Math.round(this.#now)} ms, ${text}`);
-    for (const name of cluster.names)
-      this.#audits.set(name, new PageAudit(name, cluster.disk(name), onProblem));
+    for (const name of cluster.names) {
+      const audit = new PageAudit(name, cluster.disk(name), onProblem);
+      audit.recoverySources = () => (cluster.losses.has(name) ? [...this.#audits.values()] : []);
+      this.#audits.set(name, audit);
+    }
   }
 
   /** Evidence that the run has tested something. */
