@@ -1,7 +1,8 @@
 /** Runs of the simulator with paged collections: the seeds of `pages.txt`, and a run without faults. */
 import t from 'tap';
 import { PageFetcher } from '../../src/replication/pages/fetcher.js';
-import { fixedSeeds } from '../support/seeds.js';
+import { fixedRuns } from '../support/seeds.js';
+import { parseCommandLine } from './command-line.js';
 import type { GivenOptions } from './options.js';
 import { patch } from './planted/planted-bug.js';
 import { failureText, Report } from './report.js';
@@ -19,9 +20,10 @@ t.test('under all faults, trees stay complete and no page leaks', async (t) => {
       },
     }),
   );
-  const given: GivenOptions = { ...ALL_FAULTS, pages: true, watch: true, nodes: 4 };
+  const defaults: GivenOptions = { ...ALL_FAULTS, pages: true, watch: true, nodes: 4 };
   const report = new Report(() => performance.now());
-  for (const seed of fixedSeeds('pages')) {
+  for (const { seed, args } of fixedRuns('pages')) {
+    const given = args.length === 0 ? defaults : parseCommandLine(args).given;
     const result = await simulate(seed, given);
     report.add(result);
     t.ok(result.ok, result.ok ? `seed ${seed}` : failureText(result, given));

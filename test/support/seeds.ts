@@ -22,7 +22,19 @@ export type SeedFile =
 export const FUZZ_SEED = Number(process.env.QUORAL_FUZZ_SEED ?? fixedSeeds('fuzz')[0]);
 
 export function fixedSeeds(file: SeedFile): number[] {
-  return parseSeeds(readFileSync(join(projectRoot(), 'test/seeds', `${file}.txt`), 'utf8'));
+  return fixedRuns(file).map(({ seed }) => seed);
+}
+
+/** Each seed with the options that follow it on its line. */
+export function fixedRuns(file: SeedFile): { seed: number; args: string[] }[] {
+  const text = readFileSync(join(projectRoot(), 'test/seeds', `${file}.txt`), 'utf8');
+  return text.split('\n').flatMap((line) => {
+    const [seeds, options] = line
+      .replace(/#.*/, '')
+      .trim()
+      .split(/ (--.*)/);
+    return parseSeeds(seeds!).map((seed) => ({ seed, args: options?.split(/ +/) ?? [] }));
+  });
 }
 
 /**
