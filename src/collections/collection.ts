@@ -1,5 +1,5 @@
 /**
- * A hash, set, sorted set or list, as an immutable value. It is *flat*, with all its entries in one encoding, or *paged*: a tree
+ * A hash, set, sorted set, list or stream, as an immutable value. It is *flat*, with all its entries in one encoding, or *paged*: a tree
  * whose root refers to separately stored pages. `FORMAT.md` describes both.
  *
  * A collection is decoded only on demand, and a series of edits is encoded once, at the end.

@@ -1,83 +1,9 @@
-/**
- * The four types of collections, as mutable objects. An editor starts from a {@link Collection}, which it never changes,
- * or empty. All strings are Latin-1, one character per byte.
- */
-import { Collection, type CollectionType, WIDTHS } from './collection.js';
-import { EMPTY_SECTION } from './entries.js';
+/** The editor of each type of collection. */
+import type { Collection, CollectionType } from './collection.js';
+import { Editor, NamedEditor } from './editor.js';
 import { SCORE_BYTES, scoreIn, scoreKey } from './score-key.js';
 import type { SectionEditor } from './section-editor.js';
-
-/** Sorts after every string of bytes. */
-export const AFTER_ALL = '\u0100';
-
-export abstract class Editor {
-  readonly type: CollectionType;
-  protected readonly entries: SectionEditor;
-  protected readonly sections: readonly SectionEditor[];
-  readonly #from: Collection;
-
-  /** @param from must have this type. */
-  constructor(type: CollectionType, from: Collection | undefined) {
-    this.type = type;
-    this.#from =
-      from ??
-      Collection.of(
-        type,
-        WIDTHS[type].map(() => EMPTY_SECTION),
-      );
-    this.sections = WIDTHS[type].map((_, i) => this.#from.open(i));
-    this.entries = this.sections[0]!;
-  }
-
-  get size(): number {
-    return this.entries.count;
-  }
-
-  /** The encoded size of the entries in the first section. */
-  get bytes(): number {
-    return this.entries.bytes;
-  }
-
-  get isChanged(): boolean {
-    return this.entries.isChanged;
-  }
-
-  get isPaged(): boolean {
-    return this.#from.isPaged;
-  }
-
-  /** Call it before a loop over the elements with these ranks, so that their missing pages are loaded together. */
-  prefetchRanks(ranks: readonly number[]): void {
-    // The last section gives the ranks of a sorted set.
-    if (ranks.length > 1) this.sections.at(-1)!.prefetchRanks(ranks);
-  }
-
-  /** The current contents; undefined if there are none, because an empty collection is never stored. */
-  seal(): Collection | undefined {
-    return this.size === 0 ? undefined : this.#from.withEdits(this.sections);
-  }
-}
-
-/** A type whose first section is sorted by *name*: a field or a member. */
-export abstract class NamedEditor extends Editor {
-  has(name: string): boolean {
-    return this.entries.get(name) !== undefined;
-  }
-
-  /** Like {@link prefetchRanks}. */
-  prefetch(names: readonly string[]): void {
-    if (names.length > 1) this.entries.prefetch(names);
-  }
-
-  countNamesBelow(name: string): number {
-    return this.entries.countBelow(name);
-  }
-
-  /** The rank, by name, at which the elements from rank `from` on reach about `bytesMax`. It is above `from`. */
-  endWithin(from: number, bytesMax: number): number {
-    return this.entries.endWithin(from, bytesMax);
-  }
-}
+import { StreamEditor } from './stream/editor.js';
 
 /** Entries of a field and its value, sorted by field. */
 export class HashEditor extends NamedEditor {
@@ -240,5 +166,11 @@ export class SortedSetEditor extends NamedEditor {
   }
 }
 
-export const EDITORS = { hash: HashEditor, set: SetEditor, zset: SortedSetEditor, list: ListEditor } as const;
+export const EDITORS = {
+  hash: HashEditor,
+  set: SetEditor,
+  zset: SortedSetEditor,
+  list: ListEditor,
+  stream: StreamEditor,
+} as const;
 export type EditorOf<Type extends CollectionType> = InstanceType<(typeof EDITORS)[Type]>;

@@ -13,7 +13,8 @@ import { definite, type KvError } from '../base/errors.js';
 import { fromBase64, jsonBytes, textOf, toBase64, utf8Of } from '../base/text-bytes.js';
 import { spend } from '../base/work-meter.js';
 import { type Collection, type CollectionType, isCollection, type Value } from './collection.js';
-import { EDITORS, type Editor, HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
+import type { Editor } from './editor.js';
+import { EDITORS, HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
 import { SCORE_BYTES } from './score-key.js';
 
 export type CollectionContents = readonly string[] | Readonly<Record<string, string | number>>;
@@ -109,6 +110,7 @@ export function encodedBytesMin(type: CollectionType, contents: unknown, isBase6
 }
 
 function elementsOf(collection: Collection, from: number, to: number): readonly Element[] {
+  if (collection.type === 'stream') throw invalid('a stream has no JSON form');
   const editor = new EDITORS[collection.type](collection);
   spend((to - from) * ELEMENT_STEPS);
   if (editor instanceof HashEditor) return editor.pairs(from, to);
@@ -138,6 +140,7 @@ function scalarJson(scalar: string | number, convert: Conversion): number | stri
 }
 
 function editorOf(type: CollectionType, contents: unknown, convert: (text: unknown) => string): Editor {
+  if (type === 'stream') throw invalid('a stream has no JSON form');
   if (type === 'set' || type === 'list') {
     if (!Array.isArray(contents)) throw invalid(`the value of a ${type} must be an array of strings`);
     const [set, list] = [new SetEditor(), new ListEditor()];

@@ -7,19 +7,47 @@ export interface KeyPositions {
   readonly last?: number;
   /** The position of an argument that gives the number of keys after it. */
   readonly countAt?: number;
+  /** The keys are the first half of the arguments after STREAMS. */
+  readonly followsStreams?: boolean;
 }
 
 const COUNT_DIGITS_MAX = 15;
+const OPTION_BYTES_MAX = 8;
+/** The options before STREAMS, and how many arguments each has with its name. A group may be named `streams`. */
+const OPTION_LENGTHS = new Map([
+  ['NOACK', 1],
+  ['COUNT', 2],
+  ['BLOCK', 2],
+  ['GROUP', 3],
+]);
 
 /**
  * An invalid count names no keys, and the command then refuses it.
  * @param args those after the name.
  * @returns indexes in `args`.
  */
-export function keyIndexesIn({ last = -1, countAt }: KeyPositions, args: readonly Uint8Array[]): number[] {
+export function keyIndexesIn(
+  { last = -1, countAt, followsStreams }: KeyPositions,
+  args: readonly Uint8Array[],
+): number[] {
   const indexes = [...args.keys()];
+  if (followsStreams) return indexes.slice(...streamKeyRange((i) => args[i]!, 0, args.length));
   if (countAt === undefined) return last < 0 ? indexes : indexes.slice(0, last);
   const text = latin1(args[countAt - 1]?.subarray(0, COUNT_DIGITS_MAX) ?? new Uint8Array(0));
   const count = /^[1-9]\d*$/.test(text) && countAt + Number(text) <= args.length ? Number(text) : 0;
   return indexes.slice(0, countAt + count).filter((i) => i !== countAt - 1);
+}
+
+/** The indexes [from, to) of the keys of XREAD or XREADGROUP, whose arguments are [start, end). Invalid options name no keys. */
+export function streamKeyRange(
+  argumentAt: (index: number) => Uint8Array,
+  start: number,
+  end: number,
+): [from: number, to: number] {
+  for (let at = start; at < end; ) {
+    const option = latin1(argumentAt(at).subarray(0, OPTION_BYTES_MAX)).toUpperCase();
+    if (option === 'STREAMS' && (end - at) % 2 === 1) return [at + 1, (at + 1 + end) / 2];
+    at += OPTION_LENGTHS.get(option) ?? end;
+  }
+  return [end, end];
 }

@@ -1,9 +1,12 @@
 /** Consecutive elements of a collection as a small collection of their own, which has the usual JSON form. */
+
 import { Collection, type CollectionType, WIDTHS } from './collection.js';
 import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
 import { EMPTY_SECTION } from './entries.js';
 import { decodePart, readPart } from './parts.js';
 import { SCORE_BYTES, scoreIn } from './score-key.js';
+import { StreamEditor } from './stream/editor.js';
+import { decodeAll, decodeEntry } from './stream/layout.js';
 
 const SLICE_BYTES_MAX = 64 * 1024;
 
@@ -42,6 +45,11 @@ export function collectionOfEntries(type: CollectionType, strings: readonly stri
       const set = new SetEditor();
       for (const member of strings) set.add(member);
       return set.seal()!;
+    }
+    case 'stream': {
+      const stream = new StreamEditor();
+      for (const entry of decodeAll(strings, decodeEntry)) stream.append(entry);
+      return stream.seal()!;
     }
     case 'list': {
       const list = new ListEditor();

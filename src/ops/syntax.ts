@@ -18,6 +18,8 @@ export interface KeyPositions {
   readonly step: number;
   /** The index of an argument that gives the number of keys after it, as in EVAL. It replaces `last`. A key may precede it. */
   readonly countAt?: number;
+  /** The keys are the first half of the arguments after STREAMS, and `first` is only their earliest position. */
+  readonly followsStreams?: boolean;
 }
 
 /** One argument, for COMMAND DOCS and for hints. */
@@ -48,6 +50,13 @@ const TYPES: readonly (readonly [ArgumentDoc['type'], RegExp])[] = [
   ['pattern', /^pattern$/],
   ['string', /^[a-z][a-z\d-]*$/],
 ];
+/** The keywords that are no words, and their names. */
+const SYMBOLS: Readonly<Record<string, string>> = {
+  '*': 'auto-id',
+  $: 'new-id',
+  '=': 'equal',
+  '~': 'approximately',
+};
 const REPEATED = /(?<![\w:-])([a-z][a-z\d :-]*) \[\1 \.\.\.\]/g;
 const SEQUENCE_ENDS = new Set([undefined, ']', '>', '|', '...']);
 
@@ -96,6 +105,7 @@ function combined(type: 'oneof' | 'block', docs: readonly ArgumentDoc[]): Argume
 
 function docOf(token: string): ArgumentDoc {
   if (token.includes('|')) return combined('oneof', token.split('|').map(docOf));
+  if (token in SYMBOLS) return { name: SYMBOLS[token]!, type: 'pure-token', token };
   if (/^[A-Z]/.test(token)) return { name: token.toLowerCase(), type: 'pure-token', token };
   const [name = '', given] = token.split(':');
   const type = TYPES.find(([each, names]) => (given === undefined ? names.test(name) : each === given))?.[0];
@@ -132,6 +142,13 @@ function keysOf(docs: readonly ArgumentDoc[], nameCount: number): KeyPositions |
   if (first < 0) return undefined;
   const count = docs.findIndex(({ name }) => name === 'numkeys');
   const doc = docs[last]!;
+  if (first === docs.length - 1 && doc.token === 'STREAMS')
+    return {
+      first: nameCount + countOfAll(docs.slice(0, first)) + 1,
+      last: -1,
+      step: 1,
+      followsStreams: true,
+    };
   // Access checks rely on the positions, so a syntax that they cannot describe must not pass.
   assert(
     docs

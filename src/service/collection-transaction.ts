@@ -84,7 +84,7 @@ export function collectionTransaction(
           if (access === undefined) throw definite('BAD_REQUEST', 'syntax error');
           return (access & READ) === 0 ? view.readForWrite(latin1Bytes(name)) : view.read(latin1Bytes(name));
         };
-        const keys = new Workspace(load, settings);
+        const keys = new Workspace(load, settings, view.nowMs);
         const { reply, changes } = runCommand(command, words, keys, settings);
         view.charge(reply.length);
         view.keepResult(reply.length);

@@ -2,8 +2,9 @@
 
 import { FLAT_COLLECTION_BYTES_MAX_DEFAULT, VALUE_BYTES_MAX } from '../base/limits.js';
 import { parseCollection } from '../collections/parse.js';
+import { VALUE_TYPES } from '../collections/types.js';
 import { type Availability, requireFeature } from '../membership/availability.js';
-import { COLLECTIONS_LEVEL, PAGES_LEVEL } from '../membership/config/feature-level.js';
+import { COLLECTIONS_LEVEL, PAGES_LEVEL, STREAMS_LEVEL } from '../membership/config/feature-level.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
 import { requireArity } from '../ops/collections/operations.js';
 import { type RunSettings, requireWholeSize } from '../ops/collections/workspace.js';
@@ -46,8 +47,8 @@ export class Collections {
   }
 
   /** For one run of a command. @throws KvError if it writes, and older nodes may still be members. */
-  settingsFor({ access }: CollectionCommand): RunSettings {
-    if (access !== 'read') this.#requireLevel();
+  settingsFor({ access, group }: CollectionCommand): RunSettings {
+    if (access !== 'read') this.#requireLevel(group);
     return { bytesMax: this.bytesMax, seed: this.#options.random.u32() };
   }
 
@@ -75,11 +76,12 @@ export class Collections {
 
   /** @throws KvError if the encoding is malformed, or older nodes may still be members. */
   requireStorable(encoded: Uint8Array): void {
-    this.#requireLevel();
+    this.#requireLevel(VALUE_TYPES[encoded[0] ?? 0]);
     parseCollection(encoded);
   }
 
-  #requireLevel(): void {
+  #requireLevel(kind: string | undefined): void {
+    if (kind === 'stream') requireFeature('streams', STREAMS_LEVEL, this.#options.placement());
     requireFeature('hashes, sets, sorted sets and lists', COLLECTIONS_LEVEL, this.#options.placement());
   }
 }

@@ -7,6 +7,9 @@ const ELEMENTS = 2000;
 const REPEATS = 200;
 const PATTERN = `*${'a?'.repeat(20)}b*`;
 const members = times(ELEMENTS, (i) => String(i).padStart(56, 'a'));
+const FILL_STREAM = `for i = 1, ${ELEMENTS / 4} do redis.call('xadd', KEYS[1], '1-*', ARGV[1], ARGV[1]) end
+  redis.call('xgroup', 'create', KEYS[1], 'g', 0)
+  redis.call('xreadgroup', 'group', 'g', 'c', 'count', ${REPEATS}, 'streams', KEYS[1], '>')`;
 
 /** The value that the keys `k` and `other` hold before a command of each group; by default a string. */
 export const SEEDS: Readonly<Record<string, (key: string) => Words>> = {
@@ -15,6 +18,7 @@ export const SEEDS: Readonly<Record<string, (key: string) => Words>> = {
   set: (key) => ['sadd', key, ...members],
   'sorted-set': (key) => ['zadd', key, ...members.flatMap((member) => ['1', member])],
   list: (key) => ['rpush', key, ...members],
+  stream: (key) => ['eval', FILL_STREAM, '1', key, members[0]!],
 };
 
 /** Arguments whose meaning, not their size, decides the cost. `V` is the largest value. */
@@ -26,6 +30,7 @@ const COSTLIEST = `
   hrandfield k -${ELEMENTS} withvalues, srandmember k -${ELEMENTS}, zrandmember k -${ELEMENTS} withscores
   hscan k 0 match ${PATTERN} count ${ELEMENTS}, sscan k 0 match ${PATTERN} count ${ELEMENTS}, zscan k 0 match ${PATTERN} count ${ELEMENTS}
   spop k 1000, lpop k 1000, rpop k 1000, zpopmin k 1000, zpopmax k 1000, zmpop 2 other k min count 1000, lmpop 2 other k left count 1000
+  xinfo stream k full count 0, xpending k g - + 1000, xautoclaim k g d 0 0 count 1000
   zrangestore other k 0 -1, zremrangebyrank k 0 -2, mget k other k, sinterstore new k other`
   .trim()
   .split(/\s*\n\s*|, /);

@@ -8,6 +8,8 @@ import { Workspace } from '../../src/ops/collections/workspace.js';
 import { loading, PageShelf } from './page-shelf.js';
 
 export class CommandRunner {
+  nowMs = 1000;
+  bytesMax = 2 ** 30;
   readonly values = new Map<string, Collection | undefined>();
   readonly #shelves = new Map<string, PageShelf>();
   readonly #pageBytes: number;
@@ -28,7 +30,9 @@ export class CommandRunner {
     try {
       requireArity(command, args.length);
       const { reply, changes } = loading(() =>
-        runCommand(command, args, new Workspace(load, { bytesMax: 2 ** 30, seed: 1 }), { protocol: 2 }),
+        runCommand(command, args, new Workspace(load, { bytesMax: this.bytesMax, seed: 1 }, this.nowMs), {
+          protocol: 2,
+        }),
       );
       for (const [key, { value }] of changes) this.values.set(key, value as Collection | undefined);
       return latin1(reply);

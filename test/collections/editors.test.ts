@@ -1,10 +1,11 @@
 /** Random edits agree with plain models, and every version has a valid encoding that never changes afterwards. */
+
 import assert from 'node:assert/strict';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { Collection } from '../../src/collections/collection.js';
+import type { Editor } from '../../src/collections/editor.js';
 import {
-  type Editor,
   HashEditor,
   ListEditor,
   type Scored,

@@ -20,7 +20,7 @@ import { codeBlocks, readPage } from '../docs/pages.js';
 import { COLLECTION_EXAMPLES } from '../support/collection-examples.js';
 import { fc } from '../support/fast-check.js';
 
-const TYPES = Object.keys(EDITORS) as CollectionType[];
+const TYPES = ['hash', 'set', 'zset', 'list'] as const;
 const fromHex = (hex: string): Uint8Array => Uint8Array.from(Buffer.from(hex.replace(/\s/g, ''), 'hex'));
 
 /** @param strings in Latin-1. */
@@ -34,7 +34,7 @@ function collectionOf(
     if (editor instanceof HashEditor) editor.set(text, strings.at(-i)!);
     else if (editor instanceof SetEditor) editor.add(text);
     else if (editor instanceof ListEditor) editor.insert(i, text);
-    else editor.set(text, scores[i] ?? i);
+    else if (editor instanceof SortedSetEditor) editor.set(text, scores[i] ?? i);
   }
   return editor.seal()!;
 }

@@ -36,7 +36,7 @@ t.test('a tree replies like a flat collection', async (t) => {
     assert.deepEqual(contentsOf(paged), contentsOf(flat));
   }
   t.strictSame(
-    [...COLLECTION_COMMANDS.keys()].filter((name) => !onTrees.has(String(name))),
+    [...COLLECTION_COMMANDS.values()].filter(({ name, group }) => group !== 'stream' && !onTrees.has(name)),
     [],
   );
 });

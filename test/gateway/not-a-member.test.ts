@@ -47,10 +47,9 @@ for (const node of ['joining', 'left']) {
 
   t.test(`${node}: native requests`, async (t) => {
     const client = cluster.client(node);
-    const commands = COLLECTION_EXAMPLES.map(({ command, line }) => {
-      const args = line.split(' ').map((word) => Buffer.from(word));
-      return client.call(COMMAND, { command: command.name, args: args.slice(1) });
-    });
+    const commands = COLLECTION_EXAMPLES.map(({ command, args }) =>
+      client.call(COMMAND, { command: command.name, args: args.map((word) => Buffer.from(word)) }),
+    );
     const others = [
       client.get('k'),
       client.set('k', 'v'),

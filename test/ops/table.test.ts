@@ -43,7 +43,7 @@ const FIELDS = {
 };
 const command = fc
   .constantFrom(...COLLECTION_EXAMPLES.filter(({ command }) => command.keys === undefined))
-  .map(({ command, line }) => ({ command: command.name, args: line.split(' ').slice(2).map(latin1Bytes) }));
+  .map(({ command, args }) => ({ command: command.name, args: args.slice(1).map(latin1Bytes) }));
 const simple = fc
   .tuple(fc.record({ op: fc.constantFrom(...OPERATION_NAMES), ...FIELDS }), command)
   .map(([fields, command]) => ({ ...fields, ...command }));

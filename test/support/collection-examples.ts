@@ -1,6 +1,9 @@
 /** A valid use of each command on collections, and small collections of each type. */
+
 import type { Collection } from '../../src/collections/collection.js';
 import { collectionFromJson } from '../../src/collections/json.js';
+import { StreamEditor } from '../../src/collections/stream/editor.js';
+import { idOf } from '../../src/collections/stream/id.js';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
 import type { CollectionCommand } from '../../src/ops/collections/command.js';
 
@@ -16,20 +19,26 @@ const LINES = `
   zremrangebyscore k 0 1, zremrangebylex k - +, zunion 2 k other, zunionstore other 1 k, zinter 2 k other, zinterstore other 1 k
   zdiff 2 k other, zdiffstore other 1 k, zintercard 2 k other
   lpush k z, lpushx k z, lpop k, rpush k z, rpushx k z, rpop k, llen k, lindex k 0, lrange k 0 -1, lpos k b, lset k 0 z
-  linsert k before b z, lrem k 0 a, ltrim k 1 1, lmove k other left right, rpoplpush k other, lmpop 2 other k left`
+  linsert k before b z, lrem k 0 a, ltrim k 1 1, lmove k other left right, rpoplpush k other, lmpop 2 other k left
+  xadd k 9-1 f v, xtrim k maxlen 0, xdel k 1-1, xlen k, xrange k - +, xrevrange k + -, xsetid k 9-1, xread streams k other 0 0
+  xreadgroup group g c streams k >, xack k g 1-1, xpending k g, xclaim k g d 0 1-1, xautoclaim k g d 0 0
+  xgroup create k h 0, xgroup setid k g 0, xgroup destroy k g, xgroup createconsumer k g d, xgroup delconsumer k g c
+  xinfo stream k, xinfo groups k, xinfo consumers k g`
   .trim()
   .split(/\s*[,\n]\s*/);
 
 export interface CollectionExample {
   readonly command: CollectionCommand;
   readonly line: string;
+  /** Those after the command and its subcommand. */
+  readonly args: readonly string[];
 }
 
 export const COLLECTION_EXAMPLES: readonly CollectionExample[] = [...COLLECTION_COMMANDS.values()].map(
   (command) => {
-    const line = LINES.find((each) => each.startsWith(`${command.name} `));
+    const line = LINES.find((each) => each.startsWith(`${command.name.replace('|', ' ')} `));
     if (line === undefined) throw new Error(`${command.name} has no example`);
-    return { command, line };
+    return { command, line, args: line.slice(command.name.length + 1).split(' ') };
   },
 );
 
@@ -38,14 +47,25 @@ export const SMALL_COLLECTIONS: readonly Collection[] = [
   collectionFromJson('set', ['a', 'b'], false),
   collectionFromJson('zset', { a: 1, b: 2 }, false),
   collectionFromJson('list', ['a', 'b'], false),
+  smallStream(),
 ];
 
-/** The commands that store the same collections at a key, by the group of the commands that use them. */
+function smallStream(): Collection {
+  const [stream, id] = [new StreamEditor(), idOf(1n, 1n)];
+  for (const each of [id, idOf(2n, 1n)]) stream.append({ id: each, fields: ['a', '1'] });
+  const group = stream.createGroup('g', { lastId: id, entriesRead: 1 });
+  group.touchConsumer('c', 0);
+  group.putPending([{ group: 'g', id, consumer: 'c', deliveredMs: 0, deliveries: 1 }]);
+  return stream.seal()!;
+}
+
+/** The commands that store similar collections at a key, by the group of the commands that use them. */
 export function creatingLines(key: string): Record<CollectionCommand['group'], string> {
   return {
     hash: `hset ${key} a 1 b 2`,
     set: `sadd ${key} a b`,
     'sorted-set': `zadd ${key} 1 a 2 b`,
     list: `rpush ${key} a b`,
+    stream: `xgroup create ${key} g 0 mkstream`,
   };
 }

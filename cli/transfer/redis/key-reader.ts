@@ -104,7 +104,7 @@ export class KeyReader {
 
   async #typeOf(key: SourceKey): Promise<ValueType | undefined> {
     const name = stringIn(await this.#ask(key, ['TYPE', key.name]));
-    const type = VALUE_TYPES.find((each) => each === name);
+    const type = VALUE_TYPES.find((each) => each === name && each !== 'stream');
     if (type !== undefined || name === 'none') return type;
     const kind = name === 'stream' ? 'streams' : `values of the module type ${JSON.stringify(name)}`;
     throw new KeyProblem('type', `Quoral cannot store ${kind}`);

@@ -44,7 +44,13 @@ export async function* collectionPieces(
       items = await ask(['LRANGE', key.name, cursor, String(end - 1)]);
       cursor = items.length < elements ? '0' : String(end);
     } else {
-      const [next, page] = await ask([SCAN_COMMANDS[type], key.name, cursor, 'COUNT', String(elements)]);
+      const [next, page] = await ask([
+        SCAN_COMMANDS[type as keyof typeof SCAN_COMMANDS],
+        key.name,
+        cursor,
+        'COUNT',
+        String(elements),
+      ]);
       [cursor, items] = [stringIn(next), itemsIn(page)];
     }
     yield items;

@@ -18,6 +18,7 @@ export const COMMANDS: Readonly<Record<ValueType, TypeCommands>> = {
   set: { size: 'SCARD', read: (key) => ['SMEMBERS', key] },
   zset: { size: 'ZCARD', read: (key) => ['ZRANGE', key, '0', '-1', 'WITHSCORES'] },
   list: { size: 'LLEN', read: (key) => ['LRANGE', key, '0', '-1'] },
+  stream: { size: 'XLEN', read: (key) => ['XRANGE', key, '-', '+'] },
 };
 
 /** A list is read in pieces by index instead. */
@@ -36,6 +37,8 @@ export function storedBytesMin(type: CollectionType, items: readonly Reply[]): n
 /** Converts the items of the reply to the type's `read`. Undefined if there are none. */
 export function collectionOf(type: CollectionType, items: readonly Reply[]): Collection | undefined {
   switch (type) {
+    case 'stream':
+      return undefined;
     case 'hash': {
       const hash = new HashEditor();
       for (let i = 0; i < items.length; i += 2) hash.set(stringIn(items[i]), stringIn(items[i + 1]));

@@ -7,10 +7,14 @@ export const READ_COMMANDS: ReadonlySet<string> = new Set(
   `hget hmget hgetall hkeys hvals hlen hexists hstrlen hrandfield hscan scard sismember smismember
   smembers srandmember sscan sinter sunion sdiff sintercard zcard zscore zmscore zrank zrevrank
   zrandmember zscan zrange zrevrange zrangebyscore zrevrangebyscore zrangebylex zrevrangebylex zcount
-  zlexcount zunion zinter zdiff zintercard llen lindex lrange lpos`.split(/\s+/),
+  zlexcount zunion zinter zdiff zintercard llen lindex lrange lpos xlen xrange xrevrange xread xpending
+  xinfo|stream xinfo|groups xinfo|consumers`.split(/\s+/),
 );
 
-export const SEVERAL_KEYS = new Map<string, { last?: number; countAt?: number; use: string }>([
+export const SEVERAL_KEYS = new Map<
+  string,
+  { last?: number; countAt?: number; followsStreams?: boolean; use: string }
+>([
   ['smove', { last: 2, use: 'move' }],
   ['sinter', { last: -1, use: 'read' }],
   ['sinterstore', { last: -1, use: 'store' }],
@@ -31,4 +35,6 @@ export const SEVERAL_KEYS = new Map<string, { last?: number; countAt?: number; u
   ['lmove', { last: 2, use: 'move' }],
   ['rpoplpush', { last: 2, use: 'move' }],
   ['lmpop', { countAt: 1, use: 'pop' }],
+  ['xread', { followsStreams: true, use: 'read' }],
+  ['xreadgroup', { followsStreams: true, use: 'pop' }],
 ]);

@@ -1,9 +1,11 @@
 /** Builds a tree from parts that come from outside the cluster, and validates them. Its memory is logarithmic in their size. */
+
 import { spend, spendOnScan } from '../../base/work-meter.js';
 import { flatLengthMax } from '../flat.js';
 import { decodePart, PART_HEADER_BYTES } from '../parts.js';
 import { isScoreKey } from '../score-key.js';
 import { requireEntrySize, type SectionShape } from '../section-editor.js';
+import { StreamCheck } from '../stream/check.js';
 import { malformed } from '../strings.js';
 import { type CollectionType, shapesOf, VALUE_TYPES } from '../types.js';
 import { Appender } from './appender.js';
@@ -13,8 +15,6 @@ import { encodeRoot } from './root.js';
 
 interface OpenSection extends SectionShape {
   readonly appender: Appender;
-  /** Only for a sorted set: of each score key followed by its member. */
-  readonly hash: MultisetHash;
   count: number;
   bytes: number;
   lastKey?: string;
@@ -26,15 +26,19 @@ export class TreeBuilder {
   readonly #type: CollectionType;
   readonly #sections: readonly OpenSection[];
   readonly #finished: NamedPage[] = [];
+  /** Compares the sections that index each other. */
+  readonly #balances: MultisetHash;
+  readonly #streamCheck: StreamCheck | undefined;
   #section = 0;
 
   /** @param seed a random u32, which the sender of the parts must not know. */
   constructor(type: CollectionType, source: PageSource, seed: number) {
     this.#type = type;
+    this.#balances = new MultisetHash(seed);
+    this.#streamCheck = type === 'stream' ? new StreamCheck(this.#balances) : undefined;
     this.#sections = shapesOf(type).map((shape) => ({
       ...shape,
       appender: new Appender(shape, source, (page) => this.#finished.push(page)),
-      hash: new MultisetHash(seed),
       count: 0,
       bytes: 0,
     }));
@@ -56,6 +60,7 @@ export class TreeBuilder {
     if (index < this.#section) throw malformed('its sections are out of order');
     spend(strings.length * STEPS_PER_STRING);
     spendOnScan(part.length);
+    this.#streamCheck?.add(index, strings);
     this.#section = index;
     const section = this.#sections[index]!;
     for (let at = 0; at < strings.length; at += section.width)
@@ -68,10 +73,9 @@ export class TreeBuilder {
 
   /** @returns the remaining pages, and the root. @throws KvError `BAD_REQUEST` */
   finish(): { pages: NamedPage[]; root: Uint8Array } {
-    const [first, second] = this.#sections;
-    if (first!.count === 0) throw malformed('it is empty');
-    if (this.#type === 'zset' && (first!.count !== second!.count || !first!.hash.equals(second!.hash)))
-      throw malformed('its two sections differ');
+    if (this.#streamCheck !== undefined) this.#streamCheck.finish();
+    else if (this.#sections[0]!.count === 0) throw malformed('it is empty');
+    else if (!this.#balances.areZero) throw malformed('its two sections differ');
     const tops = this.#sections.map(({ appender }) => appender.finish());
     return { pages: this.#finished.splice(0), root: encodeRoot(VALUE_TYPES.indexOf(this.#type), tops) };
   }
@@ -86,6 +90,6 @@ export class TreeBuilder {
     if (this.#type !== 'zset') return;
     const score = entry[1];
     if (score !== undefined && !isScoreKey(score)) throw malformed('a score is invalid');
-    section.hash.add((score ?? '') + key);
+    this.#balances.add((score ?? '') + key, score === undefined ? -1 : 1);
   }
 }

@@ -3,24 +3,27 @@ export class MultisetHash {
   readonly #seed: number;
   #high = 0;
   #low = 0;
+  #count = 0;
 
   constructor(seed: number) {
     this.#seed = seed;
   }
 
-  add(text: string): void {
+  /** Whether the amounts of each string cancel out. */
+  get areZero(): boolean {
+    return this.#count === 0 && this.#high === 0 && this.#low === 0;
+  }
+
+  add(text: string, amount: number): void {
     let high = mix(this.#seed);
     let low = mix(~this.#seed ^ text.length);
     for (let i = 0; i < text.length; i++) {
       high = mix(high ^ text.charCodeAt(i));
       low = mix(low + high);
     }
-    this.#high = (this.#high + high) | 0;
-    this.#low = (this.#low + low) | 0;
-  }
-
-  equals(other: MultisetHash): boolean {
-    return this.#high === other.#high && this.#low === other.#low;
+    this.#high = (this.#high + Math.imul(high, amount)) | 0;
+    this.#low = (this.#low + Math.imul(low, amount)) | 0;
+    this.#count += amount;
   }
 }
 

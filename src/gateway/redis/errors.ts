@@ -12,6 +12,8 @@ export const ABORTED =
   'ABORTED not executed, because it was pipelined behind a command whose outcome is unknown';
 export const CLOSED = 'ABORTED not executed, because the connection is closed';
 const MAY_HAVE_HAPPENED = '; it may have happened';
+/** These messages begin with their code in every protocol. */
+const GROUP_ERROR = /^(NO|BUSY)GROUP /;
 
 const REDIS_CODES: Partial<Record<ErrorCode, string>> = {
   BAD_REQUEST: 'ERR',
@@ -32,6 +34,7 @@ export function wrongArguments(fullName: string): string {
 
 /** Formats a store error. An indeterminate error gets the suffix "it may have happened". */
 export function errorText(code: ErrorCode, message: string, definite: boolean): string {
+  if (code === 'BAD_REQUEST' && GROUP_ERROR.test(message)) return message;
   const prefix = REDIS_CODES[code] ?? code;
   return definite ? `${prefix} ${message}` : `${prefix} ${message}${MAY_HAVE_HAPPENED}`;
 }

@@ -23,6 +23,8 @@ export const ORDERED_KEYS_LEVEL = 7;
 export const LEASES_LEVEL = 7;
 /** A record may hold the root of a collection whose pages are stored beside it. */
 export const PAGES_LEVEL = 7;
+/** Records may hold streams. */
+export const STREAMS_LEVEL = 7;
 /** The stored recovery state may say that configurations were lost. An older release would take that for a full loss. */
 export const LOST_CONFIGS_LEVEL = 7;
 /** The highest level that this version supports. */

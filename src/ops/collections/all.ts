@@ -1,4 +1,5 @@
 /** All commands on collections. */
+
 import type { CollectionCommand } from './command.js';
 import { HASH_COMMANDS } from './hashes.js';
 import { LIST_COMMANDS } from './lists.js';
@@ -6,6 +7,12 @@ import { SET_COMMANDS } from './sets.js';
 import { SORTED_SET_ALGEBRA_COMMANDS } from './sorted-set-algebra.js';
 import { SORTED_SET_RANGE_COMMANDS } from './sorted-set-ranges.js';
 import { SORTED_SET_COMMANDS } from './sorted-sets.js';
+import { STREAM_CLAIM_COMMANDS } from './stream-claims.js';
+import { STREAM_GROUP_COMMANDS } from './stream-groups.js';
+import { STREAM_INFO_COMMANDS } from './stream-info.js';
+import { STREAM_PENDING_COMMANDS } from './stream-pending.js';
+import { STREAM_READ_COMMANDS } from './stream-reads.js';
+import { STREAM_COMMANDS } from './streams.js';
 
 /** By name. */
 export const COLLECTION_COMMANDS: ReadonlyMap<unknown, CollectionCommand> = new Map(
@@ -16,5 +23,11 @@ export const COLLECTION_COMMANDS: ReadonlyMap<unknown, CollectionCommand> = new 
     ...SORTED_SET_RANGE_COMMANDS,
     ...SORTED_SET_ALGEBRA_COMMANDS,
     ...LIST_COMMANDS,
+    ...STREAM_COMMANDS,
+    ...STREAM_READ_COMMANDS,
+    ...STREAM_GROUP_COMMANDS,
+    ...STREAM_PENDING_COMMANDS,
+    ...STREAM_CLAIM_COMMANDS,
+    ...STREAM_INFO_COMMANDS,
   ].map((command) => [command.name, command]),
 );

@@ -1,5 +1,5 @@
 /** Divides a search that may end early, so that an early end costs little, and a late one needs few rounds of loading. */
-import type { Editor } from '../../collections/editors.js';
+import type { Editor } from '../../collections/editor.js';
 import type { Ranks } from './arguments.js';
 
 const FIRST_BYTES = 256;

@@ -5,11 +5,11 @@
 
 import { assert } from '../../base/errors.js';
 import type { KeyPositions } from '../../collections/key-positions.js';
-import { parseSyntax } from '../syntax.js';
+import { parseSyntax, type KeyPositions as SyntaxPositions } from '../syntax.js';
 import type { Reply } from './reply.js';
 import type { Workspace } from './workspace.js';
 
-export type CollectionGroup = 'hash' | 'set' | 'sorted-set' | 'list';
+export type CollectionGroup = 'hash' | 'set' | 'sorted-set' | 'list' | 'stream';
 
 /** The keys of a command that can have several. */
 export interface SeveralKeys extends KeyPositions {
@@ -21,7 +21,7 @@ export interface SeveralKeys extends KeyPositions {
 export type ArgumentAt = (index: number) => Uint8Array | undefined;
 
 export interface CollectionDefinition {
-  /** Lower case. */
+  /** Lower case. A subcommand is `container|name`, which counts as one argument. */
   readonly name: string;
   /** The arguments after the name, in the notation of `ops/syntax.ts`. The arity and the positions of the keys follow from it. */
   readonly syntax: string;
@@ -35,6 +35,8 @@ export interface CollectionDefinition {
   readonly isFast?: boolean;
   /** It can add data. */
   readonly grows?: boolean;
+  /** Its errors quote its only key, if the operation carries that. */
+  readonly quotesKey?: boolean;
   /** Required if the syntax allows several keys. */
   readonly keyUse?: SeveralKeys['use'];
   /** The Redis version that introduced it. */
@@ -67,7 +69,11 @@ export function inGroup(
       'a command on collections has one key, or declares keyUse',
     );
     assert(keys.step === 1, 'the keys of a command on collections are adjacent');
-    const positions = keys.countAt === undefined ? { last: keys.last } : { countAt: keys.countAt };
-    return { ...definition, group, arity, ...(use && { keys: { ...positions, use } }) };
+    return { ...definition, group, arity, ...(use && { keys: { ...positionsOf(keys), use } }) };
   });
+}
+
+function positionsOf({ last, countAt, followsStreams }: SyntaxPositions): KeyPositions {
+  if (followsStreams) return { followsStreams };
+  return countAt === undefined ? { last } : { countAt };
 }

@@ -8,7 +8,7 @@ import { definite } from '../../base/errors.js';
 import { COLLECTION_BYTES_MAX } from '../../base/limits.js';
 import { spend, spendOnCopy } from '../../base/work-meter.js';
 import { Collection } from '../../collections/collection.js';
-import { arrayField, type Body, integerField } from '../../wire/body.js';
+import { arrayField, type Body, bytesField, integerField } from '../../wire/body.js';
 import { EXPIRE } from '../expiry.js';
 import { expiryField, requireInteger } from '../fields.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
@@ -25,6 +25,8 @@ export type CommandArgs = RunSettings & {
   readonly command: string;
   /** The arguments after the key. */
   readonly args: readonly Uint8Array[];
+  /** Only for the errors of a command with `quotesKey`. */
+  readonly keyName?: Uint8Array | undefined;
   readonly protocol: 2 | 3;
   /** A larger reply could not reach the client, so the command fails and changes nothing. */
   readonly replyBytesMax?: number | undefined;
@@ -101,6 +103,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
       return {
         command: command.name,
         args,
+        keyName: bytesField(body, 'keyName'),
         protocol: body.protocol === 2 ? 2 : 3,
         replyBytesMax: integerField(body, 'replyBytesMax', 0, REPLY_BYTES_MAX),
         bytesMax: requireInteger(body, 'bytesMax', 0, COLLECTION_BYTES_MAX),
@@ -109,9 +112,12 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
       };
     },
     apply(operation, found, nowMs) {
-      const keys = new Workspace(() => found, operation);
+      const keys = new Workspace(() => found, operation, nowMs);
       spend(operation.args.length * ARGUMENT_STEPS);
-      const args = [THE_KEY, ...operation.args.map(wordOf)];
+      const args = [
+        operation.keyName === undefined ? THE_KEY : wordOf(operation.keyName),
+        ...operation.args.map(wordOf),
+      ];
       const { reply, changes } = runCommand(
         COLLECTION_COMMANDS.get(operation.command)!,
         args,

@@ -61,6 +61,11 @@ export function pairsReply(pairs: readonly Pair[]): Reply {
   return (reply) => write(reply.protocol === 3 ? pairs : mapReply(pairs));
 }
 
+/** A map in RESP3, and an array of pairs in RESP2. */
+export function keyedReply(pairs: readonly Pair[]): Reply {
+  return (reply) => write(reply.protocol === 3 ? mapReply(pairs) : pairs);
+}
+
 function requireRoom(bytes: number): void {
   if (held.length + bytes > heldBytesMax)
     throw definite('TOO_LARGE', `the reply exceeds ${heldBytesMax} bytes; ask for fewer elements`);

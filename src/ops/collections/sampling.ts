@@ -2,7 +2,7 @@
 import { definite } from '../../base/errors.js';
 import type { SeededRandom } from '../../base/seeded-random.js';
 import { spend } from '../../base/work-meter.js';
-import type { Editor } from '../../collections/editors.js';
+import type { Editor } from '../../collections/editor.js';
 import { badArgument, keyword, negatable, syntaxError } from './arguments.js';
 
 /** The most elements that a negative count may ask for. */

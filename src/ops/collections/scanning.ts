@@ -9,7 +9,7 @@ import { definite } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';
 import { FLAT_COLLECTION_BYTES_MAX_DEFAULT } from '../../base/limits.js';
 import { spend } from '../../base/work-meter.js';
-import type { NamedEditor } from '../../collections/editors.js';
+import type { NamedEditor } from '../../collections/editor.js';
 import { separatorBetween } from '../../collections/tree/shape.js';
 import { badArgument, integer, keyword, type Ranks, syntaxError } from './arguments.js';
 import type { Reply } from './reply.js';

@@ -1,5 +1,6 @@
 /** The commands on a range of a sorted set: by rank, by score, or by member if all scores are equal. */
-import { AFTER_ALL, type Scored, type SortedSetEditor } from '../../collections/editors.js';
+import { AFTER_ALL } from '../../collections/editor.js';
+import type { Scored, SortedSetEditor } from '../../collections/editors.js';
 import { badArgument, integer, keyword, type Ranks, ranksWithin, syntaxError } from './arguments.js';
 import { inGroup } from './command.js';
 import type { Reply } from './reply.js';

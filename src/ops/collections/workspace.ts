@@ -3,7 +3,8 @@ import { definite, wrongType } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { SeededRandom } from '../../base/seeded-random.js';
 import { type CollectionType, isCollection, typeOf, type ValueType } from '../../collections/collection.js';
-import { EDITORS, type Editor, type EditorOf } from '../../collections/editors.js';
+import type { Editor } from '../../collections/editor.js';
+import { EDITORS, type EditorOf } from '../../collections/editors.js';
 import { ABSENT, type KeyState } from '../key-view.js';
 
 /** What a run takes from the node that received the command, so that it gives the same result anywhere. */
@@ -21,13 +22,16 @@ interface OpenKey {
 }
 
 export class Workspace {
+  /** Unix time, by the clock of the node that runs the command. */
+  readonly nowMs: number;
   readonly #load: (key: string) => KeyState;
   readonly #settings: RunSettings;
   readonly #open = new Map<string, OpenKey>();
   #random: SeededRandom | undefined;
 
   /** @param load called with keys in Latin-1. */
-  constructor(load: (key: string) => KeyState, settings: RunSettings) {
+  constructor(load: (key: string) => KeyState, settings: RunSettings, nowMs: number) {
+    this.nowMs = Math.floor(nowMs);
     this.#load = load;
     this.#settings = settings;
   }
@@ -72,7 +76,7 @@ export class Workspace {
       const value = editor.seal();
       // A collection above a lowered limit can still shrink.
       if (value !== undefined && (isReplaced || value.length > (before.value?.length ?? 0)))
-        requireCollectionSize(value.length, this.#settings.bytesMax);
+        requireCollectionSize(value.length, Math.floor(this.#settings.bytesMax * (1 - editor.reservedShare)));
       changes.push([
         key,
         value === undefined ? ABSENT : { value, expiryMs: isReplaced ? 0 : before.expiryMs },

@@ -74,6 +74,7 @@ export const CATEGORY_OF_GROUP: Readonly<Record<CollectionGroup, Category>> = {
   set: 'set',
   'sorted-set': 'sortedset',
   list: 'list',
+  stream: 'stream',
 };
 
 const OF_COLLECTION_COMMAND: ReadonlyMap<string, Permission> = new Map(

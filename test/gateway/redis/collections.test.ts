@@ -102,6 +102,7 @@ t.test('below feature level 6, writes are refused and reads find nothing', async
   const { client, transact } = await start({ options: { featureLevelMax: TRANSACTIONS_LEVEL } });
   const refusal = /^\[?-ERR hashes, sets, sorted sets and lists need cluster feature level 6; /;
   for (const { command, line } of COLLECTION_EXAMPLES) {
+    if (command.group === 'stream') continue;
     const [reply] = await client.lines(line);
     if (command.access === 'read') t.notMatch(reply, /^-/, line);
     else t.matchStrict(reply, refusal, line);
@@ -186,9 +187,8 @@ t.test('costs that the size of a collection does not bound', async (t) => {
   });
 
   await t.test('the families that are left out say so', async (t) => {
-    t.strictSame(await client.lines('BLPOP l 0', 'xadd s * a 1', 'PFADD p a', 'GEOSEARCH g'), [
+    t.strictSame(await client.lines('BLPOP l 0', 'PFADD p a', 'GEOSEARCH g'), [
       "-ERR unknown command 'BLPOP': blocking pops are not supported; use the command without B",
-      "-ERR unknown command 'xadd': streams are not supported",
       "-ERR unknown command 'PFADD': HyperLogLog is not supported",
       "-ERR unknown command 'GEOSEARCH': geospatial commands are not supported",
     ]);
@@ -206,11 +206,15 @@ t.test('access rules', async (t) => {
       await rig.admin.lines('DEL k', creatingLines('k')[command.group]);
       const [reply] = await writer.lines(line);
       if (!DENIED.test(reply!))
-        allowed.push(/^(:\d+|\+OK)$/.test(reply!) ? command.name : `${line}: ${reply}`);
+        allowed.push(/^(:\d+|\+OK|"9-1")$/.test(reply!) ? command.name : `${line}: ${reply}`);
     }
     const blind =
       'hset hmset hsetnx hdel sadd srem zadd zrem zremrangebyrank zremrangebyscore zremrangebylex';
-    t.equal(allowed.join(' '), `${blind} lpush lpushx rpush rpushx lset linsert lrem ltrim`);
+    const xgroup = 'create setid destroy createconsumer delconsumer'.replace(/\w+/g, 'xgroup|$&');
+    t.equal(
+      allowed.join(' '),
+      `${blind} lpush lpushx rpush rpushx lset linsert lrem ltrim xadd xtrim xdel xsetid ${xgroup} xack`,
+    );
     t.matchStrict(
       await rig.pipeline(
         writer,

@@ -13,7 +13,7 @@ export const BEFORE_LOGIN = examples('auth nobody wrong, hello 2, reset, quit');
 /** They change nothing but their own connection. */
 export const HARMLESS = examples(`
   get k, mget k, strlen k, getrange k 0 1, substr k 0 1, getbit k 0, bitcount k, bitpos k 1, exists k, touch k, type k
-  ttl k, pttl k, expiretime k, pexpiretime k, object encoding k, object help, memory usage k, memory help
+  ttl k, pttl k, expiretime k, pexpiretime k, object encoding k, object help, memory usage k, memory help, xgroup help, xinfo help
   scan 0, keys *, randomkey, dbsize, watch k, multi, exec, discard, unwatch
   ping, echo x, select 0, readonly, readwrite, asking, info, time
   client id, client getname, client setname x, client setinfo lib-name x, client info, client reply on

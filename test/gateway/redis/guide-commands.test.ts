@@ -12,6 +12,7 @@ const GROUPS: readonly [CommandGroup, string][] = [
   ['set', 'Sets'],
   ['sorted-set', 'Sorted sets'],
   ['list', 'Lists'],
+  ['stream', 'Streams'],
   ['generic', 'Keys'],
   ['pubsub', 'Pub/sub'],
   ['transactions', 'Transactions'],

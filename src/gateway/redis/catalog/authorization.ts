@@ -14,7 +14,7 @@ import { NAME_BYTES_MAX } from '../../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorText } from '../errors.js';
 import { isSentinelTopic, SENTINEL_TOPIC_BYTES_MAX } from '../sentinel-topics.js';
-import { changesSubscriptions, type KnownCommand, lastKeyIndex } from './command.js';
+import { changesSubscriptions, firstKeyIndex, type KnownCommand, lastKeyIndex } from './command.js';
 
 /** What a user may not do. `index` is that of the first denied channel or key in the arguments. */
 export type Denied =
@@ -49,7 +49,7 @@ export function findDenied(
   if (topics !== undefined) return findDeniedTopic(grants, topics, args, offset);
   if (keys === undefined)
     return command.needsAllKeys && !grants.allowsAllKeys(READ_WRITE) ? { what: 'all-keys' } : undefined;
-  const first = offset + keys.first;
+  const first = firstKeyIndex(keys, args, offset);
   const othersAccess = keyAccessOf(command, args, offset);
   const last = lastKeyIndex(keys, args, offset);
   for (let i = first; i <= last; i += keys.step) {

@@ -8,6 +8,7 @@ import type { KnownCommand } from './command.js';
 const INFO_FIELDS = 10;
 /** The key specification's `limit` when every key in the range counts. */
 const NO_LIMIT = 0;
+const FIRST_HALF = 2;
 
 /** Name, arity, flags, first key, last key, step, categories, tips, key specifications, subcommands. */
 export function replyInfo(reply: ReplyWriter, command: KnownCommand): void {
@@ -39,6 +40,7 @@ function replyStatuses(reply: ReplyWriter, statuses: readonly string[]): void {
 /** The keys whose positions do not depend on the arguments. */
 function fixedKeysOf(keys: KeyPositions): KeyPositions | undefined {
   const { first, step, countAt } = keys;
+  if (keys.followsStreams) return undefined;
   if (countAt === undefined) return keys;
   return first < countAt ? { first, last: first, step } : undefined;
 }
@@ -77,13 +79,18 @@ function replyKeySpec(reply: ReplyWriter, keys: KeyPositions, flags: readonly st
   reply.text('flags');
   replyStatuses(reply, flags);
   reply.text('begin_search');
-  reply.value({ type: 'index', spec: { index: countAt ?? first } });
+  if (keys.followsStreams)
+    reply.value({ type: 'keyword', spec: { keyword: 'STREAMS', startfrom: first - 1 } });
+  else reply.value({ type: 'index', spec: { index: countAt ?? first } });
   reply.text('find_keys');
   if (countAt !== undefined)
     return reply.value({ type: 'keynum', spec: { keynumidx: 0, firstkey: 1, keystep: step } });
   // `lastkey` is relative to the first key or, if negative, to the end.
   const lastkey = keys.last < 0 ? keys.last : keys.last - first;
-  reply.value({ type: 'range', spec: { lastkey, keystep: step, limit: NO_LIMIT } });
+  reply.value({
+    type: 'range',
+    spec: { lastkey, keystep: step, limit: keys.followsStreams ? FIRST_HALF : NO_LIMIT },
+  });
 }
 
 /** Writes a command's documentation as a map. */

@@ -3,6 +3,7 @@
  * completion in `kvcli` are all derived from these definitions.
  */
 
+import { streamKeyRange } from '../../../collections/key-positions.js';
 import type { CollectionGroup } from '../../../ops/collections/command.js';
 import type { ArgumentDoc, KeyPositions } from '../../../ops/syntax.js';
 import type { KeyAccess } from '../../../service/access/key-access.js';
@@ -167,11 +168,25 @@ export function takesArguments({ arity }: KnownCommand, count: number): boolean 
   return arity >= 0 ? count === arity : count >= -arity;
 }
 
+/** The index in `args` of a request's first key. @param offset the index of the command's name in `args`. */
+export function firstKeyIndex(
+  { first, followsStreams }: KeyPositions,
+  args: RequestArguments,
+  offset = 0,
+): number {
+  return followsStreams ? streamKeysIn(args, offset)[0] : offset + first;
+}
+
 /**
  * The index in `args` of a request's last key. If the number of keys is 0 or invalid, it is the index of that number, which is no key.
  * @param offset the index of the command's name in `args`.
  */
-export function lastKeyIndex({ last, countAt }: KeyPositions, args: RequestArguments, offset = 0): number {
+export function lastKeyIndex(
+  { last, countAt, followsStreams }: KeyPositions,
+  args: RequestArguments,
+  offset = 0,
+): number {
+  if (followsStreams) return streamKeysIn(args, offset)[1] - 1;
   if (countAt === undefined) return last + (last < 0 ? args.count : offset);
   const end = offset + countAt + Math.max(0, integerAt(args, offset + countAt) ?? 0);
   return end >= args.count ? offset + countAt : end;
@@ -187,7 +202,11 @@ export function keyIndexes({ keys }: KnownCommand, args: RequestArguments, offse
   if (keys === undefined) return [];
   const last = lastKeyIndex(keys, args, offset);
   const indexes: number[] = [];
-  for (let i = offset + keys.first; i <= last; i += keys.step)
+  for (let i = firstKeyIndex(keys, args, offset); i <= last; i += keys.step)
     if (i - offset !== keys.countAt) indexes.push(i);
   return indexes;
+}
+
+function streamKeysIn(args: RequestArguments, offset: number): [from: number, to: number] {
+  return streamKeyRange((i) => args.view(i), offset + 1, args.count);
 }

@@ -12,10 +12,6 @@ const LEFT_OUT: readonly [names: RegExp, explanation: string][] = [
     /^b(lpop|rpop|rpoplpush|lmove|lmpop|zpopmin|zpopmax|zmpop)$/i,
     'blocking pops are not supported; use the command without B',
   ],
-  [
-    /^x(ack|add|autoclaim|claim|del|group|info|len|pending|range|read|readgroup|revrange|setid|trim)$/i,
-    'streams are not supported',
-  ],
   [/^pf(add|count|debug|merge|selftest)$/i, 'HyperLogLog is not supported'],
   [
     /^geo(add|dist|hash|pos|radius(bymember)?(_ro)?|search(store)?)$/i,

@@ -1,7 +1,8 @@
 /**
- * The Redis commands on hashes, sets, sorted sets and lists, derived from their definitions in `ops/collections/`. A command
+ * The Redis commands on collections, derived from their definitions in `ops/collections/`. A command
  * on one key is one operation. A command that can have several keys is a transaction.
  */
+
 import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
 import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { isTextualCursor, SCAN_SYNTAX } from '../../../ops/collections/scanning.js';
@@ -10,8 +11,10 @@ import { collectionTransaction } from '../../../service/collection-transaction.j
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { CommandFlag } from '../catalog/command.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
+import { containerCommand, helpCommand } from './container.js';
 import { scanWithHandles } from './scan-cursors.js';
 
+const SYNTAX_LABELS = /[\w-]+: |:\w+/g;
 const READS = ['RO', 'access'];
 const POPS = ['RW', 'access', 'delete'];
 
@@ -25,7 +28,32 @@ const KEY_FLAGS = {
   pop: [POPS],
 };
 
-export const COLLECTION_TYPE_COMMANDS: readonly Command[] = [...COLLECTION_COMMANDS.values()].map(commandOf);
+const DERIVED = [...COLLECTION_COMMANDS.values()].map(commandOf);
+
+export const COLLECTION_TYPE_COMMANDS: readonly Command[] = [
+  ...DERIVED.filter(({ name }) => !name.includes('|')),
+  containerOf('xgroup', 'Manages the consumer groups of a stream.'),
+  containerOf('xinfo', 'Describes a stream, its groups or their consumers.'),
+];
+
+function containerOf(name: string, summary: string): Command {
+  const own = DERIVED.filter((each) => each.name.startsWith(`${name}|`)).map((each) => ({
+    ...each,
+    name: each.name.slice(name.length + 1),
+  }));
+  const { group, since } = own[0]!;
+  const help = own.map(
+    (each) =>
+      [`${each.name.toUpperCase()} ${each.syntax!.replace(SYNTAX_LABELS, '')}`, each.summary] as const,
+  );
+  return containerCommand({
+    name,
+    group,
+    since,
+    summary,
+    subcommands: [...own, helpCommand(name, since, help)],
+  });
+}
 
 function commandOf(definition: CollectionCommand): Command {
   const { name, group, since, summary, keys, syntax } = definition;
@@ -53,13 +81,15 @@ function flagsOf({ access, grows, isFast, keys }: CollectionCommand): CommandFla
   const flags: CommandFlag[] = [access === 'read' ? 'readonly' : 'write'];
   if (grows === true) flags.push('denyoom');
   if (isFast === true) flags.push('fast');
-  if (keys?.countAt !== undefined) flags.push('movablekeys');
+  if (keys?.countAt !== undefined || keys?.followsStreams) flags.push('movablekeys');
   return flags;
 }
 
 function runOnKey(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {
-  const copies = Array.from({ length: args.count - 2 }, (_, i) => args.copy(2 + i));
-  const operation = context.host.service.collections.commandOperation(definition, copies, context.protocol);
+  const keyAt = context.command.keys!.first;
+  const copies = Array.from({ length: args.count - keyAt - 1 }, (_, i) => args.copy(keyAt + 1 + i));
+  let operation = context.host.service.collections.commandOperation(definition, copies, context.protocol);
+  if (definition.quotesKey) operation = { ...operation, keyName: args.copy(keyAt) };
   if (definition.syntax === SCAN_SYNTAX && !isTextualCursor(copies[0])) scanWithHandles(context, operation);
   else context.execute(operation, (writer, { reply }) => writer.raw(reply));
 }

@@ -134,13 +134,13 @@ function getKeys(context: CommandContext, args: RequestArguments): void {
   if (!takesArguments(command, count)) {
     return context.fail('ERR Invalid number of arguments specified for command');
   }
+  const keys = keyIndexes(command, args, INNER).map((index) => args.copy(index));
   // Only a script may have a `numkeys` of 0.
   if (
     command.group !== 'scripting' &&
-    lastKeyIndex(command.keys, args, INNER) - INNER === command.keys.countAt
+    (keys.length === 0 || lastKeyIndex(command.keys, args, INNER) - INNER === command.keys.countAt)
   )
     return context.fail('ERR Invalid arguments specified for command');
-  const keys = keyIndexes(command, args, INNER).map((index) => args.copy(index));
   context.reply((reply) => reply.value(keys));
 }
 

@@ -19,6 +19,7 @@ export function encodingOf(value: Value): string {
     return parseInteger(value, 0, value.length) === undefined ? 'embstr' : 'int';
   }
   if (value.type === 'list') return 'quicklist';
+  if (value.type === 'stream') return 'stream';
   const isSmall = !lacksContents(value) && value.size <= COMPACT_MAX[value.type];
   switch (value.type) {
     case 'hash':

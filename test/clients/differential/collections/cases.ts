@@ -127,7 +127,7 @@ const KEYS = cases(`
 
 export const OPTION_CASES = [...HASHES, ...SETS, ...SORTED_SETS, ...RANGES, ...ALGEBRA, ...LISTS, ...KEYS];
 
-const OF_GROUP = { hash: '@h', set: '@s', 'sorted-set': '@z', list: '@l' };
+const OF_GROUP = { hash: '@h', set: '@s', 'sorted-set': '@z', list: '@l', stream: '@x' };
 const ALL_TYPES = ['@t', '@h', '@s', '@z', '@l', '@x'];
 
 function withKeys(line: string, key: string, other: string): string {

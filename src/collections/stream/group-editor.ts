@@ -1,0 +1,168 @@
+/** One consumer group of a stream. It keeps the counts and the index by consumer in step with the pending entries. */
+import { AFTER_ALL } from '../editor.js';
+import type { SectionEditor } from '../section-editor.js';
+import { malformed } from '../strings.js';
+import { ID_BYTES, type StreamId } from './id.js';
+import {
+  type Consumer,
+  decodeAll,
+  decodeConsumer,
+  decodePending,
+  encodeConsumer,
+  encodeGroup,
+  encodePending,
+  type Group,
+  type GroupPosition,
+  ownedKey,
+  type Pending,
+  prefixOf,
+  SECTION,
+} from './layout.js';
+
+/** The first `count` pending entries with ids in [from, to). Each field is unrestricted by default. */
+export interface PendingQuery {
+  readonly from?: string;
+  readonly to?: string;
+  readonly count?: number;
+  readonly consumer?: string | undefined;
+}
+
+export class GroupEditor {
+  readonly name: string;
+  readonly #prefix: string;
+  readonly #groups: SectionEditor;
+  readonly #consumers: SectionEditor;
+  readonly #pending: SectionEditor;
+  readonly #owned: SectionEditor;
+  #state: Group;
+
+  constructor(sections: readonly SectionEditor[], state: Group) {
+    this.name = state.name;
+    this.#prefix = prefixOf(state.name);
+    this.#groups = sections[SECTION.groups]!;
+    this.#consumers = sections[SECTION.consumers]!;
+    this.#pending = sections[SECTION.pending]!;
+    this.#owned = sections[SECTION.owned]!;
+    this.#state = state;
+  }
+
+  get state(): Group {
+    return this.#state;
+  }
+
+  moveTo({ lastId, entriesRead }: GroupPosition): void {
+    this.#update({ lastId, entriesRead });
+  }
+
+  destroy(): void {
+    for (const section of [this.#consumers, this.#pending, this.#owned])
+      section.removeRange(...ranksOf(section, this.#prefix));
+    this.#groups.delete(this.name);
+  }
+
+  consumer(name: string): Consumer | undefined {
+    const value = this.#consumers.get(this.#prefix + name);
+    return value === undefined ? undefined : decodeConsumer(this.#prefix + name, value);
+  }
+
+  /** By name. */
+  consumers(): Consumer[] {
+    return decodeAll(this.#consumers.slice(...ranksOf(this.#consumers, this.#prefix)), decodeConsumer);
+  }
+
+  /** Creates the consumer if necessary. */
+  touchConsumer(name: string, seenMs: number): void {
+    const pendingCount = this.consumer(name)?.pendingCount ?? 0;
+    if (this.#consumers.put(encodeConsumer({ group: this.name, name, seenMs, pendingCount })))
+      this.#update({ consumerCount: this.#state.consumerCount + 1 });
+  }
+
+  /** @returns the number of its pending entries, which are deleted too. */
+  deleteConsumer(name: string): number {
+    if (!this.#consumers.delete(this.#prefix + name)) return 0;
+    const ranks = ranksOf(this.#owned, this.#prefix + prefixOf(name));
+    const keys = this.#owned.slice(...ranks).map((key) => this.#prefix + key.slice(-ID_BYTES));
+    this.#pending.prefetch(keys);
+    this.#owned.removeRange(...ranks);
+    for (const key of keys) this.#pending.delete(key);
+    this.#update({ consumerCount: this.#state.consumerCount - 1 });
+    return keys.length;
+  }
+
+  countPending(): number {
+    const [from, to] = ranksOf(this.#pending, this.#prefix);
+    return to - from;
+  }
+
+  /** The lowest and the highest id, if any entry is pending. */
+  pendingEnds(): StreamId[] {
+    const [from, to] = ranksOf(this.#pending, this.#prefix);
+    return from === to
+      ? []
+      : [from, to - 1].map((rank) => this.#pending.slice(rank, rank + 1)[0]!.slice(-ID_BYTES));
+  }
+
+  /** By id. */
+  pending(query: PendingQuery = {}): Pending[] {
+    if (query.consumer === undefined)
+      return decodeAll(this.#pending.slice(...ranksOf(this.#pending, this.#prefix, query)), decodePending);
+    const keys = this.#owned.slice(...ranksOf(this.#owned, this.#prefix + prefixOf(query.consumer), query));
+    return this.findPending(keys.map((key) => key.slice(-ID_BYTES)));
+  }
+
+  /** Skips the ids that are not pending. */
+  findPending(ids: readonly StreamId[]): Pending[] {
+    const keys = ids.map((id) => this.#prefix + id);
+    this.#pending.prefetch(keys);
+    return keys.flatMap((key) => {
+      const value = this.#pending.get(key);
+      return value === undefined ? [] : decodePending(key, value);
+    });
+  }
+
+  /** Adds or replaces pending entries. Their ids must be distinct, and their consumers must exist. */
+  putPending(entries: readonly Pending[]): void {
+    this.#reassign(this.findPending(entries.map(({ id }) => id)), entries);
+    for (const entry of entries) this.#pending.put(encodePending(entry));
+  }
+
+  /** @returns how many of them were pending. */
+  deletePending(ids: readonly StreamId[]): number {
+    const found = this.findPending([...new Set(ids)]);
+    this.#reassign(found, []);
+    for (const { id } of found) this.#pending.delete(this.#prefix + id);
+    return found.length;
+  }
+
+  #reassign(removed: readonly Pending[], added: readonly Pending[]): void {
+    const [oldKeys, newKeys] = [removed.map(ownedKey), added.map(ownedKey)];
+    const gains = new Map<string, number>();
+    for (const { consumer } of removed) gains.set(consumer, (gains.get(consumer) ?? 0) - 1);
+    for (const { consumer } of added) gains.set(consumer, (gains.get(consumer) ?? 0) + 1);
+    this.#consumers.prefetch([...gains.keys()].map((name) => this.#prefix + name));
+    this.#owned.prefetch([...oldKeys, ...newKeys]);
+    // Adding first keeps each key within a prefetched page.
+    const kept = new Set(newKeys.filter((key) => !this.#owned.put([key])));
+    for (const key of oldKeys) if (!kept.has(key)) this.#owned.delete(key);
+    for (const [name, gain] of gains) {
+      const consumer = this.consumer(name);
+      if (consumer === undefined) throw malformed('a pending entry has no consumer');
+      this.#consumers.put(encodeConsumer({ ...consumer, pendingCount: consumer.pendingCount + gain }));
+    }
+  }
+
+  #update(change: Partial<Group>): void {
+    this.#state = { ...this.#state, ...change };
+    this.#groups.put(encodeGroup(this.#state));
+  }
+}
+
+function ranksOf(
+  section: SectionEditor,
+  prefix: string,
+  { from = '', to = AFTER_ALL, count = section.count }: PendingQuery = {},
+): [from: number, to: number] {
+  section.prefetch([prefix + from, prefix + to]);
+  const first = section.countBelow(prefix + from);
+  return [first, Math.min(first + count, section.countBelow(prefix + to))];
+}

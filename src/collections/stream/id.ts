@@ -1,0 +1,51 @@
+/** The id of a stream entry: a time in ms and a sequence number, each a u64. */
+
+/** The 16 big-endian bytes in Latin-1, so ids compare as strings. */
+export type StreamId = string;
+
+export const ID_BYTES = 16;
+export const ID_PART_MAX = 2n ** 64n - 1n;
+export const ID_MIN: StreamId = '\0'.repeat(ID_BYTES);
+export const ID_MAX: StreamId = '\xff'.repeat(ID_BYTES);
+
+const SEQUENCE_AT = 8;
+const TEXT_LENGTH_MAX = 127;
+/** Redis accepts what `strtoull` does. */
+const ID_TEXT = /^[ \t-\r]*\+?(\d+)(?:-[ \t-\r]*\+?(\d+))?$/;
+const bytes = new Uint8Array(ID_BYTES);
+const view = new DataView(bytes.buffer);
+
+export function idOf(ms: bigint, sequence: bigint): StreamId {
+  view.setBigUint64(0, ms);
+  view.setBigUint64(SEQUENCE_AT, sequence);
+  return String.fromCharCode.apply(undefined, bytes as unknown as number[]);
+}
+
+export function partsOfId(id: StreamId): [ms: bigint, sequence: bigint] {
+  for (let i = 0; i < ID_BYTES; i++) bytes[i] = id.charCodeAt(i);
+  return [view.getBigUint64(0), view.getBigUint64(SEQUENCE_AT)];
+}
+
+/** Reads `ms-sequence` or `ms`. Undefined if the text is neither. */
+export function parseId(text: string, defaultSequence = 0n): StreamId | undefined {
+  const match = text.length > TEXT_LENGTH_MAX ? null : ID_TEXT.exec(text);
+  if (match === null) return undefined;
+  const [ms, sequence] = [BigInt(match[1]!), BigInt(match[2] ?? defaultSequence)];
+  return ms > ID_PART_MAX || sequence > ID_PART_MAX ? undefined : idOf(ms, sequence);
+}
+
+export function formatId(id: StreamId): string {
+  const [ms, sequence] = partsOfId(id);
+  return `${ms}-${sequence}`;
+}
+
+/** @param id below {@link ID_MAX}. */
+export function nextId(id: StreamId): StreamId {
+  const [ms, sequence] = partsOfId(id);
+  return sequence === ID_PART_MAX ? idOf(ms + 1n, 0n) : idOf(ms, sequence + 1n);
+}
+
+/** A bound for searches, which sorts between this id and the next. */
+export function justAfter(id: StreamId): string {
+  return `${id}\0`;
+}
