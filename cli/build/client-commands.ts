@@ -26,7 +26,7 @@ export const READ_COMMANDS: ReadonlySet<string> = new Set(
   \`${readLines.join('\n  ')}\`.split(/\\s+/),
 );
 
-export const SEVERAL_KEYS = new Map<string, { last?: number; countAt?: number; followsStreams?: boolean; use: string }>([
+export const SEVERAL_KEYS = new Map<string, { first?: number; last?: number; countAt?: number; followsStreams?: boolean; use: string }>([
   ${severalKeys.join('\n  ')}
 ]);
 `,

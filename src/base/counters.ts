@@ -104,6 +104,17 @@ export const WATCH_COUNTERS = {
 };
 export type WatchCounters = Record<keyof typeof WATCH_COUNTERS, number>;
 
+export const BLOCKING_COUNTERS = {
+  waiters: gauge('blocking_waiters', 'Blocking commands that wait on this node.'),
+  inDoubt: counter(
+    'blocking_in_doubt_total',
+    'Blocking pops, and returns of their elements, whose outcome stayed unknown. Each may have caused a duplicate.',
+  ),
+  returned: counter('blocking_returned_total', 'Blocking pops that were put back because their client had gone.'),
+  dropped: counter('blocking_dropped_total', 'Such pops that could not be put back. Their elements are lost.'),
+};
+export type BlockingCounters = Record<keyof typeof BLOCKING_COUNTERS, number>;
+
 /** The work budget. Also `work` in the status. */
 export const WORK_COUNTERS = {
   steps: counter('work_steps_total', 'Steps of work that requests have taken on the event loop.'),

@@ -3,7 +3,9 @@ import { latin1 } from '../base/bytes.js';
 
 /** Positions count the command's name as argument 0. */
 export interface KeyPositions {
-  /** The position of the last key; −1 for the last argument. The first key is argument 1, unless that is `countAt`. */
+  /** No key comes before this position. Default: 1. */
+  readonly first?: number;
+  /** The position of the last key; −1 for the last argument, −2 for the one before. */
   readonly last?: number;
   /** The position of an argument that gives the number of keys after it. */
   readonly countAt?: number;
@@ -27,15 +29,15 @@ const OPTION_LENGTHS = new Map([
  * @returns indexes in `args`.
  */
 export function keyIndexesIn(
-  { last = -1, countAt, followsStreams }: KeyPositions,
+  { first = 1, last = -1, countAt, followsStreams }: KeyPositions,
   args: readonly Uint8Array[],
 ): number[] {
   const indexes = [...args.keys()];
   if (followsStreams) return indexes.slice(...streamKeyRange((i) => args[i]!, 0, args.length));
-  if (countAt === undefined) return last < 0 ? indexes : indexes.slice(0, last);
+  if (countAt === undefined) return indexes.slice(first - 1, last < 0 ? args.length + last + 1 : last);
   const text = latin1(args[countAt - 1]?.subarray(0, COUNT_DIGITS_MAX) ?? new Uint8Array(0));
   const count = /^[1-9]\d*$/.test(text) && countAt + Number(text) <= args.length ? Number(text) : 0;
-  return indexes.slice(0, countAt + count).filter((i) => i !== countAt - 1);
+  return indexes.slice(first - 1, countAt + count).filter((i) => i !== countAt - 1);
 }
 
 /** The indexes [from, to) of the keys of XREAD or XREADGROUP, whose arguments are [start, end). Invalid options name no keys. */

@@ -6,6 +6,7 @@ import { NO_REACH } from '../membership/reach.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
 import { TreeLeases } from '../replication/transfers/tree-leases.js';
 import { Authenticator } from '../service/access/authenticator.js';
+import { Blocking } from '../service/blocking/blocking.js';
 import { Admin } from '../service/cluster/admin.js';
 import { Backups } from '../service/cluster/backups.js';
 import { ClientRouting } from '../service/cluster/client-routing.js';
@@ -61,10 +62,11 @@ export function composeService(context: ServiceContext) {
   const backups = new Backups(parts, ports, reads);
   const treeLeases = new TreeLeases({ ...parts, hasher }, name);
   const transfers = new TransferTable({ ...parts, random, leases: treeLeases });
+  const { subscriptions } = background.watchLinks;
   const watches = new Watches({
     clock,
     transactions,
-    subscriptions: background.watchLinks.subscriptions,
+    subscriptions,
     reads,
     placement,
     work: coordinator.work,
@@ -87,6 +89,9 @@ export function composeService(context: ServiceContext) {
   const storedBytes = () => ports.engine.use?.liveBytes;
   const isOptional = options.authOptional;
   const bytesMax = options.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
+  const collections = new Collections({ bytesMax, random, placement });
+  const { memory } = coordinator;
+  const blocking = new Blocking({ clock, log, memory, transactions, subscriptions, collections, placement });
   const service = new Service({
     executor,
     forwarding,
@@ -97,7 +102,8 @@ export function composeService(context: ServiceContext) {
     watches,
     monitor,
     authenticator: new Authenticator({ executor, crypto, log, credentials, isOptional }),
-    collections: new Collections({ bytesMax, random, placement }),
+    collections,
+    blocking,
     administration: new Admin({ name, log, hasher, storedBytes, parts, repairs, onStopRequested }),
     clusterReads: reads,
     keyCounts: counts,
@@ -115,9 +121,10 @@ export function composeService(context: ServiceContext) {
     treeLeases.onTick(nowMs);
     monitor.overviews.onTick();
     watches.onTick();
+    blocking.onTick(nowMs);
     service.authenticator.onTick();
   };
-  return { service, monitor, watches, counts, scan, reads, forwarding, treeLeases, startedMs, onTick };
+  return { service, monitor, watches, blocking, counts, scan, reads, forwarding, treeLeases, startedMs, onTick };
 }
 
 function routingOf({ options, ports, parts, address }: ServiceContext): ClientRouting {

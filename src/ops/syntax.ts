@@ -13,7 +13,7 @@ import { assert } from '../base/errors.js';
 /** The argument indexes of the keys. The command name is argument 0. */
 export interface KeyPositions {
   readonly first: number;
-  /** −1 means the last argument. */
+  /** If negative, it counts from the end: −1 is the last argument. */
   readonly last: number;
   readonly step: number;
   /** The index of an argument that gives the number of keys after it, as in EVAL. It replaces `last`. A key may precede it. */
@@ -158,14 +158,15 @@ function keysOf(docs: readonly ArgumentDoc[], nameCount: number): KeyPositions |
       ),
     'the keys of a syntax are consecutive, and follow only single arguments',
   );
-  const isBounded = count >= 0 || (!doc.optional && (!doc.multiple || last === docs.length - 1));
+  const after = docs.slice(last + 1);
+  const isBounded = count >= 0 || (!doc.optional && (!doc.multiple || !after.some(isVariable)));
   assert(
     isBounded && doc.token === undefined && (doc.arguments?.findLastIndex(hasKey) ?? 0) === 0,
     'the last key of a syntax has a known position',
   );
   return {
     first: nameCount + first,
-    last: doc.multiple ? -1 : nameCount + last,
+    last: doc.multiple ? -1 - (count < 0 ? countOfAll(after) : 0) : nameCount + last,
     step: countOf(doc),
     ...(count >= 0 && { countAt: nameCount + count }),
   };

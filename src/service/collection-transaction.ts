@@ -65,12 +65,7 @@ export function collectionTransaction(
   settings: CollectionInput['settings'],
 ): CollectionTransaction {
   const words = args.map((arg) => latin1(arg));
-  const { keyAccess, firstKeyAccess = keyAccess } = SEVERAL_KEYS_ACCESS[command.keys!.use];
-  const accessOf = new Map<string, KeyAccess>();
-  for (const [i, at] of keyIndexesIn(command.keys!, args).entries()) {
-    const earlier = accessOf.get(words[at]!) ?? 0;
-    accessOf.set(words[at]!, (earlier | (i === 0 ? firstKeyAccess : keyAccess)) as KeyAccess);
-  }
+  const accessOf = accessByKeyOf(command, args);
   return {
     keys: [...accessOf.keys()].map(latin1Bytes),
     access: [...accessOf.values()],
@@ -92,4 +87,16 @@ export function collectionTransaction(
         return reply;
       }),
   };
+}
+
+/** What the caller needs for each key of a command that can have several, by key in Latin-1. */
+export function accessByKeyOf(command: CollectionCommand, args: readonly Uint8Array[]): Map<string, KeyAccess> {
+  const { keyAccess, firstKeyAccess = keyAccess } = SEVERAL_KEYS_ACCESS[command.keys!.use];
+  const accessOf = new Map<string, KeyAccess>();
+  for (const [i, at] of keyIndexesIn(command.keys!, args).entries()) {
+    const name = latin1(args[at]!);
+    const earlier = accessOf.get(name) ?? 0;
+    accessOf.set(name, (earlier | (i === 0 ? firstKeyAccess : keyAccess)) as KeyAccess);
+  }
+  return accessOf;
 }

@@ -9,6 +9,7 @@ import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
+import type { Blocking } from './blocking/blocking.js';
 import { ClientClaims } from './client-claims.js';
 import type { ClientRouting } from './cluster/client-routing.js';
 import type { ReadyCheck } from './cluster/readiness.js';
@@ -36,6 +37,7 @@ export class Service {
   /** Whether this node takes requests, check by check. Probes need no session. */
   readonly readiness: () => readonly ReadyCheck[];
   readonly authenticator: Authenticator;
+  readonly blocking: Pick<Blocking, 'counts'>;
   readonly collections: Collections;
   readonly memory: MemoryBudget;
   readonly pubsub: PubSub;
@@ -53,6 +55,7 @@ export class Service {
       guards: new ResponderGuards(),
     };
     this.authenticator = options.authenticator;
+    this.blocking = options.blocking;
     this.collections = options.collections;
     this.pubsub = options.pubsub;
     this.routing = options.routing;

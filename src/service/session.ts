@@ -21,7 +21,7 @@ import type { Coordinator } from '../replication/coordinator.js';
 import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
 import type { KeyRef } from '../ring/key-ref.js';
-import type { MemoryAccount } from '../scheduling/memory/account.js';
+import type { MemoryAccount, Payer } from '../scheduling/memory/account.js';
 import { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Claims } from '../transactions/contention/claims.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
@@ -34,6 +34,10 @@ import { hasSeparateAccesses, type KeyAccess, keyAccessOf, READ, WRITE } from '.
 import * as permissions from './access/permission.js';
 import type { Caller } from './access/principal.js';
 import { UserAdmin } from './access/user-admin.js';
+import type { ReplyFormat } from './blocking/blocked-command.js';
+import type { Blocking } from './blocking/blocking.js';
+import type { Blocked } from './blocking/waiter.js';
+import type { CollectionCommand } from '../ops/collections/command.js';
 import { checkedAdministration, checkedBackups } from './checked-administration.js';
 import type { Administration } from './cluster/admin.js';
 import type { BackupSteps } from './cluster/backups.js';
@@ -70,6 +74,7 @@ export interface Backend extends TransferBackend {
   readonly forwarding: Forwarding;
   readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims' | 'newPrecedence'>;
   readonly watches: Pick<Watches, 'open'>;
+  readonly blocking: Pick<Blocking, 'open' | 'counts'>;
   readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
   readonly recentVersionTime: () => number;
@@ -301,8 +306,11 @@ export class ServiceSession {
    * and the view checks each use of a key. The keys must not change afterwards.
    * @throws KvError, or what the function throws.
    */
-  async transact<R>(request: TransactionRequest<R>): Promise<TransactionOutcome<R>> {
-    const { database } = this;
+  transact<R>(request: TransactionRequest<R>): Promise<TransactionOutcome<R>> {
+    return this.#transact(request, this.database, this);
+  }
+
+  async #transact<R>(request: TransactionRequest<R>, database: number, payer: Payer): Promise<TransactionOutcome<R>> {
     const keys = request.keys.map((key) => storedKey(database, key));
     for (const key of [...keys, ...[...(request.watched?.keys() ?? [])].map(latin1Bytes)]) {
       const mayWrite = this.access.mayAccess(WRITE, key);
@@ -318,11 +326,31 @@ export class ServiceSession {
     };
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
     const run: typeof request.run = (view) => view.inDatabase(database, () => request.run(view));
-    return new ResultMemory(this, { isWrite: request.isReadOnly !== true, timeoutMs }).run((memory) =>
+    return new ResultMemory(payer, { isWrite: request.isReadOnly !== true, timeoutMs }).run((memory) =>
       this.#backend.transactions.run(
         { ...request, keys, run, timeoutMs: memory.timeoutMs },
         { origin: this.origin, access, memory },
       ),
+    );
+  }
+
+  /**
+   * Runs a blocking command as soon as its keys have something for it, or until the timeout among its arguments.
+   * @param args those after the name. They are copied.
+   * @returns undefined if the command never waits with these arguments. It has not run then.
+   * @throws KvError if the arguments are invalid, access is denied, or the node takes no more waiters.
+   */
+  block(command: CollectionCommand, args: readonly Uint8Array[], format: ReplyFormat): Blocked | undefined {
+    const { access, account, database, replyIndex } = this;
+    return this.#backend.blocking.open(
+      {
+        access,
+        account,
+        database,
+        keyProblem: (needed, key) => this.#keyProblem(needed, key, 0, key.length),
+        transact: (request) => this.#transact(request, database, { account, replyIndex }),
+      },
+      { ...format, command, args },
     );
   }
 

@@ -65,6 +65,7 @@ export class Job<R> {
   readonly isReadOnly: boolean;
   readonly returnsVersions: boolean;
   readonly hasClaim: boolean;
+  readonly settles: boolean;
   readonly deadline: Deadline;
   /** The caller's timeout for a transaction that is a single step; 0 for the default. */
   readonly timeoutMs: number;
@@ -116,6 +117,7 @@ export class Job<R> {
     this.isReadOnly = request.isReadOnly === true;
     this.returnsVersions = request.returnsVersions === true;
     this.hasClaim = request.hasClaim === true;
+    this.settles = request.settles === true;
     for (const key of request.keys) this.keys.set(latin1(key), key);
     // A snapshot checks its watches afterwards, and needs no values of those keys.
     if (!this.isReadOnly) this.#add(this.watched.keys());

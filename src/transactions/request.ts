@@ -1,5 +1,6 @@
 /** What a caller asks of a transaction, and what it gets back. */
 
+import { assert } from '../base/errors.js';
 import type { Watch } from '../ops/sequence.js';
 import type { TransactionId } from './intent.js';
 import type { Program } from './program.js';
@@ -16,6 +17,8 @@ export interface TransactionRequest<R> {
   readonly returnsVersions?: boolean | undefined;
   /** Its client has claimed the keys, so it must not wait for claims. */
   readonly hasClaim?: boolean | undefined;
+  /** On one key, it leaves a receipt, from which it learns the outcome of an indeterminate write. */
+  readonly settles?: boolean | undefined;
   /** 0 or absent for the default. */
   readonly timeoutMs?: number | undefined;
   /** Lets the transaction be forwarded while nodes contend for its keys. */
@@ -33,6 +36,12 @@ export interface TransactionRequest<R> {
 export type TransactionOutcome<R> =
   | { readonly isCommitted: true; readonly result: R }
   | { readonly isCommitted: false };
+
+/** For a transaction without watched keys. */
+export function resultOf<R>(outcome: TransactionOutcome<R>): R {
+  assert(outcome.isCommitted, 'a transaction without watched keys commits or throws');
+  return outcome.result;
+}
 
 /** The member that has forwarded a transaction. */
 export interface Sender {

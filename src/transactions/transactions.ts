@@ -36,6 +36,7 @@ import type { ProgramHost } from './program.js';
 import { Registers } from './registers.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
+import { SettledUpdates } from './settled-updates.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
 import { Steps } from './steps.js';
 import { Writer } from './writer.js';
@@ -72,6 +73,7 @@ export class Transactions {
   readonly #coordinator: Coordinator;
   readonly #parts: SnapshotParts;
   readonly #lanes: Lanes;
+  readonly #settled: SettledUpdates;
   readonly #writer: Writer;
   readonly #forwarder: Forwarder;
   readonly #receiver: Receiver;
@@ -102,6 +104,7 @@ export class Transactions {
     this.#coordinator = coordinator;
     this.#parts = { clock, registers, resolver, contention, recentVersionTime };
     this.#lanes = lanes;
+    this.#settled = new SettledUpdates({ clock, random, coordinator, registers });
     const parts = { clock, random, roundTrips, steps, lanes, resolver, contention, counters };
     this.#forwarder = new Forwarder(parts);
     this.#receiver = new Receiver(contention.members, () => this.programHost);
@@ -291,7 +294,7 @@ export class Transactions {
     }
     if (job.pages.loads >= LOCK_AFTER_LOADS || this.#writer.attracts(job)) return this.#write(job);
     const watch = job.watched.get(name);
-    const updating = registers.update<Run<R> | undefined>(
+    const updating = (job.settles ? this.#settled : registers).update<Run<R> | undefined>(
       key,
       (found, nowMs) => {
         if (watch !== undefined && !isUnchanged(found, watch)) return { result: WATCH_CHANGED };

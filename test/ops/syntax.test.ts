@@ -14,6 +14,7 @@ t.test('the arity and the keys follow from the syntax', async (t) => {
     ['source other:key [REPLACE]', -3, { first: 1, last: 2, step: 1 }],
     ['key value [key value ...]', -3, { first: 1, last: -1, step: 2 }],
     ['AND|OR destination key [key ...]', -4, { first: 2, last: -1, step: 1 }],
+    ['key [key ...] timeout', -3, { first: 1, last: -2, step: 1 }],
     ['script numkeys [key ...] [arg ...]', -3, { first: 3, last: -1, step: 1, countAt: 2 }],
     ['destination numkeys key [key ...] MIN|MAX', -5, { first: 1, last: -1, step: 1, countAt: 2 }],
   ];
@@ -29,7 +30,7 @@ t.test('a malformed syntax is rejected, and so is one whose keys have no known p
     '[NX] key',
     'key a key',
     'key [STORE destination]',
-    'key [key ...] timeout',
+    'key [key ...] [timeout]',
     '<a key ...>',
   ];
   for (const syntax of [...malformed, ...unplaced]) t.throws(() => parseSyntax(syntax), /a syntax/, syntax);

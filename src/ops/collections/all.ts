@@ -1,5 +1,6 @@
 /** All commands on collections. */
 
+import { BLOCKING_POP_COMMANDS } from './blocking-pops.js';
 import type { CollectionCommand } from './command.js';
 import { HASH_COMMANDS } from './hashes.js';
 import { LIST_COMMANDS } from './lists.js';
@@ -23,6 +24,7 @@ export const COLLECTION_COMMANDS: ReadonlyMap<unknown, CollectionCommand> = new 
     ...SORTED_SET_RANGE_COMMANDS,
     ...SORTED_SET_ALGEBRA_COMMANDS,
     ...LIST_COMMANDS,
+    ...BLOCKING_POP_COMMANDS,
     ...STREAM_COMMANDS,
     ...STREAM_READ_COMMANDS,
     ...STREAM_GROUP_COMMANDS,

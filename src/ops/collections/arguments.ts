@@ -53,6 +53,11 @@ export function ranksWithin(first: number, last: number, size: number): Ranks {
   return from < to ? [from, to] : [0, 0];
 }
 
+/** The ranks that a pop takes. */
+export function ranksAtEnd(isLast: boolean, count: number, size: number): Ranks {
+  return isLast ? [Math.max(0, size - count), size] : [0, count];
+}
+
 /** The LIMIT of SINTERCARD and ZINTERCARD; 0 means none. */
 export function cardinalityLimit(text: string): number {
   return atLeast(0, text, "LIMIT can't be negative") || Number.POSITIVE_INFINITY;

@@ -7,6 +7,7 @@ import { assert } from '../../base/errors.js';
 import type { KeyPositions } from '../../collections/key-positions.js';
 import { parseSyntax, type KeyPositions as SyntaxPositions } from '../syntax.js';
 import type { Reply } from './reply.js';
+import type { Wait } from './wait.js';
 import type { Workspace } from './workspace.js';
 
 export type CollectionGroup = 'hash' | 'set' | 'sorted-set' | 'list' | 'stream';
@@ -47,6 +48,12 @@ export interface CollectionDefinition {
    * @throws KvError, and then nothing is written.
    */
   run(args: readonly string[], keys: Workspace): Reply;
+  /**
+   * Present if the command can block. It then waits for as long as `run` would return nil or `NIL_ARRAY`.
+   * @returns undefined if it never waits with these arguments.
+   * @throws KvError
+   */
+  readonly wait?: (args: readonly string[]) => Wait | undefined;
 }
 
 export interface CollectionCommand extends CollectionDefinition {
@@ -73,7 +80,8 @@ export function inGroup(
   });
 }
 
-function positionsOf({ last, countAt, followsStreams }: SyntaxPositions): KeyPositions {
+function positionsOf({ first, last, countAt, followsStreams }: SyntaxPositions): KeyPositions {
   if (followsStreams) return { followsStreams };
-  return countAt === undefined ? { last } : { countAt };
+  if (countAt === undefined) return { last };
+  return first > countAt && countAt > 1 ? { first, countAt } : { countAt };
 }

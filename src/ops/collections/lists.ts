@@ -8,6 +8,7 @@ import {
   negatable,
   parseMultiPop,
   popCount,
+  ranksAtEnd,
   ranksWithin,
   syntaxError,
   wrongArity,
@@ -17,7 +18,7 @@ import { inGroup } from './command.js';
 import { NIL_ARRAY, OK, type Reply } from './reply.js';
 import type { Workspace } from './workspace.js';
 
-type End = 'LEFT' | 'RIGHT';
+export type End = 'LEFT' | 'RIGHT';
 
 export const LIST_COMMANDS = inGroup('list', [
   {
@@ -208,7 +209,7 @@ export const LIST_COMMANDS = inGroup('list', [
   },
 ]);
 
-function endOf(text: string): End {
+export function endOf(text: string): End {
   const end = keyword(text);
   if (end === 'LEFT' || end === 'RIGHT') return end;
   throw syntaxError();
@@ -220,25 +221,29 @@ function indexIn({ size }: ListEditor, text: string): number | undefined {
   return index < -size || index >= size ? undefined : (index + size) % size;
 }
 
-function push(list: ListEditor, end: End, elements: readonly string[]): number {
+export function push(list: ListEditor, end: End, elements: readonly string[]): number {
   for (const element of elements) list.insert(end === 'LEFT' ? 0 : list.size, element);
   return list.size;
 }
 
-/** The elements, in the order of their removal. */
-function pop(list: ListEditor, end: End, count: number): string[] {
-  const [from, to] = end === 'LEFT' ? [0, count] : [Math.max(0, list.size - count), list.size];
-  const elements = list.elements(from, to);
-  list.removeRange(from, to);
+/** The outermost first. */
+export function elementsAt(list: ListEditor, end: End, count: number): string[] {
+  const elements = list.elements(...ranksAtEnd(end === 'RIGHT', count, list.size));
   return end === 'LEFT' ? elements : elements.reverse();
+}
+
+export function popElements(list: ListEditor, end: End, count: number): string[] {
+  const elements = elementsAt(list, end, count);
+  list.removeRange(...ranksAtEnd(end === 'RIGHT', count, list.size));
+  return elements;
 }
 
 function popFromKey(end: End, [key, countText, extra]: readonly string[], keys: Workspace): Reply {
   if (extra !== undefined) throw wrongArity(end === 'LEFT' ? 'lpop' : 'rpop');
   const count = countText === undefined ? undefined : popCount(countText);
   const list = keys.open(key!, 'list');
-  if (count === undefined) return pop(list, end, 1)[0];
-  return list.size === 0 ? NIL_ARRAY : pop(list, end, count);
+  if (count === undefined) return popElements(list, end, 1)[0];
+  return list.size === 0 ? NIL_ARRAY : popElements(list, end, count);
 }
 
 function popFromFirst(args: readonly string[], keys: Workspace): Reply {
@@ -246,11 +251,11 @@ function popFromFirst(args: readonly string[], keys: Workspace): Reply {
   const name = names.find((each) => keys.open(each, 'list').size > 0);
   return name === undefined
     ? NIL_ARRAY
-    : [name, pop(keys.open(name, 'list'), isFromLast ? 'RIGHT' : 'LEFT', count)];
+    : [name, popElements(keys.open(name, 'list'), isFromLast ? 'RIGHT' : 'LEFT', count)];
 }
 
-function move([source, from]: [string, End], [destination, to]: [string, End], keys: Workspace): Reply {
-  const elements = pop(keys.open(source, 'list'), from, 1);
+export function move([source, from]: [string, End], [destination, to]: [string, End], keys: Workspace): Reply {
+  const elements = popElements(keys.open(source, 'list'), from, 1);
   if (elements.length > 0) push(keys.open(destination, 'list'), to, elements);
   return elements[0];
 }

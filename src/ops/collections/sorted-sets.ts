@@ -2,7 +2,7 @@
 import { latin1 } from '../../base/bytes.js';
 import type { Scored, SortedSetEditor } from '../../collections/editors.js';
 import { doubleText } from '../../wire/resp/double-text.js';
-import { badArgument, keyword, parseMultiPop, popCount, syntaxError } from './arguments.js';
+import { badArgument, keyword, parseMultiPop, popCount, ranksAtEnd, syntaxError } from './arguments.js';
 import { type ArgumentAt, inGroup } from './command.js';
 import { doubleReply, NIL_ARRAY, type Reply } from './reply.js';
 import { parseSample, sample } from './sampling.js';
@@ -223,18 +223,22 @@ function parseAdd(
   return { options, members };
 }
 
-/** The members, in the order of their removal. */
-function pop(set: SortedSetEditor, isFromMax: boolean, count: number): Scored[] {
-  const [from, to] = isFromMax ? [Math.max(0, set.size - count), set.size] : [0, count];
-  const members = set.range(from, to);
-  set.removeRange(from, to);
+/** The outermost first. */
+export function membersAt(set: SortedSetEditor, isFromMax: boolean, count: number): Scored[] {
+  const members = set.range(...ranksAtEnd(isFromMax, count, set.size));
   return isFromMax ? members.reverse() : members;
+}
+
+export function popMembers(set: SortedSetEditor, isFromMax: boolean, count: number): Scored[] {
+  const members = membersAt(set, isFromMax, count);
+  set.removeRange(...ranksAtEnd(isFromMax, count, set.size));
+  return members;
 }
 
 function popFromKey(isFromMax: boolean, [key, countText, extra]: readonly string[], keys: Workspace): Reply {
   if (extra !== undefined) throw syntaxError();
   const count = countText === undefined ? undefined : popCount(countText);
-  const members = pop(keys.open(key!, 'zset'), isFromMax, count ?? 1);
+  const members = popMembers(keys.open(key!, 'zset'), isFromMax, count ?? 1);
   return count === undefined ? members.flatMap(scoredPair) : membersReply(members, true);
 }
 
@@ -243,7 +247,7 @@ function popFromFirst(args: readonly string[], keys: Workspace): Reply {
   const name = names.find((each) => keys.open(each, 'zset').size > 0);
   return name === undefined
     ? NIL_ARRAY
-    : [name, pop(keys.open(name, 'zset'), isFromLast, count).map(scoredPair)];
+    : [name, popMembers(keys.open(name, 'zset'), isFromLast, count).map(scoredPair)];
 }
 
 function randomMembers([key, ...args]: readonly string[], keys: Workspace): Reply {

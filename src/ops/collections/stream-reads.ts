@@ -1,4 +1,4 @@
-/** XREAD and XREADGROUP. They check BLOCK but never wait, and a read that finds nothing writes nothing. */
+/** XREAD and XREADGROUP. A read that finds nothing writes nothing. */
 import type { StreamEditor } from '../../collections/stream/editor.js';
 import type { GroupEditor } from '../../collections/stream/group-editor.js';
 import { formatId, justAfter, type StreamId } from '../../collections/stream/id.js';
@@ -8,9 +8,10 @@ import { inGroup } from './command.js';
 import { keyedReply, NIL_ARRAY, type Pair, type Reply } from './reply.js';
 import { entryReply, idArgument, idReply, requireGroup, STREAM_COMMAND } from './stream-arguments.js';
 import { Progress } from './stream-progress.js';
+import type { Source, Wait } from './wait.js';
 import type { Workspace } from './workspace.js';
 
-export interface StreamRead {
+interface StreamRead {
   readonly keys: readonly string[];
   /** As they were given, one for each key. */
   readonly ids: readonly string[];
@@ -23,7 +24,7 @@ export interface StreamRead {
   readonly needsAck: boolean;
 }
 
-interface Source {
+interface Cursor {
   readonly key: string;
   readonly stream: StreamEditor;
   /** Undefined for `>`. */
@@ -44,6 +45,7 @@ export const STREAM_READ_COMMANDS = inGroup('stream', [
     keyUse: 'read',
     summary: 'Returns the entries after an id in each stream, and can wait for some.',
     run: (args, keys) => readStreams(parseStreamRead('xread', args), keys),
+    wait: (args) => waitOf('xread', args),
   },
   {
     ...STREAM_COMMAND,
@@ -53,11 +55,12 @@ export const STREAM_READ_COMMANDS = inGroup('stream', [
     keyUse: 'pop',
     summary: 'Delivers new or pending entries to a consumer, and can wait for new ones.',
     run: (args, keys) => readStreams(parseStreamRead('xreadgroup', args), keys),
+    wait: (args) => waitOf('xreadgroup', args),
   },
 ]);
 
 /** @param args those after the name. The ids are checked only together with their streams. @throws KvError */
-export function parseStreamRead(name: string, args: readonly string[]): StreamRead {
+function parseStreamRead(name: string, args: readonly string[]): StreamRead {
   let [at, count, needsAck] = [0, 0, true];
   let blockMs: number | undefined;
   let reader: StreamRead['reader'];
@@ -82,20 +85,52 @@ export function parseStreamRead(name: string, args: readonly string[]): StreamRe
 }
 
 /** The arguments with each `$` replaced by the stream's last id, so that a later run returns what was added since. @throws KvError */
-export function resolveLastIds(name: string, args: readonly string[], keys: Workspace): string[] {
-  const ids = sourcesOf(parseStreamRead(name, args), keys).map(({ after }) =>
+function resolveLastIds(name: string, args: readonly string[], keys: Workspace): string[] {
+  const ids = cursorsOf(parseStreamRead(name, args), keys).map(({ after }) =>
     after === undefined ? '>' : formatId(after),
   );
   return [...args.slice(0, -ids.length), ...ids];
 }
 
-/** Whether the command would reply with more than nil. It changes nothing. @throws the errors of the command. */
-export function hasUnread(read: StreamRead, keys: Workspace): boolean {
-  return sourcesOf(read, keys).some(({ stream, after }) => {
-    if (read.reader !== undefined && after !== undefined) return true;
-    const lastRead = after ?? stream.group(read.reader!.group)!.state.lastId;
-    return stream.countBelow(justAfter(lastRead)) < stream.size;
-  });
+function waitOf(name: string, args: readonly string[]): Wait | undefined {
+  const { keys: names, ids, count, blockMs, reader } = parseStreamRead(name, args);
+  // A read of pending entries always has a reply.
+  if (blockMs === undefined || (reader !== undefined && ids.some((id) => id !== '>'))) return undefined;
+  return {
+    type: 'stream',
+    timeoutMs: blockMs,
+    usesAll: true,
+    count: reader === undefined ? 0 : count,
+    sources: names.map((key, i) => (reader === undefined ? entriesAfter(key, ids[i]!) : undelivered(key, reader.group))),
+    pin: ids.includes('$') ? (keys) => resolveLastIds(name, args, keys) : undefined,
+  };
+}
+
+/** One entry serves any number of readers. */
+function entriesAfter(key: string, id: string): Source {
+  return {
+    key,
+    line: `after ${id}`,
+    supply: (keys) => (countAfter(keys.open(key, 'stream'), idArgument(id)) > 0 ? Number.POSITIVE_INFINITY : 0),
+  };
+}
+
+function undelivered(key: string, name: string): Source {
+  return {
+    key,
+    line: `group ${name}`,
+    supply(keys) {
+      if (keys.typeOf(key) !== 'stream') throw badArgument('UNBLOCKED the stream key no longer exists');
+      const stream = keys.open(key, 'stream');
+      const group = stream.group(name);
+      if (group === undefined) throw badArgument('NOGROUP the consumer group this client was blocked on no longer exists');
+      return countAfter(stream, group.state.lastId);
+    },
+  };
+}
+
+function countAfter(stream: StreamEditor, id: StreamId): number {
+  return stream.size - stream.countBelow(justAfter(id));
 }
 
 function parseTimeout(text: string): number {
@@ -104,7 +139,7 @@ function parseTimeout(text: string): number {
   return ms;
 }
 
-function sourcesOf({ keys: names, ids, reader }: StreamRead, keys: Workspace): Source[] {
+function cursorsOf({ keys: names, ids, reader }: StreamRead, keys: Workspace): Cursor[] {
   return names.map((key, i) => {
     const [stream, id] = [keys.open(key, 'stream'), ids[i]!];
     if (reader !== undefined) requireGroup(keys, key, reader.group, ' in XREADGROUP with GROUP option');
@@ -122,14 +157,14 @@ function sourcesOf({ keys: names, ids, reader }: StreamRead, keys: Workspace): S
 }
 
 function readStreams(read: StreamRead, keys: Workspace): Reply {
-  const pairs = sourcesOf(read, keys)
-    .map((source): Pair => [source.key, readSource(read, source, keys.nowMs)])
+  const pairs = cursorsOf(read, keys)
+    .map((cursor): Pair => [cursor.key, readFrom(read, cursor, keys.nowMs)])
     .filter(([, entries]) => entries !== undefined);
   return pairs.length === 0 ? NIL_ARRAY : keyedReply(pairs);
 }
 
 /** Undefined leaves the stream out of the reply. */
-function readSource(read: StreamRead, { stream, after }: Source, nowMs: number): Reply {
+function readFrom(read: StreamRead, { stream, after }: Cursor, nowMs: number): Reply {
   if (read.reader === undefined) {
     const from = stream.countBelow(justAfter(after!));
     return from === stream.size ? undefined : stream.range(from, from + read.count).map(entryReply);

@@ -65,9 +65,10 @@ export class Channel {
     this.#queue({ target, isAdded: true });
   }
 
-  delete(target: Target): void {
+  /** @param isShared an equal target remains, so the member must keep it. */
+  delete(target: Target, isShared: boolean): void {
     this.#unconfirmed.delete(target);
-    if (this.targets.delete(target)) this.#queue({ target, isAdded: false });
+    if (this.targets.delete(target) && !isShared) this.#queue({ target, isAdded: false });
   }
 
   /**

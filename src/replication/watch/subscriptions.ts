@@ -43,7 +43,7 @@ export class Subscriptions implements ChannelOwner {
     this.#options = options;
   }
 
-  /** The target must differ from all present ones. It starts with a gap. */
+  /** The target must be a new object, but may equal a present one. It starts with a gap. */
   add(target: Target, listener: TargetListener): void {
     if (this.#placement === undefined) {
       this.#placement = this.#options.placement();
@@ -56,10 +56,10 @@ export class Subscriptions implements ChannelOwner {
   }
 
   delete(target: Target): void {
-    this.#index.delete(target, this.#listeners.get(target)!);
+    const isShared = this.#index.delete(target, this.#listeners.get(target)!);
     this.#listeners.delete(target);
     this.#gaps.delete(target);
-    for (const channel of this.#channels.values()) channel.delete(target);
+    for (const channel of this.#channels.values()) channel.delete(target, isShared);
   }
 
   reportGap(target: Target): void {

@@ -57,14 +57,15 @@ export class TargetIndex<T> {
     (isPrefix ? branch.ofPrefix : branch.ofKey).push(value);
   }
 
-  /** The pair must have been added. */
-  delete({ text, isPrefix }: Target, value: T): void {
+  /** The pair must have been added. @returns whether the target has other values. */
+  delete({ text, isPrefix }: Target, value: T): boolean {
     const path = [this.#root];
     for (let at = 0; at < text.length; at += path.at(-1)!.label.length)
       path.push(path.at(-1)!.children!.get(text.charCodeAt(at))!);
     const values = isPrefix ? path.at(-1)!.ofPrefix : path.at(-1)!.ofKey;
     values.splice(values.indexOf(value), 1);
     for (let i = path.length - 1; i > 0; i--) prune(path[i - 1]!, path[i]!);
+    return values.length > 0;
   }
 
   /** The values of all targets that cover the key `bytes[start, start + length)`. Valid until the next call. */

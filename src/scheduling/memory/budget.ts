@@ -79,6 +79,12 @@ export class MemoryBudget implements Arbiter {
     this.onChange(this.nodeAccount);
   }
 
+  /** A blocking command starts or, if negative, stops holding this much. */
+  addBlocked(bytes: number): void {
+    this.ledger.blocked += bytes;
+    this.onChange(this.nodeAccount);
+  }
+
   status() {
     const { usedBytes, limitBytes } = this.ledger;
     return { usedBytes, limitBytes, ...this.counters };

@@ -32,6 +32,8 @@ export class Ledger {
   receiving = 0;
   /** Complete requests that have no reply yet. */
   running = 0;
+  /** Blocking commands that wait, which they may do for ever. */
+  blocked = 0;
   /** The records that the coordinator's requests hold without a reservation, mostly for writes. */
   records = 0;
   /** Reserved for large reads. */
@@ -56,7 +58,8 @@ export class Ledger {
   }
 
   get usedBytes(): number {
-    return this.receiving + this.running + this.records + this.kept + this.reordered + this.#drainingBytes();
+    const requests = this.receiving + this.running + this.blocked;
+    return requests + this.records + this.kept + this.reordered + this.#drainingBytes();
   }
 
   get isFull(): boolean {
@@ -76,6 +79,10 @@ export class Ledger {
   /** Whether one more request may be received beyond the limit. Its reply may be as large, as for ECHO. */
   get hasFinishedRequests(): boolean {
     return this.running + this.records <= this.limitBytes / 8 && this.unsent <= this.limitBytes;
+  }
+
+  mayBlock(bytes: number): boolean {
+    return this.blocked + bytes <= this.limitBytes / 4;
   }
 
   /** Their results must come before further reads. */

@@ -5,7 +5,7 @@
 
 const NAMES = `
   arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring
-  arscan arseek arset bgrewriteaof bgsave blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin client|caching
+  arscan arseek arset bgrewriteaof bgsave client|caching
   client|capa client|getredir client|import-source client|pause client|tracking client|trackinginfo client|unblock
   client|unpause clusterscan cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|cancelslotmigrations
   cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslot

@@ -187,8 +187,7 @@ t.test('costs that the size of a collection does not bound', async (t) => {
   });
 
   await t.test('the families that are left out say so', async (t) => {
-    t.strictSame(await client.lines('BLPOP l 0', 'PFADD p a', 'GEOSEARCH g'), [
-      "-ERR unknown command 'BLPOP': blocking pops are not supported; use the command without B",
+    t.strictSame(await client.lines('PFADD p a', 'GEOSEARCH g'), [
       "-ERR unknown command 'PFADD': HyperLogLog is not supported",
       "-ERR unknown command 'GEOSEARCH': geospatial commands are not supported",
     ]);

@@ -3,6 +3,7 @@
  * are in a map, and a read answers at once.
  */
 
+import { BLOCKING_COUNTERS, newCounters } from '../../../src/base/counters.js';
 import { definite } from '../../../src/base/errors.js';
 import { COLLECTION_BYTES_MAX_DEFAULT } from '../../../src/base/limits.js';
 import { FROM_REDIS } from '../../../src/base/origin.js';
@@ -237,6 +238,7 @@ export class Rig {
       }),
       routing: {} as never,
       watches: {} as never,
+      blocking: { counts: newCounters(BLOCKING_COUNTERS), open: () => undefined },
       log: this.log,
       hotKeys: { top: () => ({ requestsPerSecond: 0, keys: [] }) },
       authenticator: new Authenticator({

@@ -1,5 +1,6 @@
 /** Metrics of transactions, pub/sub, watches, and the work and memory budgets. Each describes this node only. */
 import {
+  BLOCKING_COUNTERS,
   CLIENT_MEMORY_COUNTERS,
   PUBSUB_COUNTERS,
   TRANSACTION_COUNTERS,
@@ -37,6 +38,7 @@ export const SERVICE_METRICS: readonly Metric[] = [
   },
   ...counterMetrics(PUBSUB_COUNTERS, ({ host }) => host.service.pubsub.counters),
   ...counterMetrics(WATCH_COUNTERS, ({ monitor }) => monitor.meters.watches),
+  ...counterMetrics(BLOCKING_COUNTERS, ({ host }) => host.service.blocking.counts),
   ...counterMetrics(WORK_COUNTERS, ({ status }) => status.work),
   {
     name: 'work_waiting',

@@ -8,10 +8,6 @@ const ARGUMENTS_SHOWN_BYTES = 128;
 
 /** The families of commands that are left out by design, and what to do without them. */
 const LEFT_OUT: readonly [names: RegExp, explanation: string][] = [
-  [
-    /^b(lpop|rpop|rpoplpush|lmove|lmpop|zpopmin|zpopmax|zmpop)$/i,
-    'blocking pops are not supported; use the command without B',
-  ],
   [/^pf(add|count|debug|merge|selftest)$/i, 'HyperLogLog is not supported'],
   [
     /^geo(add|dist|hash|pos|radius(bymember)?(_ro)?|search(store)?)$/i,

@@ -1,0 +1,157 @@
+/**
+ * The waiters of this node that want the same thing from one key, in arrival order.
+ *
+ * Invariant: while a line has an idle waiter, it sleeps only after a read that found no supply, and only if nothing has woken it
+ * since that read began.
+ */
+import { asKvError, type KvError } from '../../base/errors.js';
+import type { Clock } from '../../ports/clock.js';
+import { isAbove, NO_VERSION, type Version } from '../../version/version.js';
+import { isTransient } from './failures.js';
+
+export interface LineMember {
+  /** An attempt may start. The member wakes its lines whenever this becomes true. */
+  readonly isIdle: boolean;
+  /** Pending while an attempt holds up the later members. Never rejects. */
+  readonly turn: Promise<void> | undefined;
+  /** The most that it takes from the supply. */
+  readonly count: number;
+  attempt(line: Line): void;
+  /** It is no longer a newcomer in one of its lines. */
+  onFoundEmpty(): void;
+  onFailure(error: KvError): void;
+}
+
+export interface LineKey {
+  read(): Promise<{ supply: number; version: Version }>;
+  /** From now on, every change of the key must wake the line. */
+  subscribe(): void;
+  /** The line has no members, and nothing to remember for later ones. */
+  onUnused(): void;
+}
+
+/** No read satisfies a wake-up with this version unless it begins afterwards. */
+const LATEST: Version = { time: Number.POSITIVE_INFINITY, node: 0 };
+const ROUND_ATTEMPTS_MAX = 128;
+
+export class Line {
+  /** The last that a read or an attempt has seen. It only saves reads while there is a backlog. */
+  supply = 0;
+  /** How many members have ever joined. */
+  arrivals = 0;
+  readonly #key: LineKey;
+  readonly #clock: Clock;
+  readonly #members = new Set<LineMember>();
+  /** The members for which the supply has not been 0 since they joined, with their number among the arrivals. */
+  readonly #newcomers = new Map<LineMember, number>();
+  /** A read is due if this is above the version of the last one. */
+  #wanted = NO_VERSION;
+  #known = NO_VERSION;
+  #isServing = false;
+  #hasFailed = false;
+
+  constructor(key: LineKey, clock: Clock) {
+    this.#key = key;
+    this.#clock = clock;
+  }
+
+  /** A command may name a key twice. */
+  join(member: LineMember): void {
+    this.#members.add(member);
+    this.#newcomers.set(member, ++this.arrivals);
+    this.wake();
+  }
+
+  leave(member: LineMember): void {
+    this.#newcomers.delete(member);
+    if (this.#members.delete(member)) this.#closeIfUnused();
+  }
+
+  isNewcomer(member: LineMember): boolean {
+    return this.#newcomers.has(member);
+  }
+
+  /** @param version one that a replica has stored. */
+  wake(version = LATEST): void {
+    if (isAbove(version, this.#wanted)) this.#wanted = version;
+    if (this.#isServing || this.#members.size === 0) return;
+    this.#isServing = true;
+    // The arrivals and notifications of one turn share a read.
+    this.#clock.defer(() => void this.#serve());
+  }
+
+  /** @param arrivals their count before the read or the attempt began. */
+  onSupply(supply: number, arrivals: number): void {
+    this.supply = supply;
+    if (supply > 0) return;
+    for (const [member, arrival] of this.#newcomers) {
+      if (arrival > arrivals) break;
+      this.#newcomers.delete(member);
+      member.onFoundEmpty();
+    }
+  }
+
+  onTick(): void {
+    if (this.#hasFailed) this.wake();
+    if (this.#members.size === 0) this.supply = 0;
+    this.#closeIfUnused();
+  }
+
+  async #serve(): Promise<void> {
+    while (isAbove(this.#wanted, this.#known) && this.#hasIdleMember())
+      await (this.supply > 0 ? this.#runRound(this.#members, this.supply) : this.#read());
+    this.#isServing = false;
+    this.#closeIfUnused();
+  }
+
+  async #read(): Promise<void> {
+    const { arrivals } = this;
+    this.#wanted = this.#known = NO_VERSION;
+    this.#hasFailed = false;
+    const found = await this.#key.read().catch(asKvError);
+    if (found instanceof Error) return this.#onError(found);
+    this.#known = found.version;
+    this.onSupply(found.supply, arrivals);
+    if (found.supply > 0) this.wake();
+    else if (this.#members.size > 0) this.#key.subscribe();
+  }
+
+  async #onError(error: KvError): Promise<void> {
+    if (isTransient(error)) {
+      this.#hasFailed = true;
+      for (const member of this.#newcomers.keys()) member.onFailure(error);
+      return;
+    }
+    if (error.code !== 'WRONG_TYPE')
+      for (const member of this.#members) if (!this.isNewcomer(member)) member.onFailure(error);
+    if (this.#members.size > this.#newcomers.size) this.#key.subscribe();
+    // Only the command knows its error, and an earlier key may serve it instead.
+    const idle = [...this.#newcomers.keys()].filter(({ isIdle }) => isIdle);
+    if (idle.length > 0) await this.#runRound(idle, Number.POSITIVE_INFINITY);
+  }
+
+  /** The attempts of a round share batches. A member that another line is serving keeps its place and its share. */
+  #runRound(members: Iterable<LineMember>, supply: number): Promise<unknown> {
+    this.wake();
+    const turns: Promise<void>[] = [];
+    let claimed = 0;
+    for (const member of members) {
+      if (member.isIdle) member.attempt(this);
+      if (member.turn === undefined) continue;
+      claimed += member.count;
+      if (turns.push(member.turn) === ROUND_ATTEMPTS_MAX || claimed >= supply) break;
+    }
+    return Promise.all(turns);
+  }
+
+  #hasIdleMember(): boolean {
+    for (const { isIdle } of this.#members) if (isIdle) return true;
+    return false;
+  }
+
+  /** The consumers of a backlog come back at once, so its line stays until the next tick. */
+  #closeIfUnused(): void {
+    const hasBacklog = this.supply > 0 && Number.isFinite(this.supply);
+    if (this.#members.size === 0 && !this.#isServing && !hasBacklog) this.#key.onUnused();
+  }
+}

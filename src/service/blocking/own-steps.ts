@@ -1,0 +1,72 @@
+/** The steps on one stored key that the node takes for no single client, and so without access checks. */
+import { COLLECTION_BYTES_MAX } from '../../base/limits.js';
+import { FROM_NODE } from '../../base/origin.js';
+import type { Source, Undo } from '../../ops/collections/wait.js';
+import { Workspace } from '../../ops/collections/workspace.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import type { MemoryAccount } from '../../scheduling/memory/account.js';
+import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import { resultOf, type TransactionRequest } from '../../transactions/request.js';
+import type { Transactions } from '../../transactions/transactions.js';
+import type { ViewAccess } from '../../transactions/view.js';
+import type { Version } from '../../version/version.js';
+
+const ANY_ACCESS: ViewAccess = { requireRead() {}, requireWrite() {}, requireOperation() {} };
+/** A gap wakes every line at once. */
+const READS_MAX = 128;
+
+export class OwnSteps {
+  readonly #transactions: Pick<Transactions, 'run'>;
+  readonly #account: MemoryAccount;
+  readonly #queuedReads = new Set<() => void>();
+  #reads = 0;
+
+  constructor(transactions: Pick<Transactions, 'run'>, account: MemoryAccount) {
+    this.#transactions = transactions;
+    this.#account = account;
+  }
+
+  /** One read of at least a majority. @throws KvError, also the source's. */
+  async readSupply(key: Uint8Array, source: Source): Promise<{ supply: number; version: Version }> {
+    if (this.#reads++ >= READS_MAX) await new Promise<void>((start) => this.#queuedReads.add(start));
+    try {
+      return await this.#transact({
+        keys: [key],
+        isReadOnly: true,
+        run(view) {
+          const found = view.read(key);
+          return { supply: source.supply(workspaceOf(found, view.nowMs)), version: found.version };
+        },
+      });
+    } finally {
+      this.#reads--;
+      const [start] = this.#queuedReads;
+      if (start !== undefined && this.#queuedReads.delete(start)) start();
+    }
+  }
+
+  /** @param expiryMs that of the key before the pop, which may have deleted it. @throws KvError */
+  putBack(key: Uint8Array, undo: Undo, expiryMs: number): Promise<void> {
+    return this.#transact({
+      keys: [key],
+      settles: true,
+      run(view) {
+        const found = view.read(key);
+        const keys = workspaceOf(found.value === undefined ? { ...found, expiryMs } : found, view.nowMs);
+        undo.apply(keys);
+        for (const [, state] of keys.changes()) view.write(key, state);
+      },
+    });
+  }
+
+  #transact<R>(request: TransactionRequest<R>): Promise<R> {
+    return new ResultMemory({ account: this.#account, replyIndex: 0 })
+      .run((memory) => this.#transactions.run(request, { origin: FROM_NODE, access: ANY_ACCESS, memory }))
+      .then(resultOf);
+  }
+}
+
+/** Elements go back even if pushes have filled their collection since. */
+function workspaceOf(found: FoundKey, nowMs: number): Workspace {
+  return new Workspace(() => found, { bytesMax: COLLECTION_BYTES_MAX, seed: 0 }, nowMs);
+}
