@@ -129,8 +129,8 @@ function parseMulti(args: readonly string[], ends: readonly [string, string]): P
 /** From seconds to milliseconds. It rounds up, because 0 means no limit. */
 function parseTimeout(text: string): number {
   const ms = Math.ceil(score(text, 'timeout is not a float or out of range') * 1000);
-  if (ms < 0) throw badArgument('timeout is negative');
-  if (ms >= 2 ** 63) throw badArgument('timeout is out of range');
+  // Redis 7.0 has the same error for an overflow.
+  if (ms < 0 || ms >= 2 ** 63) throw badArgument('timeout is negative');
   return ms;
 }
 
