@@ -110,8 +110,14 @@ export const BLOCKING_COUNTERS = {
     'blocking_in_doubt_total',
     'Blocking pops, and returns of their elements, whose outcome stayed unknown. Each may have caused a duplicate.',
   ),
-  returned: counter('blocking_returned_total', 'Blocking pops that were put back because their client had gone.'),
-  dropped: counter('blocking_dropped_total', 'Such pops that could not be put back. Their elements are lost.'),
+  returned: counter(
+    'blocking_returned_total',
+    'Blocking pops that were put back because their client had gone.',
+  ),
+  dropped: counter(
+    'blocking_dropped_total',
+    'Such pops that could not be put back. Their elements are lost.',
+  ),
 };
 export type BlockingCounters = Record<keyof typeof BLOCKING_COUNTERS, number>;
 

@@ -124,7 +124,19 @@ export function composeService(context: ServiceContext) {
     blocking.onTick(nowMs);
     service.authenticator.onTick();
   };
-  return { service, monitor, watches, blocking, counts, scan, reads, forwarding, treeLeases, startedMs, onTick };
+  return {
+    service,
+    monitor,
+    watches,
+    blocking,
+    counts,
+    scan,
+    reads,
+    forwarding,
+    treeLeases,
+    startedMs,
+    onTick,
+  };
 }
 
 function routingOf({ options, ports, parts, address }: ServiceContext): ClientRouting {

@@ -90,7 +90,10 @@ export function collectionTransaction(
 }
 
 /** What the caller needs for each key of a command that can have several, by key in Latin-1. */
-export function accessByKeyOf(command: CollectionCommand, args: readonly Uint8Array[]): Map<string, KeyAccess> {
+export function accessByKeyOf(
+  command: CollectionCommand,
+  args: readonly Uint8Array[],
+): Map<string, KeyAccess> {
   const { keyAccess, firstKeyAccess = keyAccess } = SEVERAL_KEYS_ACCESS[command.keys!.use];
   const accessOf = new Map<string, KeyAccess>();
   for (const [i, at] of keyIndexesIn(command.keys!, args).entries()) {

@@ -12,6 +12,7 @@ import { assert, type KvError } from '../base/errors.js';
 import { FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
 import { featureProblem, requireMembership } from '../membership/availability.js';
 import { COLLECTIONS_LEVEL, ORDERED_KEYS_LEVEL } from '../membership/config/feature-level.js';
+import type { CollectionCommand } from '../ops/collections/command.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
@@ -37,7 +38,6 @@ import { UserAdmin } from './access/user-admin.js';
 import type { ReplyFormat } from './blocking/blocked-command.js';
 import type { Blocking } from './blocking/blocking.js';
 import type { Blocked } from './blocking/waiter.js';
-import type { CollectionCommand } from '../ops/collections/command.js';
 import { checkedAdministration, checkedBackups } from './checked-administration.js';
 import type { Administration } from './cluster/admin.js';
 import type { BackupSteps } from './cluster/backups.js';
@@ -310,7 +310,11 @@ export class ServiceSession {
     return this.#transact(request, this.database, this);
   }
 
-  async #transact<R>(request: TransactionRequest<R>, database: number, payer: Payer): Promise<TransactionOutcome<R>> {
+  async #transact<R>(
+    request: TransactionRequest<R>,
+    database: number,
+    payer: Payer,
+  ): Promise<TransactionOutcome<R>> {
     const keys = request.keys.map((key) => storedKey(database, key));
     for (const key of [...keys, ...[...(request.watched?.keys() ?? [])].map(latin1Bytes)]) {
       const mayWrite = this.access.mayAccess(WRITE, key);

@@ -72,7 +72,11 @@ export class SettledUpdates {
     if (cause.definite) throw cause;
     const { clock, coordinator } = this.#parts;
     const deadlineMs = clock.monotonicMs() + coordinator.roundTrips.requestTimeoutMs;
-    const step = { apply: () => undefined, request: this.#issuer.attempt(open, true), replyBytes: () => FENCED };
+    const step = {
+      apply: () => undefined,
+      request: this.#issuer.attempt(open, true),
+      replyBytes: () => FENCED,
+    };
     do {
       const answer = await this.#execute(key, step, {}).catch(requireKvError);
       if (answer instanceof KvError) await pause(clock, RETRY_PAUSE_MS);

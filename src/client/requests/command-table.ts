@@ -13,7 +13,7 @@ export const READ_COMMANDS: ReadonlySet<string> = new Set(
 
 export const SEVERAL_KEYS = new Map<
   string,
-  { last?: number; countAt?: number; followsStreams?: boolean; use: string }
+  { first?: number; last?: number; countAt?: number; followsStreams?: boolean; use: string }
 >([
   ['smove', { last: 2, use: 'move' }],
   ['sinter', { last: -1, use: 'read' }],
@@ -35,6 +35,14 @@ export const SEVERAL_KEYS = new Map<
   ['lmove', { last: 2, use: 'move' }],
   ['rpoplpush', { last: 2, use: 'move' }],
   ['lmpop', { countAt: 1, use: 'pop' }],
+  ['blpop', { last: -2, use: 'pop' }],
+  ['brpop', { last: -2, use: 'pop' }],
+  ['blmpop', { first: 3, countAt: 2, use: 'pop' }],
+  ['blmove', { last: 2, use: 'move' }],
+  ['brpoplpush', { last: 2, use: 'move' }],
+  ['bzpopmin', { last: -2, use: 'pop' }],
+  ['bzpopmax', { last: -2, use: 'pop' }],
+  ['bzmpop', { first: 3, countAt: 2, use: 'pop' }],
   ['xread', { followsStreams: true, use: 'read' }],
   ['xreadgroup', { followsStreams: true, use: 'pop' }],
 ]);

@@ -93,13 +93,22 @@ function popping(type: PopType, parse: (args: readonly string[]) => Pop): Behavi
     wait(args) {
       const pop = parse(args);
       const sources = pop.names.map((key) => sourceOf(key, type));
-      return { type, sources, count: pop.count, timeoutMs: pop.timeoutMs, undo: (keys) => undoOf(type, pop, keys) };
+      return {
+        type,
+        sources,
+        count: pop.count,
+        timeoutMs: pop.timeoutMs,
+        undo: (keys) => undoOf(type, pop, keys),
+      };
     },
   };
 }
 
 function moving(parseEnds: (args: readonly string[]) => readonly [from: End, to: End]): Behaviour {
-  const parse = (args: readonly string[]) => ({ ends: parseEnds(args), timeoutMs: parseTimeout(args.at(-1)!) });
+  const parse = (args: readonly string[]) => ({
+    ends: parseEnds(args),
+    timeoutMs: parseTimeout(args.at(-1)!),
+  });
   return {
     ...WRITE,
     keyUse: 'move',
@@ -119,7 +128,13 @@ function moving(parseEnds: (args: readonly string[]) => readonly [from: End, to:
 }
 
 function parseSingle(args: readonly string[], isFromLast: boolean): Pop {
-  return { names: args.slice(0, -1), isFromLast, count: 1, isMulti: false, timeoutMs: parseTimeout(args.at(-1)!) };
+  return {
+    names: args.slice(0, -1),
+    isFromLast,
+    count: 1,
+    isMulti: false,
+    timeoutMs: parseTimeout(args.at(-1)!),
+  };
 }
 
 function parseMulti(args: readonly string[], ends: readonly [string, string]): Pop {

@@ -254,7 +254,11 @@ function popFromFirst(args: readonly string[], keys: Workspace): Reply {
     : [name, popElements(keys.open(name, 'list'), isFromLast ? 'RIGHT' : 'LEFT', count)];
 }
 
-export function move([source, from]: [string, End], [destination, to]: [string, End], keys: Workspace): Reply {
+export function move(
+  [source, from]: [string, End],
+  [destination, to]: [string, End],
+  keys: Workspace,
+): Reply {
   const elements = popElements(keys.open(source, 'list'), from, 1);
   if (elements.length > 0) push(keys.open(destination, 'list'), to, elements);
   return elements[0];

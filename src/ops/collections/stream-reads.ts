@@ -101,7 +101,9 @@ function waitOf(name: string, args: readonly string[]): Wait | undefined {
     timeoutMs: blockMs,
     usesAll: true,
     count: reader === undefined ? 0 : count,
-    sources: names.map((key, i) => (reader === undefined ? entriesAfter(key, ids[i]!) : undelivered(key, reader.group))),
+    sources: names.map((key, i) =>
+      reader === undefined ? entriesAfter(key, ids[i]!) : undelivered(key, reader.group),
+    ),
     pin: ids.includes('$') ? (keys) => resolveLastIds(name, args, keys) : undefined,
   };
 }
@@ -111,7 +113,8 @@ function entriesAfter(key: string, id: string): Source {
   return {
     key,
     line: `after ${id}`,
-    supply: (keys) => (countAfter(keys.open(key, 'stream'), idArgument(id)) > 0 ? Number.POSITIVE_INFINITY : 0),
+    supply: (keys) =>
+      countAfter(keys.open(key, 'stream'), idArgument(id)) > 0 ? Number.POSITIVE_INFINITY : 0,
   };
 }
 
@@ -123,7 +126,8 @@ function undelivered(key: string, name: string): Source {
       if (keys.typeOf(key) !== 'stream') throw badArgument('UNBLOCKED the stream key no longer exists');
       const stream = keys.open(key, 'stream');
       const group = stream.group(name);
-      if (group === undefined) throw badArgument('NOGROUP the consumer group this client was blocked on no longer exists');
+      if (group === undefined)
+        throw badArgument('NOGROUP the consumer group this client was blocked on no longer exists');
       return countAfter(stream, group.state.lastId);
     },
   };

@@ -142,7 +142,9 @@ export class BlockedCommand {
     // The command may have stopped before a key of another type.
     const supplies = wait.sources
       .slice(0, attempt.depth)
-      .map((source) => ((keys.typeOf(source.key) ?? wait.type) === wait.type ? source.supply(keys) : undefined));
+      .map((source) =>
+        (keys.typeOf(source.key) ?? wait.type) === wait.type ? source.supply(keys) : undefined,
+      );
     if (found === undefined || found === NIL_ARRAY) return supplies;
     const reply = encodeReply(found, settings.protocol, settings.replyBytesMax);
     view.keepResult(reply.length * (undo === undefined ? 1 : 2));

@@ -112,7 +112,10 @@ export class Blocking {
   #admissionProblem(bytes: number): KvError | undefined {
     if (this.#onDrained !== undefined) return stoppingError();
     if (this.#options.memory.ledger.mayBlock(bytes)) return undefined;
-    return definite('BUSY', 'this node has no memory for another blocked command; try another node, or raise --max-memory');
+    return definite(
+      'BUSY',
+      'this node has no memory for another blocked command; try another node, or raise --max-memory',
+    );
   }
 
   #cancelAll(error: KvError): void {

@@ -127,7 +127,9 @@ export class Waiter implements Blocked, LineMember {
     if (command.wait.pin !== undefined) return void this.#whileBusy(() => command.pin());
     if (this.#lines.length > 0) for (const line of this.#lines) line.wake();
     else {
-      this.#lines = command.wait.sources.map((each) => this.#parts.keys.lineOf(command.storedName(each.key), each));
+      this.#lines = command.wait.sources.map((each) =>
+        this.#parts.keys.lineOf(command.storedName(each.key), each),
+      );
       for (const line of this.#lines) line.join(this);
     }
   }
@@ -186,7 +188,8 @@ export class Waiter implements Blocked, LineMember {
         this.#proposal = proposal;
       },
     });
-    for (const [i, supply] of supplies.entries()) if (supply !== undefined) lines[i]!.onSupply(supply, arrivals[i]!);
+    for (const [i, supply] of supplies.entries())
+      if (supply !== undefined) lines[i]!.onSupply(supply, arrivals[i]!);
   }
 
   #passTurn(): void {

@@ -35,7 +35,10 @@ const FAULTS: Record<string, Fault> = {
 };
 
 for (const [title, { strike, raises }] of Object.entries(FAULTS))
-  for (const [earlierKeys, roundTrips] of [['', 4], ['empty ', 8]] as const)
+  for (const [earlierKeys, roundTrips] of [
+    ['', 4],
+    ['empty ', 8],
+  ] as const)
     t.test(`${title} during BLPOP ${earlierKeys}key`, async (t) => {
       const rig = await Rig.formed({ delayMs: [DELAY_MS, DELAY_MS] });
       const raised = new Set<string>();
@@ -50,7 +53,11 @@ for (const [title, { strike, raises }] of Object.entries(FAULTS))
         await rig.cluster.until(waiter.ended);
         await rig.cluster.run(100);
         const found = [...waiter.text.split(' ').slice(1), ...(await rig.read(`lrange q${step} 0 -1`))];
-        t.strictSame(counts.inDoubt > doubts ? [...new Set(found)] : found, [ELEMENT, 'next'], `step ${step}`);
+        t.strictSame(
+          counts.inDoubt > doubts ? [...new Set(found)] : found,
+          [ELEMENT, 'next'],
+          `step ${step}`,
+        );
         for (const [name, count] of Object.entries(counts)) if (count > 0) raised.add(name);
       }
       t.strictSame([...raised], raises === undefined ? [] : [raises]);
@@ -128,5 +135,8 @@ t.test('ten thousand waiters are served in order', async (t) => {
   const all = await rig.block(...elements.map(() => 'blpop q 0'));
   await rig.write(`rpush q ${elements.join(' ')}`);
   await rig.cluster.until(all.at(-1)!.ended);
-  t.equal(all.findIndex(({ text }, i) => text !== `q ${i}`), -1);
+  t.equal(
+    all.findIndex(({ text }, i) => text !== `q ${i}`),
+    -1,
+  );
 });

@@ -75,7 +75,9 @@ export class Rig {
     const [name, key, ...args] = line.split(' ');
     const { collections } = this.service('b');
     const operation = collections.commandOperation(COLLECTION_COMMANDS.get(name)!, args.map(latin1Bytes), 2);
-    const { result } = await this.cluster.until(sessionAt(this.cluster, 'b').execute(latin1Bytes(key!), operation));
+    const { result } = await this.cluster.until(
+      sessionAt(this.cluster, 'b').execute(latin1Bytes(key!), operation),
+    );
     return stringsOf(result.reply);
   }
 }
@@ -85,5 +87,7 @@ export function textsOf(all: readonly Waiting[]): string[] {
 }
 
 function stringsOf(reply: Uint8Array): string[] {
-  return latin1(reply).split('\r\n').filter((line) => /^[^*$]/.test(line));
+  return latin1(reply)
+    .split('\r\n')
+    .filter((line) => /^[^*$]/.test(line));
 }

@@ -14,9 +14,21 @@ t.beforeEach(() => rig.write('del p q r'));
 /** Commands and replies are separated by commas. */
 const CASES: [title: string, before: string, waiters: string, writes: string, replies: string][] = [
   ['arrival order', '', 'blpop p 0, brpop p 0, blpop p 0', 'rpush p 1 2', 'p 1, p 2, waiting'],
-  ['arrival order across commands', '', 'blpop q p 0, blpop p 0, blmove p r left left 0, blpop p p 0', 'rpush p 1 2 3 4', 'p 1, p 2, 3, p 4'],
+  [
+    'arrival order across commands',
+    '',
+    'blpop q p 0, blpop p 0, blmove p r left left 0, blpop p p 0',
+    'rpush p 1 2 3 4',
+    'p 1, p 2, 3, p 4',
+  ],
   ['counts', '', 'blmpop 0 1 p left count 2, blmpop 0 1 p right count 9', 'rpush p 1 2 3 4', 'p 1 2, p 4 3'],
-  ['sorted sets', '', 'bzpopmax p 0, bzpopmin q p 0, bzmpop 0 1 p min', 'zadd p 1 x 2 y 3 z', 'p z 3, p x 1, p y 2'],
+  [
+    'sorted sets',
+    '',
+    'bzpopmax p 0, bzpopmin q p 0, bzmpop 0 1 p min',
+    'zadd p 1 x 2 y 3 z',
+    'p z 3, p x 1, p y 2',
+  ],
   ['key order', '', 'blpop p q 0, blpop q 0', 'multi, rpush q 1, rpush p 2, exec', 'p 2, q 1'],
   ['a chain of moves', '', 'blpop r 0, brpoplpush q r 0, brpoplpush p q 0', 'rpush p 1', 'r 1, 1, 1'],
   ['a rename', 'rpush q 1', 'blpop p 0', 'rename q p', 'p 1'],
@@ -24,16 +36,46 @@ const CASES: [title: string, before: string, waiters: string, writes: string, re
   ['the shortest timeout', 'rpush q 1', 'blpop p q 0.0001, blpop r 0.0001', '', 'q 1, nil'],
   ['a wrong type on arrival', 'set p x', 'blpop p 0, blpop q p 0', '', 'WRONG_TYPE, WRONG_TYPE'],
   ['a wrong type behind an element', 'set p x, rpush q 1', 'blpop q p 0', '', 'q 1'],
-  ['a wrong type later', '', 'blpop p q 0, blpop p 0, bzpopmin p 0', 'zadd p 1 x 2 y, rpush q 1', 'q 1, waiting, p x 1'],
+  [
+    'a wrong type later',
+    '',
+    'blpop p q 0, blpop p 0, bzpopmin p 0',
+    'zadd p 1 x 2 y, rpush q 1',
+    'q 1, waiting, p x 1',
+  ],
   ['a wrong destination', 'set q x', 'brpoplpush p q 0, blpop p 0', 'rpush p 1', 'WRONG_TYPE, p 1'],
-  ['stream readers', 'xadd p 1-1 f v', 'xread block 0 streams p $, xread block 0 streams q p $ 1-1, xread block 0 streams p 5', 'xadd p 2-1 f w', 'p 2-1 f w, p 2-1 f w, waiting'],
-  ['several streams', 'xadd p 1-1 f v, xadd q 1-1 f w', 'xread block 0 streams p q 0 0', '', 'p 1-1 f v q 1-1 f w'],
-  ['invalid ids', GROUP, 'xread block 0 streams p x, xread block 0 streams p >', '', 'BAD_REQUEST, BAD_REQUEST'],
+  [
+    'stream readers',
+    'xadd p 1-1 f v',
+    'xread block 0 streams p $, xread block 0 streams q p $ 1-1, xread block 0 streams p 5',
+    'xadd p 2-1 f w',
+    'p 2-1 f w, p 2-1 f w, waiting',
+  ],
+  [
+    'several streams',
+    'xadd p 1-1 f v, xadd q 1-1 f w',
+    'xread block 0 streams p q 0 0',
+    '',
+    'p 1-1 f v q 1-1 f w',
+  ],
+  [
+    'invalid ids',
+    GROUP,
+    'xread block 0 streams p x, xread block 0 streams p >',
+    '',
+    'BAD_REQUEST, BAD_REQUEST',
+  ],
   ['a group', GROUP, `${READ_GROUP}, ${READ_GROUP}`, 'xadd p 1-1 f v', 'p 1-1 f v, waiting'],
   ['a rewound group', `xadd p 1-1 f v, ${GROUP}`, READ_GROUP, 'xgroup setid p g 0', 'p 1-1 f v'],
   ['a missing group', '', READ_GROUP, '', 'BAD_REQUEST'],
   ['a destroyed group', GROUP, READ_GROUP, 'xgroup destroy p g', 'BAD_REQUEST'],
-  ['an overwritten stream', GROUP, `${READ_GROUP}, xread block 0 streams p $`, 'set p x', 'BAD_REQUEST, waiting'],
+  [
+    'an overwritten stream',
+    GROUP,
+    `${READ_GROUP}, xread block 0 streams p $`,
+    'set p x',
+    'BAD_REQUEST, waiting',
+  ],
 ];
 
 for (const [title, ...columns] of CASES)
@@ -75,7 +117,10 @@ t.test('many waiters share a few batches on a paged list', async (t) => {
   const elements = Array.from({ length: 300 }, (_, i) => `element${i}`);
   const all = await rig.block(...elements.map(() => 'blpop p 0'));
   const { atomics } = await costOf(() => rig.write(`rpush p ${elements.join(' ')}`));
-  t.strictSame(textsOf(all), elements.map((each) => `p ${each}`));
+  t.strictSame(
+    textsOf(all),
+    elements.map((each) => `p ${each}`),
+  );
   t.ok(atomics <= 6, `${atomics} batches`);
 });
 
@@ -117,10 +162,16 @@ t.test('access is checked on arrival and while waiting', async (t) => {
 t.test('waiters are refused at their share of the memory, and free it', async (t) => {
   const { memory, blocking } = rig.service();
   const all: Waiting[] = [];
-  t.throws(() => {
-    while (all.length < 1000) all.push(rig.start(`blpop key${all.length} 0.2`));
-  }, { code: 'BUSY' });
+  t.throws(
+    () => {
+      while (all.length < 1000) all.push(rig.start(`blpop key${all.length} 0.2`));
+    },
+    { code: 'BUSY' },
+  );
   t.equal(blocking.counts.waiters, all.length);
   await cluster.run(300);
-  t.strictSame([new Set(textsOf(all)), memory.ledger.blocked, blocking.counts.waiters], [new Set(['nil']), 0, 0]);
+  t.strictSame(
+    [new Set(textsOf(all)), memory.ledger.blocked, blocking.counts.waiters],
+    [new Set(['nil']), 0, 0],
+  );
 });
