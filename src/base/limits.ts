@@ -47,8 +47,14 @@ export function defaultTimeoutMs(roundTripMs: number): number {
  */
 export const LEGACY_REQUEST_MS_MAX = REQUEST_TIMEOUT_MS_MAX / 2;
 
-/** Most keys in a transaction that writes several keys, including those that it only reads or watches. */
-export const TRANSACTION_KEYS_MAX = 4096;
+/**
+ * Most keys in a transaction that writes several keys, including those that it only reads or watches. BullMQ removes 1000 jobs in one
+ * script, with six keys or more each.
+ */
+export const TRANSACTION_KEYS_MAX = 8192;
+
+/** Most keys of a turn or a claim; peers refuse more. A transaction of the library must be able to claim all its keys. */
+export const CLAIMED_KEYS_MAX = 4096;
 
 /** Most bytes of keys and new values that such a transaction may write. They must fit in one record. */
 export const TRANSACTION_BYTES_MAX = 12 * 1024 * 1024;

@@ -3,7 +3,7 @@
  * plain writes. A client that still conflicts therefore adds a claim, which holds those back on all members from its reads until its
  * commit. Claims are advisory, so one that is not allowed is simply left out.
  */
-import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
+import { CLAIMED_KEYS_MAX } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { RoundTrips } from '../replication/round-trips.js';
 import type { Precedence } from '../transactions/contention/precedence.js';
@@ -45,7 +45,7 @@ export class ClientClaims {
     if (this.#isClosed || access.principal.grants?.allows(SET) !== true) return undefined;
     const keys = wanted.filter((key) => access.mayAccess(WRITE, key));
     const count = keys.length;
-    if (count === 0 || this.#keys + count > TRANSACTION_KEYS_MAX) return undefined;
+    if (count === 0 || this.#keys + count > CLAIMED_KEYS_MAX) return undefined;
     const precedence = newPrecedence();
     const end = (): void => {
       if (!this.#claims.delete(claim)) return;

@@ -2,7 +2,7 @@
 
 import { definite } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
-import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
+import { CLAIMED_KEYS_MAX } from '../base/limits.js';
 import { copyValue } from '../collections/collection.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { pairOf } from '../ops/keys.js';
@@ -126,10 +126,9 @@ export class Snapshot {
         if (count >= TURN_PASS) {
           this.#deadline.check();
           precedence ??= new Precedence(this.#parts.contention, this.#deadline);
-          const keys = this.#keys.length <= TRANSACTION_KEYS_MAX ? this.#keys : [...this.#changed];
-          const claimed = keys.slice(0, TRANSACTION_KEYS_MAX);
-          await precedence.takeTurn(claimed, 'cluster');
-          if (count >= CLAIM_PASS) await precedence.claim(claimed, holdsWrites);
+          const keys = this.#keys.length <= CLAIMED_KEYS_MAX ? this.#keys : [...this.#changed];
+          await precedence.takeTurn(keys, 'cluster');
+          if (count >= CLAIM_PASS) await precedence.claim(keys, holdsWrites);
         }
         if (await pass()) return true;
       }

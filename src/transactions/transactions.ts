@@ -7,7 +7,7 @@ import { latin1Bytes } from '../base/bytes.js';
 import { newCounters, TRANSACTION_COUNTERS } from '../base/counters.js';
 import { definite, KvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
-import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../base/limits.js';
+import { CLAIMED_KEYS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
 import { LASTING_MARKS_LEVEL, TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
@@ -276,7 +276,7 @@ export class Transactions {
       return this.#parts.registers.read(keys[0]!, copy, options);
     }
     // Writers cannot be held back from so many keys, or by older members.
-    const mayWeaken = keys.length > TRANSACTION_KEYS_MAX || !this.#isEnabled;
+    const mayWeaken = keys.length > CLAIMED_KEYS_MAX || !this.#isEnabled;
     return new Snapshot(this.#parts, keys, job.deadline, job.memory).atOneInstant(mayWeaken);
   }
 

@@ -1,6 +1,6 @@
 /** `transaction` beside continuous plain writes, and the bounds of the claims that hold those back. */
 import t from 'tap';
-import { TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
+import { CLAIMED_KEYS_MAX } from '../../src/base/limits.js';
 import type { Transaction } from '../../src/client/recipes/transaction.js';
 import { pause } from '../../src/ports/pause.js';
 import { HELLO, TRANSACT } from '../../src/wire/message-type.js';
@@ -82,7 +82,7 @@ t.test('a claim is bounded', async (t) => {
     t.equal(await heldSeconds(`read${i}`), 0, `a user with ${rules} gets none`);
   }
 
-  await claim(owner, ...Array.from({ length: TRANSACTION_KEYS_MAX }, (_, i) => `many${i}`));
+  await claim(owner, ...Array.from({ length: CLAIMED_KEYS_MAX }, (_, i) => `many${i}`));
   await claim(owner, 'excess');
   t.strictSame([await heldSeconds('excess'), await heldSeconds('many0')], [0, 1], 'its keys are limited');
 

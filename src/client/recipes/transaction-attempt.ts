@@ -5,7 +5,7 @@
 
 import { type BytesLike, copyBytes, latin1 } from '../../base/bytes.js';
 import { definite, KvError } from '../../base/errors.js';
-import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
+import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { Body } from '../../wire/body.js';
@@ -246,8 +246,8 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
     const id = latin1(bytes);
     const known = this.#touched.get(id);
     if (known !== undefined) return known;
-    if (this.#touched.size === TRANSACTION_KEYS_MAX)
-      throw definite('TOO_LARGE', `a transaction may use at most ${TRANSACTION_KEYS_MAX} keys; split it`);
+    if (this.#touched.size === CLAIMED_KEYS_MAX)
+      throw definite('TOO_LARGE', `a transaction may use at most ${CLAIMED_KEYS_MAX} keys; split it`);
     const touched = { key: copyBytes(bytes) };
     this.#touched.set(id, touched);
     return touched;

@@ -1,4 +1,5 @@
 /** The turn and the claim of one request. It keeps them across its retries, and renews their leases until it ends. */
+import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
 import type { Timer } from '../../ports/clock.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import type { Deadline } from '../deadline.js';
@@ -44,9 +45,9 @@ export class Precedence {
    */
   async takeTurn(keys: readonly Uint8Array[], scope: 'node' | 'cluster'): Promise<void> {
     const contention = this.#contention;
-    const hashes = keys.map(contention.hashOf);
+    const hashes = this.#hashesOf(keys);
     const isInCluster = scope === 'cluster' || contention.isContended(hashes);
-    if (this.#turn?.keyCount === keys.length && (this.#turn.isInCluster || !isInCluster)) return;
+    if (this.#turn?.keyCount === hashes.length && (this.#turn.isInCluster || !isInCluster)) return;
     // A claim must not hold back writes while its owner only waits.
     this.end();
     const request = { id: contention.nextId(), hashes, isBrief: this.#isBrief };
@@ -54,7 +55,7 @@ export class Precedence {
     const turn = await (isInCluster
       ? turns.takeInCluster(request, this.#deadline)
       : turns.takeHere(request, this.#deadline));
-    this.#turn = { ...turn, isInCluster, keyCount: keys.length };
+    this.#turn = { ...turn, isInCluster, keyCount: hashes.length };
     if (turn.renew !== undefined) this.#renewLater();
     if (scope === 'cluster' || (isInCluster && turn.hasWaited)) contention.noteContended(hashes);
   }
@@ -66,7 +67,7 @@ export class Precedence {
   async claim(keys: readonly Uint8Array[], holdsWrites: boolean): Promise<void> {
     const contention = this.#contention;
     const { members } = contention;
-    const [hashes, peers] = [keys.map(contention.hashOf), members.live];
+    const [hashes, peers] = [this.#hashesOf(keys), members.live];
     if (this.#claim?.tries === TRIES_PER_CLAIM) this.#unclaim();
     const claim = this.#claim ?? { id: contention.nextId(), peers: new Set(), tries: 0 };
     claim.tries++;
@@ -93,6 +94,11 @@ export class Precedence {
     this.#turn?.release();
     this.#turn = undefined;
     this.#unclaim();
+  }
+
+  /** Precedence is advisory, so it may cover only the first keys. A script's declared ones come first. */
+  #hashesOf(keys: readonly Uint8Array[]): number[] {
+    return keys.slice(0, CLAIMED_KEYS_MAX).map(this.#contention.hashOf);
   }
 
   #unclaim(): void {

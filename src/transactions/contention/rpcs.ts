@@ -1,6 +1,6 @@
 /** The advisory peer RPC with which contending transactions decide who goes first. */
 
-import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
+import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
@@ -8,7 +8,7 @@ import * as s from '../../wire/schema.js';
 /** The name of a turn or a claim, and the hashes of its keys. */
 const named = {
   id: s.string,
-  hashes: s.where(s.lenient(s.array(s.count)), (hashes = []) => hashes.length <= TRANSACTION_KEYS_MAX),
+  hashes: s.where(s.lenient(s.array(s.count)), (hashes = []) => hashes.length <= CLAIMED_KEYS_MAX),
 };
 
 export const CONTEND = peerRpc('CONTEND', 0x75, {

@@ -159,7 +159,7 @@ if (IS_LONG)
     const { cluster, client } = await start({ nodes: ['a'] });
     const keys = Array.from({ length: TRANSACTION_KEYS_MAX + 1 }, (_, i) => `k${i}`).join(' ');
     const exec = (...lines: string[]) => cluster.until(lastOf(client, 'MULTI', ...lines, 'EXEC'));
-    t.matchStrict(await exec('SET k0 1', `DEL ${keys}`), /^-EXECABORT .*4096 keys/);
+    t.matchStrict(await exec('SET k0 1', `DEL ${keys}`), /^-EXECABORT .*8192 keys/);
     t.equal(await exec(`EXISTS ${keys}`), '[:0]');
     t.matchStrict(await exec('SETRANGE a 7000000 x', 'SETRANGE b 7000000 x'), /^-EXECABORT .* bytes/);
     t.equal(await client.run('EXISTS', 'a', 'b', 'k0'), ':0');

@@ -24,7 +24,7 @@ import type { Decision, PipelineOrder } from './pipeline-order.js';
 import { PIPELINE_DEPTH_MAX } from './pipeline-rule.js';
 
 /** Leaves room for undeclared keys. */
-const DECLARED_KEYS_MAX = TRANSACTION_KEYS_MAX / 2;
+const DECLARED_KEYS_MAX = TRANSACTION_KEYS_MAX / 4;
 
 interface HeldScript {
   readonly entry: PipelineEntry;
