@@ -116,6 +116,13 @@ export class Service {
     );
   }
 
+  /** The replicas that are certain to hold a session's acknowledged write. An atomic operation may reach only a majority, whatever W is. */
+  copiesPerWrite({ w }: ServiceSession): number {
+    const { placement } = this.#backend.executor.coordinator;
+    const replicas = Math.max(1, placement.owners(0).length);
+    return Math.min(w || quorumOf(placement.writeQuorum, replicas), majority(replicas));
+  }
+
   /** Runs `begin`, whose requests have already spent this much of their time waiting. */
   afterWait(waitedMs: number, begin: () => void): void {
     this.#backend.executor.coordinator.afterWait(waitedMs, begin);

@@ -130,7 +130,7 @@ t.test('help, without asking a node', async (t) => {
   const general = await run(OK, ['redis', '--help']);
   t.matchStrict(
     general.text,
-    /^Usage: kvcli redis [\s\S]*Redis commands:\n {2}ACL APPEND ASKING AUTH BITCOUNT BITFIELD BITOP /,
+    /^Usage: kvcli redis [\s\S]*Redis commands:\n {2}ACL APPEND ASKING AUTH BITCOUNT BITFIELD BITFIELD_RO BITOP /,
   );
   const one = await run(OK, ['redis', '--help', 'get']);
   t.equal(one.text, 'GET key\n    Returns the value of a key.\n');

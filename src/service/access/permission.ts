@@ -63,11 +63,9 @@ export const SHUTDOWN = permission('shutdown', 'admin', 'slow', 'dangerous');
 export const REPAIR = permission('quoral|repair', 'admin', 'slow', 'dangerous');
 export const CHANGE_CLUSTER = permission('quoral|change-cluster', 'admin', 'slow', 'dangerous');
 export const BACKUP = permission('quoral|backup', 'admin', 'slow', 'dangerous');
-/** Redis has this command, but Quoral offers the operation only in its other protocols. */
-const GET_FIELDS = permission('bitfield_ro', 'read', 'bitmap', 'fast');
 
 /** The permissions that are not Redis commands. */
-export const OWN_PERMISSIONS: readonly Permission[] = [REPAIR, BACKUP, RESTORE, CHANGE_CLUSTER, GET_FIELDS];
+export const OWN_PERMISSIONS: readonly Permission[] = [REPAIR, BACKUP, RESTORE, CHANGE_CLUSTER];
 
 export const CATEGORY_OF_GROUP: Readonly<Record<CollectionGroup, Category>> = {
   hash: 'hash',
@@ -128,7 +126,7 @@ export const OF_OPERATION: Readonly<
   getBit: permission('getbit', 'read', 'bitmap', 'fast'),
   countBits: permission('bitcount', 'read', 'bitmap', 'slow'),
   findBit: permission('bitpos', 'read', 'bitmap', 'slow'),
-  getFields: GET_FIELDS,
+  getFields: permission('bitfield_ro', 'read', 'bitmap', 'fast'),
   changeFields: permission('bitfield', 'write', 'bitmap', 'slow'),
   sequence: permission('exec', 'slow', 'transaction'),
 };

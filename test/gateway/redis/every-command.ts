@@ -15,7 +15,7 @@ export const HARMLESS = examples(`
   get k, mget k, strlen k, getrange k 0 1, substr k 0 1, getbit k 0, bitcount k, bitpos k 1, exists k, touch k, type k
   ttl k, pttl k, expiretime k, pexpiretime k, object encoding k, object help, memory usage k, memory help, xgroup help, xinfo help
   scan 0, keys *, randomkey, dbsize, watch k, multi, exec, discard, unwatch
-  ping, echo x, select 0, readonly, readwrite, asking, info, time
+  ping, echo x, select 0, readonly, readwrite, asking, info, time, wait 0 0, bitfield_ro k get u8 0
   client id, client getname, client setname x, client setinfo lib-name x, client info, client reply on
   client no-touch on, client help, latency help, slowlog help, config help
   acl cat, acl whoami, acl genpass, acl help

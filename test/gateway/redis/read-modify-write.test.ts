@@ -106,6 +106,8 @@ const TABLES: Readonly<Record<string, readonly Case[]>> = {
     ['BITFIELD f overflow sat set i8 0 -200 get i8 0', '[:0, :-128]'],
     ['BITFIELD f overflow sat set i8 0 -9223372036854775808 get i8 0', '[:-128, :-128]'],
     ['BITFIELD f', '[]'],
+    ['BITFIELD_RO f GET i8 0 INCRBY i8 0 1', '-ERR BITFIELD_RO only supports the GET subcommand'],
+    ['BITFIELD_RO f GET i8 0 GET u8 #1', '[:-128, :255]'],
     ['BITFIELD none GET u8 0', '[:0]'],
     ['EXISTS none', ':0'],
     ['BITFIELD f GET u64 0', BAD_FIELD],

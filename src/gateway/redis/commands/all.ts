@@ -24,6 +24,7 @@ import { SERVER_COMMANDS } from './server.js';
 import { SET_COMMANDS } from './set.js';
 import { STRING_COMMANDS } from './strings.js';
 import { TRANSACTION_COMMANDS } from './transactions.js';
+import { WAIT } from './wait.js';
 
 export const COMMANDS = compileCommands([
   ...SET_COMMANDS,
@@ -37,6 +38,7 @@ export const COMMANDS = compileCommands([
   ...COPY_COMMANDS,
   ...EXPIRE_COMMANDS,
   ...SCAN_COMMANDS,
+  WAIT,
   ...PUBSUB_COMMANDS,
   ...TRANSACTION_COMMANDS,
   ...SCRIPT_COMMANDS,

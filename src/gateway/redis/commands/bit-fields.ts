@@ -1,4 +1,4 @@
-/** BITFIELD: integers of arbitrary width within a value. */
+/** BITFIELD and BITFIELD_RO: integers of arbitrary width within a value. */
 
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import type { FieldNumbers, FieldOperation, Overflow } from '../../../ops/bit-fields.js';
@@ -7,7 +7,7 @@ import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt, parseInteger, wideIntegerAt } from '../arguments.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import type { Command } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
 import { BAD_OFFSET, BITS_MAX } from './bits.js';
 
 const BAD_TYPE =
@@ -30,14 +30,29 @@ export const BIT_FIELD_COMMANDS: readonly Command[] = [
     summary: 'Atomically gets, sets and increments integers of arbitrary width in a value.',
     since: '3.2.0',
     complexity: 'O(1) for each integer',
-    begin(context, args) {
-      const operations = parseFieldOperations(args);
-      if (typeof operations === 'string') return context.fail(operations);
-      const isRead = operations.every(({ kind }) => kind === 'get');
-      context.execute({ op: isRead ? 'getFields' : 'changeFields', fields: operations }, replyAll);
-    },
+    begin: bitField,
+  },
+  {
+    name: 'bitfield_ro',
+    syntax: 'key [get: GET encoding offset ...]',
+    categories: ['bitmap'],
+    flags: ['readonly', 'fast'],
+    group: 'string',
+    summary: 'Gets integers of arbitrary width from a value.',
+    since: '6.0.0',
+    complexity: 'O(1) for each integer',
+    begin: bitField,
   },
 ];
+
+function bitField(context: CommandContext, args: RequestArguments): void {
+  const fields = parseFieldOperations(args);
+  if (typeof fields === 'string') return context.fail(fields);
+  const isRead = fields.every(({ kind }) => kind === 'get');
+  if (!isRead && context.command.flags.includes('readonly'))
+    return context.fail('ERR BITFIELD_RO only supports the GET subcommand');
+  context.execute({ op: isRead ? 'getFields' : 'changeFields', fields }, replyAll);
+}
 
 /** Read access is enough if there are only GET and OVERFLOW subcommands. */
 function keyAccess(args: RequestArguments, keyIndex: number): KeyAccess {
