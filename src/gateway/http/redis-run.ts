@@ -25,6 +25,8 @@ export interface CommandArgs extends Iterable<Uint8Array> {
 const UNREAD_BYTES_MAX = 256 * 1024;
 /** Includes its conversion from JSON. */
 const ARGUMENT_STEPS = 100;
+/** A proxy may time out or repeat a request unnoticed, and the popped element would be lost. */
+const NO_WAITS = 'a command cannot wait over HTTP; use its non-blocking form, a Redis client or the library';
 
 /** No command starts before all have been taken from `commands`, which may throw. */
 export async function runRedis(context: HttpContext, commands: Iterable<CommandArgs>): Promise<RedisRun> {
@@ -86,6 +88,7 @@ export class RedisRun implements Connection {
   start(requests: Uint8Array, database: number): void {
     const session = this.#session;
     session.store.database = database;
+    session.waitRefusal = NO_WAITS;
     try {
       session.onData(requests);
       session.onEnd();

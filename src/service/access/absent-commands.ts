@@ -6,7 +6,7 @@
 const NAMES = `
   arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring
   arscan arseek arset bgrewriteaof bgsave client|caching
-  client|capa client|getredir client|import-source client|pause client|tracking client|trackinginfo client|unblock
+  client|capa client|getredir client|import-source client|pause client|tracking client|trackinginfo
   client|unpause clusterscan cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|cancelslotmigrations
   cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslot
   cluster|flushslots cluster|forget cluster|getslotmigrations cluster|meet cluster|migrateslots cluster|migration

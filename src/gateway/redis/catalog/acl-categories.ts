@@ -16,6 +16,7 @@ const OF_FLAG: Partial<Record<CommandFlag, readonly Category[]>> = {
   write: ['write'],
   admin: ['admin', 'dangerous'],
   pubsub: ['pubsub'],
+  blocking: ['blocking'],
   fast: ['fast'],
 };
 

@@ -19,6 +19,7 @@ export type CommandFlag =
   | 'readonly'
   | 'admin'
   | 'pubsub'
+  | 'blocking'
   | 'fast'
   | 'loading'
   | 'stale'

@@ -48,8 +48,8 @@ export function clientLine(client: Client, { nowMs, localAddress }: ClientContex
   return `${fields.map(([name, value]) => `${name}=${value}`).join(' ')}\n`;
 }
 
-function flagsOf({ isNoEvict, isNoTouch, transaction, subscriptions }: Client): string {
-  const flags = `${subscriptions?.isActive === true ? 'P' : ''}${transaction.isOpen ? 'x' : ''}${isNoEvict ? 'e' : ''}${isNoTouch ? 'T' : ''}`;
+function flagsOf({ isNoEvict, isNoTouch, transaction, subscriptions, waiting }: Client): string {
+  const flags = `${subscriptions?.isActive === true ? 'P' : ''}${transaction.isOpen ? 'x' : ''}${waiting ? 'b' : ''}${isNoEvict ? 'e' : ''}${isNoTouch ? 'T' : ''}`;
   return flags === '' ? 'N' : flags;
 }
 

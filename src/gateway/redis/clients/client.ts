@@ -20,6 +20,14 @@ const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
 /** The mode set by CLIENT REPLY. `skip` applies to the next command only. */
 export type ReplyMode = 'on' | 'off' | 'skip';
 
+/** Why a wait ends: CLIENT UNBLOCK with `timeout` or `error`, a node that is `closing` the connection, or a client that is `gone`. */
+export type UnblockMode = 'timeout' | 'error' | 'closing' | 'gone';
+
+export interface Waiting {
+  /** Unless the client is gone, it still gets an element that was already popped for it. */
+  unblock(mode: UnblockMode): void;
+}
+
 export type OutputOptions = Pick<ConnectionMemoryOptions, 'unsentBytesMax' | 'relay'>;
 
 export abstract class Client {
@@ -48,6 +56,10 @@ export abstract class Client {
   hasRequestedShutdown = false;
   /** Undefined until the connection first subscribes. */
   subscriptions: Subscriptions | undefined;
+  /** Set while a blocking command runs. */
+  waiting: Waiting | undefined;
+  /** Why its commands may not wait, if so. */
+  waitRefusal: string | undefined;
   lastCommand = 'NULL';
   lastCommandMs: number;
   /** Called when the connection has closed. */
@@ -77,7 +89,7 @@ export abstract class Client {
     this.lastCommandMs = this.connectedMs;
   }
 
-  /** Stops accepting requests, and closes the connection once those in flight are answered. */
+  /** Stops accepting requests, ends a wait, and closes the connection once those in flight are answered. */
   abstract closeAfterReplies(): void;
 
   /** Closes the connection immediately, dropping pending replies. */

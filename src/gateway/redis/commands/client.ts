@@ -1,4 +1,4 @@
-/** CLIENT: names, lists and closes connections. */
+/** CLIENT: names, lists, unblocks and closes connections. */
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt, userNameAt } from '../arguments.js';
 import type { CommandFlag } from '../catalog/command.js';
@@ -13,7 +13,7 @@ import {
   typeOfClient,
 } from '../clients/client-list.js';
 import { CLIENT_NAME_ERROR, fieldTextError, isFieldText } from '../clients/client-text.js';
-import { ReplyError, SYNTAX_ERROR } from '../errors.js';
+import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { OK, type Reply } from '../replies.js';
 import { containerCommand, helpCommand } from './container.js';
@@ -88,6 +88,14 @@ export const CLIENT_COMMANDS: readonly Command[] = [
         begin: kill,
       },
       {
+        name: 'unblock',
+        syntax: 'client-id:integer [timeout-error: TIMEOUT|ERROR]',
+        flags: ADMIN,
+        summary: 'Ends the wait of a connection to this node, as if it had timed out or with an error.',
+        since: '5.0.0',
+        begin: unblock,
+      },
+      {
         name: 'reply',
         syntax: '<on-off-skip: ON|OFF|SKIP>',
         isForbiddenInMulti: true,
@@ -122,6 +130,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
           'KILL <filter> <value> [<filter> <value> ...]',
           'Close matching connections. Filters: ID, TYPE, ADDR, LADDR, USER, MAXAGE, SKIPME (default: yes).',
         ],
+        ['UNBLOCK <id> [TIMEOUT|ERROR]', 'End the wait of a blocking command.'],
         ['REPLY (ON|OFF|SKIP)', 'Turn replies on or off, or skip the next reply.'],
         ['NO-EVICT (ON|OFF)', 'Set a flag in CLIENT LIST. It has no other effect.'],
         ['NO-TOUCH (ON|OFF)', 'Set a flag in CLIENT LIST. It has no other effect.'],
@@ -262,6 +271,21 @@ function killFilter(args: RequestArguments): KillFilter | string {
     }
   }
   return filter;
+}
+
+function unblock(context: CommandContext, args: RequestArguments): void {
+  if (args.count > 4)
+    return context.fail(
+      `ERR unknown subcommand or wrong number of arguments for '${args.text(1)}'. Try CLIENT HELP.`,
+    );
+  const mode = args.count === 3 ? 'timeout' : args.text(3).toLowerCase();
+  if (mode !== 'timeout' && mode !== 'error')
+    return context.fail('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
+  const id = integerAt(args, 2);
+  if (id === undefined) return context.fail(NOT_AN_INTEGER);
+  const waiting = context.host.clients.find(id)?.waiting;
+  waiting?.unblock(mode);
+  context.reply((reply) => reply.integer(waiting === undefined ? 0 : 1));
 }
 
 function replyMode(context: CommandContext, args: RequestArguments): void {

@@ -77,9 +77,10 @@ function accessToKey(definition: CollectionCommand): Command['keyAccess'] {
     );
 }
 
-function flagsOf({ access, grows, isFast, keys }: CollectionCommand): CommandFlag[] {
+function flagsOf({ access, grows, isFast, keys, wait }: CollectionCommand): CommandFlag[] {
   const flags: CommandFlag[] = [access === 'read' ? 'readonly' : 'write'];
   if (grows === true) flags.push('denyoom');
+  if (wait !== undefined) flags.push('blocking');
   if (isFast === true) flags.push('fast');
   if (keys?.countAt !== undefined || keys?.followsStreams) flags.push('movablekeys');
   return flags;
@@ -95,11 +96,12 @@ function runOnKey(definition: CollectionCommand, context: CommandContext, args: 
 }
 
 function runOnKeys(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {
+  const copies = Array.from({ length: args.count - 1 }, (_, i) => args.copy(1 + i));
+  if (definition.wait !== undefined && context.block(definition, copies)) return;
   const settings = {
     ...context.host.service.collections.settingsFor(definition),
     protocol: context.protocol,
   };
-  const copies = Array.from({ length: args.count - 1 }, (_, i) => args.copy(1 + i));
   const { keys, run } = collectionTransaction(definition, copies, settings);
   context.transact({
     keys,

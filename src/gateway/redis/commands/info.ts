@@ -105,7 +105,7 @@ function clientFields({ host, status }: InfoInput): Field[] {
   return [
     ['connected_clients', host.clients.count],
     ['maxclients', host.connectionLimit.max],
-    ['blocked_clients', 0],
+    ['blocked_clients', host.clients.all().filter(({ waiting }) => waiting !== undefined).length],
     ['tracking_clients', 0],
     ...flatten('connections', status.connections),
   ];

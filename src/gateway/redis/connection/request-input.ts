@@ -30,7 +30,8 @@ export class RequestInput implements PipelineInput {
   /** A request waits in the parser. */
   isWaiting = false;
   readonly #session: InputSession;
-  #unsentUnknownOutcomes = 0;
+  /** Indeterminate outcomes that are not sent yet, and a blocked command. */
+  #backlogReaders = 0;
   /** The requests that wait in the parser, as last reported to the memory account. */
   #parkedBytes = 0;
   /** The parser is delivering the requests that had to wait. */
@@ -94,16 +95,16 @@ export class RequestInput implements PipelineInput {
 
   /** Until {@link endBacklog}, the socket is read even while a request waits. */
   beginBacklog(): void {
-    this.#unsentUnknownOutcomes++;
+    this.#backlogReaders++;
+    if (this.#isReadingBacklog()) this.#resumeSocket();
   }
 
   endBacklog(): void {
-    this.#unsentUnknownOutcomes--;
+    this.#backlogReaders--;
   }
 
   /** Receives the requests that a paused socket has held up in the network. */
   receiveBacklog(onReceived: () => void): void {
-    if (this.#isReadingBacklog()) this.#resumeSocket();
     const awaitSilence = (intervals: number, offset: number): void => {
       this.#session.clock.setTimer(BACKLOG_INTERVAL_MS, () => {
         const isSilent = this.receivedOffset === offset && !this.#session.hasHeldInput();
@@ -116,7 +117,7 @@ export class RequestInput implements PipelineInput {
   }
 
   #isReadingBacklog(): boolean {
-    return this.#unsentUnknownOutcomes > 0 && this.parser.heldBytes < BACKLOG_BYTES_MAX;
+    return this.#backlogReaders > 0 && this.parser.heldBytes < BACKLOG_BYTES_MAX;
   }
 
   #resumeSocket(): void {

@@ -94,11 +94,13 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
 
   onEnd(): void {
     this.#input.hasEnded = true;
+    // A half-close cannot be told from a close, so an element sent now could be lost.
+    if (this.waiting !== undefined) this.#stopRequests('gone');
     this.#endIfDone();
   }
 
   onClose(): void {
-    this.faults.run(() => this.#stopRequests());
+    this.faults.run(() => this.#stopRequests('gone'));
     this.outbox.close();
     this.memory.close();
     this.host.clients.remove(this.id);
@@ -149,19 +151,20 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   }
 
   closeAfterReplies(): void {
-    this.#stopRequests();
+    this.#stopRequests('closing');
     if (this.#pipeline.replies.count === 0) this.#endConnection();
   }
 
   kill(): void {
-    this.faults.run(() => this.#stopRequests());
+    this.faults.run(() => this.#stopRequests('gone'));
     this.memory.close();
     this.outbox.close();
     this.connection.destroy();
   }
 
-  #stopRequests(): void {
+  #stopRequests(cause: 'closing' | 'gone'): void {
     this.#input.stop();
+    this.waiting?.unblock(cause);
     this.subscriptions?.clear();
   }
 
@@ -171,7 +174,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   checkStuck(): void {
     const reason = this.#stuckCheck.check(this.outbox, this.connection, {
       isReceivingRequest: this.#input.isReceivingRequest,
-      isIdle: this.#pipeline.replies.running === 0,
+      isIdle: this.#pipeline.replies.running === 0 || this.waiting !== undefined,
     });
     if (reason === undefined) return;
     this.host.log.warn('disconnected a Redis client', { from: this.connection.remote, reason });

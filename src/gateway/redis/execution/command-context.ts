@@ -5,6 +5,7 @@
  * its result it has no other effect, because it may begin several times.
  */
 
+import type { CollectionCommand } from '../../../ops/collections/command.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.js';
 import type { LogFields } from '../../../ports/log.js';
@@ -84,6 +85,8 @@ export interface KeyActions {
    * To fail without writing anything, `run` throws a ReplyError. The command must declare `needsView`.
    */
   transact(request: ViewRequest<Reply>): void;
+  /** Runs a command that waits. Returns false, and does nothing, in a transaction or if `args` ask for no wait. */
+  block(command: CollectionCommand, args: readonly Uint8Array[]): boolean;
 }
 
 export interface CommandContext extends KeyActions {

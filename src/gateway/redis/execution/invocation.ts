@@ -1,6 +1,7 @@
 /** Implements a command's context from two parts: a runner for its keys, and an exchange for its reply. */
 
 import { KvError } from '../../../base/errors.js';
+import type { CollectionCommand } from '../../../ops/collections/command.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { LogFields } from '../../../ports/log.js';
 import type { KeyRef } from '../../../ring/key-ref.js';
@@ -36,6 +37,8 @@ export interface Exchange {
   endReply(hasFailed: boolean): void;
   /** The command may or may not have taken effect. */
   onUnknownOutcome(sendError: () => void): void;
+  /** Absent where commands never wait. */
+  readonly block?: CommandContext['block'];
 }
 
 export class Invocation implements CommandContext {
@@ -138,6 +141,10 @@ export class Invocation implements CommandContext {
 
   transact(request: ViewRequest<Reply>): void {
     this.#runner.transact(this, request, this.#args);
+  }
+
+  block(command: CollectionCommand, args: readonly Uint8Array[]): boolean {
+    return this.#exchange.block?.(command, args) ?? false;
   }
 
   publish(message: Message): void {

@@ -1,5 +1,6 @@
 /** Where one request stands in its pipeline. Entries are pooled, so GET and SET allocate nothing here. */
 
+import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { KeyRef } from '../../../ring/key-ref.js';
 import type { Responder } from '../../../service/session.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
@@ -28,6 +29,7 @@ export interface BatchMember {
 export interface EntryOwner {
   readonly order: PipelineOrder<PipelineEntry>;
   readonly strictReads: StrictReads;
+  block(entry: PipelineEntry, command: CollectionCommand, args: readonly Uint8Array[]): boolean;
   beginReply(entry: PipelineEntry): ReplyWriter;
   endReply(entry: PipelineEntry, hasFailed: boolean): void;
   onUnknownOutcome(entry: PipelineEntry, sendError: () => void): void;
@@ -132,6 +134,10 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadLeader {
     this.retainKey();
     const key = this.key.copy();
     return (responder) => store.get(key, store.r, 0, responder, 0);
+  }
+
+  block(command: CollectionCommand, args: readonly Uint8Array[]): boolean {
+    return this.#owner.block(this, command, args);
   }
 
   beginReply(): ReplyWriter {

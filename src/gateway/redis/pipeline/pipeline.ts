@@ -2,6 +2,7 @@
 
 import type { KvError } from '../../../base/errors.js';
 import { keyLengthProblem } from '../../../base/limits.js';
+import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.js';
@@ -9,6 +10,7 @@ import { takesArguments } from '../catalog/command.js';
 import { ABORTED } from '../errors.js';
 import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.js';
 import { KeylessWork } from '../execution/keyless-work.js';
+import { BlockedCommand, type BlockedInput } from './blocked-command.js';
 import { recordCommand } from './command-timing.js';
 import { PipelineBatches } from './pipeline-batches.js';
 import { type EntryOwner, PipelineEntry } from './pipeline-entry.js';
@@ -29,13 +31,11 @@ export interface PipelineSession extends Session {
 }
 
 /** The source of the requests (`connection/request-input.ts`). */
-export interface PipelineInput {
+export interface PipelineInput extends BlockedInput {
   readonly parser: RequestParser;
   readonly receivedOffset: number;
   countMemory(): void;
-  beginBacklog(): void;
   receiveBacklog(onReceived: () => void): void;
-  endBacklog(): void;
 }
 
 export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
@@ -188,6 +188,13 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     if (this.#session.replyMode === 'skip') this.#session.replyMode = 'on';
     this.#session.lastCommandMs = entry.startMs;
     this.replies.push(entry);
+  }
+
+  block(entry: PipelineEntry, command: CollectionCommand, args: readonly Uint8Array[]): boolean {
+    const isStarted = new BlockedCommand(this.#session, this.#input).start(entry, command, args);
+    // The service counts the arguments of a waiter.
+    if (isStarted && entry.requestBytes > 0) this.#endLargeRequest(entry);
+    return isStarted;
   }
 
   beginReply(entry: PipelineEntry): ReplyWriter {

@@ -1,0 +1,77 @@
+/**
+ * The command with which a connection waits, such as BLPOP. It runs alone, so there is at most one.
+ *
+ * The socket is read meanwhile, because a close arrives behind the pipelined requests. A connection that the node closes gets no reply
+ * but an element: clients then reconnect and wait again, whereas an error or an early nil would reach the application.
+ */
+import { latin1 } from '../../../base/bytes.js';
+import { definite } from '../../../base/errors.js';
+import type { CollectionCommand } from '../../../ops/collections/command.js';
+import type { Blocked } from '../../../service/blocking/waiter.js';
+import type { UnblockMode, Waiting } from '../clients/client.js';
+import { errorTextOf } from '../errors.js';
+import type { Session } from '../execution/command-context.js';
+import { errorReply, type Reply } from '../replies.js';
+import type { PipelineEntry } from './pipeline-entry.js';
+
+const UNBLOCKED = definite('ABORTED', 'UNBLOCKED client unblocked via CLIENT UNBLOCK');
+const CLOSING = definite('CLOSED', 'the connection is closing');
+const NO_REPLY: Reply = () => {};
+
+export interface BlockedInput {
+  readonly isStopped: boolean;
+  readonly hasEnded: boolean;
+  beginBacklog(): void;
+  endBacklog(): void;
+}
+
+export class BlockedCommand implements Waiting {
+  readonly #session: Session;
+  readonly #input: BlockedInput;
+  #blocked: Blocked | undefined;
+  #isGone = false;
+
+  constructor(session: Session, input: BlockedInput) {
+    this.#session = session;
+    this.#input = input;
+  }
+
+  /** @returns false if these arguments never wait. @throws KvError */
+  start(entry: PipelineEntry, command: CollectionCommand, args: readonly Uint8Array[]): boolean {
+    const session = this.#session;
+    const cannotWait = session.waitRefusal !== undefined || this.#input.hasEnded;
+    if (cannotWait && command.wait!(args.map((arg) => latin1(arg))) !== undefined) {
+      if (session.waitRefusal !== undefined) throw definite('BAD_REQUEST', session.waitRefusal);
+      session.closeAfterReplies();
+      entry.invocation.reply(NO_REPLY);
+      return true;
+    }
+    this.#blocked = session.store.block(command, args, { protocol: session.protocol });
+    if (this.#blocked === undefined) return false;
+    session.waiting = this;
+    this.#input.beginBacklog();
+    this.#blocked.reply
+      .then(
+        (bytes) => this.#end(entry, this.#isGone ? NO_REPLY : (writer) => writer.raw(bytes)),
+        (error: unknown) => {
+          const text = error === UNBLOCKED ? UNBLOCKED.message : errorTextOf(error);
+          this.#end(entry, this.#input.isStopped ? NO_REPLY : errorReply(text));
+        },
+      )
+      .catch(session.faults.onFault);
+    return true;
+  }
+
+  unblock(mode: UnblockMode): void {
+    this.#isGone ||= mode === 'gone';
+    this.#blocked?.cancel(mode === 'error' ? UNBLOCKED : mode === 'closing' ? CLOSING : mode);
+  }
+
+  #end(entry: PipelineEntry, reply: Reply): void {
+    this.#session.waiting = undefined;
+    this.#input.endBacklog();
+    // The wait counts in neither the statistics nor the slow log.
+    entry.startMs = this.#session.clock.monotonicMs();
+    entry.invocation.reply(reply);
+  }
+}
