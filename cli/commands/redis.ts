@@ -1,10 +1,11 @@
 /**
  * `redis COMMAND [ARG...]`: sends one command to a node over the Redis protocol and prints the reply. Apart from following
- * a subscription, kvcli does not interpret the command; the node rejects unknown ones. Each command uses a new connection, so
+ * a subscription or a wait, kvcli does not interpret the command; the node rejects unknown ones. Each command uses a new connection, so
  * connection state does not carry over.
  */
 
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../src/base/limits.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
+import { waitArgumentOf } from '../../src/client/requests/blocking-command.js';
 import type { Reply } from '../../src/wire/resp/reply-reader.js';
 import { adviceOnAccess } from '../output/access-advice.js';
 import { type ErrorView, writeError } from '../output/error-view.js';
@@ -15,7 +16,7 @@ import { openSessionRedis } from '../redis/open.js';
 import { replyBytes, replyJson, replyText } from '../redis/reply-text.js';
 import { followSubscription, isSubscription } from '../redis/subscription.js';
 import { ABSENT, DONE, type ExitCode, FAILED, type Session, type Settings } from '../session.js';
-import { showBytes } from '../text/byte-encoding.js';
+import { losslessBytes, showBytes } from '../text/byte-encoding.js';
 import { UsageError } from '../usage-error.js';
 
 type ErrorReply = Extract<Reply, { bytes: Uint8Array }>;
@@ -111,7 +112,7 @@ async function sendCommand(
       const set = await connection.request(['QUORAL', 'LEVEL', String(r ?? 0), String(w ?? 0)], timeoutMs);
       if (set.type === 'error') return set;
     }
-    const reply = await connection.request(args, timeoutMs);
+    const reply = await connection.request(args, timeoutMs + waitMsOf(args));
     if (connection.hasExtra)
       session.output.note('kvcli: the node sent additional replies, which are not shown');
     return reply;
@@ -119,6 +120,12 @@ async function sendCommand(
     connection.close();
     await shown;
   }
+}
+
+function waitMsOf([name = '', ...args]: readonly string[]): number {
+  const wait = waitArgumentOf(name.toLowerCase(), args.map(losslessBytes));
+  // The node may reply late, while it settles a pop whose outcome is unknown.
+  return wait === undefined ? 0 : (wait.waitMs ?? Infinity) + REQUEST_TIMEOUT_MS_MAX;
 }
 
 function show({ output, settings }: Session, reply: Reply, isPlain: boolean): Promise<void> {

@@ -11,6 +11,8 @@ import { losslessBytes } from '../text/byte-encoding.js';
 import { errorOfReply } from './error-reply.js';
 
 const NEWLINE = Buffer.from('\r\n');
+/** A longer timer would fire at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export interface RedisOptions {
   readonly network: Network;
@@ -115,10 +117,10 @@ export class RedisConnection implements ConnectionHandler {
         if (!this.#isSubscriber || this.#pushes === 0)
           this.#fail(this.#error('TIMEOUT', this.#timeoutMessage(timeoutMs)));
       };
-      const timer = clock.setTimer(timeoutMs, onTime);
+      const timer = timeoutMs > TIMER_MS_MAX ? undefined : clock.setTimer(timeoutMs, onTime);
       signal.addEventListener('abort', onAbort);
       const end = () => {
-        clock.clearTimer(timer);
+        if (timer !== undefined) clock.clearTimer(timer);
         signal.removeEventListener('abort', onAbort);
         this.#pending = undefined;
       };

@@ -4,6 +4,8 @@ import type { BytesLike } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { Collection, VALUE_TYPES, type ValueType } from '../collections/collection.js';
 import { type CollectionJson, collectionFromJson } from '../collections/json.js';
+import type { Clock } from '../ports/clock.js';
+import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
 import type { Reply } from '../wire/resp/reply-reader.js';
 import { AtomicClient } from './atomic-client.js';
@@ -18,8 +20,11 @@ import {
   singly,
 } from './collections/element-scan.js';
 import { asBytes, asText, type Converter } from './collections/results.js';
+import type { Dispatcher } from './dispatcher.js';
+import type { ExpiryWarning } from './expiry-warning.js';
 import type { ReadOptions, SetCollectionOptions, SetOptions } from './options/options.js';
 import { expiryFields, setCollectionRequest } from './requests/atomic-requests.js';
+import { waitArgumentOf } from './requests/blocking-command.js';
 import {
   type Command,
   type CommandArgument,
@@ -32,10 +37,25 @@ import { limitsRequest, type StoreLimits } from './requests/store-limits.js';
 import { commitRequest } from './requests/transaction-requests.js';
 import type { AnyEntry } from './requests/typed-value.js';
 import type { ReplyReader } from './transport/request.js';
+import type { Settings } from './transport/settings.js';
+import { Waits } from './waits.js';
 
 const NONE = {};
 
 export class CollectionClient extends AtomicClient {
+  protected readonly waits: Waits;
+
+  protected constructor(
+    dispatcher: Dispatcher,
+    clock: Clock,
+    random: Random,
+    settings: Settings,
+    expiryWarning: ExpiryWarning,
+  ) {
+    super(dispatcher, clock, random, settings, expiryWarning);
+    this.waits = new Waits({ dispatcher, clock, random, mayRetry: settings.retries > 0 });
+  }
+
   /** The type of the key's value: `string`, `hash`, `set`, `zset` or `list`; null if the key is absent. */
   type(key: BytesLike, options: ReadOptions = NONE): Promise<ValueType | null> {
     return this.#getAny(key, options, readType, true);
@@ -111,6 +131,8 @@ export class CollectionClient extends AtomicClient {
 
   protected async runCommand<T>(build: () => Command, convert: Converter<T>): Promise<T> {
     const command = build();
+    const wait = waitArgumentOf(command.name, command.args);
+    if (wait !== undefined) return convert(await this.waits.run(command, wait));
     const request = commandRequest(command, this.targetOf('', command.options).timeoutMs);
     return convert(command.isEmpty ? EMPTY_REPLY : await this.runRequest<Reply>(() => request));
   }

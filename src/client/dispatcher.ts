@@ -3,7 +3,7 @@
  * retries or reports the error. `request.ts` lists the states.
  *
  * Invariants:
- * - Every request completes exactly once, no later than its deadline.
+ * - Every request completes exactly once, no later than its deadline. A BLOCK that has been sent has none (`waits.ts`).
  * - The in-flight limits are respected, and excess requests wait in FIFO order.
  * - A write is resent only if it definitely did not take effect, or if it has an id by which nodes deduplicate it.
  *
@@ -16,7 +16,7 @@ import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import { type Body, frameBody } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
-import { CHANGE, DONE, ERROR, RESULT, typeName } from '../wire/message-type.js';
+import { BLOCK, CHANGE, DONE, ERROR, RESULT, typeName, UNBLOCK } from '../wire/message-type.js';
 import { enterDatabase } from './requests/database.js';
 import { AbortWatch } from './timing/abort-watch.js';
 import { Alarm } from './timing/alarm.js';
@@ -72,7 +72,7 @@ export class Dispatcher implements NodeListener {
   readonly #waiting = new WaitQueue();
   readonly #alarm: Alarm;
   readonly #ids: RequestIds;
-  readonly #aborts = new AbortWatch<Request>((request) => this.#fail(request, abortedError(request)));
+  readonly #aborts = new AbortWatch<Request>((request) => this.#onAbort(request));
   #pool!: NodePool;
   #ring!: RingObserver;
   /** User operations in flight, and the total size of their keys and values. Background requests do not count. */
@@ -287,6 +287,7 @@ export class Dispatcher implements NodeListener {
     let idFields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
     if (hasId && this.#pool.routesByDistance(request)) idFields = { ...idFields, redirect: true };
     connection.inFlight++;
+    if (request.type === BLOCK) request.deadlineMs = Number.POSITIVE_INFINITY;
     writeRequest(connection.outbox, request, request.deadlineMs - nowMs, idFields);
     this.#wakeAt(request, nowMs + this.timeouts.silenceMs, nowMs);
   }
@@ -373,6 +374,8 @@ export class Dispatcher implements NodeListener {
   #onSilence(request: Request, nowMs: number): void {
     const connection = request.connection!;
     const { silenceMs, pingMs } = this.timeouts;
+    if (request.type === BLOCK)
+      return this.#wakeAt(request, connection.keepAlive(nowMs, 2 * silenceMs), nowMs);
     const silentSinceMs = Math.max(request.sentAtMs, connection.lastReceivedMs);
     if (nowMs < silentSinceMs + silenceMs) {
       this.#wakeAt(request, silentSinceMs + silenceMs, nowMs);
@@ -405,6 +408,12 @@ export class Dispatcher implements NodeListener {
   }
 
   // Completion.
+
+  #onAbort(request: Request): void {
+    if (request.type === BLOCK && request.state === 'sent')
+      request.connection!.outbox.begin(UNBLOCK, 0, request.id, 0, 0);
+    else this.#fail(request, abortedError(request));
+  }
 
   #succeed(request: Request, result: unknown): void {
     this.#release(request);

@@ -32,15 +32,37 @@ export type { Elements, ExpiryOptions } from './collections/arguments.js';
 export type { CommandArguments } from './collections/command-methods.js';
 export type { ElementScanOptions } from './collections/element-scan.js';
 export type { HashFields } from './collections/hash-methods.js';
-export type { ListDeleteOptions, ListEnd, ListEndOptions } from './collections/list-methods.js';
+export type {
+  ListDeleteOptions,
+  ListEnd,
+  ListEndOptions,
+  ListPopOptions,
+} from './collections/list-methods.js';
 export type {
   MemberScores,
   OrderOptions,
   ScoreRange,
   ScoreRangeOptions,
   SortedSetAddOptions,
+  SortedSetPopOptions,
 } from './collections/sorted-set-commands.js';
 export type { ScoredMember } from './collections/sorted-set-methods.js';
+export type {
+  StreamAddOptions,
+  StreamClaimOptions,
+  StreamConsumer,
+  StreamPageOptions,
+  StreamRangeOptions,
+  StreamReadOptions,
+  StreamTrimOptions,
+} from './collections/stream-commands.js';
+export type {
+  ClaimedEntries,
+  PendingEntry,
+  StreamBufferEntry,
+  StreamEntry,
+} from './collections/stream-results.js';
+export type { WaitOptions } from './collections/waiting.js';
 export type { KvClient } from './kv-client.js';
 export type { Election, Leader } from './leases/election.js';
 export type { Lease } from './leases/lease.js';

@@ -437,7 +437,7 @@ export class KvClient extends MessagingClient {
   }
 
   /**
-   * Ends all watches and renewals, rejects new operations with `CLOSED`, waits for pending operations to complete or time out, and
+   * Ends all watches, waits and renewals, rejects new operations with `CLOSED`, waits for pending operations to complete or time out, and
    * closes all connections. Idempotent; never rejects.
    */
   close(): Promise<void> {
@@ -446,7 +446,10 @@ export class KvClient extends MessagingClient {
     this.#transfers.close();
     this.watches.close();
     this.subscriptions.close();
-    this.#closing ??= new Promise<void>((resolve) => this.#dispatcher.drain(resolve)).then(() => {
+    this.#closing ??= Promise.all([
+      this.waits.close(),
+      new Promise<void>((resolve) => this.#dispatcher.drain(resolve)),
+    ]).then(() => {
       this.#dispatcher.stop();
       this.#pool.close(definite('CLOSED', 'the client is closed'));
     });

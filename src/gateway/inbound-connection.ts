@@ -37,6 +37,7 @@ const WHITESPACE = new Set([0x09, 0x0a, 0x0d]);
 const UNKNOWN_PROTOCOL = 'this port accepts only the Quoral and Redis protocols, without TLS';
 /** Matches Redis's error text. */
 const TOO_MANY_CLIENTS = 'max number of clients reached';
+const CUT_OFF = definite('QUORUM_UNAVAILABLE', 'this node is cut off from its peers; wait on another');
 
 export interface InboundOptions {
   readonly flusher: Flusher;
@@ -238,6 +239,11 @@ export class InboundConnection implements ConnectionHandler {
       else if (this.#frames === undefined) this.#isRefused = true;
       else if (this.#isClient()) this.#client!.finish();
     });
+  }
+
+  /** This node would not see a push, so the library should wait on another. */
+  onCutOff(): void {
+    this.#guard(() => this.#client?.waits.endAll(CUT_OFF));
   }
 
   /** Flushes pending output, then closes the connection. */

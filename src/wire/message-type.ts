@@ -38,6 +38,8 @@ export const EVAL = 0x32;
 export const POST = 0x33;
 export const SUBSCRIBE = 0x34;
 export const PARTS = 0x35;
+export const BLOCK = 0x36;
+export const UNBLOCK = 0x37;
 
 // Replies to clients. RESULT is also the reply to a peer RPC.
 export const VALUE = 0x20;
@@ -151,6 +153,8 @@ const NAMES: Record<number, string> = {
   [POST]: 'POST',
   [SUBSCRIBE]: 'SUBSCRIBE',
   [PARTS]: 'PARTS',
+  [BLOCK]: 'BLOCK',
+  [UNBLOCK]: 'UNBLOCK',
   [MESSAGE]: 'MESSAGE',
   [FORM]: 'FORM',
   [FREEZE]: 'FREEZE',

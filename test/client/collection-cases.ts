@@ -145,6 +145,12 @@ export const CASES: readonly Case[] = [
   text((c) => c.listPop('l'), 'c', list('aba')),
   buffer((c) => c.listPopBuffer('l', LEFT), A, list('bac')),
   texts((c) => c.listPopMany('l', 2), ['c', 'a'], list('ab')),
+  returning<[string, string] | null>()((c) => c.listPopAny(['none', 'l']), ['l', 'c'], list('aba')),
+  returning<[Uint8Array, Uint8Array] | null>()(
+    (c) => c.listPopAnyBuffer(['l'], LEFT),
+    [bytes('l'), A],
+    list('bac'),
+  ),
   texts((c) => c.listPopMany('none', 2), []),
   buffers((c) => c.listPopManyBuffers('l', 2, LEFT), [A, B], list('ac')),
   text((c) => c.listMove('l', 'l', 'left', 'right'), 'a', list('baca')),
@@ -180,6 +186,8 @@ export function mistypedCalls(kv: KvClient, tx: Transaction): unknown[] {
     kv.setDelete('s', 'a', { ttlMs: 1 }),
     // @ts-expect-error A write has no read quorum.
     kv.setPop('s', { r: 1 }),
+    // @ts-expect-error A transaction cannot wait.
+    tx.listPop('l', { waitMs: 1 }),
     // @ts-expect-error Only the whole transaction has a timeout.
     tx.setLength('s', { timeoutMs: 1 }),
   ];

@@ -1,4 +1,4 @@
-/** Every method on collections against real nodes, alone and in a transaction. */
+/** Every method on collections against real nodes, alone and in a transaction. `client/streams.test.ts` has those on streams. */
 import t from 'tap';
 import { CollectionMethods } from '../../src/client/collections/collection-methods.js';
 import type { CollectionJson } from '../../src/client/index.js';
@@ -14,7 +14,7 @@ function methodsOf(prototype: object): string[] {
 t.test('every method has a case', async (t) => {
   const called = CASES.map(({ call }) => /c\.(\w+)/.exec(String(call))![1]);
   const names = methodsOf(CollectionMethods.prototype).filter(
-    (name) => !['constructor', 'call'].includes(name),
+    (name) => !['constructor', 'call'].includes(name) && !name.startsWith('stream'),
   );
   t.strictSame([...new Set(called)].sort(), names.sort());
 });

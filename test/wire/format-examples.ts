@@ -312,6 +312,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     operations: [{ key: text('n'), op: 'increment' }],
   }),
   COMMAND: map(type.COMMAND, { command: 'sinter', args: [text('a'), text('b')] }),
+  BLOCK: map(type.BLOCK, { command: 'blpop', args: [text('a'), text('0')] }),
+  UNBLOCK: (outbox) => void outbox.begin(type.UNBLOCK, 0, ID, 0, 0),
   'RESULT (to COMMAND)': map(type.RESULT, { reply: text('~0\r\n') }),
   'RESULT (to TRANSACT)': map(type.RESULT, { results: [{ value: '12' }] }),
   VALUE: (outbox) => writeValue(outbox, ID, RECORD, 0, RECORD.length, false),

@@ -62,6 +62,8 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   TRANSACT: 0x1d,
   COMMAND: 0x30,
   PARTS: 0x35,
+  BLOCK: 0x36,
+  UNBLOCK: 0x37,
   VALUE: 0x20,
   ABSENT: 0x21,
   DONE: 0x22,

@@ -1,11 +1,11 @@
-/** The methods of all four types of collection. */
-import { ListMethods } from './list-methods.js';
+/** The methods of all types of collection. */
+import { StreamMethods } from './stream-methods.js';
 
 /**
- * An absent key counts as an empty collection, and a collection that becomes empty is deleted. A key of another type fails
- * with `WRONG_TYPE`.
+ * An absent key counts as an empty collection, and a collection that becomes empty is deleted, except a stream. A key of
+ * another type fails with `WRONG_TYPE`.
  */
-export abstract class CollectionMethods<Read extends object, Write extends object> extends ListMethods<
+export abstract class CollectionMethods<Read extends object, Write extends object> extends StreamMethods<
   Read,
   Write
 > {}

@@ -27,7 +27,8 @@ export type CommandArguments<Options = ReadOptions> =
 
 export abstract class CommandMethods<Read extends object> {
   /**
-   * Runs any of Redis's non-blocking commands on hashes, sets, sorted sets and lists. The last argument may be options.
+   * Runs any of Redis's commands on hashes, sets, sorted sets, lists and streams. The last argument may be options. A blocking
+   * command waits as with `waitMs`, except in a transaction.
    *
    * `await kv.command('ZUNIONSTORE', 'total', 2, 'monday', 'tuesday')`
    *

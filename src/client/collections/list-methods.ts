@@ -14,6 +14,7 @@ import {
 } from './arguments.js';
 import { arrayOf, asBoolean, asBytes, asNothing, asNumber, asText, orNull } from './results.js';
 import { SortedSetMethods } from './sorted-set-methods.js';
+import { keyAndFirst, multiPop, orBlocking, popped, timeoutOf, WAIT, type WaitOptions } from './waiting.js';
 
 export type ListEnd = 'left' | 'right';
 
@@ -22,12 +23,15 @@ export interface ListEndOptions {
   readonly end?: ListEnd | undefined;
 }
 
+export interface ListPopOptions extends ListEndOptions, WaitOptions {}
+
 export interface ListDeleteOptions {
   /** Delete at most this many matches, from the left end on. Default: all. */
   readonly limit?: number | undefined;
 }
 
 const END = ['end'];
+const POP = [...END, ...WAIT];
 const PUSH = [...END, ...EXPIRY];
 
 export abstract class ListMethods<Read extends object, Write extends object> extends SortedSetMethods<
@@ -47,23 +51,63 @@ export abstract class ListMethods<Read extends object, Write extends object> ext
   }
 
   /** Removes and returns the element at an end of a list; null if the key is absent. */
-  listPop(key: BytesLike, options?: Write & ListEndOptions): Promise<string | null> {
-    return this.call(() => on(atEnd('pop', options), key), orNull(asText), options, END);
+  listPop(key: BytesLike, options?: Write & ListPopOptions): Promise<string | null> {
+    return this.call(
+      () => orBlocking(on(atEnd('pop', options), key), options),
+      popped(orNull(asText), options),
+      options,
+      POP,
+    );
   }
 
   /** Like {@link listPop}, but returns bytes. */
-  listPopBuffer(key: BytesLike, options?: Write & ListEndOptions): Promise<Uint8Array | null> {
-    return this.call(() => on(atEnd('pop', options), key), orNull(asBytes), options, END);
+  listPopBuffer(key: BytesLike, options?: Write & ListPopOptions): Promise<Uint8Array | null> {
+    return this.call(
+      () => orBlocking(on(atEnd('pop', options), key), options),
+      popped(orNull(asBytes), options),
+      options,
+      POP,
+    );
   }
 
   /** Removes and returns up to `count` elements from an end of a list, the outermost first. */
-  listPopMany(key: BytesLike, count: number, options?: Write & ListEndOptions): Promise<string[]> {
-    return this.call(() => on(atEnd('pop', options), key, countOf(count)), arrayOf(asText), options, END);
+  listPopMany(key: BytesLike, count: number, options?: Write & ListPopOptions): Promise<string[]> {
+    return this.call(
+      () => popManyCommand(key, count, options),
+      popped(arrayOf(asText), options),
+      options,
+      POP,
+    );
   }
 
   /** Like {@link listPopMany}, but returns bytes. */
-  listPopManyBuffers(key: BytesLike, count: number, options?: Write & ListEndOptions): Promise<Uint8Array[]> {
-    return this.call(() => on(atEnd('pop', options), key, countOf(count)), arrayOf(asBytes), options, END);
+  listPopManyBuffers(key: BytesLike, count: number, options?: Write & ListPopOptions): Promise<Uint8Array[]> {
+    return this.call(
+      () => popManyCommand(key, count, options),
+      popped(arrayOf(asBytes), options),
+      options,
+      POP,
+    );
+  }
+
+  /**
+   * Pops an element from the first of the lists that has one; null if none does.
+   *
+   * `await kv.listPopAny(['urgent', 'normal'], { end: 'left', waitMs: 5000 })`
+   */
+  listPopAny(
+    keys: Iterable<BytesLike>,
+    options?: Write & ListPopOptions,
+  ): Promise<[key: string, element: string] | null> {
+    return this.call(() => popAnyCommand(keys, 1, options), keyAndFirst(asText, asText), options, POP);
+  }
+
+  /** Like {@link listPopAny}, but returns bytes. */
+  listPopAnyBuffer(
+    keys: Iterable<BytesLike>,
+    options?: Write & ListPopOptions,
+  ): Promise<[key: Uint8Array, element: Uint8Array] | null> {
+    return this.call(() => popAnyCommand(keys, 1, options), keyAndFirst(asBytes, asBytes), options, POP);
   }
 
   /**
@@ -76,12 +120,13 @@ export abstract class ListMethods<Read extends object, Write extends object> ext
     destination: BytesLike,
     from: ListEnd,
     to: ListEnd,
-    options?: Write,
+    options?: Write & WaitOptions,
   ): Promise<string | null> {
     return this.call(
-      () => on('lmove', source, keyBytes(destination), endOf(from), endOf(to)),
+      () => orBlocking(on('lmove', source, keyBytes(destination), endOf(from), endOf(to)), options),
       orNull(asText),
       options,
+      WAIT,
     );
   }
 
@@ -91,12 +136,13 @@ export abstract class ListMethods<Read extends object, Write extends object> ext
     destination: BytesLike,
     from: ListEnd,
     to: ListEnd,
-    options?: Write,
+    options?: Write & WaitOptions,
   ): Promise<Uint8Array | null> {
     return this.call(
-      () => on('lmove', source, keyBytes(destination), endOf(from), endOf(to)),
+      () => orBlocking(on('lmove', source, keyBytes(destination), endOf(from), endOf(to)), options),
       orNull(asBytes),
       options,
+      WAIT,
     );
   }
 
@@ -167,6 +213,15 @@ function endOf(end: ListEnd): ListEnd {
 
 function atEnd(verb: 'push' | 'pop', options?: ListEndOptions): string {
   return endOf(options?.end ?? 'right') === 'left' ? `l${verb}` : `r${verb}`;
+}
+
+function popManyCommand(key: BytesLike, count: number, options?: ListPopOptions): GivenCommand {
+  if (timeoutOf(options) !== undefined) return popAnyCommand([key], count, options);
+  return on(atEnd('pop', options), key, countOf(count));
+}
+
+function popAnyCommand(keys: Iterable<BytesLike>, count: number, options?: ListPopOptions): GivenCommand {
+  return multiPop('lmpop', { keys, side: endOf(options?.end ?? 'right'), count }, options);
 }
 
 function pushCommand(key: BytesLike, elements: Elements, options?: ListEndOptions): GivenCommand {

@@ -25,3 +25,8 @@ export function arrayOf<T>(convert: Converter<T>): Converter<T[]> {
 export function firstOf<T>(convert: Converter<T>): Converter<T | null> {
   return (reply) => arrayOf(convert)(reply)[0] ?? null;
 }
+
+/** Nil if there is no such item. */
+export function itemAt(reply: Reply, index: number): Reply {
+  return ('items' in reply ? reply.items[index] : undefined) ?? { type: 'nil' };
+}

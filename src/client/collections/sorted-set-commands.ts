@@ -14,6 +14,7 @@ import {
   type Pairs,
   pairsOf,
 } from './arguments.js';
+import { multiPop, timeoutOf, WAIT, type WaitOptions } from './waiting.js';
 
 /** Members and their scores: an object, a Map, or an array of pairs. */
 export type MemberScores = Pairs<CommandArgument, number>;
@@ -31,6 +32,8 @@ export interface OrderOptions {
   readonly reverse?: boolean | undefined;
 }
 
+export interface SortedSetPopOptions extends OrderOptions, WaitOptions {}
+
 export interface ScoreRangeOptions extends OrderOptions {
   /** Skip this many members. Default: 0. */
   readonly offset?: number | undefined;
@@ -40,6 +43,7 @@ export interface ScoreRangeOptions extends OrderOptions {
 
 export const ADD = ['if', ...EXPIRY];
 export const ORDER = ['reverse'];
+export const POP = [...ORDER, ...WAIT];
 export const SCORE_RANGE = [...ORDER, 'offset', 'limit'];
 
 export function isReverse(options?: OrderOptions): boolean {
@@ -59,7 +63,9 @@ export function addCommand(
   return onEach('zadd', key, items, flags);
 }
 
-export function popCommand(key: BytesLike, count: number, options?: OrderOptions): GivenCommand {
+export function popCommand(key: BytesLike, count: number, options?: SortedSetPopOptions): GivenCommand {
+  if (timeoutOf(options) !== undefined)
+    return multiPop('zmpop', { keys: [key], side: isReverse(options) ? 'MAX' : 'MIN', count }, options);
   return on(isReverse(options) ? 'zpopmax' : 'zpopmin', key, countOf(count));
 }
 

@@ -22,14 +22,17 @@ import {
   type MemberScores,
   ORDER,
   type OrderOptions,
+  POP,
   popCommand,
   rankRangeCommand,
   SCORE_RANGE,
   type ScoreRange,
   type ScoreRangeOptions,
   type SortedSetAddOptions,
+  type SortedSetPopOptions,
   scoreRangeCommand,
 } from './sorted-set-commands.js';
+import { popped } from './waiting.js';
 
 export type ScoredMember<Member = string> = [member: Member, score: number];
 
@@ -190,29 +193,48 @@ export abstract class SortedSetMethods<Read extends object, Write extends object
   }
 
   /** Removes and returns the member with the lowest score; null if the key is absent. */
-  sortedSetPop(key: BytesLike, options?: Write & OrderOptions): Promise<ScoredMember | null> {
-    return this.call(() => popCommand(key, 1, options), firstOf(asScoredText), options, ORDER);
+  sortedSetPop(key: BytesLike, options?: Write & SortedSetPopOptions): Promise<ScoredMember | null> {
+    return this.call(() => popCommand(key, 1, options), popped(firstOf(asScoredText), options), options, POP);
   }
 
   /** Like {@link sortedSetPop}, but returns bytes. */
   sortedSetPopBuffer(
     key: BytesLike,
-    options?: Write & OrderOptions,
+    options?: Write & SortedSetPopOptions,
   ): Promise<ScoredMember<Uint8Array> | null> {
-    return this.call(() => popCommand(key, 1, options), firstOf(asScoredBytes), options, ORDER);
+    return this.call(
+      () => popCommand(key, 1, options),
+      popped(firstOf(asScoredBytes), options),
+      options,
+      POP,
+    );
   }
 
   /** Removes and returns up to `count` members, from the lowest score on. */
-  sortedSetPopMany(key: BytesLike, count: number, options?: Write & OrderOptions): Promise<ScoredMember[]> {
-    return this.call(() => popCommand(key, count, options), arrayOf(asScoredText), options, ORDER);
+  sortedSetPopMany(
+    key: BytesLike,
+    count: number,
+    options?: Write & SortedSetPopOptions,
+  ): Promise<ScoredMember[]> {
+    return this.call(
+      () => popCommand(key, count, options),
+      popped(arrayOf(asScoredText), options),
+      options,
+      POP,
+    );
   }
 
   /** Like {@link sortedSetPopMany}, but returns bytes. */
   sortedSetPopManyBuffers(
     key: BytesLike,
     count: number,
-    options?: Write & OrderOptions,
+    options?: Write & SortedSetPopOptions,
   ): Promise<ScoredMember<Uint8Array>[]> {
-    return this.call(() => popCommand(key, count, options), arrayOf(asScoredBytes), options, ORDER);
+    return this.call(
+      () => popCommand(key, count, options),
+      popped(arrayOf(asScoredBytes), options),
+      options,
+      POP,
+    );
   }
 }

@@ -10,10 +10,11 @@ import { type Preview, replyCrcOf } from '../../wire/transaction-messages.js';
 import { keysOfStep, type Step } from '../requests/transaction-requests.js';
 import { showKey } from '../transport/errors.js';
 import { knownCode } from '../transport/retry.js';
+import { generatesId, withIdOf } from './entry-ids.js';
 
 export interface LoggedStep {
   readonly position: number;
-  readonly step: Step;
+  step: Step;
   /** In Latin-1. */
   readonly keys: readonly string[];
   /** Of a write that was awaited. The same versions can give another reply, if an expiry from an earlier step has passed. */
@@ -53,18 +54,28 @@ export class StepLog {
     return result;
   }
 
-  async #previewNext(): Promise<Results> {
+  #previewNext(): Promise<Results> {
     const { wanted } = this.#next!;
     this.#next = undefined;
+    return this.#resultsOf(wanted);
+  }
+
+  async #resultsOf(wanted: ReadonlySet<LoggedStep>): Promise<Results> {
     const needed = this.#withDependencies(wanted);
+    const unfixed = new Set(needed.filter(({ step }) => generatesId(step)));
     const { results, error } = await this.#preview(
-      needed.map((each) => (wanted.has(each) ? each.step : quietly(each))),
+      needed.map((each) => (wanted.has(each) || unfixed.has(each) ? each.step : quietly(each))),
     );
-    if (error === undefined) return new Map(needed.map((each, i) => [each, results[i]!]));
-    throw definite(
-      knownCode(error[0]),
-      `${error[1]} [${showStep(needed[results.length]!.step)} in the transaction]`,
-    );
+    // A concurrent preview has fixed other ids.
+    if ([...unfixed].some(({ step }) => !generatesId(step))) return this.#resultsOf(wanted);
+    if (error !== undefined)
+      throw definite(
+        knownCode(error[0]),
+        `${error[1]} [${showStep(needed[results.length]!.step)} in the transaction]`,
+      );
+    const byStep = new Map(needed.map((each, i) => [each, results[i]!]));
+    for (const each of unfixed) each.step = withIdOf(each.step, byStep.get(each)!);
+    return byStep;
   }
 
   /** A step depends on the earlier writes that share a key with it, and so on. */

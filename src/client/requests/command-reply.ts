@@ -3,9 +3,15 @@ import type { Reply } from '../../wire/resp/reply-reader.js';
 
 /**
  * The result of `command`. An integer is a number, or a bigint if it is not a safe integer. A score is a number, a missing
- * element is null, and the fields of HGETALL are an object.
+ * element is null, and a map, such as the fields of HGETALL, is an object.
  */
-export type CommandReply = string | number | bigint | null | CommandReply[] | { [field: string]: string };
+export type CommandReply =
+  | string
+  | number
+  | bigint
+  | null
+  | CommandReply[]
+  | { [field: string]: CommandReply };
 
 /** The result of `commandBuffer`: elements are bytes, and the fields of HGETALL are `[field, value]` pairs. `'OK'` stays text. */
 export type CommandBufferReply = Uint8Array | string | number | bigint | null | CommandBufferReply[];

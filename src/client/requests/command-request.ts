@@ -1,14 +1,14 @@
 /**
  * Builds the request for a command on collections. A write to one key is a CHANGE, whose request id makes it safe to
- * retry. Any other command is a COMMAND, which has no id.
+ * retry. Any other command is a COMMAND, or a BLOCK if it waits. Neither has an id.
  */
-import { type BytesLike, toBytes } from '../../base/bytes.js';
+import { type BytesLike, latin1, toBytes } from '../../base/bytes.js';
 import { userKey } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { keyIndexesIn } from '../../collections/key-positions.js';
 import { type Body, bytesField } from '../../wire/body.js';
-import { CHANGE, COMMAND } from '../../wire/message-type.js';
+import { BLOCK, CHANGE, COMMAND } from '../../wire/message-type.js';
 import { type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
 import { COMMAND_STEPS_FEATURE } from '../../wire/transaction-messages.js';
 import { checkNames } from '../options/option-names.js';
@@ -52,6 +52,7 @@ const EXPIRING_COMMANDS = {
 const ARGUMENTS_MAX = 1_000_000;
 /** An upper bound on the encoded size of an argument without its bytes, including the prefix of a database. */
 const ARGUMENT_OVERHEAD_BYTES = 14;
+const SUBCOMMAND_BYTES_MAX = 32;
 const ONE_KEY = { last: 1 };
 
 /** @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
@@ -61,7 +62,8 @@ export function checkCommand(given: GivenCommand, options: object, ownOptions?: 
       'BAD_REQUEST',
       `the name of a command must be one word, as in command('ZADD', key, 1, 'a')`,
     );
-  const name = given.name.toLowerCase();
+  if (given.args.length > ARGUMENTS_MAX) throw tooLarge(`${given.args.length} arguments`, ARGUMENTS_MAX);
+  const [name, args] = withSubcommand(given.name.toLowerCase(), given.args.map(argumentBytes));
   const [isRead, isEmpty] = [READ_COMMANDS.has(name), given.isEmpty === true];
   checkNames(options, isRead ? 'get' : 'add', ownOptions);
   const expiry = ownOptions?.includes('ttlMs') ? expiryFields(options) : undefined;
@@ -70,10 +72,14 @@ export function checkCommand(given: GivenCommand, options: object, ownOptions?: 
       'BAD_REQUEST',
       'a write with an expiry needs at least one element; use expire to set only the expiry',
     );
-  if (given.args.length > ARGUMENTS_MAX) throw tooLarge(`${given.args.length} arguments`, ARGUMENTS_MAX);
-  const args = given.args.map(argumentBytes);
   const keys = commandKeyIndexes(name, args).map((i) => keyBytes(args[i]!));
   return { name, args, keys, isRead, isEmpty, options, expiry };
+}
+
+/** Nodes know `XGROUP CREATE` as one command, `xgroup|create`, whose first argument is its key. */
+function withSubcommand(name: string, args: Uint8Array[]): [string, Uint8Array[]] {
+  if ((name !== 'xgroup' && name !== 'xinfo') || args.length === 0) return [name, args];
+  return [`${name}|${latin1(args[0]!.subarray(0, SUBCOMMAND_BYTES_MAX)).toLowerCase()}`, args.slice(1)];
 }
 
 /** Undefined for a command that can have several keys, or that lacks its key. */
@@ -104,6 +110,24 @@ export function commandRequest(checked: Command, timeoutMs: number): Request {
     request.feature = expiry && EXPIRING_COMMANDS;
   }
   request.bodyBytes = bodyBytes;
+  return request;
+}
+
+/** One attempt of a command that waits. `timeoutMs` bounds only the time until it is sent. */
+export function blockRequest(
+  { name: command, args, keys: [key], isRead, options }: Command,
+  timeoutMs: number,
+): Request {
+  const fields = { type: BLOCK, ...(key && { key }), body: { command, args } };
+  const request = bodyRequest(
+    { ...fields, readReply: (frame) => replyIn(readResult(frame), command) },
+    options,
+    timeoutMs,
+  );
+  request.bodyBytes = requestSizeOf(args);
+  request.isReadOnly = isRead;
+  request.isSingleAttempt = true;
+  request.background = true;
   return request;
 }
 
@@ -152,10 +176,16 @@ export function replyIn(body: Body | undefined, command: string): Reply | undefi
   } catch {
     return undefined; // The dispatcher reports it, and closes the connection.
   }
-  // A command that pops from one of several keys begins its reply with that key.
-  if (reply?.type !== 'array' || SEVERAL_KEYS.get(command)?.use !== 'pop') return reply;
+  return reply && withUserKeys(reply, command);
+}
+
+/** A pop from one of several keys begins its reply with that key, and a read of streams is a map by key. */
+function withUserKeys(reply: Reply, command: string): Reply | undefined {
+  const asUserKey = (key: Reply): Reply =>
+    key.type === 'string' ? { ...key, bytes: userKey(key.bytes) } : key;
+  if ('pairs' in reply && command.startsWith('xread'))
+    return { ...reply, pairs: reply.pairs.map(([key, entries]) => [asUserKey(key), entries]) };
+  if (reply.type !== 'array' || SEVERAL_KEYS.get(command)?.use !== 'pop') return reply;
   const [key, ...rest] = reply.items;
-  return key?.type === 'string'
-    ? { ...reply, items: [{ ...key, bytes: userKey(key.bytes) }, ...rest] }
-    : undefined;
+  return key?.type === 'string' ? { ...reply, items: [asUserKey(key), ...rest] } : undefined;
 }

@@ -8,6 +8,7 @@ import type { KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
 import type { ListBody } from '../../wire/list-messages.js';
 import {
+  BLOCK,
   CHANGE,
   COMMAND,
   DELETE,
@@ -48,6 +49,7 @@ export function enterDatabase(request: Request, db: number): KvError | undefined
       if (request.key.length > 0) request.key = storedKey(db, request.key);
       return undefined;
     case COMMAND:
+    case BLOCK:
       return enterBody(request, db, storedCommand);
     case SCAN:
       return enterScan(request, db);

@@ -3,6 +3,7 @@ import { showStoredKey } from '../../base/databases.js';
 import { definite, indefinite, KvError, messageOf } from '../../base/errors.js';
 import { type Body, stringField } from '../../wire/body.js';
 import {
+  BLOCK,
   CHANGE,
   COMMAND,
   EVAL,
@@ -51,7 +52,7 @@ export function showRequest(request: Request): string {
   if (request.type === RING) return 'cluster discovery';
   if (request.type === POST) return `PUBLISH ${showUserKey(request.body!.channel as Uint8Array)}`;
   const { command, op } = request.body ?? {};
-  const hasName = request.type === CHANGE || request.type === COMMAND;
+  const hasName = [CHANGE, COMMAND, BLOCK].includes(request.type);
   const name = hasName ? String(command ?? op).toUpperCase() : typeName(request.type);
   return request.key.length === 0 ? name : `${name} ${showKey(request.key)}`;
 }
@@ -69,6 +70,7 @@ export function replyError(body: Body | undefined, request: Request, node: strin
 /** What a node lacks, if its error shows that it is older than this library. */
 function missingFeature({ type, body }: Request, { code, message }: KvError): string | undefined {
   if (type === PARTS && code === 'UNKNOWN_TYPE') return 'large collections';
+  if (type === BLOCK && code === 'UNKNOWN_TYPE') return 'commands that wait';
   if (type === LIST && code === 'UNKNOWN_TYPE') return 'ordered listings';
   if (type === TRANSACT && code === 'UNKNOWN_TYPE') return 'transactions';
   if (type === EVAL && code === 'UNKNOWN_TYPE') return 'scripts for this library';
@@ -147,7 +149,7 @@ export function closedError(request: Request): KvError {
 }
 
 /** Makes the last attempt's error indeterminate if an earlier attempt may have taken effect. */
-export function withEarlierDoubt(request: Request, error: KvError): KvError {
+export function withEarlierDoubt(request: Pick<Request, 'isInDoubt'>, error: KvError): KvError {
   if (!request.isInDoubt || !error.definite) return error;
   const message = `${error.message}; an earlier attempt may have taken effect`;
   return new KvError(error.code, message, { definite: false, cause: error });
@@ -161,7 +163,8 @@ function hadNoEffect(request: Request): boolean {
 function indeterminateSuffix(request: Request): string {
   if (request.isRead) return '';
   // Reading the key cannot reveal whether an atomic operation, such as one increment among many, was applied.
-  const canBeRead = request.key.length > 0 && ![CHANGE, TRANSACT, COMMAND, EVAL].includes(request.type);
+  const canBeRead =
+    request.key.length > 0 && ![CHANGE, TRANSACT, COMMAND, BLOCK, EVAL].includes(request.type);
   return `; it may have taken effect${canBeRead ? ': read the key to find out' : ''}`;
 }
 

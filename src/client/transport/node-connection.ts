@@ -122,6 +122,18 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
     });
   }
 
+  /**
+   * For a request whose reply may take any time. Pings a node that has been silent for `silenceMs`, and suspects it only if the
+   * ping stays unanswered for as long. @returns when to call it again (monotonic).
+   */
+  keepAlive(nowMs: number, silenceMs: number): number {
+    const dueMs = Math.max(this.lastReceivedMs, this.#pingedAtMs ?? -Infinity) + silenceMs;
+    if (nowMs < dueMs) return dueMs;
+    if (this.#pingedAtMs === undefined) this.ping();
+    else this.suspect();
+    return nowMs + silenceMs;
+  }
+
   /** Measures the round trip, unless a PING is unanswered. */
   ping(): void {
     if (this.#pingedAtMs !== undefined) return;

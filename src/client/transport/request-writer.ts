@@ -1,7 +1,17 @@
 /** Writes a request's frame into a connection's outbox. */
 import { type Body, writeBody } from '../../wire/body.js';
 import { writeDelete, writeGet, writeSet } from '../../wire/client-messages.js';
-import { CHANGE, COMMAND, DELETE, EVAL, FLAG_FALLBACK, GET, SET, TRANSACT } from '../../wire/message-type.js';
+import {
+  BLOCK,
+  CHANGE,
+  COMMAND,
+  DELETE,
+  EVAL,
+  FLAG_FALLBACK,
+  GET,
+  SET,
+  TRANSACT,
+} from '../../wire/message-type.js';
 import type { Outbox } from '../../wire/outbox.js';
 import { isFallback } from './legacy-id.js';
 import type { Request } from './request.js';
@@ -55,6 +65,9 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number, i
       writeBody(outbox, request.type, request.id, { budget, ...request.body });
       break;
     }
+    case BLOCK:
+      writeBody(outbox, BLOCK, request.id, request.body);
+      break;
     default:
       writeBody(
         outbox,

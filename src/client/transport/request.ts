@@ -11,6 +11,7 @@ import type { KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
 import {
+  BLOCK,
   CHANGE,
   CHANGE_CLUSTER,
   COMMAND,
@@ -66,6 +67,7 @@ const WRITES: readonly number[] = [
   EVAL,
   POST,
   PARTS,
+  BLOCK,
 ];
 
 export class Request {
@@ -90,7 +92,7 @@ export class Request {
   body: Body | undefined = undefined;
   /** TRANSACT and commands: the size of the body, which counts towards the in-flight byte limit. */
   bodyBytes = 0;
-  /** TRANSACT, COMMAND, EVAL, PARTS: it writes nothing. */
+  /** TRANSACT, COMMAND, BLOCK, EVAL, PARTS: it writes nothing. */
   isReadOnly = false;
   /** The newest feature that it uses. It must not reach a node without it, which would misread it. */
   feature: NodeFeature | undefined = undefined;
@@ -112,7 +114,7 @@ export class Request {
   attemptsInDoubt = 0;
   /** Never retried: the work continues on the node if the reply is lost, and a second request would be rejected. */
   isSingleAttempt = false;
-  /** An internal request. It is exempt from the in-flight limits, and `close` does not wait for it. */
+  /** An internal request, or a BLOCK. It is exempt from the in-flight limits, and `drain` does not wait for it. */
   background = false;
 
   // Completion. Exactly one of `resolve` and `sink` is set.

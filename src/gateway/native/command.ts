@@ -1,4 +1,4 @@
-/** Commands on collections in the native protocol: the handler of COMMAND, and the operation `command`. */
+/** Commands on collections in the native protocol: the handlers of COMMAND and BLOCK, and the operation `command`. */
 import { definite } from '../../base/errors.js';
 import { FRAME_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
@@ -7,6 +7,7 @@ import type { CollectionCommand } from '../../ops/collections/command.js';
 import { requireArity } from '../../ops/collections/operations.js';
 import { expiryField, requireInteger } from '../../ops/fields.js';
 import { permissionOfCommand } from '../../service/access/permission.js';
+import type { Blocked } from '../../service/blocking/waiter.js';
 import {
   COLLECTION_PROGRAM,
   type CollectionTransaction,
@@ -43,6 +44,11 @@ export async function command(host: GatewayHost, store: ServiceSession, body: Bo
   const outcome = await store.transact({ ...transaction, program, timeoutMs });
   if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');
   return { reply: outcome.result };
+}
+
+/** @returns undefined if the command does not wait with these arguments. @throws KvError */
+export function block(store: ServiceSession, body: Body): Blocked | undefined {
+  return store.block(...commandIn(body), { protocol: RESP3, ...REPLY_LIMIT });
 }
 
 /** For a CHANGE or a step of TRANSACT, whose key is not among the arguments. @throws KvError */
@@ -86,7 +92,7 @@ function commandIn(body: Body): [CollectionCommand, readonly Uint8Array[]] {
   ];
   const definition = COLLECTION_COMMANDS.get(name.toLowerCase());
   if (definition === undefined) {
-    const known = 'the non-blocking commands on hashes, sets, sorted sets and lists';
+    const known = 'the commands on hashes, sets, sorted sets, lists and streams';
     throw definite('BAD_REQUEST', `${JSON.stringify(name)} is not one of ${known}`);
   }
   if (!args?.every((arg) => arg instanceof Uint8Array))

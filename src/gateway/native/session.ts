@@ -35,6 +35,7 @@ import { writeError } from '../../wire/error-message.js';
 import type { Frame } from '../../wire/frame.js';
 import type { FrameConnection, FrameConsumer } from '../../wire/frame-connection.js';
 import {
+  BLOCK,
   CHANGE,
   DELETE,
   FLAG_ANY_TYPE,
@@ -48,13 +49,16 @@ import {
   SET,
   SUBSCRIBE,
   typeName,
+  UNBLOCK,
   UNWATCH,
   WATCH,
 } from '../../wire/message-type.js';
 import { ConnectionMemory } from '../connection-memory.js';
 import { getAnyType } from './any-type-get.js';
-import { NATIVE_REQUESTS, type NativeHost } from './requests.js';
+import { block, command } from './command.js';
+import { bodyOf, NATIVE_REQUESTS, type NativeHost } from './requests.js';
 import { NativeSubscriptions } from './subscriptions.js';
+import { NativeWaits } from './waits.js';
 import { NativeWatches } from './watches.js';
 
 const IN_FLIGHT_MAX = 4096;
@@ -71,6 +75,7 @@ export type OtherFrames = (session: NativeSession, frame: Frame) => void;
 
 export class NativeSession implements FrameConsumer, Responder {
   readonly origin = FROM_FRAME;
+  readonly waits = new NativeWaits();
   readonly channel: FrameConnection;
   readonly memory: ConnectionMemory;
   readonly #host: NativeHost;
@@ -120,9 +125,9 @@ export class NativeSession implements FrameConsumer, Responder {
     return this.#store.access;
   }
 
-  /** Whether requests are in flight. */
+  /** Whether requests are in flight or wait. */
   get isBusy(): boolean {
-    return this.#inFlight > 0;
+    return this.#inFlight > 0 || this.waits.count > 0;
   }
 
   /** For graceful shutdown: rejects new requests, and closes with an error frame once those in flight are answered. */
@@ -143,7 +148,7 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   onFrame(frame: Frame): void {
-    if (!this.#isShuttingDown || frame.type === PING) this.#dispatch(frame);
+    if (!this.#isShuttingDown || frame.type === PING || frame.type === UNBLOCK) this.#dispatch(frame);
     // An error with id 0 applies to the whole connection, and would close it while requests may still be in flight.
     else if (frame.id !== 0) this.refuse(frame, 'BUSY', stoppingError().message);
     // The key would otherwise pin the buffer of a large frame for as long as the connection is idle.
@@ -171,6 +176,12 @@ export class NativeSession implements FrameConsumer, Responder {
       case UNWATCH:
         if (!this.#refuseWithoutLogin(frame)) this.#streams?.close(frame.id);
         return;
+      case BLOCK:
+        return this.#onBlock(frame);
+      case UNBLOCK:
+        // An error with this id would be taken for the wait's reply, so a revoked login may still end its waits.
+        if (this.waits.count > 0 || !this.#refuseWithoutLogin(frame)) this.waits.unblock(frame.id);
+        return;
       default:
         this.#onRequest(frame);
     }
@@ -185,6 +196,26 @@ export class NativeSession implements FrameConsumer, Responder {
     if (isWatch && this.#streams instanceof NativeWatches) this.#streams.onWatch(frame);
     else if (!isWatch && this.#streams instanceof NativeSubscriptions) this.#streams.onSubscribe(frame);
     else this.refuse(frame, 'BAD_REQUEST', 'watches and subscriptions need separate connections');
+  }
+
+  #onBlock(frame: Frame): void {
+    if (this.#refuseWithoutLogin(frame)) return;
+    if (this.#hasEnded) return this.refuse(frame, 'ABORTED', 'a half-closed connection cannot wait');
+    const { id } = frame;
+    try {
+      const body = bodyOf(frame);
+      const reply = this.waits.add(id, () => block(this.#store, body));
+      if (reply === undefined) return this.respond(frame, () => command(this.#host, this.#store, body));
+      this.#writeOutcome(id, reply)
+        .then(() => {
+          this.waits.remove(id);
+          this.#endIfDone();
+        })
+        .catch(this.#store.faults.onFault);
+    } catch (error) {
+      const { code, message } = requireKvError(error);
+      this.refuse(frame, code, message);
+    }
   }
 
   #onRequest(frame: Frame): void {
@@ -240,27 +271,29 @@ export class NativeSession implements FrameConsumer, Responder {
   /** Responds with the result or the error of `run`. */
   respond(frame: Frame, run: () => Promise<Body>): void {
     const { id, type } = frame;
-    const { outbox } = this.channel;
     const { clock } = this.#host;
     const startMs = clock.monotonicMs();
     const key = type === CHANGE ? copyBytes(frame.key()) : undefined;
     this.#inFlight++;
     const requestBytes = frame.bodyLength > UNRESERVED_BYTES_MAX ? frame.bodyLength : 0;
     if (requestBytes > 0) this.memory.account.addRunning(requestBytes);
-    const written = run().then(
-      (result) => writeBody(outbox, RESULT, id, result),
-      (error: unknown) => {
-        const known = requireKvError(error);
-        this.#writeError(id, known.code, known.message, known.definite);
-      },
-    );
-    written
+    this.#writeOutcome(id, run())
       .then(() => {
         if (requestBytes > 0) this.memory.account.addRunning(-requestBytes);
         this.#logIfSlow(clock.monotonicMs() - startMs, typeName(type).toLowerCase(), key);
         this.#onResponded();
       })
       .catch(this.#store.faults.onFault);
+  }
+
+  #writeOutcome(id: number, outcome: Promise<Body>): Promise<void> {
+    return outcome.then(
+      (result) => writeBody(this.channel.outbox, RESULT, id, result),
+      (error: unknown) => {
+        const known = requireKvError(error);
+        this.#writeError(id, known.code, known.message, known.definite);
+      },
+    );
   }
 
   onDrain(): void {
@@ -272,12 +305,14 @@ export class NativeSession implements FrameConsumer, Responder {
   /** The client has half-closed the connection. It is closed once all requests are answered. */
   onEnd(): void {
     this.#hasEnded = true;
+    this.waits.endAll('gone');
     this.#endIfDone();
   }
 
   onClosed(): void {
     // Requests in flight continue, and the outbox drops their responses. Reads that wait for memory are dropped.
     this.memory.close();
+    this.waits.endAll('gone');
     this.#claims.close();
     this.#streams?.closeAll();
   }
@@ -408,8 +443,8 @@ export class NativeSession implements FrameConsumer, Responder {
 
   #endIfDone(): void {
     // This is the final frame. The client may resend any unanswered request to another node.
-    if (this.#isShuttingDown && this.#inFlight === 0) return this.channel.refuse(0, stoppingError());
-    if (!this.#hasEnded || this.#isPaused || this.#inFlight > 0) return;
+    if (this.#isShuttingDown && !this.isBusy) return this.channel.refuse(0, stoppingError());
+    if (!this.#hasEnded || this.#isPaused || this.isBusy) return;
     this.#streams?.closeAll();
     this.channel.outbox.flush();
     this.channel.connection.end();

@@ -96,12 +96,13 @@ export class Inbound {
     this.routeClients();
   }
 
-  /** Moves the Redis clients that should no longer use this node, or the node that it has named. */
+  /** Moves the clients that should no longer use this node, or the node that it has named. */
   routeClients(): void {
     const { service, options, ports } = this.#options;
     service.routing.update();
-    if (options.disconnectWhenCutOff && service.routing.isCutOff)
-      this.#failover.disconnect(ports.clock.monotonicMs());
+    if (!service.routing.isCutOff) return;
+    for (const connection of this.#connections) connection.onCutOff();
+    if (options.disconnectWhenCutOff) this.#failover.disconnect(ports.clock.monotonicMs());
   }
 
   lookForStuck(): void {

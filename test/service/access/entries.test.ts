@@ -58,6 +58,12 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
     false,
     (client) => Promise.race([client.call(type.UNWATCH, {}), client.call(type.PING, {})]),
   ],
+  UNBLOCK: [
+    'login',
+    false,
+    (client) => Promise.race([client.call(type.UNBLOCK, {}), client.call(type.PING, {})]),
+  ],
+  BLOCK: ['more', true, (client) => client.call(type.BLOCK, { command: 'blpop', args: [value, value] })],
   STATUS: ['read', false, (client) => client.call(type.STATUS, {})],
   SET: ['more', true, (client) => client.set('k', 'x')],
   DELETE: ['more', true, (client) => client.delete('k')],
