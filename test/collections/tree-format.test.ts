@@ -10,8 +10,8 @@ import { collectionFromJson, collectionToJson } from '../../src/collections/json
 import { parseCollection } from '../../src/collections/parse.js';
 import { encodePart, PART_HEADER_BYTES, readPart } from '../../src/collections/parts.js';
 import { scoreKey } from '../../src/collections/score-key.js';
-import { TreeBuilder } from '../../src/collections/tree/builder.js';
 import { checkPage, pageName, rootRefs } from '../../src/collections/tree/refs.js';
+import { TreeBuilder } from '../../src/collections/tree-builder.js';
 import { loading, PageShelf } from './page-shelf.js';
 
 const jsonOf = (collection: Collection) => loading(() => collectionToJson(collection));
@@ -43,7 +43,7 @@ function build(type: CollectionType, parts: Iterable<Uint8Array>, shelf = new Pa
 }
 
 t.test('the bytes of a root and of a leaf', async (t) => {
-  const shelf = new PageShelf(64);
+  const shelf = new PageShelf(8);
   shelf.nameOf = () => 'n'.repeat(12);
   const builder = new TreeBuilder('hash', shelf, 0);
   builder.add(encodePart('hash', 0, ['a', 'bc']));

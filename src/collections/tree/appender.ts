@@ -50,7 +50,8 @@ export class Appender {
 
   /** @returns the top node. */
   finish(): Node {
-    if (this.#restCount === 0) return new Leaf(this.#shape.width);
+    const fitsRoot = HEIGHT_BYTES + this.#rest.length <= topLengthMax(0, this.#source.pageBytes);
+    if (this.#levels.length === 0 && fitsRoot) return Leaf.decode(leafPage(this.#rest), this.#shape.width);
     this.#finishLeaf(this.#rest, this.#restCount);
     for (let level = 0; ; level++) {
       const { node } = this.#levels[level]!;
@@ -61,8 +62,7 @@ export class Appender {
   }
 
   #finishLeaf(entries: Uint8Array, count: number): void {
-    const page = new Uint8Array(HEIGHT_BYTES + entries.length);
-    page.set(entries, HEIGHT_BYTES);
+    const page = leafPage(entries);
     const totals = { length: page.length, count, bytes: entries.length, bytesBelow: 0 };
     this.#append(0, childOf(this.#separator, this.#emit(page), totals));
   }
@@ -90,4 +90,10 @@ export class Appender {
     this.#onPage({ name, bytes });
     return name;
   }
+}
+
+function leafPage(entries: Uint8Array): Uint8Array {
+  const page = new Uint8Array(HEIGHT_BYTES + entries.length);
+  page.set(entries, HEIGHT_BYTES);
+  return page;
 }

@@ -5,7 +5,7 @@ import { COLLECTION_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.
 import type { Origin } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { copyValue, isCollection } from '../../collections/collection.js';
-import { TreeBuilder } from '../../collections/tree/builder.js';
+import { TreeBuilder } from '../../collections/tree-builder.js';
 import { requireFeature } from '../../membership/availability.js';
 import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';

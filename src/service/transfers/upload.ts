@@ -9,7 +9,7 @@
 import { definite, KvError } from '../../base/errors.js';
 import { PART_HEADER_BYTES } from '../../collections/parts.js';
 import { lengthAt, varintBytes } from '../../collections/strings.js';
-import type { TreeBuilder } from '../../collections/tree/builder.js';
+import type { TreeBuilder } from '../../collections/tree-builder.js';
 import { requireCollectionSize } from '../../ops/collections/workspace.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';

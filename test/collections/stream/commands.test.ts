@@ -68,7 +68,7 @@ t.test('ids grow whatever the clock shows, even after the stream was emptied', a
   ];
   for (const [nowMs, given, reply] of cases) {
     runner.nowMs = nowMs;
-    t.match(run(`xadd s maxlen 0 ${given} f v`), reply, `${given} at ${nowMs}`);
+    t.matchStrict(run(`xadd s maxlen 0 ${given} f v`), reply, `${given} at ${nowMs}`);
   }
 });
 
@@ -116,7 +116,7 @@ t.test('an approximate trim removes whole chunks', async (t) => {
 
 t.test('a backlog is delivered in portions, and a command touches few of its pages', async (t) => {
   const { runner, run } = start(8000, 'v', 2048);
-  t.match(run('xreadgroup group g c streams s >'), / 5000-0 f v$/);
+  t.matchStrict(run('xreadgroup group g c streams s >'), / 5000-0 f v$/);
   runner.flush();
   const [shelf, original] = [runner.shelfOf('s'), runner.values.get('s')];
   // A path has two pages below the root.
@@ -147,7 +147,7 @@ t.test('a backlog is delivered in portions, and a command touches few of its pag
 t.test('consumers can drain a stream that producers have filled', async (t) => {
   const { runner, run } = start(0);
   runner.bytesMax = 4096;
-  t.match(Array.from({ length: 200 }, () => run('xadd s * f v')).at(-1), /^TOO_LARGE/);
+  t.matchStrict(Array.from({ length: 200 }, () => run('xadd s * f v')).at(-1), /^TOO_LARGE/);
   t.equal(run('xreadgroup group g c count 2 streams s >'), 's 1000-0 f v 1000-1 f v');
 });
 
@@ -155,6 +155,6 @@ t.test('a long name is refused, and nothing is delivered', async (t) => {
   const { run } = start(1);
   const name = 'n'.repeat(1024);
   for (const line of [`xgroup|create s ${name}n 0`, `xreadgroup group g ${name}n streams s >`])
-    t.match(run(line), /at most 1024 bytes/);
+    t.matchStrict(run(line), /at most 1024 bytes/);
   t.equal(run(`xreadgroup group g ${name} streams s >`), 's 1-0 f v');
 });

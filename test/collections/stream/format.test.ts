@@ -10,7 +10,7 @@ import { parseCollection } from '../../../src/collections/parse.js';
 import { encodePart, PART_HEADER_BYTES } from '../../../src/collections/parts.js';
 import { formatId, ID_MIN, ID_PART_MAX, idOf, parseId } from '../../../src/collections/stream/id.js';
 import { SECTION } from '../../../src/collections/stream/layout.js';
-import { TreeBuilder } from '../../../src/collections/tree/builder.js';
+import { TreeBuilder } from '../../../src/collections/tree-builder.js';
 import { COLLECTION_EXAMPLES } from '../../support/collection-examples.js';
 import { fc } from '../../support/fast-check.js';
 import { CommandRunner } from '../command-runner.js';
@@ -96,7 +96,7 @@ t.test('each broken rule is refused', async (t) => {
     ['owned', [`\0\x01g\0\x01d${ID}`], /do not match/],
   ];
   for (const [section, strings, problem] of cases)
-    t.match(problemOf(EXAMPLE.with(SECTION[section], strings)), problem, section);
+    t.matchStrict(problemOf(EXAMPLE.with(SECTION[section], strings)), problem, section);
 });
 
 t.test('a mutated stream is refused, or stays valid under every command', async (t) => {

@@ -32,7 +32,7 @@ t.test('below their feature level, nothing writes a stream', async (t) => {
     ({ command }) => command.group === 'stream' && command.access !== 'read',
   );
   for (const line of [...writes.map(({ line }) => line), "EVAL redis.call('xadd','k','*','f','v') 1 k"])
-    t.match(await client.lines(line), [/^-ERR streams need cluster feature level 7/], line);
+    t.matchStrict(await client.lines(line), [/^-ERR streams need cluster feature level 7/], line);
   t.strictSame(await client.lines('XLEN k', 'EXISTS k'), [':0', ':0']);
 });
 
@@ -51,5 +51,5 @@ t.test('access rules apply to exactly the keys of a command', async (t) => {
     ['XREAD STREAMS hidden own 0', /^-ERR Unbalanced/],
     ['XREADGROUP GROUP g c OTHER STREAMS hidden >', /^-ERR syntax error/],
   ];
-  for (const [line, reply] of cases) t.match(await user.lines(line), [reply], line);
+  for (const [line, reply] of cases) t.matchStrict(await user.lines(line), [reply], line);
 });

@@ -1,17 +1,17 @@
 /** Builds a tree from parts that come from outside the cluster, and validates them. Its memory is logarithmic in their size. */
 
-import { spend, spendOnScan } from '../../base/work-meter.js';
-import { flatLengthMax } from '../flat.js';
-import { decodePart, PART_HEADER_BYTES } from '../parts.js';
-import { isScoreKey } from '../score-key.js';
-import { requireEntrySize, type SectionShape } from '../section-editor.js';
-import { StreamCheck } from '../stream/check.js';
-import { malformed } from '../strings.js';
-import { type CollectionType, shapesOf, VALUE_TYPES } from '../types.js';
-import { Appender } from './appender.js';
+import { spend, spendOnScan } from '../base/work-meter.js';
+import { flatLengthMax } from './flat.js';
 import { MultisetHash } from './multiset-hash.js';
-import type { NamedPage, PageSource } from './page-source.js';
-import { encodeRoot } from './root.js';
+import { decodePart, PART_HEADER_BYTES } from './parts.js';
+import { isScoreKey } from './score-key.js';
+import { requireEntrySize, type SectionShape } from './section-editor.js';
+import { StreamCheck } from './stream/check.js';
+import { malformed } from './strings.js';
+import { Appender } from './tree/appender.js';
+import type { NamedPage, PageSource } from './tree/page-source.js';
+import { encodeRoot } from './tree/root.js';
+import { type CollectionType, shapesOf, VALUE_TYPES } from './types.js';
 
 interface OpenSection extends SectionShape {
   readonly appender: Appender;
