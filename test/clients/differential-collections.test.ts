@@ -6,7 +6,6 @@ import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
 import { RealCluster } from '../support/real-cluster.js';
-import { fixedSeeds } from '../support/seeds.js';
 import {
   ARITY_CASES,
   EXAMPLE_CASES,
@@ -14,8 +13,16 @@ import {
   OPTION_CASES,
   TYPE_CASES,
 } from './differential/collections/cases.js';
-import { type Mode, Pair, type Step, type Words, wordsOf } from './differential/collections/pair.js';
+import { Pair, wordsOf } from './differential/collections/pair.js';
 import { ALL_KEYS, fillingCommands, randomCommand } from './differential/collections/random-commands.js';
+import {
+  compareCases,
+  dumpOf,
+  NODE_OPTIONS,
+  nameOf,
+  SEEDS,
+  startWithTinyPages,
+} from './differential/collections/run.js';
 import { pick } from './differential/random-words.js';
 import { RespClient } from './resp-client.js';
 import { type Reply, show } from './resp-reply.js';
@@ -23,60 +30,8 @@ import { startRedis, startServers } from './servers.js';
 import { fieldsOf, itemsOf, PROTOCOLS, type Protocol, textOf } from './suite/tables.js';
 import { testWith } from './tools.js';
 
-const { QUORAL_DIFFERENTIAL_SEED: GIVEN } = process.env;
-const SEEDS = GIVEN === undefined ? fixedSeeds('differential').slice(0, 1) : [Number(GIVEN)];
-const NODE_OPTIONS = ['--storage', 'memory', '--max-collection-size', '2MiB'];
 const GROUPS_PER_SEED = 400;
 const NAMES = [...COLLECTION_COMMANDS.values()].map(({ name }) => name);
-
-/** Returns the type, the expiry and the contents of each key. The sort depends on no locale, because it compares digests. */
-const DUMP = `
-  local all = {}
-  for i, key in ipairs(KEYS) do
-    local kind = redis.call('type', key).ok
-    local items = {}
-    if kind == 'string' then items = {redis.call('get', key)}
-    elseif kind == 'list' then items = redis.call('lrange', key, 0, -1)
-    elseif kind == 'zset' then
-      items = redis.call('zrange', key, 0, -1, 'withscores')
-      for j = 2, #items, 2 do items[j] = string.format('%.17g', tonumber(items[j]) + 0) end
-    elseif kind == 'set' then
-      for j, member in ipairs(redis.call('smembers', key)) do items[j] = redis.sha1hex(member) end
-      table.sort(items)
-    elseif kind == 'hash' then
-      local flat = redis.call('hgetall', key)
-      for j = 1, #flat / 2 do items[j] = redis.sha1hex(flat[2 * j - 1] .. '=' .. flat[2 * j]) end
-      table.sort(items)
-    end
-    all[i] = {key, kind, math.min(1, redis.call('ttl', key)), items}
-  end
-  return all`;
-
-function dumpOf(keys: Words): Step {
-  const inner = { isList: true, commands: keys.map((key) => ['afterwards:', key]) };
-  return { words: ['eval_ro', DUMP, String(keys.length), ...keys], inner };
-}
-
-/** Creates the keys of all cases with an expiry, runs the cases, and dumps the keys. */
-function stepsOfCases(pair: Pair, cases: readonly string[], mode: Mode): Step[] {
-  const parts = cases.map((text, number) => {
-    const own = (line: string): Words => wordsOf(line.replaceAll('@', `${number}@`));
-    const keys = [...new Set(text.match(/@\w+/g))];
-    const setup = keys.flatMap((key) =>
-      key in FIXTURES ? [FIXTURES[key]!, `expireat ${key} 4000000000`] : [],
-    );
-    const ownKeys = keys.flatMap(own);
-    return { ownKeys, setup: setup.map(own), steps: pair.stepsOf(text.split('; ').map(own), mode, ownKeys) };
-  });
-  return [
-    ...pair.stepsOf(
-      parts.flatMap(({ setup }) => setup),
-      'plain',
-    ),
-    ...parts.flatMap(({ steps }) => steps),
-    dumpOf(parts.flatMap(({ ownKeys }) => ownKeys)),
-  ];
-}
 
 await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) => {
   // One node gives the same replies as three, for a third of the CPU time.
@@ -84,17 +39,9 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
   const open = (t: Test, protocol: Protocol, address = node.addresses[0]!) =>
     Pair.open(t, redis.addresses[0]!, address, protocol);
 
-  async function compareCases(t: Test, pair: Pair, cases: readonly string[], mode: Mode): Promise<void> {
-    t.strictSame(
-      await pair.differences(stepsOfCases(pair, cases, mode)),
-      [],
-      `RESP${pair.protocol}, ${mode}`,
-    );
-  }
-
   await t.test('each command on three nodes', async (t) => {
     t.strictSame(
-      EXAMPLE_CASES.map((text) => wordsOf(text)[0]),
+      EXAMPLE_CASES.map((text) => nameOf(wordsOf(text))),
       NAMES,
     );
     await compareCases(t, await open(t, 3, (await startServers(t)).addresses[0]), EXAMPLE_CASES, 'plain');
@@ -129,7 +76,12 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
     const scans = ['string', 'hash', 'SET', 'zset', 'list', 'stream'].map(
       (type) => `scan 0 count 9999 type ${type}`,
     );
-    const lines = [...Object.values(FIXTURES), ...scans, 'scan 0 count 9999 match *2 type list', 'keys *'];
+    const lines = [
+      ...Object.values(FIXTURES).flatMap((text) => text.split('; ')),
+      ...scans,
+      'scan 0 count 9999 match *2 type list',
+      'keys *',
+    ];
     t.strictSame(await pair.differences(pair.stepsOf(lines.map(wordsOf), 'plain')), []);
   });
 
@@ -185,22 +137,12 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
         );
       }
       t.strictSame(
-        NAMES.filter((name) => !used.has(name)),
+        NAMES.filter((name) => !used.has(name) && !name.startsWith('x')),
         [],
-        'every command was sent',
+        'every command was sent, except those on streams',
       );
     });
 });
-
-/** One node, on which even the fixtures are trees. */
-async function startWithTinyPages(t: Test): Promise<RealCluster> {
-  const cluster = await RealCluster.empty(t);
-  const node = await cluster.add({ name: 'n1', options: NODE_OPTIONS });
-  node.start('as before', { QUORAL_FOUNDER_WAIT: '0', QUORAL_TEST_PAGE_BYTES: '4' });
-  await node.serves();
-  await cluster.agree();
-  return cluster;
-}
 
 /** All but the tips. Of a key specification's flags, only whether the key is written: Quoral has its own access rules. */
 async function commandInfo(client: RespClient): Promise<string[]> {
@@ -209,7 +151,8 @@ async function commandInfo(client: RespClient): Promise<string[]> {
     const specs = itemsOf(fields[8]!)
       .map(fieldsOf)
       .map((spec) => {
-        const isRead = show(spec.get('flags')!).includes('+RO');
+        // Redis lets XREADGROUP change a key that the user may only read.
+        const isRead = show(spec.get('flags')!).includes('+RO') && textOf(fields[0]!) !== 'xreadgroup';
         return `${isRead} ${show(spec.get('begin_search')!)} ${show(spec.get('find_keys')!)}`;
       });
     return [...fields.slice(0, 7).map(show), ...specs].join(' ');

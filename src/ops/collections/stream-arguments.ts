@@ -54,8 +54,9 @@ export function upperBound(text: string): string {
   return id;
 }
 
+/** It ends at a NUL, as in Redis. A script would otherwise lose the rest of the error. */
 export function quoted(text: string): string {
-  return `'${text.slice(0, QUOTED_BYTES_MAX)}'`;
+  return `'${text.slice(0, QUOTED_BYTES_MAX).split('\0')[0]}'`;
 }
 
 /** @param key empty if the operation does not know it. @param suffix ends the error's text. */

@@ -3,6 +3,7 @@
  * its own keys: `@name` starts with the contents in {@link FIXTURES}, or is absent. The keys are compared afterwards.
  */
 import { COLLECTION_EXAMPLES } from '../../../support/collection-examples.js';
+import { STREAM_FIXTURES } from './stream-cases.js';
 
 const MAX = '9223372036854775807';
 const MIN = '-9223372036854775808';
@@ -17,9 +18,10 @@ export const FIXTURES: Readonly<Record<string, string>> = {
   '@lex': "zadd @lex 0 '' 0 a 0 a\0 0 aa 0 b 0 c 0 \xff",
   '@l': 'rpush @l a b c a b a',
   '@l2': 'rpush @l2 x',
+  ...STREAM_FIXTURES,
 };
 
-const cases = (text: string): string[] => text.trim().split(/ *[,\n] */);
+export const cases = (text: string): string[] => text.trim().split(/ *[,\n] */);
 
 const HASHES = cases(`
   hset @h a 1 new 2 new 3, hset @h a 1 b, hset @t a 1 b, hmset @h a 1 b, hset @x '' '', hsetnx @h a 9, hsetnx @x a 9
@@ -127,8 +129,8 @@ const KEYS = cases(`
 
 export const OPTION_CASES = [...HASHES, ...SETS, ...SORTED_SETS, ...RANGES, ...ALGEBRA, ...LISTS, ...KEYS];
 
-const OF_GROUP = { hash: '@h', set: '@s', 'sorted-set': '@z', list: '@l', stream: '@x' };
-const ALL_TYPES = ['@t', '@h', '@s', '@z', '@l', '@x'];
+const OF_GROUP = { hash: '@h', set: '@s', 'sorted-set': '@z', list: '@l', stream: '@g' };
+const ALL_TYPES = ['@t', '@h', '@s', '@z', '@l', '@e0', '@x'];
 
 function withKeys(line: string, key: string, other: string): string {
   const own = /lex/.test(line) && key === '@z' ? '@lex' : key;
@@ -142,7 +144,9 @@ export const EXAMPLE_CASES = COLLECTION_EXAMPLES.map(({ command, line }) =>
 
 /** Each command with too few and too many arguments. */
 export const ARITY_CASES = COLLECTION_EXAMPLES.flatMap(({ command: { name, arity } }) =>
-  (arity > 0 ? [arity - 2, arity] : [-arity - 2]).map((count) => `${name}${' 1'.repeat(count)}`),
+  (arity > 0 ? [arity - 2, arity] : [-arity - 2]).map((count) =>
+    [...name.split('|'), ...Array(count).fill(1)].join(' '),
+  ),
 );
 
 const ON_STRINGS_AND_KEYS = cases(`
@@ -165,5 +169,5 @@ export const TYPE_CASES = [
       ...(command.keys === undefined ? [] : [withKeys(line, OF_GROUP[command.group], key)]),
     ]),
   ),
-  ...ON_STRINGS_AND_KEYS.flatMap((line) => Object.values(OF_GROUP).map((key) => withKeys(line, key, ''))),
+  ...ON_STRINGS_AND_KEYS.flatMap((line) => ALL_TYPES.slice(1, -1).map((key) => withKeys(line, key, ''))),
 ];

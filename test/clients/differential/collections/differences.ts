@@ -9,6 +9,9 @@
  * - LPOS refuses the rank −2^63, whose negation overflows in Redis 7.0.
  * - A score cannot be a hexadecimal fraction, such as `0x1.8p1`.
  * - OBJECT ENCODING follows from the contents, while Redis never converts a value back to a compact encoding.
+ * - Trimming a stream with `~` leaves another length, unless it removes all entries or none.
+ * - XREAD and XREADGROUP ignore BLOCK in a script, where Redis 7.0 refuses it.
+ * - XREADGROUP does not mistake the highest id for `>`, and XADD does not blame an exhausted `ms-*` on the size of the entry.
  */
 import { doubleText } from '../../../../src/wire/resp/double-text.js';
 import { type Reply, show } from '../../resp-reply.js';
@@ -20,6 +23,8 @@ interface Difference {
   /** Removes the difference from a reply. */
   readonly normalize: (reply: Reply, isRedis: boolean) => Reply;
 }
+
+const HOUR_MS = 3_600_000;
 
 const DIFFERENCES: readonly Difference[] = [
   {
@@ -54,6 +59,25 @@ const DIFFERENCES: readonly Difference[] = [
     commands: /^(memory usage|p?ttl) /,
     normalize: (reply) => (reply.kind === 'integer' && Number(reply.text) > 0 ? kindOf(reply) : reply),
   },
+  {
+    reason: 'Quoral has no radix tree, and the times in a stream are compared in hours.',
+    commands: /^(xinfo|afterwards:) /,
+    normalize: coarseInfo,
+  },
+  {
+    reason: 'The same, for the idle times of pending entries.',
+    commands: /^xpending /,
+    normalize: (reply) =>
+      mapItems(reply, (row) =>
+        mapItems(row, (cell, i) => (i === 2 && cell.kind === 'integer' ? inHours(Number(cell.text)) : cell)),
+      ),
+  },
+  {
+    reason: 'In a script, the error names an unknown subcommand.',
+    commands: /^(xinfo|xgroup) x\b/,
+    normalize: (reply) =>
+      reply.kind === 'error' ? { ...reply, text: reply.text.replace(/(from script): .*/, '$1') } : reply,
+  },
 ];
 
 /** The reply to a command, without what may differ. */
@@ -69,6 +93,25 @@ function mapLeaves(reply: Reply, convert: (leaf: Reply) => Reply): Reply {
   return 'items' in reply
     ? { ...reply, items: reply.items.map((item) => mapLeaves(item, convert)) }
     : convert(reply);
+}
+
+function mapItems(reply: Reply, convert: (item: Reply, i: number, items: readonly Reply[]) => Reply): Reply {
+  return 'items' in reply ? { ...reply, items: reply.items.map(convert) } : reply;
+}
+
+function coarseInfo(reply: Reply): Reply {
+  return mapItems(reply, (item, i, items) => {
+    if (item.kind !== 'integer') return coarseInfo(item);
+    const [before, value] = [items[i - 1], Number(item.text)];
+    const name = before?.kind === 'bulk' ? before.bytes.toString() : '';
+    if (name.startsWith('radix-tree-')) return kindOf(item);
+    if (name === 'idle') return inHours(value);
+    return value > 1e12 ? inHours(Date.now() - value) : item;
+  });
+}
+
+function inHours(ms: number): Reply {
+  return { kind: 'simple', text: ms > 24 * HOUR_MS ? 'days' : `${Math.round(ms / HOUR_MS)} hours` };
 }
 
 function kindOf({ kind }: Reply): Reply {

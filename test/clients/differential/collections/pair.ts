@@ -89,7 +89,13 @@ function compare({ words, inner }: Step, theirs: Reply, ours: Reply): string[] {
   ];
   if (expected === actual) return [];
   const name = `${inner?.isList === false ? 'in a script: ' : ''}${command.join(' ')}`;
+  const from = Math.max(
+    0,
+    [...expected].findIndex((character, i) => character !== actual[i]) - SHOWN_MAX / 2,
+  );
   return [
-    [name, `Redis ${expected}`, `Quoral ${actual}`].map((text) => text.slice(0, SHOWN_MAX)).join(' => '),
+    [name, `Redis ${expected.slice(from)}`, `Quoral ${actual.slice(from)}`]
+      .map((text) => text.slice(0, SHOWN_MAX))
+      .join(' => '),
   ];
 }

@@ -37,7 +37,9 @@ const EXACT_TEMPLATES = `
 const FILLING = ['hset H *m_v', 'sadd S *m', 'zadd Z *f_m', 'zadd lex *0_m', 'rpush L *e'];
 const JUNK = ['junk', '0', '-1', '1.5', 'nx', 'count', 'limit', 'withscores', 'left', '(1', 'nan'];
 
-const PLACEHOLDERS: Readonly<Record<string, (random: Random) => string>> = {
+export type Placeholders = Readonly<Record<string, (random: Random) => string>>;
+
+const PLACEHOLDERS: Placeholders = {
   m: member,
   v: (random) => (oneIn(random, 2) ? String(random.below(100)) : member(random)),
   e: (random) => (oneIn(random, 2) ? 'same' : oneIn(random, 2) ? `e${random.below(20)}` : member(random)),
@@ -69,18 +71,23 @@ export function fillingCommands(random: Random): Words[] {
   return [...FILLING, ...FILLING, ...FILLING].map((template) => expand(random, template, 800));
 }
 
-function expand(random: Random, template: string, repeatsMax: number): string[] {
+export function expand(
+  random: Random,
+  template: string,
+  repeatsMax: number,
+  more: Placeholders = {},
+): string[] {
   return template.split(' ').flatMap((part) => {
     const times = part[0] === '*' ? 1 + random.below(repeatsMax) : part[0] === '?' ? random.below(2) : 1;
     const tokens = part.replace(/^[*?]/, '').split('_');
-    return Array.from({ length: times }, () => tokens.map((token) => word(random, token))).flat();
+    return Array.from({ length: times }, () => tokens.map((token) => word(random, token, more))).flat();
   });
 }
 
-function word(random: Random, token: string): string {
+function word(random: Random, token: string, more: Placeholders): string {
   const choice = pick(random, token.split('|'));
   const keys = KEYS[choice];
-  if (keys === undefined) return PLACEHOLDERS[choice]?.(random) ?? choice;
+  if (keys === undefined) return (more[choice] ?? PLACEHOLDERS[choice])?.(random) ?? choice;
   return oneIn(random, 40) ? 'absent' : pick(random, keys);
 }
 
