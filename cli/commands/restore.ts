@@ -7,7 +7,7 @@ import { formatDuration } from '../../src/base/duration.js';
 import { KvError } from '../../src/base/errors.js';
 import { formatCount, plural } from '../../src/base/quantity.js';
 import { PAGES_LEVEL } from '../../src/membership/config/feature-level.js';
-import { isPlainRecord } from '../../src/wire/backup-records.js';
+import { isPlainRecord, isStreamOrPart } from '../../src/wire/backup-records.js';
 import { readKeyFile } from '../backup/encryption.js';
 import type { BackupHeader, RecordBlock } from '../backup/layout.js';
 import { openBackup, verifyBackup } from '../backup/reader.js';
@@ -44,12 +44,12 @@ export async function restoreBackup(
   const key = await readKeyFile(options.keyFile);
   const source = await BackupSource.open(session, path);
   try {
-    const { header, isPlain, hasParts } = await verify(session, source, { key, prefix }, options);
+    const { header, isPlain, needsPages } = await verify(session, source, { key, prefix }, options);
     const client = await session.client();
     if (!isPlain && !(await client.storeLimits()).anyType) throw levelError('the backup');
-    if (hasParts && (await client.storeLimits()).parts !== true)
+    if (needsPages && (await client.storeLimits()).parts !== true)
       throw new UsageError(
-        `the backup has large collections, which need cluster feature level ${PAGES_LEVEL}`,
+        `the backup has streams or large collections, which need cluster feature level ${PAGES_LEVEL}`,
         {
           advice: 'upgrade all nodes; "kvcli status" shows which nodes hold the level back',
         },
@@ -134,17 +134,17 @@ async function verify(
   source: BackupSource,
   { key, prefix }: { key: string | undefined; prefix: Uint8Array },
   options: RestoreOptions,
-): Promise<{ header: BackupHeader; isPlain: boolean; hasParts: boolean }> {
-  let [isPlain, hasParts] = [true, false];
+): Promise<{ header: BackupHeader; isPlain: boolean; needsPages: boolean }> {
+  let [isPlain, needsPages] = [true, false];
   const progress = progressOf(session, 'verify', source, options);
   try {
     const { header } = await verifyBackup(source, key, ({ doneBytes, totals }, { records }) => {
       if (session.signal.aborted) throw new UsageError('interrupted before anything was restored');
       isPlain &&= records.every((record) => isPlainRecord(record) || !hasPrefix(record.key, prefix));
-      hasParts ||= records.some((record) => record.part !== undefined && hasPrefix(record.key, prefix));
+      needsPages ||= records.some((record) => isStreamOrPart(record) && hasPrefix(record.key, prefix));
       progress.update(doneBytes, totals.keys);
     });
-    return { header, isPlain, hasParts };
+    return { header, isPlain, needsPages };
   } finally {
     progress.stop();
   }

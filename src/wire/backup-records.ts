@@ -12,7 +12,14 @@ import { u32At, u64At, writeU64 } from '../base/bytes.js';
 import { databaseOf } from '../base/databases.js';
 import { definite } from '../base/errors.js';
 import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
-import { decodeValue, encodeValue, isCollection, isPaged, type Value } from '../collections/collection.js';
+import {
+  decodeValue,
+  encodeValue,
+  isCollection,
+  isPaged,
+  typeOf,
+  type Value,
+} from '../collections/collection.js';
 import { PART_HEADER_BYTES } from '../collections/parts.js';
 
 export interface BackupRecord {
@@ -34,6 +41,11 @@ const LAST = 1;
 /** Whether the record is a string of database 0, which is all that releases before feature level 6 know. */
 export function isPlainRecord({ key, value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
   return !isCollection(value) && part === undefined && databaseOf(key) === 0;
+}
+
+/** Whether the record is a stream or a part, which releases before feature level 7 cannot store. */
+export function isStreamOrPart({ value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
+  return part !== undefined || typeOf(value) === 'stream';
 }
 
 export function packRecords(records: readonly BackupRecord[]): Uint8Array {

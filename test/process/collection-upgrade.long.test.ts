@@ -58,7 +58,25 @@ await testWithRelease(t, '0.3.0', 'collections of 0.3.0 become trees', async (t,
   check(t, await scanned(kv), BEFORE, 'this kvcli restores the backup from before the upgrade');
   await kvcli(released('kvcli'), 'restore', pagedBackup, '--overwrite');
   check(t, await scanned(kv), AFTER, 'the released kvcli restores its backup of trees');
+
+  await kv.command('XADD', 'stream', '*', 'a', '1');
+  await checkStreamRefusals(t, old);
+  for (const args of [['export'], ['backup', join(cluster.directory, 'streams')]]) {
+    const { code, stderr } = await run(t, released('kvcli'), ['-h', address, '--timeout', '10s', ...args]);
+    t.matchStrict(`${code} ${stderr}`, /^2 .*(upgrade this client to read|too old to back up) streams/);
+  }
+  t.equal(await old.delete('stream'), true);
 });
+
+async function checkStreamRefusals(t: Test, old: KvClient): Promise<void> {
+  const reads: (() => Promise<unknown>)[] = [
+    () => old.type('stream'),
+    () => old.getAny('stream'),
+    () => scanned(old),
+    () => old.watch('stream')[Symbol.asyncIterator]().next(),
+  ];
+  for (const read of reads) await t.rejects(read, /upgrade this client to read streams/, String(read));
+}
 
 async function checkReads(t: Test, old: KvClient): Promise<void> {
   check(t, await scanned(old), AFTER, 'scan');

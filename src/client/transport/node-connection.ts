@@ -27,7 +27,13 @@ import { NodeClock } from './node-clock.js';
 /** How long a suspect connection may stay silent before it is closed. No request can wait longer than this. */
 export const SILENCE_MS_MAX = REQUEST_TIMEOUT_MS_MAX;
 
-const HELLO_BODY = { protocol: PROTOCOL_VERSION, role: 'client', software: SOFTWARE, collections: true };
+const HELLO_BODY = {
+  protocol: PROTOCOL_VERSION,
+  role: 'client',
+  software: SOFTWARE,
+  collections: true,
+  streams: true,
+};
 
 /** The contents of a node's WELCOME. */
 export interface Welcome {

@@ -43,6 +43,7 @@ import type { RedisHost } from '../redis/host.js';
 import { command } from './command.js';
 import { evaluate } from './eval.js';
 import { list } from './list.js';
+import { streamRefusal } from './older-clients.js';
 import { operationFrom } from './operations.js';
 import { publish } from './publish.js';
 import { transact } from './transact.js';
@@ -68,6 +69,7 @@ export interface NativeRequest {
   readonly frame: Frame;
   /** Monotonic arrival time. If the connection was paused, the earliest time at which the frame may have arrived. */
   readonly arrivedMs: number;
+  readonly knowsStreams: boolean;
 }
 
 /** The operations that a CHANGE request may name. */
@@ -179,7 +181,7 @@ function cursorOf(body: Body, isValid = isCursor): Uint8Array | undefined {
   return cursor;
 }
 
-async function scan({ store, frame }: NativeRequest): Promise<Body> {
+async function scan({ store, frame, knowsStreams }: NativeRequest): Promise<Body> {
   const body = bodyOf(frame);
   const cursor = cursorOf(body);
   const limit = integerField(body, 'limit', 1, SCAN_LIMIT_MAX) ?? SCAN_LIMIT_DEFAULT;
@@ -201,6 +203,8 @@ async function scan({ store, frame }: NativeRequest): Promise<Body> {
     inAnyDatabase: body.allDatabases === true,
   };
   const page = await store.scan(request);
+  if (body.anyType === true && !knowsStreams && page.entries.some(({ type }) => type === 'stream'))
+    throw streamRefusal();
   const entries = page.entries.map((entry) => scanItem(entry, values, body));
   const unreadable = page.unreadable.length === 0 ? {} : { unreadable: page.unreadable };
   return { cursor: page.cursor ?? null, entries, ...unreadable };

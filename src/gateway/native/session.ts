@@ -56,6 +56,7 @@ import {
 import { ConnectionMemory } from '../connection-memory.js';
 import { getAnyType } from './any-type-get.js';
 import { block, command } from './command.js';
+import { streamRefusal } from './older-clients.js';
 import { bodyOf, NATIVE_REQUESTS, type NativeHost } from './requests.js';
 import { NativeSubscriptions } from './subscriptions.js';
 import { NativeWaits } from './waits.js';
@@ -94,6 +95,7 @@ export class NativeSession implements FrameConsumer, Responder {
   #isShuttingDown = false;
   /** The client's HELLO said that it knows the code `WRONG_TYPE`. */
   #knowsCollections = false;
+  #knowsStreams = false;
   #heldSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(channel: FrameConnection, host: NativeHost, faults: FaultBoundary, onOtherFrame: OtherFrames) {
@@ -191,7 +193,7 @@ export class NativeSession implements FrameConsumer, Responder {
     if (this.#refuseWithoutLogin(frame)) return;
     const isWatch = frame.type === WATCH;
     this.#streams ??= isWatch
-      ? new NativeWatches(this.channel, this.#store, this.#clock, this.memory)
+      ? new NativeWatches(this.channel, this.#store, this.#clock, this.memory, this.#knowsStreams)
       : new NativeSubscriptions(this.#host, this.channel.outbox, this.#store, this.memory);
     if (isWatch && this.#streams instanceof NativeWatches) this.#streams.onWatch(frame);
     else if (!isWatch && this.#streams instanceof NativeSubscriptions) this.#streams.onSubscribe(frame);
@@ -224,7 +226,14 @@ export class NativeSession implements FrameConsumer, Responder {
     if (this.#refuseWithoutLogin(frame)) return;
     const arrivedMs = Math.min(this.#heldSinceMs, this.#host.clock.monotonicMs());
     this.respond(frame, () =>
-      handle({ host: this.#host, store: this.#store, claims: this.#claims, frame, arrivedMs }),
+      handle({
+        host: this.#host,
+        store: this.#store,
+        claims: this.#claims,
+        frame,
+        arrivedMs,
+        knowsStreams: this.#knowsStreams,
+      }),
     );
   }
 
@@ -235,6 +244,7 @@ export class NativeSession implements FrameConsumer, Responder {
   logIn(id: number, hello: Body, welcome: () => void): void {
     const { access, channel } = this;
     this.#knowsCollections = hello.collections === true;
+    this.#knowsStreams = hello.streams === true;
     const { username = DEFAULT_PRINCIPAL.name, password } = hello;
     if (password === undefined) {
       const problem = access.loginProblem();
@@ -327,8 +337,11 @@ export class NativeSession implements FrameConsumer, Responder {
     if (isAbsent(bytes, start, length)) writeAbsent(outbox, id);
     else {
       const typeCode = holdsCollection(bytes, start) ? bytes[valueStart(bytes, start)]! : 0;
-      if ((flags & FLAG_ANY_TYPE) !== 0) writeValue(outbox, id, bytes, start, length, noValue, typeCode);
-      else if (typeCode === 0 || noValue) writeValue(outbox, id, bytes, start, length, noValue);
+      if ((flags & FLAG_ANY_TYPE) !== 0) {
+        if (this.#knowsStreams || VALUE_TYPES[typeCode] !== 'stream')
+          writeValue(outbox, id, bytes, start, length, noValue, typeCode);
+        else this.#writeError(id, 'WRONG_TYPE', streamRefusal().message, true);
+      } else if (typeCode === 0 || noValue) writeValue(outbox, id, bytes, start, length, noValue);
       else this.#writeError(id, 'WRONG_TYPE', `the key holds a ${VALUE_TYPES[typeCode]}, not a string`, true);
     }
     this.#onResponded();

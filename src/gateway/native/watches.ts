@@ -11,7 +11,7 @@
 
 import { definite, type KvError, requireKvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX, requireKey } from '../../base/limits.js';
-import type { Value } from '../../collections/collection.js';
+import { typeOf, type Value } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import type { ServiceSession } from '../../service/session.js';
@@ -23,6 +23,7 @@ import type { FrameConnection } from '../../wire/frame-connection.js';
 import { EVENT } from '../../wire/message-type.js';
 import { CONNECTION_WATCHES_MAX, stateBody } from '../../wire/watch-event.js';
 import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../connection-memory.js';
+import { streamRefusal } from './older-clients.js';
 import { bodyOf } from './requests.js';
 
 /** Well below the amount at which the session stops reading requests. */
@@ -51,6 +52,7 @@ export class NativeWatches {
   readonly #clock: Clock;
   readonly #streams = new Map<number, Stream>();
   readonly #memory: ConnectionMemory;
+  readonly #knowsStreamType: boolean;
   readonly #held: HeldEvents;
   readonly #suspended = new Set<Stream>();
   /** The reopened watch that has had no event yet. If all were reopened at once, most would be suspended again. */
@@ -59,7 +61,14 @@ export class NativeWatches {
   #burstBytes = 0;
   #isRecheckScheduled = false;
 
-  constructor(channel: FrameConnection, store: ServiceSession, clock: Clock, memory: ConnectionMemory) {
+  constructor(
+    channel: FrameConnection,
+    store: ServiceSession,
+    clock: Clock,
+    memory: ConnectionMemory,
+    knowsStreamType: boolean,
+  ) {
+    this.#knowsStreamType = knowsStreamType;
     this.#memory = memory;
     this.#held = new HeldEvents(memory.account);
     this.#channel = channel;
@@ -169,6 +178,10 @@ export class NativeWatches {
   }
 
   #onEvent(stream: Stream, event: WatchEvent): boolean {
+    if (!this.#knowsStreamType && event.kind === 'state' && event.value && typeOf(event.value) === 'stream') {
+      this.#end(stream.id, streamRefusal());
+      return false;
+    }
     this.#endReopening(stream);
     // A busy watch must not overtake those that are waiting.
     if (this.#held.events.size === 0 && !this.#isFull) return this.#send(stream, event);

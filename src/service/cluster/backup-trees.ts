@@ -18,14 +18,14 @@ import { slotOf } from '../../ring/slot.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import { after, engineKey } from '../../storage/keyspace.js';
-import type { BackupRecord } from '../../wire/backup-records.js';
+import { type BackupRecord, isStreamOrPart } from '../../wire/backup-records.js';
 import { PinnedCollection, type PinnedContext } from './pinned-collection.js';
 
 export interface BackupTreesOptions {
   readonly context: PinnedContext;
   /** The owners at the cut. */
   readonly placement: ScanPlacement;
-  /** Whether the client's file can hold parts. */
+  /** Whether the client's file can hold parts and streams. */
   readonly takesParts: boolean;
 }
 
@@ -61,6 +61,8 @@ export class BackupTrees {
   /** Call it only with the backup's latest page. @throws KvError */
   async recordsOf({ entries, cursor }: ScanPage, payer: Payer): Promise<RecordsPage> {
     const { takesParts, context } = this.#options;
+    if (!takesParts && entries.some(isStreamOrPart))
+      throw definite('BAD_REQUEST', 'this kvcli is too old to back up streams; upgrade kvcli');
     const flatBytesMax = takesParts ? FLAT_PAGES_MAX * context.coordinator.pages.pageBytes : VALUE_BYTES_MAX;
     const at = entries.findIndex(({ value }) => isPaged(value) && value.length > flatBytesMax);
     const record = entries[at];
