@@ -1,12 +1,19 @@
 /** Prints values of any size: as the records of an export, or as one line of text. */
 import { collectionToJson } from '../../src/collections/json.js';
+import { asBase64, asText } from '../../src/collections/json-strings.js';
+import { streamJsonPieces } from '../../src/collections/stream/to-json.js';
 import type { ScanEntry } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { nextTurn, readOptions, type Session } from '../session.js';
 import { showBytes, showJson } from '../text/byte-encoding.js';
 import { showCollection } from '../text/typed-value.js';
 import { readWhole, type WholeEntry } from '../transfer/cluster-values.js';
-import { type AnyValue, closeValue, SpooledCollection } from '../transfer/large/spooled-collection.js';
+import {
+  type AnyValue,
+  closeValue,
+  SpooledCollection,
+  stringsOf,
+} from '../transfer/large/spooled-collection.js';
 import { recordJson, splitRecord } from '../transfer/record-line.js';
 import { entryJson } from './arguments.js';
 
@@ -62,15 +69,28 @@ export function printLine(session: Session, value: AnyValue): Promise<void> {
 async function printSlices(session: Session, collection: SpooledCollection): Promise<void> {
   const isBase64 = await hasBinary(session, collection);
   if (isBase64) await session.output.write(`{"type":"${collection.type}","valueBase64":`);
+  for (const piece of jsonPieces(collection, isBase64)) {
+    await session.output.write(piece);
+    await nextTurn(session);
+  }
+  await writeLine(session.output, isBase64 ? '}' : '');
+}
+
+function* jsonPieces(collection: SpooledCollection, isBase64: boolean): Generator<string> {
+  if (collection.type === 'stream')
+    return yield* streamJsonPieces(
+      (section) => stringsOf(collection, section),
+      isBase64 ? asBase64 : asText,
+      showJson,
+    );
   let closing = '';
   for (const slice of collection.slices()) {
     const json = collectionToJson(slice, isBase64);
     const text = showJson('value' in json ? json.value : json.valueBase64);
-    await session.output.write((closing === '' ? text[0] : ',') + text.slice(1, -1));
+    yield (closing === '' ? text[0] : ',') + text.slice(1, -1);
     closing = text.slice(-1);
-    await nextTurn(session);
   }
-  await writeLine(session.output, isBase64 ? `${closing}}` : closing);
+  yield closing;
 }
 
 async function hasBinary(session: Session, collection: SpooledCollection): Promise<boolean> {

@@ -65,7 +65,7 @@ export function addDataCommands(program: Command, action: ActionMaker): void {
     .action(action<Ttl>('writes', (session, words, { ttl: ttlMs }) => setMany(session, words, ttlMs)));
   program
     .command('type <key>')
-    .description('print the type of a key: string, hash, set, zset or list')
+    .description('print the type of a key: string, hash, set, zset, list or stream')
     .action(action('reads', (session, [key]) => showType(session, key!)));
   program
     .command('ttl <key>')

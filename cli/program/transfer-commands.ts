@@ -169,7 +169,7 @@ are stored in file order.
 
 A line that cannot be stored is reported and skipped, and the exit code is 2.
 
-redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS, copies the strings, hashes, sets, sorted sets and
-lists of a running Redis or Valkey, with their TTLs, and only reads from it. Each database keeps its number. With a
+redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS, copies the strings, collections and
+streams of a running Redis or Valkey, with their TTLs, and only reads from it. Each database keeps its number. With a
 DATABASE, only that one is copied, and --db may name another to receive it. Every key that is not copied is listed, and
 the exit code is 2. --dry-run and --verify exit with 1 if they list a key.`;

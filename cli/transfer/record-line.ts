@@ -34,10 +34,11 @@ import {
   type ValueType,
 } from '../../src/collections/collection.js';
 import { collectionFromJson, valueJson } from '../../src/collections/json.js';
+import { fragmentFromJson } from '../../src/collections/stream/from-json.js';
 import { fromBase64, jsonBytes, textOf, utf8Of } from '../text/byte-encoding.js';
 import { parseExpiry } from './expiry.js';
 import { type OtherField, objectionToRecord } from './foreign-record.js';
-import { type AnyValue, SpooledCollection } from './large/spooled-collection.js';
+import { type AnyValue, rowCount, SpooledCollection } from './large/spooled-collection.js';
 import { MalformedLine } from './malformed-line.js';
 import { fieldOf, objectionTo, RECORD_FIELDS } from './record-fields.js';
 
@@ -48,7 +49,7 @@ export interface RecordLine {
   readonly db?: number;
   /** Unix time in milliseconds, or null for no expiry. */
   readonly expiresAtMs: number | null;
-  /** The value has only the elements from `offset` on, of a collection with `total` elements. */
+  /** The value has only the elements from `offset` on, of a collection with `total` elements. Of a stream, all rows count. */
   readonly part?: { readonly offset: number; readonly total: number };
 }
 
@@ -67,10 +68,11 @@ export const ENCODING_ADVICE = 'specify the encoding, such as --encoding windows
 
 export function* splitRecord({ value, ...record }: WholeRecord): Generator<RecordLine> {
   if (!(value instanceof SpooledCollection)) return yield { ...record, value };
+  const total = rowCount(value);
   let offset = 0;
   for (const slice of value.slices()) {
-    yield { ...record, value: slice, part: { offset, total: value.size } };
-    offset += slice.size;
+    yield { ...record, value: slice, part: { offset, total } };
+    offset += rowCount(slice);
   }
 }
 
@@ -108,12 +110,12 @@ function hasPart(given: Fields): boolean {
 
 function parsePart({ part, ...given }: Fields, onIgnored?: OnIgnored): RecordLine {
   const { offset, total, value, valueBase64 } = part as Fields;
-  const record = parseFields({ ...given, value, valueBase64 }, onIgnored);
+  const record = parseFields({ ...given, value, valueBase64 }, onIgnored, true);
   if (
     !isCollection(record.value) ||
     !isCount(offset) ||
     !isCount(total) ||
-    offset + record.value.size > total
+    offset + rowCount(record.value) > total
   )
     throw new MalformedLine('"part" must have an "offset", a "total", and elements that fit between them');
   return { ...record, part: { offset, total } };
@@ -123,7 +125,7 @@ function isCount(given: unknown): given is number {
   return typeof given === 'number' && Number.isSafeInteger(given) && given >= 0;
 }
 
-function parseFields(given: Fields, onIgnored?: OnIgnored): RecordLine {
+function parseFields(given: Fields, onIgnored?: OnIgnored, isPart = false): RecordLine {
   const fields: Record<string, unknown> = {};
   const otherNames: string[] = [];
   for (const name of Object.keys(given)) {
@@ -135,7 +137,7 @@ function parseFields(given: Fields, onIgnored?: OnIgnored): RecordLine {
   }
   const typing = typingOf(given, fields);
   const ignored = otherNames.filter((name) => typing === undefined || (name !== 'type' && name !== 'db'));
-  if (ignored.length === 0) return recordOf(fields, typing);
+  if (ignored.length === 0) return recordOf(fields, typing, isPart);
   const others = ignored.map((name): OtherField => [name, given[name]]);
   const objection =
     objectionToRecord(fields, others) ?? ignored.map((name) => objectionTo(name, 'field')).find(Boolean);
@@ -144,17 +146,21 @@ function parseFields(given: Fields, onIgnored?: OnIgnored): RecordLine {
     throw new MalformedLine(
       `missing "key" or "keyBase64" (found ${JSON.stringify(ignored).slice(1, -1).slice(0, 100)})`,
     );
-  const record = recordOf(fields, typing);
+  const record = recordOf(fields, typing, isPart);
   onIgnored?.(ignored);
   return record;
 }
 
 /** Validates the record fields of a JSON object or a table row. @throws MalformedLine */
-export function recordOf(fields: Fields, { type, ...database }: Typing = { type: 'string' }): RecordLine {
+export function recordOf(
+  fields: Fields,
+  { type, ...database }: Typing = { type: 'string' },
+  isPart = false,
+): RecordLine {
   const key = parseBytes(fields, 'key', KEY_BYTES_MAX);
   if (key.length === 0) throw new MalformedLine('the key is empty');
   const value =
-    type === 'string' ? parseBytes(fields, 'value', VALUE_BYTES_MAX) : parseContents(fields, type);
+    type === 'string' ? parseBytes(fields, 'value', VALUE_BYTES_MAX) : parseContents(fields, type, isPart);
   return { key, value, ...database, expiresAtMs: parseExpiry(fields.expiresAt) };
 }
 
@@ -169,11 +175,14 @@ function typingOf({ type: name, db }: Fields, fields: Fields): Typing | undefine
   throw new MalformedLine(`"db" must be a number from 0 to ${DATABASE_COUNT - 1}`);
 }
 
-function parseContents({ value, valueBase64 }: Fields, type: CollectionType): Collection {
+function parseContents({ value, valueBase64 }: Fields, type: CollectionType, isPart: boolean): Collection {
   if (value !== undefined && valueBase64 !== undefined)
     throw new MalformedLine('give only one of "value" or "valueBase64"');
   try {
-    return collectionFromJson(type, value ?? valueBase64, value === undefined);
+    const [contents, isBase64] = [value ?? valueBase64, value === undefined];
+    return isPart && type === 'stream'
+      ? fragmentFromJson(contents, isBase64)
+      : collectionFromJson(type, contents, isBase64);
   } catch (error) {
     throw new MalformedLine(messageOf(error), error);
   }

@@ -56,7 +56,7 @@ export class CollectionClient extends AtomicClient {
     this.waits = new Waits({ dispatcher, clock, random, mayRetry: settings.retries > 0 });
   }
 
-  /** The type of the key's value: `string`, `hash`, `set`, `zset` or `list`; null if the key is absent. */
+  /** The type of the key's value: `string`, `hash`, `set`, `zset`, `list` or `stream`; null if the key is absent. */
   type(key: BytesLike, options: ReadOptions = NONE): Promise<ValueType | null> {
     return this.#getAny(key, options, readType, true);
   }
@@ -72,7 +72,7 @@ export class CollectionClient extends AtomicClient {
    *
    * `await kv.setCollection('tags', { type: 'set', value: ['a', 'b'] }, { ttlMs: 60_000 })`
    *
-   * @param collection the `contents` or the `collection` of an entry. It must have at least one element.
+   * @param collection the `contents` or the `collection` of an entry. Only a stream may be empty.
    * @throws KvError `TOO_LARGE` above the nodes' limit on a collection.
    */
   setCollection(
@@ -192,7 +192,7 @@ function collectionOf(given: CollectionJson | Collection): Collection {
   if (known === undefined || known === 'string' || (value === undefined) === (valueBase64 === undefined))
     throw definite(
       'BAD_REQUEST',
-      'a collection must be { type, value }, with the type hash, set, zset or list',
+      'a collection must be { type, value }, with the type hash, set, zset, list or stream',
     );
   return collectionFromJson(known, value ?? valueBase64, value === undefined);
 }

@@ -23,6 +23,7 @@ export type { BytesLike } from '../base/bytes.js';
 export { type ErrorCode, KvError } from '../base/errors.js';
 export type { Collection, CollectionType, ValueType } from '../collections/collection.js';
 export type { CollectionContents, CollectionJson } from '../collections/json.js';
+export type { StreamContents } from '../collections/stream/to-json.js';
 export type { ChangePlan, MemberPlan } from '../membership/changes/change-plan.js';
 export type { ClusterConfig, Member } from '../membership/config/cluster-config.js';
 export { formatVersion, type Version } from '../version/version.js';

@@ -4,20 +4,25 @@
  *     { "type": "hash", "value": { "field": "value" } }
  *     { "type": "set", "value": ["member"] }           likewise for "list"
  *     { "type": "zset", "value": { "member": 1.5 } }   infinite scores are "inf" and "-inf"
+ *     { "type": "stream", "value": { "entries": [] } } see `stream/to-json.ts`
  *
  * If any string is not UTF-8, all are in base64, and the field is named `valueBase64`.
  */
 
-import { latin1 } from '../base/bytes.js';
-import { definite, type KvError } from '../base/errors.js';
-import { fromBase64, jsonBytes, textOf, toBase64, utf8Of } from '../base/text-bytes.js';
+import { jsonBytes } from '../base/text-bytes.js';
 import { spend } from '../base/work-meter.js';
 import { type Collection, type CollectionType, isCollection, type Value } from './collection.js';
 import type { Editor } from './editor.js';
-import { EDITORS, HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
+import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
+import { asBase64, asText, type Conversion, invalid, isUtf8, parseString } from './json-strings.js';
 import { SCORE_BYTES } from './score-key.js';
+import { streamBytesMin, streamFromJson } from './stream/from-json.js';
+import { checkStreamText, type StreamContents, streamJsonPieces } from './stream/to-json.js';
 
-export type CollectionContents = readonly string[] | Readonly<Record<string, string | number>>;
+export type CollectionContents =
+  | readonly string[]
+  | Readonly<Record<string, string | number>>
+  | StreamContents;
 
 export type CollectionJson = { readonly type: CollectionType } & (
   | { readonly value: CollectionContents }
@@ -26,11 +31,9 @@ export type CollectionJson = { readonly type: CollectionType } & (
 
 /** Strings have one character per byte. */
 type Element = readonly [name: string] | readonly [name: string, value: string | number];
-type Conversion = (bytes: string) => string;
 
 const ELEMENT_STEPS = 20;
 const PIECE_BYTES = 32 * 1024;
-const NOT_ASCII = /[\u0080-\uffff]/;
 const INFINITIES: ReadonlyMap<unknown, number> = new Map([
   ['inf', Number.POSITIVE_INFINITY],
   ['+inf', Number.POSITIVE_INFINITY],
@@ -45,6 +48,7 @@ export function valueJson(value: Value): CollectionJson | Record<string, string>
 /** @param isBase64 uses base64 even if all strings are UTF-8. */
 export function collectionToJson(collection: Collection, isBase64 = false): CollectionJson {
   const { type, size } = collection;
+  if (type === 'stream') return JSON.parse(`{${[...streamPieces(collection, isBase64)].join('')}}`);
   const elements = elementsOf(collection, 0, size);
   const contents = (convert: Conversion): CollectionContents =>
     hasPairs(type)
@@ -58,6 +62,7 @@ export function collectionToJson(collection: Collection, isBase64 = false): Coll
 /** The fields of {@link collectionToJson} as JSON text without braces, a few elements at a time. Some pieces are empty. */
 export function* collectionJsonPieces(collection: Collection): Generator<string> {
   const { type, size } = collection;
+  if (type === 'stream') return yield* streamPieces(collection, false);
   const count = Math.ceil((PIECE_BYTES * size) / collection.length);
   let convert = asText;
   for (let at = 0; at < size && convert === asText; at += count) {
@@ -81,7 +86,8 @@ export function* collectionJsonPieces(collection: Collection): Generator<string>
  * @throws KvError `BAD_REQUEST` that names the cause.
  */
 export function collectionFromJson(type: CollectionType, contents: unknown, isBase64: boolean): Collection {
-  const collection = editorOf(type, contents, (text) => bytesOf(text, isBase64)).seal();
+  if (type === 'stream') return streamFromJson(contents, isBase64);
+  const collection = editorOf(type, contents, (text) => parseString(text, isBase64)).seal();
   if (collection === undefined) throw invalid(`a ${type} must have at least one element`);
   return collection;
 }
@@ -96,6 +102,7 @@ export function encodedBytesMin(type: CollectionType, contents: unknown, isBase6
     const length = typeof text === 'string' ? text.length : 0;
     return 1 + (isBase64 ? Math.max(0, Math.floor((length * 3) / 4) - 2) : length);
   };
+  if (type === 'stream') return streamBytesMin(contents, sizeOf);
   let bytes = 0;
   if (Array.isArray(contents))
     for (const text of type === 'set' ? new Set(contents) : contents) bytes += sizeOf(text);
@@ -109,13 +116,35 @@ export function encodedBytesMin(type: CollectionType, contents: unknown, isBase6
   return bytes;
 }
 
+function* streamPieces(stream: Collection, isBase64: boolean): Generator<string> {
+  const read = (section: number) => runsOf(stream, section);
+  let convert = isBase64 ? asBase64 : asText;
+  for (const isText of checkStreamText(read)) {
+    if (!isText) convert = asBase64;
+    if (convert === asBase64) break;
+    yield '';
+  }
+  yield `"type":"stream","${convert === asText ? 'value' : 'valueBase64'}":`;
+  yield* streamJsonPieces(read, convert);
+}
+
+function* runsOf(collection: Collection, section: number): Generator<string[]> {
+  const entries = collection.open(section);
+  for (let from = 0, to = 0; from < entries.count; from = to) {
+    to = entries.endWithin(from, PIECE_BYTES);
+    yield entries.slice(from, to);
+  }
+}
+
 function elementsOf(collection: Collection, from: number, to: number): readonly Element[] {
-  if (collection.type === 'stream') throw invalid('a stream has no JSON form');
-  const editor = new EDITORS[collection.type](collection);
+  const { type } = collection;
   spend((to - from) * ELEMENT_STEPS);
-  if (editor instanceof HashEditor) return editor.pairs(from, to);
-  if (editor instanceof SortedSetEditor) return editor.range(from, to);
-  const names = editor instanceof SetEditor ? editor.members(from, to) : editor.elements(from, to);
+  if (type === 'hash') return new HashEditor(collection).pairs(from, to);
+  if (type === 'zset') return new SortedSetEditor(collection).range(from, to);
+  const names =
+    type === 'set'
+      ? new SetEditor(collection).members(from, to)
+      : new ListEditor(collection).elements(from, to);
   return names.map((name): Element => [name]);
 }
 
@@ -124,15 +153,8 @@ function hasPairs(type: CollectionType): boolean {
 }
 
 function isText(element: Element): boolean {
-  return element.every((scalar) => typeof scalar === 'number' || decoded(scalar) !== undefined);
+  return element.every((scalar) => typeof scalar === 'number' || isUtf8(scalar));
 }
-
-function decoded(bytes: string): string | undefined {
-  return NOT_ASCII.test(bytes) ? textOf(Buffer.from(bytes, 'latin1')) : bytes;
-}
-
-const asText: Conversion = (bytes) => decoded(bytes)!;
-const asBase64: Conversion = (bytes) => toBase64(Buffer.from(bytes, 'latin1'));
 
 function scalarJson(scalar: string | number, convert: Conversion): number | string {
   if (typeof scalar === 'string') return convert(scalar);
@@ -140,7 +162,6 @@ function scalarJson(scalar: string | number, convert: Conversion): number | stri
 }
 
 function editorOf(type: CollectionType, contents: unknown, convert: (text: unknown) => string): Editor {
-  if (type === 'stream') throw invalid('a stream has no JSON form');
   if (type === 'set' || type === 'list') {
     if (!Array.isArray(contents)) throw invalid(`the value of a ${type} must be an array of strings`);
     const [set, list] = [new SetEditor(), new ListEditor()];
@@ -164,17 +185,4 @@ function scoreOf(value: unknown): number {
   const score = typeof value === 'number' ? value : INFINITIES.get(value);
   if (score === undefined || Number.isNaN(score)) throw invalid('a score must be a number, "inf" or "-inf"');
   return score;
-}
-
-function bytesOf(text: unknown, isBase64: boolean): string {
-  if (typeof text !== 'string') throw invalid('the elements of a collection must be strings');
-  if (!isBase64 && !NOT_ASCII.test(text)) return text;
-  const bytes = isBase64 ? fromBase64(text) : utf8Of(text);
-  if (bytes === undefined)
-    throw invalid(isBase64 ? 'an element is not valid base64' : 'an element has a lone surrogate');
-  return latin1(bytes);
-}
-
-function invalid(message: string): KvError {
-  return definite('BAD_REQUEST', message);
 }

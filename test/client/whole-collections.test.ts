@@ -3,6 +3,7 @@ import t from 'tap';
 import type { CollectionJson } from '../../src/client/index.js';
 import type { ScanOptions } from '../../src/client/options/options.js';
 import { Cluster } from '../support/cluster.js';
+import { EMPTY_STREAM, sampleStream } from '../support/stream-samples.js';
 import { connected, outcome } from './on-cluster.js';
 
 const cluster = await Cluster.formed();
@@ -129,5 +130,25 @@ t.test('methods on a key as a whole work on a collection', async (t) => {
   for (const [call, result, typeAfter] of calls) {
     await run(kv.setCollection('h', HASH));
     t.strictSame([await run(call()), await run(kv.type('h'))], [result, typeAfter], String(call));
+  }
+});
+
+t.test('a stream reaches every reader of whole values, whether it is empty, flat or a tree', async (t) => {
+  const first = async <T>(items: AsyncIterable<T>): Promise<T | undefined> => {
+    for await (const item of items) return item;
+    return undefined;
+  };
+  for (const value of [EMPTY_STREAM, sampleStream(2), sampleStream(10, 'x'.repeat(1000))]) {
+    const contents = { type: 'stream', value } as const;
+    await run(kv.setCollection('stream', contents));
+    const options = { prefix: 'stream', values: true, anyType: true };
+    const reads = [
+      kv.getAny('stream'),
+      first(kv.scan(options)),
+      first(kv.list(options)),
+      first(kv.watch('stream')),
+    ];
+    for (const entry of await run(Promise.all(reads))) t.strictSame(entry?.contents, contents);
+    t.equal(await run(kv.type('stream')), 'stream');
   }
 });

@@ -1,6 +1,7 @@
 /** The Keys view in a browser: creating, editing and deleting keys. */
 import { readFile } from 'node:fs/promises';
 import t from 'tap';
+import { EMPTY_STREAM, sampleStream } from '../support/stream-samples.js';
 import { consoleTest } from './harness.js';
 import { KeysPage, put, stored } from './keys-page.js';
 
@@ -162,6 +163,23 @@ await consoleTest(t, 'changing keys', { count: 1 }, async (t, rig) => {
     await turn('Next', 'These elements no longer exist');
     await turn('Previous', 'Elements 201 to 300 of 300. The key has changed');
     t.equal(await keys.button('Next elements').getAttribute('aria-disabled'), 'true');
+  });
+
+  await t.test('a stream is paged by its entries, and an empty one shows its state', async (t) => {
+    const value = sampleStream(250);
+    await put(rig, 'events', JSON.stringify({ value }), '&type=stream');
+    await keys.open('events');
+    await keys.shows('Elements 1 to 200 of 250.');
+    await keys.button('Next elements').click();
+    await keys.shows('Elements 201 to 250 of 250.');
+    t.hasStrict(JSON.parse(await keys.value()).value, {
+      groups: value.groups,
+      entries: value.entries.slice(200),
+    });
+    await put(rig, 'drained', JSON.stringify({ value: EMPTY_STREAM }), '&type=stream');
+    await keys.open('drained');
+    await keys.shows('"7-7"');
+    t.strictSame(JSON.parse(await keys.value()).value, EMPTY_STREAM);
   });
 
   await t.test('a delete asks first, and spares a value that the user has not seen', async (t) => {

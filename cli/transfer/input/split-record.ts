@@ -5,7 +5,7 @@ import type { Collection } from '../../../src/collections/collection.js';
 import { shortKey } from '../../text/byte-encoding.js';
 import { CollectionSorter } from '../large/collection-sorter.js';
 import { Spool } from '../large/spool.js';
-import { closeValue, type SpooledCollection } from '../large/spooled-collection.js';
+import { closeValue, rowCount, type SpooledCollection } from '../large/spooled-collection.js';
 import { MalformedLine } from '../malformed-line.js';
 import type { RecordLine } from '../record-line.js';
 import type { Item } from './item.js';
@@ -45,7 +45,7 @@ export class SplitRecord {
     this.#problem ??= this.#problemOf(record, position);
     if (this.#problem !== undefined) return;
     this.#sorter.add(record.value);
-    this.#count += record.value.size;
+    this.#count += rowCount(record.value);
   }
 
   /** The result is valid until {@link close}. @param pause is awaited between the steps of the sort. */
@@ -57,7 +57,7 @@ export class SplitRecord {
         `its parts end after ${formatCount(this.#count)} of ${plural(total, 'element')}, so the file looks truncated or reordered`,
       );
     this.#joined = await this.#sorter.finish(pause);
-    return this.#joined.size === total ? this.#joined : this.#refusal('its parts repeat an element');
+    return rowCount(this.#joined) === total ? this.#joined : this.#refusal('its parts repeat an element');
   }
 
   close(): void {

@@ -1,13 +1,15 @@
 /** A collection that need not fit in memory, and functions that treat it and an ordinary one alike. */
 import {
-  type Collection,
+  Collection,
   type CollectionType,
   type Value,
   type ValueType,
   WIDTHS,
 } from '../../../src/collections/collection.js';
-import { decodePart, readPart } from '../../../src/collections/parts.js';
-import { collectionOfEntries, shownSection } from '../../../src/collections/slice.js';
+import { sectionOfRun } from '../../../src/collections/flat.js';
+import { decodePart, PART_HEADER_BYTES, readPart } from '../../../src/collections/parts.js';
+import { collectionOfEntries, shownSections } from '../../../src/collections/slice.js';
+import { SECTION } from '../../../src/collections/stream/layout.js';
 import { Spool } from './spool.js';
 
 export type AnyCollection = Collection | SpooledCollection;
@@ -46,8 +48,8 @@ export class SpooledCollection {
 
   /** All elements, a part at a time. */
   *slices(): Generator<Collection> {
-    for (const strings of stringsOf(this, shownSection(this.type)))
-      yield collectionOfEntries(this.type, strings);
+    for (const section of shownSections(this.type))
+      for (const strings of stringsOf(this, section)) yield collectionOfEntries(this.type, strings, section);
   }
 }
 
@@ -62,7 +64,21 @@ export function typeOfAny(value: AnyValue): ValueType {
 export function inMemory(collection: AnyCollection): Collection {
   if (!(collection instanceof SpooledCollection)) return collection;
   const { type } = collection;
-  return collectionOfEntries(type, [...stringsOf(collection, shownSection(type))].flat());
+  const sections = WIDTHS[type].map((width, section) => {
+    const runs = Array.from(partsOf(collection, section), (part) => part.subarray(PART_HEADER_BYTES));
+    return sectionOfRun(Buffer.concat(runs), width);
+  });
+  return Collection.of(type, sections);
+}
+
+/** The number of elements, but of a stream the number of all rows. */
+export function rowCount(collection: AnyCollection): number {
+  let count = collection.size;
+  if (collection.type !== 'stream') return count;
+  for (const section of shownSections('stream'))
+    if (section !== SECTION.entries)
+      for (const strings of stringsOf(collection, section)) count += strings.length / 2;
+  return count;
 }
 
 /** The strings of each part of a section. */
@@ -77,7 +93,7 @@ export function* allPartsOf(collection: AnyCollection): Generator<Uint8Array> {
 
 function* partsOf(collection: AnyCollection, section: number): Generator<Uint8Array> {
   if (collection instanceof SpooledCollection) return yield* collection.sections[section]!.blocks();
-  for (let rank = 0; rank < collection.size; ) {
+  for (let rank = 0, end = collection.open(section).count; rank < end; ) {
     const { part, count } = readPart(collection, section, rank, PART_BYTES);
     yield part;
     rank += count;

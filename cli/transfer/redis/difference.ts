@@ -2,6 +2,8 @@
 import { equalBytes } from '../../../src/base/bytes.js';
 import { formatDuration } from '../../../src/base/duration.js';
 import { plural } from '../../../src/base/quantity.js';
+import { ROW_SECTIONS } from '../../../src/collections/stream/fragment.js';
+import { SECTION } from '../../../src/collections/stream/layout.js';
 import { type AnyCollection, type AnyValue, stringsOf, typeOfAny } from '../large/spooled-collection.js';
 import { KeyProblem } from './findings.js';
 import type { SourceValue } from './key-reader.js';
@@ -45,16 +47,26 @@ export async function differenceOf(
 async function hasSameContents(a: AnyValue, b: AnyValue, pause: Comparison['pause']): Promise<boolean> {
   if (a instanceof Uint8Array || b instanceof Uint8Array) return equalBytes(a as Uint8Array, b as Uint8Array);
   if (a.size !== b.size) return false;
-  const others = eachString(b);
-  for (const strings of stringsOf(a, 0)) {
-    if (strings.some((each) => each !== others.next().value)) return false;
-    await pause();
+  for (const section of a.type === 'stream' ? ROW_SECTIONS : [0]) {
+    const others = eachString(b, section);
+    for (const strings of comparedStrings(a, section)) {
+      if (strings.some((each) => each !== others.next().value)) return false;
+      await pause();
+    }
+    if (!others.next().done) return false;
   }
   return true;
 }
 
-function* eachString(collection: AnyCollection): Generator<string> {
-  for (const strings of stringsOf(collection, 0)) yield* strings;
+function* eachString(collection: AnyCollection, section: number): Generator<string> {
+  for (const strings of comparedStrings(collection, section)) yield* strings;
+}
+
+/** Of a stream's consumers, only the names count, because even an idle one keeps updating the time when it was seen. */
+function* comparedStrings(collection: AnyCollection, section: number): Generator<readonly string[]> {
+  const isNamesOnly = collection.type === 'stream' && section === SECTION.consumers;
+  for (const strings of stringsOf(collection, section))
+    yield isNamesOnly ? strings.filter((_, i) => i % 2 === 0) : strings;
 }
 
 function sizeOf(value: AnyValue): string {

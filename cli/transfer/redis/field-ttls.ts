@@ -2,9 +2,9 @@
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { KeyProblem } from './findings.js';
 import { accepted, KeyChanged, TTL_ABSENT } from './key-replies.js';
-import { fieldPieces } from './pieces.js';
-import { integerIn, itemsIn } from './pipeline.js';
-import type { RedisSource, SourceKey } from './source.js';
+import { pieceBytes } from './piece-reader.js';
+import { integerIn, itemsIn, stringIn } from './pipeline.js';
+import { type RedisSource, type SourceKey, WORD_BYTES } from './source.js';
 
 /** @param pairs fields of the hash, and their values. @throws KeyProblem or KeyChanged */
 export async function requireNoFieldTtl(
@@ -22,5 +22,18 @@ export async function requireNoFieldTtl(
       throw new KeyProblem('field-ttl', 'Quoral cannot store a hash whose fields have TTLs');
     // A field that is gone may have had one.
     if (ttls.includes(TTL_ABSENT)) throw new KeyChanged();
+  }
+}
+
+/** Splits the field names of a hash into the arguments of several commands. */
+function* fieldPieces(source: RedisSource, pairs: readonly Reply[]): Generator<string[]> {
+  for (let at = 0; at < pairs.length; ) {
+    const fields: string[] = [];
+    for (let bytes = 0; at < pairs.length && bytes < pieceBytes(source); at += 2) {
+      const field = stringIn(pairs[at]);
+      fields.push(field);
+      bytes += field.length + WORD_BYTES;
+    }
+    yield fields;
   }
 }

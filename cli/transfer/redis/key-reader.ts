@@ -15,10 +15,12 @@ import { ConsistentReads, type Obstacle } from './consistent-reads.js';
 import { requireNoFieldTtl } from './field-ttls.js';
 import { KeyProblem } from './findings.js';
 import { accepted, KeyChanged, TTL_ABSENT } from './key-replies.js';
-import { collectionPieces, PIECE_BYTES, type Shape, stringPieces } from './pieces.js';
+import { PIECE_BYTES, type Piece, PieceReader, type Shape } from './piece-reader.js';
+import { collectionPieces, stringPieces } from './pieces.js';
 import { bytesIn, type Command, integerIn, itemsIn, stringIn } from './pipeline.js';
 import type { RedisSource, SourceKey } from './source.js';
-import { COMMANDS, collectionOf, storedBytesMin } from './types.js';
+import { groupProgress } from './stream-pieces.js';
+import { COMMANDS, collectionOf } from './types.js';
 
 /** A state that the key had at one instant. */
 export interface SourceValue {
@@ -51,6 +53,8 @@ const TTL_NONE = -1;
 interface Size {
   readonly type: ValueType;
   readonly count: number;
+  /** The elements, and the items that a reply nests in them. */
+  readonly items: number;
   readonly bytes: number;
 }
 
@@ -104,16 +108,15 @@ export class KeyReader {
 
   async #typeOf(key: SourceKey): Promise<ValueType | undefined> {
     const name = stringIn(await this.#ask(key, ['TYPE', key.name]));
-    const type = VALUE_TYPES.find((each) => each === name && each !== 'stream');
+    const type = VALUE_TYPES.find((each) => each === name);
     if (type !== undefined || name === 'none') return type;
-    const kind = name === 'stream' ? 'streams' : `values of the module type ${JSON.stringify(name)}`;
-    throw new KeyProblem('type', `Quoral cannot store ${kind}`);
+    throw new KeyProblem('type', `Quoral cannot store values of the module type ${JSON.stringify(name)}`);
   }
 
   async #measureString(key: SourceKey): Promise<Size> {
     const bytes = integerIn(await this.#ask(key, [COMMANDS.string.size, key.name]));
     requireStringSize(bytes);
-    return { type: 'string', count: 1, bytes };
+    return { type: 'string', count: 1, items: 1, bytes };
   }
 
   /** Estimates the size of a collection. @throws KeyProblem if it is certainly too large. */
@@ -125,29 +128,30 @@ export class KeyReader {
     const overhead = count * ELEMENT_BYTES;
     if (count > this.#collectionBytesMax) throw this.#tooLarge(type, count);
     const bytes = memory?.type === 'integer' ? integerIn(memory) : undefined;
-    if (bytes !== undefined && count <= SAMPLES) {
-      if (bytes <= PIECE_BYTES) return { type, count, bytes };
+    // Redis stores the field names that a stream's entries share only once, and keeps deleted entries.
+    if (bytes !== undefined && type !== 'stream' && count <= SAMPLES) {
+      if (bytes <= PIECE_BYTES) return { type, count, items: count, bytes };
       if (bytes > ALLOCATION_FACTOR * this.#collectionBytesMax + overhead) throw this.#tooLarge(type, count);
     }
-    const measure = async () => {
-      let total = 0;
-      for await (const items of this.#pieces(key, { type, count, bytes })) {
-        total += storedBytesMin(type, items);
+    return this.#budget.spend(2 * PIECE_BYTES, async () => {
+      const total = { type, count, items: count, bytes: 0 };
+      for await (const piece of this.#pieces(key, { type, count, bytes })) {
+        total.bytes += piece.bytesMin;
+        total.items += piece.nestedItems;
         // From here on, the exact size changes nothing.
-        if (total > VALUE_BYTES_MAX) return Math.max(total, bytes ?? 0);
+        if (total.bytes > VALUE_BYTES_MAX) return { ...total, bytes: Math.max(total.bytes, bytes ?? 0) };
       }
       return total;
-    };
-    return { type, count, bytes: await this.#budget.spend(2 * PIECE_BYTES, measure) };
+    });
   }
 
   /** @throws KeyProblem as soon as the pieces exceed the limit. */
-  async *#pieces(key: SourceKey, shape: Shape): AsyncGenerator<readonly Reply[]> {
+  async *#pieces(key: SourceKey, shape: Shape): AsyncGenerator<Piece> {
     let total = 0;
-    for await (const items of collectionPieces(this.#source, key, shape)) {
-      total += storedBytesMin(shape.type, items);
+    for await (const piece of collectionPieces(this.#source, key, shape)) {
+      total += piece.bytesMin;
       if (total > this.#collectionBytesMax) throw this.#tooLarge(shape.type, shape.count);
-      yield items;
+      yield piece;
     }
   }
 
@@ -159,7 +163,7 @@ export class KeyReader {
   async #fetch(key: SourceKey, size: Size, attempt: number): Promise<SourceValue | undefined> {
     const { condition } = this.#source;
     const { type } = size;
-    const replyBytes = size.bytes + size.count * FRAMING_BYTES;
+    const replyBytes = size.bytes + size.items * FRAMING_BYTES;
     const exceedsWindow = replyBytes > condition.windowBytes;
     const risksEviction = exceedsWindow && condition.risksFirstEviction(replyBytes);
     const lacksRoom = exceedsWindow || memoryOf(size) > BYTES_IN_FLIGHT_MAX;
@@ -213,17 +217,21 @@ export class KeyReader {
     shape: Size & Shape,
   ): Promise<SourceValue | Obstacle | undefined> {
     const sorter = new CollectionSorter(shape.type);
+    const allowsChanges = this.#isDryRun && !fitsOneReply(shape);
+    const unwatchedState = async () =>
+      shape.type === 'stream' && !allowsChanges
+        ? groupProgress(new PieceReader(this.#source, key, shape))
+        : '';
     const read = async () => {
-      for await (const items of this.#pieces(key, shape)) {
-        if (shape.type === 'hash') await requireNoFieldTtl(this.#source, key, items);
-        const piece = collectionOf(shape.type, items);
-        if (piece !== undefined) sorter.add(piece);
+      const before = await unwatchedState();
+      for await (const piece of this.#pieces(key, shape)) {
+        const collection = await piece.convert();
+        if (collection !== undefined) sorter.add(collection);
       }
+      if ((await unwatchedState()) !== before) throw new KeyChanged();
     };
     try {
-      const ttlMs = await this.#reads.watched(key, read, {
-        allowsChanges: this.#isDryRun && !fitsOneReply(shape),
-      });
+      const ttlMs = await this.#reads.watched(key, read, { allowsChanges });
       if (typeof ttlMs === 'string') return ttlMs;
       if (ttlMs === TTL_ABSENT) return undefined;
       return { endsAtMs: this.#endOf(ttlMs), value: await sorter.finish(() => nextTurn(this.#session)) };
@@ -252,12 +260,12 @@ export class KeyReader {
   }
 }
 
-function fitsOneReply({ bytes, count }: Size): boolean {
-  return bytes <= VALUE_BYTES_MAX && count <= REPLY_ELEMENTS_MAX;
+function fitsOneReply({ bytes, items }: Size): boolean {
+  return bytes <= VALUE_BYTES_MAX && items <= REPLY_ELEMENTS_MAX;
 }
 
-function memoryOf({ bytes, count }: Size): number {
-  return bytes + count * ELEMENT_BYTES;
+function memoryOf({ bytes, items }: Size): number {
+  return bytes + items * ELEMENT_BYTES;
 }
 
 function requireStringSize(bytes: number): void {

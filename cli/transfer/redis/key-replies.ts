@@ -13,7 +13,7 @@ export class KeyChanged extends Error {}
 export function accepted(reply: Reply | undefined): Reply {
   const error = errorOf(reply);
   if (error === undefined) return reply!;
-  throw error.startsWith('WRONGTYPE')
+  throw /^(WRONGTYPE|NOGROUP|ERR no such key)/.test(error)
     ? new KeyChanged()
     : new KeyProblem('source', `the source replied with ${error}`);
 }

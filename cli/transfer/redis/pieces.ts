@@ -1,22 +1,12 @@
 /** Reads a value with many small replies. The pieces are consistent only if the key does not change meanwhile. */
-import type { CollectionType } from '../../../src/collections/collection.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import { requireNoFieldTtl } from './field-ttls.js';
 import { accepted } from './key-replies.js';
-import { bytesIn, type Command, itemsIn, stringIn } from './pipeline.js';
-import { type RedisSource, type SourceKey, WORD_BYTES } from './source.js';
-import { SCAN_COMMANDS, storedBytesMin } from './types.js';
-
-export interface Shape {
-  readonly type: CollectionType;
-  readonly count: number;
-  /** An estimate; undefined if there is none. */
-  readonly bytes: number | undefined;
-}
-
-export const PIECE_BYTES = 256 * 1024;
-const PIECE_ELEMENTS_MAX = 1000;
-/** One element can be most of a collection, so a piece counts as the whole, or as this if that size is unknown. */
-const UNKNOWN_BYTES = 16 * 1024 * 1024;
+import { type Piece, PieceReader, pieceBytes, type Shape } from './piece-reader.js';
+import { bytesIn, itemsIn, stringIn } from './pipeline.js';
+import type { RedisSource, SourceKey } from './source.js';
+import { streamPieces } from './stream-pieces.js';
+import { collectionOf, SCAN_COMMANDS, storedBytesMin } from './types.js';
 
 export async function* stringPieces(source: RedisSource, key: SourceKey): AsyncGenerator<Uint8Array> {
   const bytes = pieceBytes(source);
@@ -32,20 +22,20 @@ export async function* stringPieces(source: RedisSource, key: SourceKey): AsyncG
 export async function* collectionPieces(
   source: RedisSource,
   key: SourceKey,
-  { type, count, bytes }: Shape,
-): AsyncGenerator<readonly Reply[]> {
-  const ask = async (command: Command) =>
-    itemsIn(accepted((await source.send(key.database, [command], bytes ?? UNKNOWN_BYTES))[0]));
+  shape: Shape,
+): AsyncGenerator<Piece> {
+  const [{ type }, reader] = [shape, new PieceReader(source, key, shape)];
+  if (type === 'stream') return yield* streamPieces(reader);
   let [elements, cursor] = [1, '0'];
   do {
     let items: readonly Reply[];
     if (type === 'list') {
       const end = Number(cursor) + elements;
-      items = await ask(['LRANGE', key.name, cursor, String(end - 1)]);
+      items = await reader.ask(['LRANGE', key.name, cursor, String(end - 1)]);
       cursor = items.length < elements ? '0' : String(end);
     } else {
-      const [next, page] = await ask([
-        SCAN_COMMANDS[type as keyof typeof SCAN_COMMANDS],
+      const [next, page] = await reader.ask([
+        SCAN_COMMANDS[type],
         key.name,
         cursor,
         'COUNT',
@@ -53,26 +43,12 @@ export async function* collectionPieces(
       ]);
       [cursor, items] = [stringIn(next), itemsIn(page)];
     }
-    yield items;
-    // Small elements at the start say nothing about later ones, so the average size bounds a piece too.
-    const elementBytes = Math.max(storedBytesMin(type, items) / elements, (bytes ?? 0) / (count || 1));
-    elements = Math.min(8 * elements, Math.ceil(pieceBytes(source) / elementBytes), PIECE_ELEMENTS_MAX);
+    const convert = async () => {
+      if (type === 'hash') await requireNoFieldTtl(source, key, items);
+      return collectionOf(type, items);
+    };
+    const piece = { bytesMin: storedBytesMin(type, items), nestedItems: 0, convert };
+    yield piece;
+    elements = reader.nextCount(elements, piece);
   } while (cursor !== '0');
-}
-
-/** Splits the field names of a hash into the arguments of several commands. */
-export function* fieldPieces(source: RedisSource, pairs: readonly Reply[]): Generator<string[]> {
-  for (let at = 0; at < pairs.length; ) {
-    const fields: string[] = [];
-    for (let bytes = 0; at < pairs.length && bytes < pieceBytes(source); at += 2) {
-      const field = stringIn(pairs[at]);
-      fields.push(field);
-      bytes += field.length + WORD_BYTES;
-    }
-    yield fields;
-  }
-}
-
-function pieceBytes({ condition }: RedisSource): number {
-  return Math.min(PIECE_BYTES, condition.windowBytes);
 }

@@ -4,19 +4,26 @@ import { DATABASE_COUNT, databaseOf, storedKey, storedLengthProblem } from '../.
 import { COLLECTION_BYTES_MAX_DEFAULT, EXPIRY_MS_MAX } from '../../../src/base/limits.js';
 import { isSystemKey } from '../../../src/base/system-keys.js';
 import type { StoreLimits } from '../../../src/client/requests/store-limits.js';
-import { COLLECTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
+import { COLLECTIONS_LEVEL, STREAMS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import type { Session } from '../../session.js';
 import { clientKey } from '../cluster-keys.js';
+import { typeOfAny } from '../large/spooled-collection.js';
 import { KeyProblem } from './findings.js';
 import type { SourceValue } from './key-reader.js';
 import type { SourceKey } from './source.js';
 
 /** For a dry run without a cluster. */
-export const DEFAULT_LIMITS: StoreLimits = { anyType: true, collectionBytesMax: undefined, nowMs: undefined };
+export const DEFAULT_LIMITS: StoreLimits = {
+  anyType: true,
+  parts: true,
+  collectionBytesMax: undefined,
+  nowMs: undefined,
+};
 
 export class Target {
   readonly anyType: boolean;
   readonly collectionBytesMax: number;
+  readonly #takesStreams: boolean;
   readonly #session: Session;
   /** The cluster's clock minus kvcli's monotonic one. */
   readonly #clockOffsetMs: number;
@@ -26,6 +33,7 @@ export class Target {
     const { clock } = session;
     this.anyType = limits.anyType;
     this.collectionBytesMax = limits.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
+    this.#takesStreams = limits.parts === true;
     this.#session = session;
     this.#clockOffsetMs = (limits.nowMs ?? clock.wallMs()) - clock.monotonicMs();
   }
@@ -53,6 +61,7 @@ export class Target {
 
   /** @throws KeyProblem */
   requireStorable({ value, endsAtMs }: SourceValue): void {
+    if (typeOfAny(value) === 'stream' && !this.#takesStreams) throw levelProblem('streams', STREAMS_LEVEL);
     if (!(value instanceof Uint8Array) && !this.anyType) throw levelProblem('collections');
     if (!Number.isFinite(endsAtMs) || endsAtMs + this.#clockOffsetMs <= EXPIRY_MS_MAX) return;
     const latest = new Date(EXPIRY_MS_MAX).toISOString().slice(0, 10);
@@ -65,6 +74,6 @@ export class Target {
   }
 }
 
-function levelProblem(features: string): KeyProblem {
-  return new KeyProblem('level', `${features} need cluster feature level ${COLLECTIONS_LEVEL}`);
+function levelProblem(features: string, level = COLLECTIONS_LEVEL): KeyProblem {
+  return new KeyProblem('level', `${features} need cluster feature level ${level}`);
 }

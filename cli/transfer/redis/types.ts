@@ -5,6 +5,7 @@ import { SCORE_BYTES } from '../../../src/collections/score-key.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
 import { bytesIn, type Command, stringIn } from './pipeline.js';
+import { builderOf, describeStream, rowsIn } from './stream-replies.js';
 
 export interface TypeCommands {
   /** Returns the bytes of a string, or the elements of a collection. */
@@ -18,14 +19,14 @@ export const COMMANDS: Readonly<Record<ValueType, TypeCommands>> = {
   set: { size: 'SCARD', read: (key) => ['SMEMBERS', key] },
   zset: { size: 'ZCARD', read: (key) => ['ZRANGE', key, '0', '-1', 'WITHSCORES'] },
   list: { size: 'LLEN', read: (key) => ['LRANGE', key, '0', '-1'] },
-  stream: { size: 'XLEN', read: (key) => ['XRANGE', key, '-', '+'] },
+  stream: { size: 'XLEN', read: (key) => describeStream(key, 0) },
 };
 
 /** A list is read in pieces by index instead. */
 export const SCAN_COMMANDS = { hash: 'HSCAN', set: 'SSCAN', zset: 'ZSCAN' } as const;
 
 /** A lower bound on the stored size of these items of a reply. A sorted set stores each member and score twice. */
-export function storedBytesMin(type: CollectionType, items: readonly Reply[]): number {
+export function storedBytesMin(type: Exclude<CollectionType, 'stream'>, items: readonly Reply[]): number {
   let bytes = 0;
   for (const [i, item] of items.entries()) {
     const { length } = bytesIn(item);
@@ -38,7 +39,7 @@ export function storedBytesMin(type: CollectionType, items: readonly Reply[]): n
 export function collectionOf(type: CollectionType, items: readonly Reply[]): Collection | undefined {
   switch (type) {
     case 'stream':
-      return undefined;
+      return builderOf(rowsIn(items)).complete();
     case 'hash': {
       const hash = new HashEditor();
       for (let i = 0; i < items.length; i += 2) hash.set(stringIn(items[i]), stringIn(items[i + 1]));

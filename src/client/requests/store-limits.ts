@@ -11,7 +11,7 @@ import { readResult } from './replies.js';
 export interface StoreLimits {
   /** Whether the cluster's feature level allows collections and databases other than 0. */
   readonly anyType: boolean;
-  /** Set if it allows uploads in parts. */
+  /** Set if it allows streams, and uploads in parts. */
   readonly parts?: true;
   readonly collectionBytesMax: number | undefined;
   /** The node's clock, in ms since 1970. */

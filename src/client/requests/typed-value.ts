@@ -8,7 +8,7 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 export class TypedValue {
   /** The bytes of a string. */
   declare readonly value?: Uint8Array;
-  /** A hash, set, sorted set or list in its stored form, which `setCollection` accepts. */
+  /** A collection in its stored form, which `setCollection` accepts. */
   declare readonly collection?: Collection;
   readonly type: ValueType;
 

@@ -10,11 +10,11 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 /** A committed state of one key. */
 export class WatchEvent {
   readonly key: Uint8Array;
-  /** `string`, `hash`, `set`, `zset` or `list`; null if the key is absent, deleted or expired. */
+  /** `string`, `hash`, `set`, `zset`, `list` or `stream`; null if the key is absent, deleted or expired. */
   readonly type: ValueType | null;
   /** The bytes of a string; null if the key is absent. Undefined for a collection, and with `values: false`. */
   readonly value: Uint8Array | null | undefined;
-  /** A hash, set, sorted set or list in its stored form. See {@link contents}. */
+  /** A collection in its stored form. See {@link contents}. */
   declare readonly collection?: Collection;
   /** Set in place of `collection` if that exceeds 16 MiB. Read it with ranges or scans. */
   declare readonly isTooLarge?: true;

@@ -110,4 +110,4 @@ export function problemResponse(error: unknown, hasErrorField = false): HttpResp
 }
 
 /** The response that a route adds if it needs a string. */
-export const NEEDS_STRING = { 409: 'The key holds a hash, set, sorted set or list.' };
+export const NEEDS_STRING = { 409: 'The key holds a collection.' };

@@ -46,5 +46,27 @@ export const TYPED_VALUE: Readonly<Record<string, Schema>> = {
 
 function stringOrCollection(string: Schema): Schema {
   const fieldOrScore = { type: ['string', 'number'] };
-  return { anyOf: [string, listOf(string), { type: 'object', additionalProperties: fieldOrScore }] };
+  return {
+    anyOf: [string, listOf(string), { type: 'object', additionalProperties: fieldOrScore }, streamOf(string)],
+  };
+}
+
+function streamOf(string: Schema): Schema {
+  const [id, count] = [
+    { type: 'string', pattern: '^[0-9]+(-[0-9]+)?$' },
+    { type: 'integer', minimum: 0 },
+  ];
+  return fields({
+    'lastId?': id,
+    'maxDeletedId?': id,
+    'entriesAdded?': count,
+    'groups?': listOf(
+      fields({ name: string, lastId: id, 'entriesRead?': { ...count, type: ['integer', 'null'] } }),
+    ),
+    'consumers?': listOf(fields({ group: string, name: string, seenAt: count })),
+    'pending?': listOf(
+      fields({ group: string, id, consumer: string, deliveredAt: count, deliveries: count }),
+    ),
+    entries: listOf(fields({ id, fields: listOf(string) })),
+  });
 }

@@ -4,6 +4,7 @@ import { definite } from '../../../src/base/errors.js';
 import type { KvClient } from '../../../src/client/kv-client.js';
 import { connected } from '../../client/on-cluster.js';
 import { Cluster } from '../../support/cluster.js';
+import { sampleStream } from '../../support/stream-samples.js';
 import { kvcli as onFakeCluster } from '../kvcli-run.js';
 import { kvcli, kvcliWith, type VirtualOptions } from '../virtual-kvcli.js';
 
@@ -18,6 +19,7 @@ await cluster.until(
   ),
 );
 await cluster.until(kv.listPush('l', [...names, Uint8Array.of(0xff)]));
+await cluster.until(kv.setCollection('x', { type: 'stream', value: sampleStream(30, `\u009b${names[0]}`) }));
 
 function refuseCollections(client: KvClient): void {
   const [getAny, scan] = [client.getAny.bind(client), client.scan.bind(client)];
@@ -53,7 +55,7 @@ const run = (line: string, options?: VirtualOptions) =>
   kvcliWith(cluster, ['-h', 'a:7400', ...line.split(' ')], { onClient: refuseCollections, ...options });
 
 t.test('text is the same as for a small collection', async (t) => {
-  for (const line of ['get z --version', 'mget none l', 'scan z --values'])
+  for (const line of ['get z --version', 'mget none l', 'get x', 'scan z --values'])
     t.ok((await run(line)).text === (await usual(line)), line);
   t.matchStrict((await run('scan z --values', { isTerminal: true })).text, /^z {2}\(too large/);
   t.matchStrict((await run('--output csv get z')).notes.join(), /only strings, but .*z.* is a zset/);
@@ -63,6 +65,7 @@ t.test('JSON comes in parts that an import joins', async (t) => {
   for (const [line, key] of [
     ['export --prefix l', 'l'],
     ['--json get l', 'l'],
+    ['--json get x', 'x'],
   ] as const) {
     const { text, json } = await run(line);
     t.ok(json().length > 1, line);

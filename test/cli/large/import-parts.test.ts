@@ -1,6 +1,7 @@
 /** Imports of files in which a collection takes several records. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
+import { sampleStream } from '../../support/stream-samples.js';
 import { kvcli } from '../kvcli-run.js';
 
 const part = (offset: unknown, value: string[], fields = {}, total = 4) =>
@@ -57,4 +58,22 @@ t.test('damaged parts leave the key unchanged, and all go to the rejects file', 
 
 t.test('--strict stores nothing after an incomplete collection', async (t) => {
   t.hasStrict(await imported([A, OLD], '--strict'), { exitCode: 2, value: '' });
+});
+
+t.test('every row of a stream counts towards its parts', async (t) => {
+  const whole = sampleStream(1);
+  const { pending, entries, ...head } = whole;
+  const [first, second, third, repeating] = (
+    [
+      [0, head],
+      [6, { pending }],
+      [8, { entries }],
+      [8, { pending: pending.slice(1) }],
+    ] as const
+  ).map(([offset, rows]) =>
+    JSON.stringify({ key: 's', type: 'stream', part: { offset, total: 9, value: { entries: [], ...rows } } }),
+  );
+  t.strictSame(JSON.parse((await imported([first!, second!, third!])).value), whole);
+  t.matchStrict((await imported([first!, third!])).notes, /offset 8 instead of 6/);
+  t.matchStrict((await imported([first!, second!, repeating!])).notes, /repeat an element/);
 });

@@ -109,7 +109,7 @@ await test('keys that cannot be copied are listed, and the source never sends a 
     t,
     [
       ['SET', 'fine', 'x'],
-      ['XADD', 'stream', '*', 'a', 1],
+      ['XADD', 'big:stream', '*', 'a', 'x'.repeat(50_001)],
       ['SET', '', 'x'],
       ['SET', 'k'.repeat(8193), 'x'],
       ['SETRANGE', 'big:string', VALUE_BYTES_MAX, 'x'],
@@ -131,8 +131,7 @@ await test('keys that cannot be copied are listed, and the source never sends a 
     'key 0/',
     'key 0/kkkkkkkkkkkk',
     'key 1/kkkkkkkkkkkk',
-    ...['field', 'list', 'set', 'string'].map((name) => `size 0/big:${name}`),
-    'type 0/stream',
+    ...['field', 'list', 'set', 'stream', 'string'].map((name) => `size 0/big:${name}`),
   ];
   const world = withLimits({ collectionBytesMax: 50_000 });
   const dry = await kvcli(target, ['import', `redis://${source}`, '--dry-run', '--json'], world);
@@ -144,7 +143,7 @@ await test('keys that cannot be copied are listed, and the source never sends a 
   const run = await kvcli(target, ['import', `redis://${source}`, '--rejects', rejects], world);
   t.matchStrict(
     run.text,
-    /^db 0 "stream": Quoral cannot store streams\nstored 1 key .*; 10 not copied \(database 1, /m,
+    /^db 0 "big:string": the string has .*\nstored 1 key .*; 10 not copied \(database 1, /m,
   );
   const lines = (await readFile(rejects, 'utf8')).trim().split('\n');
   t.strictSame(listed(lines.map((line) => JSON.parse(line))).sort(), expected);

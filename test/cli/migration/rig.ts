@@ -53,7 +53,11 @@ export async function kvcli(address: string, args: readonly string[], world: Par
 }
 
 /** A world whose cluster reports these limits. */
-export function withLimits(limits: { anyType?: boolean; collectionBytesMax?: number }): Partial<World> {
+export function withLimits(limits: {
+  anyType?: boolean;
+  parts?: undefined;
+  collectionBytesMax?: number;
+}): Partial<World> {
   return {
     connect: async (addresses, options) => {
       const client = await connect(addresses, options);
@@ -94,6 +98,8 @@ const READS: Readonly<Record<string, (key: Buffer) => Command>> = {
   hash: (key) => ['HGETALL', key],
   set: (key) => ['SMEMBERS', key],
   zset: (key) => ['ZRANGE', key, 0, -1, 'WITHSCORES'],
+  // Of a longer stream, only the start and the counts.
+  stream: (key) => ['XINFO', 'STREAM', key, 'FULL', 'COUNT', 300],
   list: (key) => ['LRANGE', key, 0, -1],
 };
 
@@ -148,6 +154,7 @@ async function dumpKeys(
 }
 
 function normalized(type: string, words: string[]): unknown[] {
+  if (type === 'stream') return words.filter((_, i) => !words[i - 1]?.startsWith('radix-tree-'));
   if (type === 'set') return words.sort();
   if (type === 'hash')
     return words.flatMap((word, i) => (i % 2 === 0 ? JSON.stringify([word, words[i + 1]]) : [])).sort();

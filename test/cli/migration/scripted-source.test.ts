@@ -148,3 +148,28 @@ t.test('the byte budget runs tasks in order, and one that exceeds it alone', asy
   await Promise.all([4, 6, 25, 1, 2].map((bytes) => budget.spend(bytes, () => task(bytes))));
   t.strictSame(totals, [4, 10, 25, 1, 3]);
 });
+
+t.test('a stream of Redis 6 has no counters, and one that vanishes is no failure', async (t) => {
+  const map = (fields: Record<string, string>) =>
+    array(...Object.entries(fields).flatMap(([name, value]) => [bulk(name), value]));
+  const group = map({
+    name: bulk('g'),
+    'last-delivered-id': bulk('0-0'),
+    pending: array(),
+    consumers: array(),
+  });
+  const info = map({
+    length: ':0\r\n',
+    'last-generated-id': bulk('1-0'),
+    entries: array(),
+    groups: array(group),
+  });
+  const common = { SCAN: scanOf('0', 's'), XLEN: ':0\r\n', PTTL: ':-1\r\n' };
+  t.hasStrict((await dryRun({ ...common, TYPE: '+stream\r\n', XINFO: info })).json(), { storable: 1 });
+  const vanished = await dryRun({
+    ...common,
+    TYPE: ['+stream\r\n', '+none\r\n'],
+    XINFO: '-ERR no such key\r\n',
+  });
+  t.hasStrict(vanished.json(), { expired: 1, failed: 0 });
+});

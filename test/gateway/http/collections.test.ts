@@ -1,5 +1,6 @@
 /** Every HTTP route for keys, on keys that hold collections. */
 import t from 'tap';
+import { EMPTY_STREAM, sampleStream } from '../../support/stream-samples.js';
 import { HttpRig } from './rig.js';
 
 const rig = await HttpRig.formed({ nodes: ['a'], options: { collectionBytesMax: 1000 } });
@@ -21,6 +22,8 @@ t.test('GET returns a collection as JSON with its type, and PUT accepts that res
     HASH,
     { type: 'zset', value: { a: '-inf', b: 2 } },
     { type: 'list', valueBase64: ['/w=='] },
+    { type: 'stream', value: EMPTY_STREAM },
+    { type: 'stream', value: sampleStream(2) },
   ];
   for (const json of collections) {
     const put = await rig.ask('PUT /v1/kv/c', {
@@ -65,6 +68,21 @@ t.test('offset and limit select elements through any node, and are ignored for a
       t.strictSame([JSON.parse(text).value, headers['Quoral-Elements']], [value, total], target);
     }
   t.equal((await rig.ask('GET /v1/kv/z?offset=-1')).status, 400);
+});
+
+t.test('a slice of a stream has its state and groups', async (t) => {
+  const rig = await HttpRig.formed({ nodes: ['a'], options: { pageBytes: 64 } });
+  const value = sampleStream(30, 'x'.repeat(1000));
+  await rig.ask('PUT /v1/kv/s?type=stream', { body: JSON.stringify({ value }) });
+  t.strictSame((await rig.ask('GET /v1/kv/s')).json(), { type: 'stream', value });
+  const { consumers, pending, entries, ...head } = value;
+  for (const offset of [0, 29, 30]) {
+    const { headers, text } = await rig.ask(`GET /v1/kv/s?offset=${offset}&limit=2`);
+    t.strictSame(
+      [JSON.parse(text).value, headers['Quoral-Elements']],
+      [{ ...head, entries: entries.slice(offset, offset + 2) }, '30'],
+    );
+  }
 });
 
 t.test('a body without a requested type stays text, whatever it looks like', async (t) => {

@@ -52,7 +52,7 @@ export function CollectionView({ bytes, first }: { bytes: Uint8Array; first: Ent
         <ErrorState title="Could not read the elements" error={error} onRetry={reload} />
       ) : page === undefined ? (
         <Loading />
-      ) : count === 0 ? (
+      ) : count === 0 && offset > 0 ? (
         <Empty title="These elements no longer exist" />
       ) : (
         <ValueView label="Value" value={page!.value} bytesMax={SHOWN_BYTES_MAX} />

@@ -11,7 +11,7 @@ import { currentDatabase } from './place.js';
 import type { ExpiryQuery } from './ttl-choice.js';
 
 export interface Entry {
-  /** `string`, `hash`, `set`, `zset` or `list`. */
+  /** `string`, `hash`, `set`, `zset`, `list` or `stream`. */
   readonly type: string;
   /** For a collection, the JSON form of one page, which must never be stored as a value. */
   readonly value: Uint8Array<ArrayBuffer>;

@@ -58,7 +58,8 @@ export function startOf(value: Uint8Array, bytesMax: number): Uint8Array {
 
 /** The number of elements in the JSON form of a collection. */
 export function elementCount(json: Uint8Array): number {
-  const { value, valueBase64 } = JSON.parse(textOf(json) ?? '');
+  const { type, value, valueBase64 } = JSON.parse(textOf(json) ?? '');
   const elements = value ?? valueBase64;
+  if (type === 'stream') return elements.entries.length;
   return (Array.isArray(elements) ? elements : Object.keys(elements)).length;
 }

@@ -75,7 +75,7 @@ export const KV_ROUTES: readonly Route[] = [
     summary: 'Returns the value of a key as raw bytes, or as JSON with `Accept: application/json`.',
     parameters: [DB, R, TIMEOUT, OFFSET, ELEMENTS_LIMIT, REDIRECT, KEY_BASE64],
     responses: {
-      200: 'The value. A hash, set, sorted set or list is always JSON, and Quoral-Type names its type.',
+      200: 'The value. A collection is always JSON, and Quoral-Type names its type.',
       ...CONDITIONAL_READ,
       ...REDIRECTS,
       404: 'The key does not exist.',

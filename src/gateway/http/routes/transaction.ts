@@ -51,7 +51,7 @@ export const TRANSACTION_ROUTE: Route = {
   ],
   responses: {
     200: 'The transaction is committed. There is one result per operation.',
-    409: 'An operation on a string met a hash, set, sorted set or list. Nothing was written.',
+    409: 'An operation on a string met a collection. Nothing was written.',
     412: 'A condition does not hold, and `condition` is its index. Nothing was written.',
   },
   result: fields({ results: listOf(RESULT) }),

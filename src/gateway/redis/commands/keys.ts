@@ -46,7 +46,7 @@ export const KEY_COMMANDS: readonly Command[] = [
   {
     ...READING,
     name: 'type',
-    summary: 'Returns the type of a key: string, hash, set, zset or list, or none if it is missing.',
+    summary: 'Returns the type of a key: string, hash, set, zset, list or stream, or none if it is missing.',
     begin: (context) =>
       context.execute({ op: 'describe' }, (reply, { exists, type }) =>
         reply.status(type ?? (exists ? 'string' : 'none')),
