@@ -33,6 +33,7 @@ export type Settings<G> = {
 /** An option without a default is undefined unless it is given. */
 type Default = string | number | undefined;
 type WithDefault<T, D> = Option<T | Extract<D, undefined>>;
+type Range = readonly [min: number, max: number];
 
 export function usageError(message: string, cause?: unknown): KvError {
   return definite('BAD_REQUEST', message, cause);
@@ -61,17 +62,21 @@ export function optionalText(usage: string, help: string): Option<string | undef
   return option(usage, undefined, help, String);
 }
 
-export function integer<D extends Default>(
-  usage: string,
-  fallback: D,
-  [min, max]: readonly [min: number, max: number],
-  help: string,
-) {
-  return option(usage, fallback, help, (text, flag) => {
-    const value = Number(text);
-    if (text.trim() !== '' && Number.isInteger(value) && value >= min && value <= max) return value;
-    throw usageError(`${flag} must be an integer from ${min} to ${max}, not "${text}"`);
-  });
+export function integer<D extends Default>(usage: string, fallback: D, range: Range, help: string) {
+  return option(usage, fallback, help, (text, flag) => parseInteger(text, flag, range));
+}
+
+/** Separated by commas. */
+export function integers(usage: string, fallback: string, range: Range, help: string) {
+  return option(usage, fallback, help, (list, flag) =>
+    list.split(',').map((text) => parseInteger(text, flag, range)),
+  );
+}
+
+function parseInteger(text: string, flag: string, [min, max]: Range): number {
+  const value = Number(text);
+  if (text.trim() !== '' && Number.isInteger(value) && value >= min && value <= max) return value;
+  throw usageError(`${flag} must be an integer from ${min} to ${max}, not "${text}"`);
 }
 
 export function decimal<D extends Default>(

@@ -26,7 +26,7 @@ export async function connectIoredis(address: Address, timeoutMs: number, host: 
   return client;
 }
 
-/** Sends a MULTI block, and returns its replies. @throws the first error among them. */
+/** Sends a MULTI block or a pipeline, and returns its replies. @throws the first error among them. */
 export async function execute(multi: ChainableCommander): Promise<unknown[]> {
   const replies = await multi.exec();
   if (replies === null) throw new Error('EXEC returned nil');

@@ -22,6 +22,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   listing: 'listing',
   tls: `compare tls ${TURNS}`,
   collections: 'collections --nodes 5 --duration 0.5 --sustain 30',
+  queue: 'queue',
   watch: 'watch',
   heavy: 'heavy',
   scale: 'scale --minutes 5',
@@ -32,7 +33,7 @@ export const allSuite = defineSuite({
   summary: 'every figure of bench/README.md',
   about: `
 Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. On two cores, scale takes about 25 minutes, and the rest 20.
+fails does not stop the others. On two cores, scale takes about 25 minutes, and so do the rest.
 Requires redis-server and etcd on the PATH.`,
   epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
   options: {

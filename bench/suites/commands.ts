@@ -12,6 +12,7 @@ import { httpSuite } from './http.js';
 import { listingSuite } from './listing/suite.js';
 import { movingSuite } from './moving/suite.js';
 import { overloadSuite } from './overload/suite.js';
+import { queueSuite } from './queue/suite.js';
 import { regionsSuite } from './regions/suite.js';
 import { scaleSuite } from './scale/suite.js';
 import { measureThroughput } from './throughput/suite.js';
@@ -31,6 +32,7 @@ const SUITES = [
   regionsSuite,
   listingSuite,
   collectionsSuite,
+  queueSuite,
   heavySuite,
   watchSuite,
 ];

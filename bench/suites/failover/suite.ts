@@ -2,19 +2,15 @@
 import { definite } from '../../../src/base/errors.js';
 import type { Host } from '../../harness/host.js';
 import { integer } from '../../harness/options.js';
-import { DATA, selection } from '../../harness/shared-options.js';
 import { allKnown, errorCount, median } from '../../harness/statistics.js';
 import { defineSuite } from '../../harness/suite.js';
 import { type Column, grouped, shown, table } from '../../harness/table.js';
 import { REDIS } from '../../servers/redis-group.js';
-import { FAILOVER_TIMEOUT_MS } from '../../servers/redis-sentinels.js';
 import { programVersion } from '../../servers/server-process.js';
 import { CLIENTS, type SentinelClient } from './clients.js';
-import { STORES, type Store } from './stores.js';
+import { STORE_OPTIONS, STORES, type Store, storeNotes } from './stores.js';
 import { type WritesResult, writeThroughKill } from './writes.js';
 
-/** At 1000, the sentinels sometimes declare the new primary down as well, and the second failover loses writes. */
-const DOWN_AFTER_MS = 1500;
 /** How long a client may take to resume, beyond `--down-after`. */
 const RESUME_MS_MAX = 30_000;
 
@@ -45,16 +41,7 @@ Requires redis-server on the PATH, except with --only quoral.`,
       rounds: integer('rounds', 4, [1, 1000], 'kills per store'),
       rate: integer('rate', 200, [10, 2000], 'writes per second of each client'),
     },
-    Servers: {
-      stores: selection('LIST', 'store', Object.keys(STORES), 'run only these stores: quoral,redis'),
-      downAfterMs: integer(
-        'down-after MS',
-        DOWN_AFTER_MS,
-        [100, 60_000],
-        "the Redis sentinels' down-after-milliseconds",
-      ),
-      dataParent: DATA,
-    },
+    Servers: STORE_OPTIONS,
   },
 
   async run(settings, host) {
@@ -87,13 +74,7 @@ Requires redis-server on the PATH, except with --only quoral.`,
     '',
     'gap: the longest time without an acknowledgement; unknown if the client did not resume.',
     'errors: writes that failed or got no reply. lost: acknowledged writes that were missing afterwards.',
-    "quoral: three nodes. The killed one is also the clients' first sentinel.",
-    ...(redisVersion === null
-      ? []
-      : [
-          `redis: version ${redisVersion}, two replicas, no WAIT. All three sentinels survive, with`,
-          `  down-after-milliseconds ${downAfterMs} and failover-timeout ${FAILOVER_TIMEOUT_MS}.`,
-        ]),
+    ...storeNotes(redisVersion, downAfterMs),
   ],
 });
 

@@ -1,0 +1,139 @@
+/** The measurements on one queue. */
+import { definite } from '../../../src/base/errors.js';
+import type { Clock } from '../../../src/ports/clock.js';
+import { pause } from '../../../src/ports/pause.js';
+import { poll } from '../../harness/shell.js';
+import { growthPer } from '../../harness/statistics.js';
+import { LatencyHistogram, type LatencySummary } from '../../load/histogram.js';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
+import { longestGapMs } from '../compare/kill-timeline.js';
+import type { AddedJob, JobQueue } from './client.js';
+
+const WAIT = { intervalMs: 10, limitMs: 40_000 };
+/** Lets the worker return to its blocking pop. */
+const IDLE_MS = 30;
+/** How long the load runs before the kill, and after it has resumed. */
+const MARGIN_MS = 1000;
+
+export interface Throughput {
+  readonly jobsPerS: number;
+  readonly cpuUsPerJob: number | null;
+  /** Adds that failed. */
+  readonly errors: number;
+}
+
+export interface Failover {
+  /** The longest time without a completed job. */
+  readonly gapMs: number;
+  readonly acknowledged: number;
+  readonly errors: number;
+  readonly lost: number;
+}
+
+interface Turn {
+  readonly concurrency: number;
+  readonly warmupMs: number;
+  readonly durationMs: number;
+}
+
+/** Adds a job for each that is completed, so the backlog keeps its length. */
+class SteadyLoad {
+  readonly acknowledged: AddedJob[] = [];
+  readonly started = new Set<number>();
+  readonly completionsMs: number[] = [];
+  errors = 0;
+
+  async run<T>(queue: JobQueue, concurrency: number, meanwhile: () => Promise<T>): Promise<T> {
+    const { acknowledged, completionsMs } = this;
+    const onStart = (serial: number) => void this.started.add(serial);
+    const onCompleted = () => {
+      completionsMs.push(queue.clock.monotonicMs());
+      queue.add().then(
+        (job) => acknowledged.push(job),
+        () => this.errors++,
+      );
+    };
+    const result = await queue.withWorker(concurrency, { onStart, onCompleted }, meanwhile);
+    await until(
+      queue.clock,
+      'the last adds',
+      () => acknowledged.length + this.errors === completionsMs.length,
+    );
+    return result;
+  }
+}
+
+export async function measureThroughput(
+  queue: JobQueue,
+  pids: readonly number[],
+  turn: Turn,
+): Promise<Throughput> {
+  const { clock } = queue;
+  const load = new SteadyLoad();
+  const readAfter = async (ms: number) => {
+    await pause(clock, ms);
+    return { atMs: clock.monotonicMs(), jobs: load.acknowledged.length, cpuUs: preciseGroupCpuUs(pids) };
+  };
+  const { before, after } = await load.run(queue, turn.concurrency, async () => ({
+    before: await readAfter(turn.warmupMs),
+    after: await readAfter(turn.durationMs),
+  }));
+  const jobs = after.jobs - before.jobs;
+  return {
+    jobsPerS: (1000 * jobs) / (after.atMs - before.atMs),
+    cpuUsPerJob: growthPer(before.cpuUs, after.cpuUs, jobs),
+    errors: load.errors,
+  };
+}
+
+/** From the call of `add` to the start of the job, on an empty queue. The first job loads the scripts, and does not count. */
+export function measureLatency(queue: JobQueue, durationMs: number): Promise<LatencySummary> {
+  const { clock } = queue;
+  const histogram = new LatencyHistogram();
+  let startMs = 0;
+  let completed = 0;
+  const onStart = () => {
+    startMs = clock.monotonicMs();
+  };
+  return queue.withWorker(1, { onStart, onCompleted: () => completed++ }, async () => {
+    const endMs = clock.monotonicMs() + durationMs;
+    for (let i = 0; histogram.count === 0 || clock.monotonicMs() < endMs; i++) {
+      await pause(clock, IDLE_MS);
+      const addMs = clock.monotonicMs();
+      await queue.add();
+      await until(clock, 'an idle worker to run a job', () => completed > i);
+      if (i > 0) histogram.record(startMs - addMs);
+    }
+    return histogram.summary();
+  });
+}
+
+/** @param kill resolves once the server has exited. */
+export async function measureFailover(
+  queue: JobQueue,
+  concurrency: number,
+  kill: () => Promise<void>,
+): Promise<Failover> {
+  const { clock } = queue;
+  const load = new SteadyLoad();
+  const { acknowledged, completionsMs } = load;
+  const gapMs = await load.run(queue, concurrency, async () => {
+    await pause(clock, MARGIN_MS);
+    const killMs = clock.monotonicMs();
+    await kill();
+    // The replies of the killed server may still be in the sockets.
+    const earlier = completionsMs.length + concurrency;
+    await until(clock, 'jobs to resume after the kill', () => acknowledged.length > earlier);
+    await pause(clock, MARGIN_MS);
+    return longestGapMs(completionsMs, killMs, clock.monotonicMs());
+  });
+  const waiting = acknowledged.filter(({ serial }) => !load.started.has(serial));
+  // An add that was resent may have queued its job twice.
+  const lost = await queue.countMissing(waiting, 2 * completionsMs.length);
+  return { gapMs, acknowledged: acknowledged.length, errors: load.errors, lost };
+}
+
+async function until(clock: Clock, awaited: string, isDone: () => boolean): Promise<void> {
+  if (!(await poll(clock, WAIT, isDone)))
+    throw definite('ABORTED', `waited ${WAIT.limitMs / 1000} s for ${awaited}`);
+}
