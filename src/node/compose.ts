@@ -189,6 +189,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       random,
       hasher,
       coordinator,
+      records: store,
       peers: () => [...peers.links()],
       recentVersionTime: () => node.background()?.collector.horizon.recentVersionTime() ?? 0,
     }),

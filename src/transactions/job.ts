@@ -89,6 +89,7 @@ export class Job<R> {
   isHeavy = false;
   /** Its last run was void for lack of pages. Call {@link loadPages}, and repeat it on the same states. */
   lacksPages = false;
+  readonly #declaredCount: number;
   #restarts = 0;
   #isPostponed = false;
   readonly #clock: RunClock;
@@ -121,6 +122,11 @@ export class Job<R> {
     for (const key of request.keys) this.keys.set(latin1(key), key);
     // A snapshot checks its watches afterwards, and needs no values of those keys.
     if (!this.isReadOnly) this.#add(this.watched.keys());
+    this.#declaredCount = this.keys.size;
+  }
+
+  get hasUndeclaredKeys(): boolean {
+    return this.keys.size > this.#declaredCount;
   }
 
   /** Whether one of these states differs from its watch. */

@@ -12,9 +12,11 @@ import type { Outcome } from '../ops/operation-type.js';
 import { AT_LEAST_MAJORITY } from '../replication/coordinator/blocked-requests.js';
 import { growthOf, noMajorityRoomError } from '../replication/coordinator/room.js';
 import type { Coordinator } from '../replication/coordinator.js';
+import { hasSelf } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
+import { slotOf } from '../ring/slot.js';
 import type { MemoryAccount } from '../scheduling/memory/account.js';
 
 /** Pure, because it runs again after a dead proposal. Its result must not refer to the bytes of `found`. */
@@ -52,6 +54,11 @@ export class Registers {
     this.#hasher.hash(key);
     this.#key.set(key, 0, key.length, this.#hasher.hi, this.#hasher.lo);
     return this.#key;
+  }
+
+  /** Whether this node is a replica of the key. */
+  isLocal(key: Uint8Array): boolean {
+    return hasSelf(this.#coordinator.placement.owners(slotOf(this.keyRef(key).hashHi)));
   }
 
   /** Names the new pages of a key's collection. */

@@ -16,9 +16,8 @@ import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { IntentWait } from '../replication/coordinator/blocked-requests.js';
 import type { Coordinator } from '../replication/coordinator.js';
-import { hasSelf, type RemotePeer } from '../replication/peer.js';
+import type { RemotePeer } from '../replication/peer.js';
 import type { KeyHasher } from '../ring/hash.js';
-import { slotOf } from '../ring/slot.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Version } from '../version/version.js';
 import type { RpcHandler } from '../wire/peer-rpc.js';
@@ -31,12 +30,14 @@ import { Receiver } from './forwarding/receiver.js';
 import { decodeIntent } from './intent.js';
 import { Job, type JobCaller, type Run, WATCH_CHANGED } from './job.js';
 import { Lanes } from './lanes.js';
+import { type LocalRecords, LocalStates } from './local-states.js';
 import { heldBytesOf } from './pages/sizes.js';
 import type { ProgramHost } from './program.js';
 import { Registers } from './registers.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
 import { SettledUpdates } from './settled-updates.js';
+import { Speculator } from './sharing/speculation.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
 import { Steps } from './steps.js';
 import { Writer } from './writer.js';
@@ -48,6 +49,7 @@ export interface TransactionsOptions {
   readonly random: Random;
   readonly hasher: KeyHasher;
   readonly coordinator: Coordinator;
+  readonly records: LocalRecords;
   readonly peers: () => readonly RemotePeer[];
   readonly recentVersionTime: SnapshotParts['recentVersionTime'];
 }
@@ -95,7 +97,7 @@ export class Transactions {
     const lanes = new Lanes({
       clock,
       random,
-      isLocal: (key) => hasSelf(coordinator.placement.owners(slotOf(registers.keyRef(key).hashHi))),
+      isLocal: (key) => registers.isLocal(key),
       steps,
       roundTrips,
     });
@@ -108,7 +110,8 @@ export class Transactions {
     const parts = { clock, random, roundTrips, steps, lanes, resolver, contention, counters };
     this.#forwarder = new Forwarder(parts);
     this.#receiver = new Receiver(contention.members, () => this.programHost);
-    this.#writer = new Writer({ ...parts, forwarder: this.#forwarder });
+    const speculator = new Speculator(new LocalStates(options.records, registers));
+    this.#writer = new Writer({ ...parts, speculator, forwarder: this.#forwarder });
   }
 
   /** @throws KvError, or what the request's function throws. */

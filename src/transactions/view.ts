@@ -24,7 +24,10 @@ export interface ViewAccess {
 }
 
 /** By key in Latin-1. The size counts only the transaction's own keys. */
-export type ViewStates = Pick<ReadonlyMap<string, FoundKey>, 'get' | 'size'>;
+export interface ViewStates extends Pick<ReadonlyMap<string, FoundKey>, 'get' | 'size'> {
+  /** In a speculative run: adds a key that `get` lacks, and returns its probable state. */
+  predict?(name: string): FoundKey | undefined;
+}
 export type ViewWrites = ReadonlyMap<string, FoundKey>;
 
 export interface ViewOptions {
@@ -66,6 +69,7 @@ export class TransactionView {
   #isDryRun = false;
   #hidesPaged = false;
   #missingMin = MISSING_MIN;
+  #predictionsLeft = MISSING_MIN;
   #copiedBytes = 0;
   #keptBytes = 0;
   #resultBytes = 0;
@@ -174,6 +178,7 @@ export class TransactionView {
   /** Another request begins within this run, and may add as many keys as the first. */
   allowMoreMissing(): void {
     this.#missingMin = this.missing.size + MISSING_MIN;
+    this.#predictionsLeft = MISSING_MIN;
   }
 
   savepoint(): number {
@@ -205,7 +210,7 @@ export class TransactionView {
   #stateOf(name: string): FoundKey {
     spend(KEY_STEPS);
     const { states, isReadOnly } = this.#options;
-    const state = this.#written.get(name) ?? states.get(name);
+    const state = this.#written.get(name) ?? states.get(name) ?? this.#predict(name);
     if (state !== undefined) return this.#bound(name, state);
     this.misses++;
     // After a made-up result, the run may name keys that no real one uses.
@@ -215,6 +220,11 @@ export class TransactionView {
     // Only the first missing key is certainly needed: the run may touch the others because that one read as absent.
     if (this.missing.size < Math.min(room, Math.max(this.#missingMin, states.size))) this.missing.add(name);
     return UNREAD;
+  }
+
+  #predict(name: string): FoundKey | undefined {
+    if (this.lacksPages || this.#predictionsLeft-- <= 0) return undefined;
+    return this.#options.states.predict?.(name);
   }
 
   #bound(name: string, state: FoundKey): FoundKey {

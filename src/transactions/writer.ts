@@ -97,7 +97,10 @@ export class Writer {
       this.#batches.add(participant);
       const result = (await participant.result) as AttemptResult<R>;
       this.#count(result);
-      if (result.kind === 'done') return result.run;
+      if (result.kind === 'done') {
+        this.#parts.speculator.onDone(participant);
+        return result.run;
+      }
       if (result.kind === 'alone') job.isAlone = true;
       if (result.kind === 'alone' || result.kind === 'postponed') return undefined;
       if (result.kind === 'unknown') throw result.error;

@@ -11,6 +11,11 @@ import type { Batch } from './batch.js';
 import { type LockParts, Locks } from './locks.js';
 import { ALONE, CONFLICT, type Setback, type Unknown } from './participant.js';
 import { Series } from './series.js';
+import { SpeculativeSeries, type Speculator } from './speculation.js';
+
+export interface AttemptParts extends LockParts {
+  readonly speculator: Speculator;
+}
 
 /** What holds for all remaining participants. */
 export type Decision = { readonly kind: 'committed'; readonly series: Series } | Setback | Unknown;
@@ -26,13 +31,14 @@ export class Attempt {
   readonly locks: Locks;
   /** The number of the present series. */
   round = 0;
-  readonly #parts: LockParts;
+  readonly #parts: AttemptParts;
   readonly #runClock: RunClock;
+  #speculation: SpeculativeSeries | undefined;
   #hasOffered = false;
   /** The committed writes. Undefined if the commit is undecided. */
   #committed: Writes | undefined = NO_WRITES;
 
-  constructor(batch: Batch, owner: Holder, parts: LockParts) {
+  constructor(batch: Batch, owner: Holder, parts: AttemptParts) {
     this.batch = batch;
     this.owner = owner;
     this.steps = parts.steps;
@@ -45,10 +51,13 @@ export class Attempt {
   async decide(): Promise<Decision> {
     let series: Series | undefined;
     try {
+      if (this.#parts.speculator.suits(this.batch)) await this.#speculate();
       series = await this.prepare();
       series?.namePages();
     } catch (error) {
       return { kind: 'failed', error: asKvError(error) };
+    } finally {
+      this.#speculation?.end();
     }
     if (series === undefined) return CONFLICT;
     if (series.writes.size === 0) return { kind: 'committed', series };
@@ -63,7 +72,8 @@ export class Attempt {
     const { batch, locks } = this;
     for (;;) {
       await locks.acquire();
-      if (this.round++ === 0) {
+      // A speculative series has no watches, and no run for a latecomer.
+      if (this.round++ === 0 && this.#speculation === undefined) {
         this.#endFiredWatches();
         batch.admit((job) => locks.covers(job));
       }
@@ -72,6 +82,7 @@ export class Attempt {
       if (batch.participants().length === 0) return undefined;
       if (series.isIntact && (await this.confirm(series))) return series;
       this.#runClock.keep();
+      locks.skipped.clear();
       for (const participant of batch.participants()) {
         participant.unbind();
         if (batch.isShared && participant.job.isHeavy) participant.leave(ALONE);
@@ -84,8 +95,10 @@ export class Attempt {
     // The serialization point, if validation shows that every key held its intent now.
     const wallMs = this.#parts.clock.wallMs();
     locks.expire(wallMs);
+    const nowMs = this.#runClock.next(wallMs);
+    if (this.round === 1 && this.#speculation?.holdsAt(nowMs)) return this.#speculation;
     const mayDiscover = !batch.isShared || this.round <= DISCOVERY_ROUNDS_MAX;
-    const series = new Series(locks, this.#runClock.next(wallMs), mayDiscover);
+    const series = new Series(locks, nowMs, mayDiscover);
     await series.runAll(batch.participants());
     return series;
   }
@@ -158,6 +171,15 @@ export class Attempt {
   async cleanUp(): Promise<boolean> {
     const writes = this.#committed;
     return writes !== undefined && ((await this.locks.release(writes)) || writes.size === 0);
+  }
+
+  async #speculate(): Promise<void> {
+    const { clock, speculator } = this.#parts;
+    const series = new SpeculativeSeries(this.locks, this.#runClock.next(clock.wallMs()), speculator);
+    this.#speculation = series;
+    await series.runAll(this.batch.participants());
+    this.#runClock.keep();
+    for (const name of series.untouchedKeys()) this.locks.skipped.add(name);
   }
 
   /** A watch that differs from a state that was locked after it has fired, whatever becomes of this attempt. */

@@ -6,11 +6,10 @@ import { Precedence } from '../contention/precedence.js';
 import { endsWithin } from '../deadline.js';
 import type { TransactionId } from '../intent.js';
 import type { Lanes } from '../lanes.js';
-import { Attempt } from './attempt.js';
+import { Attempt, type AttemptParts } from './attempt.js';
 import type { Batch } from './batch.js';
-import type { LockParts } from './locks.js';
 
-export interface BatchRunnerParts extends LockParts {
+export interface BatchRunnerParts extends AttemptParts {
   readonly lanes: Lanes;
   readonly contention: Contention;
   readonly counters: TransactionCounters;

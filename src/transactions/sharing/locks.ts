@@ -36,6 +36,8 @@ export class Locks {
   readonly states = new Map<string, FoundKey>();
   /** The deletes of the keys that expired while they were locked. */
   readonly expired = new Map<string, FoundKey>();
+  /** Declared keys that get no lock, because a speculative run did not touch them. */
+  readonly skipped = new Set<string>();
   readonly #parts: LockParts;
   /** The keys that this attempt has given up. It never locks them again. */
   readonly #lost = new Map<string, Setback>();
@@ -53,7 +55,7 @@ export class Locks {
   }
 
   covers({ keys }: Job<unknown>): boolean {
-    for (const name of keys.keys()) if (!this.states.has(name)) return false;
+    for (const name of keys.keys()) if (this.#lacks(name)) return false;
     return true;
   }
 
@@ -103,11 +105,15 @@ export class Locks {
     return errors.length === 0;
   }
 
+  #lacks(name: string): boolean {
+    return !this.states.has(name) && !this.skipped.has(name);
+  }
+
   /** The keys to lock, with their users. */
   #wanted(): Map<string, Participant[]> {
     const wanted = new Map<string, Participant[]>();
     for (const participant of this.batch.participants()) {
-      const names = [...participant.job.keys.keys()].filter((name) => !this.states.has(name));
+      const names = [...participant.job.keys.keys()].filter((name) => this.#lacks(name));
       if (names.some((name) => this.#lost.has(name))) continue;
       if (this.batch.isShared && this.states.size + wanted.size + names.length > TRANSACTION_KEYS_MAX)
         participant.leave(ALONE);

@@ -25,7 +25,7 @@ export class Series {
   /** A participant has missed keys, so the later ones ran on a guess. */
   isVoid = false;
   readonly locks: Locks;
-  readonly #nowMs: number;
+  readonly nowMs: number;
   readonly #mayDiscover: boolean;
   #bytes = 0;
   #hasEvicted = false;
@@ -33,7 +33,7 @@ export class Series {
   /** @param mayDiscover otherwise a participant that misses keys leaves. */
   constructor(locks: Locks, nowMs: number, mayDiscover: boolean) {
     this.locks = locks;
-    this.#nowMs = nowMs;
+    this.nowMs = nowMs;
     this.#mayDiscover = mayDiscover;
     // Unless the expiries are committed, a node with a slower clock finds the values again.
     this.#append(locks.expired);
@@ -84,7 +84,7 @@ export class Series {
   }
 
   #inputOf({ job, lockedBytes }: Participant): RunInput {
-    return { states: this.statesFor(job), nowMs: this.#nowMs, stateBytes: lockedBytes };
+    return { states: this.statesFor(job), nowMs: this.nowMs, stateBytes: lockedBytes };
   }
 
   async #loadPages(participant: Participant): Promise<void> {

@@ -42,6 +42,7 @@ import { Executor } from '../../../src/service/executor.js';
 import type { Forwarding } from '../../../src/service/forwarding.js';
 import { PubSub } from '../../../src/service/pubsub/pubsub.js';
 import { Service } from '../../../src/service/service.js';
+import { MISSING } from '../../../src/storage/record-store.js';
 import { Transactions } from '../../../src/transactions/transactions.js';
 import { encodeRecord } from '../../../src/version/record.js';
 import type { Body } from '../../../src/wire/body.js';
@@ -223,6 +224,7 @@ export class Rig {
         random: new SeededRandom(1),
         hasher,
         coordinator: executor.coordinator,
+        records: { findForRead: () => MISSING, bytes: new Uint8Array(0), start: 0, length: 0 },
         peers: () => [],
         recentVersionTime: () => 0,
       }),

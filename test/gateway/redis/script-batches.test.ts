@@ -4,6 +4,8 @@ import { definite, indefinite, type KvError } from '../../../src/base/errors.js'
 import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
 import { ServiceSession } from '../../../src/service/session.js';
 import type { TransactionRequest } from '../../../src/transactions/request.js';
+import { Speculator } from '../../../src/transactions/sharing/speculation.js';
+import { patch } from '../../simulation/planted/planted-bug.js';
 import { hostPrograms } from '../../support/programs.js';
 import { encodeCommand, type RespClient } from '../../support/resp-client.js';
 import { SecuredRig } from './secured-rig.js';
@@ -115,6 +117,8 @@ for (const [count, body] of [
   [5, `${MANY_CALLS} ${WRITE_JOB}`],
 ] as const)
   t.test(`${count} scripts find their undeclared keys in one run: ${body}`, async (t) => {
+    // A speculative run would need no second one.
+    t.teardown(patch(Speculator.prototype, { suits: () => false }));
     const seen = record(t);
     t.strictSame(await run(times(count, () => script(body))), upTo(count));
     t.equal(seen.runs, 2);
