@@ -7,7 +7,7 @@
  * keeps its pages on the replicas.
  */
 
-import { copyBytes, toBytes, u64At, viewOf, writeU64 } from '../base/bytes.js';
+import { copyOfRange, u64At, viewOf, writeU64 } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { decodeValue, isCollection, isPaged } from '../collections/collection.js';
 import { type FoundKey, type KeyState, provisionalBytes } from '../ops/key-view.js';
@@ -38,7 +38,7 @@ export interface Intent {
 
 /** The state that locks a key. */
 export function encodeIntent({ id, coordinator, previous }: Intent): KeyState {
-  const name = toBytes(coordinator);
+  const name = Buffer.from(coordinator);
   const held = isCollection(previous.value) ? previous.value.recordValue() : previous.value;
   const value = new Uint8Array(NAME_AT + name.length + (held?.length ?? 0));
   const view = viewOf(value);
@@ -62,7 +62,7 @@ export function decodeIntent(bytes: Uint8Array): Intent {
   const isPresent = bytes[KIND_AT] !== 0;
   const mark = versionAt(bytes, MARK_AT);
   return {
-    id: copyBytes(bytes.subarray(0, ID_BYTES)),
+    id: copyOfRange(bytes, 0, ID_BYTES),
     coordinator: utf8.decode(bytes.subarray(NAME_AT, valueAt)),
     previous: {
       value: isPresent ? decodeValue(bytes.subarray(valueAt), bytes[KIND_AT] === 2) : undefined,

@@ -44,7 +44,7 @@ export class Steps {
       (found) => {
         const holder = holderOf(found);
         if (holder !== undefined) return { result: { kind: 'held', holder } };
-        const next = encodeIntent({ ...owner, previous: found });
+        const next = encodeIntent({ id: owner.id, coordinator: owner.coordinator, previous: found });
         return { next, result: { kind: 'locked', previous: decodeIntent(provisionalBytes(next)).previous } };
       },
       options,
@@ -94,7 +94,7 @@ export class Steps {
         return { next: { value: written.value, expiryMs: written.expiryMs, mark }, result: true };
       }
       const { previous } = decodeIntent(provisionalBytes(found));
-      return { next: { ...previous, keptVersion: previous.version }, result: true };
+      return { next: { keptVersion: previous.version, ...previous }, result: true };
     });
   }
 

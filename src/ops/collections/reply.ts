@@ -1,6 +1,6 @@
 /** The reply of a command on collections, and its encoding in RESP2 or RESP3. */
 
-import { copyBytes } from '../../base/bytes.js';
+import { copyOfRange } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
@@ -31,7 +31,7 @@ export function encodeReply(reply: Reply, protocol: 2 | 3, bytesMax = REPLY_BYTE
   try {
     write(reply);
     requireRoom(0);
-    return copyBytes(held.bytes.subarray(0, held.length));
+    return copyOfRange(held.bytes, 0, held.length);
   } finally {
     held.release();
   }

@@ -6,7 +6,8 @@
 import { copyOfRange, copyRange } from '../../base/bytes.js';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
-const WINDOWS_FIRST = 32;
+/** V8 allocates an array of more than 64 bytes outside its heap, which is slow, and each call of a script needs one. */
+const WINDOWS_FIRST = 16;
 /** A window array that has grown beyond this many elements is freed after its request. */
 const WINDOWS_KEPT = 1024;
 /** JavaScript engines limit the number of arguments to `String.fromCharCode`. */
@@ -36,7 +37,7 @@ export class RequestArguments {
     args.setBuffer(new Uint8Array(size), 0);
     let at = 0;
     for (const word of words) {
-      args.bytes.set(word, at);
+      copyRange(args.bytes, at, word, 0, word.length);
       args.add(at, word.length);
       at += word.length;
     }
@@ -61,6 +62,13 @@ export class RequestArguments {
   /** An owned copy of argument `i`. */
   copy(i: number): Uint8Array {
     return copyOfRange(this.bytes, this.start(i), this.length(i));
+  }
+
+  /** Owned copies of the arguments from `first` on. */
+  copiesFrom(first: number): Uint8Array[] {
+    const copies: Uint8Array[] = [];
+    for (let i = first; i < this.count; i++) copies.push(this.copy(i));
+    return copies;
   }
 
   /** Argument `i` decoded as Latin-1. */

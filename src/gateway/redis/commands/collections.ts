@@ -88,7 +88,7 @@ function flagsOf({ access, grows, isFast, keys, wait }: CollectionCommand): Comm
 
 function runOnKey(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {
   const keyAt = context.command.keys!.first;
-  const copies = Array.from({ length: args.count - keyAt - 1 }, (_, i) => args.copy(keyAt + 1 + i));
+  const copies = args.copiesFrom(keyAt + 1);
   let operation = context.host.service.collections.commandOperation(definition, copies, context.protocol);
   if (definition.quotesKey) operation = { ...operation, keyName: args.copy(keyAt) };
   if (definition.syntax === SCAN_SYNTAX && !isTextualCursor(copies[0])) scanWithHandles(context, operation);
@@ -96,7 +96,7 @@ function runOnKey(definition: CollectionCommand, context: CommandContext, args: 
 }
 
 function runOnKeys(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {
-  const copies = Array.from({ length: args.count - 1 }, (_, i) => args.copy(1 + i));
+  const copies = args.copiesFrom(1);
   if (definition.wait !== undefined && context.block(definition, copies)) return;
   const settings = {
     ...context.host.service.collections.settingsFor(definition),
