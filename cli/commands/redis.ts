@@ -5,7 +5,7 @@
  */
 
 import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { waitArgumentOf } from '../../src/client/requests/blocking-command.js';
+import { waitArgumentOf } from '../../src/collections/wait-argument.js';
 import type { Reply } from '../../src/wire/resp/reply-reader.js';
 import { adviceOnAccess } from '../output/access-advice.js';
 import { type ErrorView, writeError } from '../output/error-view.js';

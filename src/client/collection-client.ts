@@ -4,6 +4,7 @@ import type { BytesLike } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { Collection, VALUE_TYPES, type ValueType } from '../collections/collection.js';
 import { type CollectionJson, collectionFromJson } from '../collections/json.js';
+import { waitArgumentOf } from '../collections/wait-argument.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
@@ -24,7 +25,6 @@ import type { Dispatcher } from './dispatcher.js';
 import type { ExpiryWarning } from './expiry-warning.js';
 import type { ReadOptions, SetCollectionOptions, SetOptions } from './options/options.js';
 import { expiryFields, setCollectionRequest } from './requests/atomic-requests.js';
-import { waitArgumentOf } from './requests/blocking-command.js';
 import {
   type Command,
   type CommandArgument,

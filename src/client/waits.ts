@@ -6,6 +6,7 @@
  */
 import { equalBytes, toBytes } from '../base/bytes.js';
 import { definite, KvError, requireKvError } from '../base/errors.js';
+import { type WaitArgument, withWait } from '../collections/wait-argument.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Reply } from '../wire/resp/reply-reader.js';
@@ -13,7 +14,6 @@ import { on } from './collections/arguments.js';
 import { asText, firstOf } from './collections/results.js';
 import type { Dispatcher } from './dispatcher.js';
 import { signalOf } from './options/options.js';
-import { type WaitArgument, withWait } from './requests/blocking-command.js';
 import { blockRequest, type Command, checkCommand, commandRequest } from './requests/command-request.js';
 import { AbortWatch } from './timing/abort-watch.js';
 import { Pauses } from './timing/pauses.js';

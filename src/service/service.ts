@@ -37,7 +37,7 @@ export class Service {
   /** Whether this node takes requests, check by check. Probes need no session. */
   readonly readiness: () => readonly ReadyCheck[];
   readonly authenticator: Authenticator;
-  readonly blocking: Pick<Blocking, 'counts'>;
+  readonly blocking: Pick<Blocking, 'counts' | 'isStopping'>;
   readonly collections: Collections;
   readonly memory: MemoryBudget;
   readonly pubsub: PubSub;

@@ -74,7 +74,7 @@ export interface Backend extends TransferBackend {
   readonly forwarding: Forwarding;
   readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims' | 'newPrecedence'>;
   readonly watches: Pick<Watches, 'open'>;
-  readonly blocking: Pick<Blocking, 'open' | 'counts'>;
+  readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping'>;
   readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
   readonly recentVersionTime: () => number;

@@ -280,3 +280,8 @@ t.test('at the prompt: each line a connection; no option of kvcli after the comm
   t.strictSame(output.notes, ['(error) ERR no']);
   t.equal(network.hosts.length, 3);
 });
+
+t.test('a blocking command gets the time that it asks for', async (t) => {
+  const { notes } = await run(() => '', ['blpop', 'k', '60']);
+  t.matchStrict(notes, [/no reply in 72,000 ms/]);
+});

@@ -1,7 +1,8 @@
 /** The library's calls that wait, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import { waitArgumentOf } from '../../src/client/requests/blocking-command.js';
+import { waitArgumentOf } from '../../src/collections/wait-argument.js';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
+import { BLOCK } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { connected, outcome } from './on-cluster.js';
 
@@ -118,6 +119,17 @@ t.test('stream reads wait, and one from $ misses nothing while it reconnects', a
   });
   t.strictSame(read, { s: [['2-0', ['n', '2']]] });
   t.strictSame(await see(kv.streamRead('s', { after: '$', waitMs: 30 })), []);
+});
+
+t.test('a node refuses a malformed wait', async (t) => {
+  const client = cluster.client('a');
+  for (const body of [
+    {},
+    { command: 'blpop' },
+    { command: 'blpop', args: [] },
+    { command: 'xread', args: [7] },
+  ])
+    t.matchStrict(await cluster.until(client.call(BLOCK, body)), { code: 'BAD_REQUEST' });
 });
 
 const FAULTS: Record<string, [fail: (name: string) => unknown, repair: (name: string) => unknown]> = {

@@ -18,8 +18,8 @@ const LINES = `
   zrangebylex k - +, zrevrangebylex k + -, zrangestore other k 0 0, zcount k 0 9, zlexcount k - +, zremrangebyrank k 0 0
   zremrangebyscore k 0 1, zremrangebylex k - +, zunion 2 k other, zunionstore other 1 k, zinter 2 k other, zinterstore other 1 k
   zdiff 2 k other, zdiffstore other 1 k, zintercard 2 k other
-  blpop other k 1, brpop k 1, blmpop 1 2 other k left, blmove k other left right 1, brpoplpush k other 1
-  bzpopmin other k 1, bzpopmax k 1, bzmpop 1 2 other k min
+  blpop other k 0.001, brpop k 0.001, blmpop 0.001 2 other k left, blmove k other left right 0.001, brpoplpush k other 0.001
+  bzpopmin other k 0.001, bzpopmax k 0.001, bzmpop 0.001 2 other k min
   lpush k z, lpushx k z, lpop k, rpush k z, rpushx k z, rpop k, llen k, lindex k 0, lrange k 0 -1, lpos k b, lset k 0 z
   linsert k before b z, lrem k 0 a, ltrim k 1 1, lmove k other left right, rpoplpush k other, lmpop 2 other k left
   xadd k 9-1 f v, xtrim k maxlen 0, xdel k 1-1, xlen k, xrange k - +, xrevrange k + -, xsetid k 9-1, xread streams k other 0 0

@@ -1,7 +1,7 @@
 /** The option that turns a pop or a read into its blocking command. */
 import type { BytesLike } from '../../base/bytes.js';
+import { timeoutText } from '../../collections/wait-argument.js';
 import { waitOr } from '../options/options.js';
-import { timeoutText } from '../requests/blocking-command.js';
 import type { GivenCommand } from '../requests/command-request.js';
 import { keyBytes } from '../requests/operations.js';
 import { countOf, listOf } from './arguments.js';

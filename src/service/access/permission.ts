@@ -76,13 +76,14 @@ export const CATEGORY_OF_GROUP: Readonly<Record<CollectionGroup, Category>> = {
 };
 
 const OF_COLLECTION_COMMAND: ReadonlyMap<string, Permission> = new Map(
-  [...COLLECTION_COMMANDS.values()].map(({ name, access, group, isFast }) => [
+  [...COLLECTION_COMMANDS.values()].map(({ name, access, group, isFast, wait }) => [
     name,
     permission(
       name,
       access === 'read' ? 'read' : 'write',
       CATEGORY_OF_GROUP[group],
       isFast === true ? 'fast' : 'slow',
+      ...(wait === undefined ? [] : (['blocking'] as const)),
     ),
   ]),
 );

@@ -61,6 +61,10 @@ export class Blocking {
     };
   }
 
+  get isStopping(): boolean {
+    return this.#onDrained !== undefined;
+  }
+
   /** See `ServiceSession.block`. */
   open(caller: BlockedCaller, request: BlockRequest): Blocked | undefined {
     const invocation = this.#parse(request);
@@ -110,7 +114,7 @@ export class Blocking {
   }
 
   #admissionProblem(bytes: number): KvError | undefined {
-    if (this.#onDrained !== undefined) return stoppingError();
+    if (this.isStopping) return stoppingError();
     if (this.#options.memory.ledger.mayBlock(bytes)) return undefined;
     return definite(
       'BUSY',

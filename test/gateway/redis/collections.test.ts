@@ -100,7 +100,8 @@ t.test('the size limit', async (t) => {
 
 t.test('below feature level 6, writes are refused and reads find nothing', async (t) => {
   const { client, transact } = await start({ options: { featureLevelMax: TRANSACTIONS_LEVEL } });
-  const refusal = /^\[?-ERR hashes, sets, sorted sets and lists need cluster feature level 6; /;
+  const refusal =
+    /^\[?-ERR (hashes, sets, sorted sets and lists|blocking commands) need cluster feature level 6; /;
   for (const { command, line } of COLLECTION_EXAMPLES) {
     if (command.group === 'stream') continue;
     const [reply] = await client.lines(line);

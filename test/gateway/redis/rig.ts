@@ -240,7 +240,7 @@ export class Rig {
       }),
       routing: {} as never,
       watches: {} as never,
-      blocking: { counts: newCounters(BLOCKING_COUNTERS), open: () => undefined },
+      blocking: { counts: newCounters(BLOCKING_COUNTERS), open: () => undefined, isStopping: false },
       log: this.log,
       hotKeys: { top: () => ({ requestsPerSecond: 0, keys: [] }) },
       authenticator: new Authenticator({

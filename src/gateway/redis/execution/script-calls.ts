@@ -1,6 +1,7 @@
 /** `redis.call` for one request: decides whether a script may run a command, with Redis 7.0's errors, and runs it on a view. */
 
 import { currentMeter, spendOnCopy } from '../../../base/work-meter.js';
+import { waitArgumentOf } from '../../../collections/wait-argument.js';
 import { COMMAND_STEPS, LimitError, SCRIPT_MEMORY_BYTES_MAX } from '../../../scripting/limits.js';
 import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
@@ -50,6 +51,11 @@ export class ScriptCalls {
     }
     const text = this.#refusalOf(view, command, args);
     if (text !== undefined) return { type: 'error', text };
+    if (command.name.startsWith('xread') && waitArgumentOf(command.name, words.slice(1)) !== undefined)
+      return {
+        type: 'error',
+        text: `ERR ${args.text(0)} command is not allowed with BLOCK option from scripts`,
+      };
     const work = currentMeter()!;
     const before = work.steps;
     const { bytes, hasFailed } = runOnView(this.#session, view, command, args, protocol, { beforeValues });

@@ -39,7 +39,8 @@ export class BlockedCommand implements Waiting {
   /** @returns false if these arguments never wait. @throws KvError */
   start(entry: PipelineEntry, command: CollectionCommand, args: readonly Uint8Array[]): boolean {
     const session = this.#session;
-    const cannotWait = session.waitRefusal !== undefined || this.#input.hasEnded;
+    const cannotWait =
+      session.waitRefusal !== undefined || this.#input.hasEnded || session.host.service.blocking.isStopping;
     if (cannotWait && command.wait!(args.map((arg) => latin1(arg))) !== undefined) {
       if (session.waitRefusal !== undefined) throw definite('BAD_REQUEST', session.waitRefusal);
       session.closeAfterReplies();
@@ -53,10 +54,7 @@ export class BlockedCommand implements Waiting {
     this.#blocked.reply
       .then(
         (bytes) => this.#end(entry, this.#isGone ? NO_REPLY : (writer) => writer.raw(bytes)),
-        (error: unknown) => {
-          const text = error === UNBLOCKED ? UNBLOCKED.message : errorTextOf(error);
-          this.#end(entry, this.#input.isStopped ? NO_REPLY : errorReply(text));
-        },
+        (error: unknown) => this.#fail(entry, error),
       )
       .catch(session.faults.onFault);
     return true;
@@ -65,6 +63,12 @@ export class BlockedCommand implements Waiting {
   unblock(mode: UnblockMode): void {
     this.#isGone ||= mode === 'gone';
     this.#blocked?.cancel(mode === 'error' ? UNBLOCKED : mode === 'closing' ? CLOSING : mode);
+  }
+
+  #fail(entry: PipelineEntry, error: unknown): void {
+    const text = error === UNBLOCKED ? UNBLOCKED.message : errorTextOf(error);
+    if (this.#session.host.service.blocking.isStopping) this.#session.closeAfterReplies();
+    this.#end(entry, this.#input.isStopped ? NO_REPLY : errorReply(text));
   }
 
   #end(entry: PipelineEntry, reply: Reply): void {

@@ -29,10 +29,12 @@ const TEMPLATES = `
   lpos L e ?rank_i ?count_n ?maxlen_n, lrem L i|0 e, ltrim L n i, lmove L L left|right left|right, rpoplpush L L, lmpop 2 L L left|right ?count_n
   copy H H replace, rename S S, copy Z Z replace, rename L L`;
 
-/** A wrong argument could make their replies differ by design; see `differences.ts`. */
+/** A wrong argument could make their replies differ by design; see `differences.ts`. A timeout of 0 would never end. */
 const EXACT_TEMPLATES = `
   hincrbyfloat H f1|f2 0.25|-1.5|3, spop S 0|9999, zadd lex *0_m, zrangebylex lex x x ?limit_n_i, zrevrangebylex lex x x ?limit_n_i
-  zlexcount lex x x, zremrangebylex lex x x, zrange lex x x bylex ?rev`;
+  zlexcount lex x x, zremrangebylex lex x x, zrange lex x x bylex ?rev
+  blpop L L 0.001, brpop L 0.001, blmove L L left|right left|right 0.001, brpoplpush L L 0.001, blmpop 0.001 2 L L left|right ?count_n
+  bzpopmin Z Z 0.001, bzpopmax Z 0.001, bzmpop 0.001 2 Z Z min|max ?count_n`;
 
 const FILLING = ['hset H *m_v', 'sadd S *m', 'zadd Z *f_m', 'zadd lex *0_m', 'rpush L *e'];
 const JUNK = ['junk', '0', '-1', '1.5', 'nx', 'count', 'limit', 'withscores', 'left', '(1', 'nan'];
