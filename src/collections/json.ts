@@ -15,6 +15,7 @@ import { type Collection, type CollectionType, isCollection, type Value } from '
 import type { Editor } from './editor.js';
 import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
 import { asBase64, asText, type Conversion, invalid, isUtf8, parseString } from './json-strings.js';
+import { parseCollection } from './parse.js';
 import { SCORE_BYTES } from './score-key.js';
 import { streamBytesMin, streamFromJson } from './stream/from-json.js';
 import { checkStreamText, type StreamContents, streamJsonPieces } from './stream/to-json.js';
@@ -86,7 +87,7 @@ export function* collectionJsonPieces(collection: Collection): Generator<string>
  * @throws KvError `BAD_REQUEST` that names the cause.
  */
 export function collectionFromJson(type: CollectionType, contents: unknown, isBase64: boolean): Collection {
-  if (type === 'stream') return streamFromJson(contents, isBase64);
+  if (type === 'stream') return parseCollection(streamFromJson(contents, isBase64).encode());
   const collection = editorOf(type, contents, (text) => parseString(text, isBase64)).seal();
   if (collection === undefined) throw invalid(`a ${type} must have at least one element`);
   return collection;

@@ -2,7 +2,6 @@
 import { spend } from '../../base/work-meter.js';
 import type { Collection } from '../collection.js';
 import { invalid, parseString } from '../json-strings.js';
-import { parseCollection } from '../parse.js';
 import type { Entry } from '../section-editor.js';
 import { FragmentBuilder } from './fragment.js';
 import { ID_BYTES, ID_MIN, parseId, type StreamId } from './id.js';
@@ -38,8 +37,9 @@ const READERS: Readonly<Record<(typeof LISTS)[number], (row: Row) => Entry>> = {
   entries: (row) => encodeEntry({ id: row.id('id'), fields: row.pairs('fields') }),
 };
 
+/** It checks each row, but not whether they fit together. */
 export function streamFromJson(contents: unknown, isBase64: boolean): Collection {
-  return parseCollection(readRows(contents, isBase64, true).complete().encode());
+  return readRows(contents, isBase64, true).complete();
 }
 
 export function fragmentFromJson(contents: unknown, isBase64: boolean): Collection {
