@@ -31,8 +31,8 @@ export interface BlockRequest extends ReplyFormat {
 }
 
 /** The estimated memory of a waiter, and of a key that no other waits for, without the arguments. */
-const WAITER_BYTES = 1536;
-const SOURCE_BYTES = 1536;
+const WAITER_BYTES = 2048;
+const SOURCE_BYTES = 2048;
 /** An argument is kept as given, and a key also in its stored form and in the subscriptions. */
 const ARGUMENT_COPIES = 3;
 /** A key and an id for each stream, and the options. */

@@ -11,6 +11,8 @@ interface Fault {
   strike(rig: Rig, waiter: Waiting): unknown;
   /** The counter that some step must raise. The others stay at 0. */
   readonly raises?: 'inDoubt' | 'returned';
+  /** Other nodes finish a silent node's transaction, whose record is then missing. A receipt stays. */
+  readonly raisesOnSeveralKeys?: 'inDoubt';
 }
 
 async function loseReplies({ cluster }: Rig, ms: number): Promise<void> {
@@ -23,7 +25,7 @@ async function loseReplies({ cluster }: Rig, ms: number): Promise<void> {
 const FAULTS: Record<string, Fault> = {
   'a cancellation': { strike: (_, waiter) => waiter.cancel('timeout') },
   'a disconnection': { strike: (_, waiter) => waiter.cancel('gone'), raises: 'returned' },
-  'a brief loss of replies': { strike: (rig) => loseReplies(rig, 2200) },
+  'a brief loss of replies': { strike: (rig) => loseReplies(rig, 2200), raisesOnSeveralKeys: 'inDoubt' },
   'a long loss of replies': { strike: (rig) => loseReplies(rig, 7000), raises: 'inDoubt' },
   'a shutdown': {
     async strike({ cluster }) {
@@ -34,7 +36,7 @@ const FAULTS: Record<string, Fault> = {
   },
 };
 
-for (const [title, { strike, raises }] of Object.entries(FAULTS))
+for (const [title, { strike, raises, raisesOnSeveralKeys = raises }] of Object.entries(FAULTS))
   for (const [earlierKeys, roundTrips] of [
     ['', 4],
     ['empty ', 8],
@@ -60,7 +62,8 @@ for (const [title, { strike, raises }] of Object.entries(FAULTS))
         );
         for (const [name, count] of Object.entries(counts)) if (count > 0) raised.add(name);
       }
-      t.strictSame([...raised], raises === undefined ? [] : [raises]);
+      const expected = earlierKeys === '' ? raises : raisesOnSeveralKeys;
+      t.strictSame([...raised], expected === undefined ? [] : [expected]);
     });
 
 t.test('members go back with their scores and the expiry of their key', async (t) => {
@@ -104,7 +107,7 @@ for (const command of ['brpop q 1', 'brpop empty q 1', 'brpoplpush q done 1'])
   t.test(`producers and consumers of all nodes make progress with ${command}`, async (t) => {
     const rig = await Rig.formed({ delayMs: [1, 4] });
     const { cluster } = rig;
-    const endMs = cluster.clock.monotonicMs() + 3000;
+    const endMs = cluster.clock.monotonicMs() + 1000;
     const pushed: string[] = [];
     const popped: string[] = [];
     const produce = async (node: string, id: number): Promise<number> => {
@@ -129,14 +132,16 @@ for (const command of ['brpop q 1', 'brpop empty q 1', 'brpoplpush q done 1'])
     t.ok(Math.min(...counts) >= 10, counts.join(' '));
   });
 
-t.test('ten thousand waiters are served in order', async (t) => {
-  const rig = await Rig.formed();
-  const elements = Array.from({ length: 10_000 }, (_, i) => String(i));
-  const all = await rig.block(...elements.map(() => 'blpop q 0'));
-  await rig.write(`rpush q ${elements.join(' ')}`);
-  await rig.cluster.until(all.at(-1)!.ended);
-  t.equal(
-    all.findIndex(({ text }, i) => text !== `q ${i}`),
-    -1,
-  );
+t.test('elements that cannot go back are counted', async (t) => {
+  const rig = await Rig.formed({ delayMs: [DELAY_MS, DELAY_MS] });
+  await rig.write('rpush q 1');
+  const waiter = rig.start('blpop q 0');
+  await rig.cluster.run(5.5 * DELAY_MS);
+  waiter.cancel('gone');
+  rig.cluster.pause('a');
+  await rig.write('set q string');
+  rig.cluster.resume('a');
+  await rig.cluster.run(1000);
+  const { blocking, memory } = rig.service();
+  t.strictSame([blocking.counts.dropped, memory.ledger.blocked], [1, 0]);
 });

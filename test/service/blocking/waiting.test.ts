@@ -3,9 +3,10 @@ import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { definite } from '../../../src/base/errors.js';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
+import { AccessRig } from '../access/rig.js';
 import { Rig, textsOf, Waiting } from './rig.js';
 
-const rig = await Rig.formed({ options: { clientMemoryBytes: 8 * 1024 * 1024, pageBytes: 256 } });
+const rig = await Rig.formed({ options: { clientMemoryBytes: 6 * 1024 * 1024, pageBytes: 256 } });
 const { cluster } = rig;
 const GROUP = 'xgroup create p g $ mkstream';
 const READ_GROUP = 'xreadgroup group g me count 1 block 0 streams p >';
@@ -147,16 +148,30 @@ t.test('a waiter stays in the database in which it began', async (t) => {
 });
 
 t.test('access is checked on arrival and while waiting', async (t) => {
-  await rig.write('acl setuser worker on >secret ~p ~q +@all');
-  const session = sessionAt(cluster, 'b');
-  await cluster.until(session.access.logIn('worker', latin1Bytes('secret')));
-  for (const line of ['blpop p r 0', 'blmpop 0 2 p r left', 'brpoplpush p r 0'])
+  const secured = await AccessRig.formed();
+  await secured.setUser('worker', 'on >secret ~p ~q +@all');
+  const session = await secured.logIn('worker', 'secret');
+  for (const line of ['blpop p r 0', 'blmpop 0 2 p r left', 'brpoplpush p r 0', 'xread block 0 streams r 0'])
     t.throws(() => new Waiting(session, line), { code: 'PERMISSION_DENIED' });
-  const all = ['blpop p 0', 'blpop q 0', 'brpop p 0'].map((line) => new Waiting(session, line));
-  await rig.write('acl setuser worker resetkeys ~p -blpop');
+  const all = ['blpop p 0', 'brpop q 0', 'blmpop 0 1 p left'].map((line) => new Waiting(session, line));
+  await secured.setUser('worker', 'resetkeys ~p -blpop');
+  await secured.cluster.run(1500);
+  t.strictSame(textsOf(all), ['PERMISSION_DENIED', 'PERMISSION_DENIED', 'waiting']);
+});
+
+t.test('a client that does not read its replies is passed over', async (t) => {
+  const session = sessionAt(cluster, 'a');
+  session.account = rig.service().memory.open({ unsentBytesMax: 100_000 });
+  session.account.setUnsent(100_000);
+  const all = [new Waiting(session, 'blpop p 0'), rig.start('blpop p 0')];
+  const element = 'e'.repeat(5000);
+  await rig.write(`rpush p ${element}`);
+  await cluster.run(2000);
+  t.strictSame(textsOf(all), ['waiting', `p ${element}`]);
+  session.account.close();
   await rig.write('rpush p 1');
   await cluster.run(1000);
-  t.strictSame(textsOf(all), ['PERMISSION_DENIED', 'PERMISSION_DENIED', 'p 1']);
+  t.strictSame([all[0]!.text, await rig.read('lrange p 0 -1')], ['nil', ['1']]);
 });
 
 t.test('waiters are refused at their share of the memory, and free it', async (t) => {
