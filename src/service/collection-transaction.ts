@@ -1,14 +1,13 @@
 /** A command that can name several collections, as a transaction. */
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
-import { keyIndexesIn } from '../collections/key-positions.js';
 import { COLLECTION_COMMANDS } from '../ops/collections/all.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
 import { requireArity, runCommand } from '../ops/collections/operations.js';
 import { Workspace } from '../ops/collections/workspace.js';
 import type { TransactionRequest } from '../transactions/request.js';
 import * as s from '../wire/schema.js';
-import { type KeyAccess, READ, SEVERAL_KEYS_ACCESS } from './access/key-access.js';
+import { accessByKeyOf, type KeyAccess, READ } from './access/key-access.js';
 import { type Permission, permissionOfCommand } from './access/permission.js';
 import { RESP_VERSION } from './programs/encoding.js';
 import { loaderOf, malformedProgram } from './programs/host.js';
@@ -87,19 +86,4 @@ export function collectionTransaction(
         return reply;
       }),
   };
-}
-
-/** What the caller needs for each key of a command that can have several, by key in Latin-1. */
-export function accessByKeyOf(
-  command: CollectionCommand,
-  args: readonly Uint8Array[],
-): Map<string, KeyAccess> {
-  const { keyAccess, firstKeyAccess = keyAccess } = SEVERAL_KEYS_ACCESS[command.keys!.use];
-  const accessOf = new Map<string, KeyAccess>();
-  for (const [i, at] of keyIndexesIn(command.keys!, args).entries()) {
-    const name = latin1(args[at]!);
-    const earlier = accessOf.get(name) ?? 0;
-    accessOf.set(name, (earlier | (i === 0 ? firstKeyAccess : keyAccess)) as KeyAccess);
-  }
-  return accessOf;
 }

@@ -1,4 +1,6 @@
 /** What a request does with a key, in the terms of the `%R~` and `%W~` rules. */
+import { latin1 } from '../../base/bytes.js';
+import { keyIndexesIn } from '../../collections/key-positions.js';
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
 import type { ArgumentAt, CollectionCommand, SeveralKeys } from '../../ops/collections/command.js';
 import { accessOf, OPERATION_NAMES, type Operation, type OperationName } from '../../ops/table.js';
@@ -50,6 +52,21 @@ export const SEVERAL_KEYS_ACCESS: Readonly<
   move: { firstKeyAccess: READ_WRITE, keyAccess: WRITE },
   pop: { keyAccess: READ_WRITE },
 };
+
+/** What the caller needs for each key of a command that can have several, by key in Latin-1. */
+export function accessByKeyOf(
+  command: CollectionCommand,
+  args: readonly Uint8Array[],
+): Map<string, KeyAccess> {
+  const { keyAccess, firstKeyAccess = keyAccess } = SEVERAL_KEYS_ACCESS[command.keys!.use];
+  const accessOf = new Map<string, KeyAccess>();
+  for (const [i, at] of keyIndexesIn(command.keys!, args).entries()) {
+    const name = latin1(args[at]!);
+    const earlier = accessOf.get(name) ?? 0;
+    accessOf.set(name, (earlier | (i === 0 ? firstKeyAccess : keyAccess)) as KeyAccess);
+  }
+  return accessOf;
+}
 
 /** For a command on one collection. */
 export function keyAccessOfCommand(

@@ -9,7 +9,7 @@ import type { CollectionCommand } from '../../ops/collections/command.js';
 import { requireArity } from '../../ops/collections/operations.js';
 import { within } from '../../ports/pause.js';
 import type { Transactions } from '../../transactions/transactions.js';
-import { accessByKeyOf } from '../collection-transaction.js';
+import { accessByKeyOf } from '../access/key-access.js';
 import type { Collections } from '../collections.js';
 import { type BlockedCaller, BlockedCommand, type Invocation, type ReplyFormat } from './blocked-command.js';
 import { OwnSteps } from './own-steps.js';

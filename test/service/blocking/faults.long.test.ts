@@ -99,7 +99,7 @@ t.test('a wait outlasts a partition, and reports it only if it never saw its key
   await rig.cluster.run(15_000);
   rig.cluster.heal();
   await rig.cluster.until(all[3]!.ended);
-  t.match(textsOf(all), ['q 1', 'nil', /^QUORUM_/, 'q 2']);
+  t.strictSame(textsOf(all), ['q 1', 'nil', 'QUORUM_UNAVAILABLE', 'q 2']);
   t.equal(all[2]!.error?.definite, true);
 });
 
