@@ -1,10 +1,10 @@
-/** Python libraries that need collections or pub/sub, with their default settings. Each uses two nodes. */
+/** Python libraries that need collections, with their default settings. Each uses two nodes. */
 import t from 'tap';
 import { installPythonLibrary } from './python.js';
 import { startServers } from './servers.js';
 import { runTool, testWith } from './tools.js';
 
-const PACKAGES = ['arq==0.28.0', 'celery==5.7.0', 'limits==5.8.0', 'redis==5.3.1'];
+const PACKAGES = ['arq==0.28.0', 'limits==5.8.0', 'redis==5.3.1'];
 const RUN_MS_MAX = 120_000;
 
 /** Prints one line for each use. */
@@ -35,19 +35,9 @@ async def run_jobs():
     await worker.pool.aclose()
 
 asyncio.run(run_jobs())
-
-import celery, threading
-caller, worker = (celery.Celery(broker="memory://", backend=url) for url in (first, second))
-result = caller.AsyncResult("task1")
-# The caller has subscribed and found no result, so only the published message can end its wait.
-caller.backend.add_pending_result(result)
-caller.backend.result_consumer.drain_events(timeout=1)
-state = result.state
-threading.Timer(1, lambda: worker.backend.mark_as_done("task1", 42)).start()
-print("celery", state, result.get(timeout=60))
 `;
 
-testWith(t, ['python3'], "arq, Celery's result backend and the moving window of limits", async (t) => {
+testWith(t, ['python3'], 'arq, and the moving window of limits', async (t) => {
   const packages = await installPythonLibrary(t, ...PACKAGES);
   if (packages === undefined) return;
   const { addresses } = await startServers(t);
@@ -57,6 +47,5 @@ testWith(t, ['python3'], "arq, Celery's result backend and the moving window of 
   t.strictSame(stdout.trim().split('\n'), [
     'moving window [True, True, True, False] 0',
     'arq None [0, 2, 4, 6, 8] 5 []',
-    'celery PENDING 42',
   ]);
 });

@@ -2,7 +2,7 @@
  * Programs of others, most of them Redis' own, which these tests run when they are installed. Where they are not, a test that
  * needs them is left out with that reason; with `QUORAL_CLIENT_TOOLS=required` in the environment, as in CI, it fails instead.
  */
-import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import type { Test } from 'tap';
 import { BOUND_MS, until } from '../process/program.js';
@@ -18,6 +18,8 @@ export type ToolName =
   | 'nginx'
   | 'npm'
   | 'python3'
+  | 'ruby'
+  | 'sidekiq'
   | 'promtool'
   | 'docker-compose'
   | 'systemd-analyze'
@@ -65,14 +67,19 @@ export class Tool {
   readonly #label: string;
   #hasEnded = false;
 
-  /** @param user only root may pass this. */
-  constructor(t: Test, tool: ToolName, args: readonly string[], user?: { uid: number; gid: number }) {
+  /** @param options `env` adds to this process's environment. Only root may pass a user. */
+  constructor(
+    t: Test,
+    tool: ToolName,
+    args: readonly string[],
+    options: Pick<SpawnOptions, 'uid' | 'gid' | 'cwd' | 'env'> = {},
+  ) {
     this.#label = `${tool} ${args.join(' ')}`;
     // Line by line, as in a terminal: else what it has said comes when its buffer is full.
     const [command, ...words] = [...(isInstalled('stdbuf') ? ['stdbuf', '-oL'] : []), tool, ...args];
     this.#child = spawn(command!, words, {
-      env: { ...process.env, REDISCLI_HISTFILE: '/dev/null' },
-      ...user,
+      ...options,
+      env: { ...process.env, REDISCLI_HISTFILE: '/dev/null', ...options.env },
     });
     this.#child.stdout.on('data', (chunk: Buffer) => this.#stdout.push(chunk));
     this.#child.stderr.on('data', (chunk: Buffer) => this.#stderr.push(chunk));
