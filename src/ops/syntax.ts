@@ -105,7 +105,7 @@ function combined(type: 'oneof' | 'block', docs: readonly ArgumentDoc[]): Argume
 
 function docOf(token: string): ArgumentDoc {
   if (token.includes('|')) return combined('oneof', token.split('|').map(docOf));
-  if (token in SYMBOLS) return { name: SYMBOLS[token]!, type: 'pure-token', token };
+  if (Object.hasOwn(SYMBOLS, token)) return { name: SYMBOLS[token]!, type: 'pure-token', token };
   if (/^[A-Z]/.test(token)) return { name: token.toLowerCase(), type: 'pure-token', token };
   const [name = '', given] = token.split(':');
   const type = TYPES.find(([each, names]) => (given === undefined ? names.test(name) : each === given))?.[0];

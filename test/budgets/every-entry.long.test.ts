@@ -26,6 +26,7 @@ const CONNECTIONS = 32;
 const PEAK_BYTES_MAX = 2.5 * LIMIT + CONNECTIONS * 32 * 1024;
 /** Their size is fixed and does not scale down with the budget, so fewer clients ask for them. Only one repair runs at a time. */
 const FEWER_CLIENTS: Readonly<Record<string, number>> = {
+  'command docs': 16,
   '/v1/slots': 4,
   '/v1/openapi.json': 4,
   '/v1/repair': 1,
@@ -84,7 +85,7 @@ async function send(connections: number, commands: readonly Words[]): Promise<st
     clients.every(({ isClosed, replies }) => isClosed || replies.at(-1)?.includes('the-end')),
   );
   for (const client of clients) client.close();
-  const refusal = /^-.*(\bBUSY|TRYAGAIN|syntax|wrong number|WRONGTYPE|reservation|may hold)/;
+  const refusal = /^-.*(\bBUSY(?!GROUP)|TRYAGAIN|syntax|wrong number|WRONGTYPE|reservation|may hold)/;
   const errors = clients.flatMap(({ replies }) => replies.filter((reply) => refusal.test(reply)));
   return [...errors.slice(0, 1), ...(uncounted > 0 ? [`left ${uncounted} bytes uncounted`] : [])];
 }
@@ -99,7 +100,7 @@ async function problemsOf(words: Words, group: string): Promise<string[]> {
       ),
     'in MULTI': () => send(4, [['MULTI'], words, ['EXEC']]),
     'in a script': () => send(4, [['EVAL', 'return redis.pcall(unpack(ARGV))', '0', ...words]]),
-    'from many connections': () => send(CONNECTIONS, [words]),
+    'from many connections': () => send(FEWER_CLIENTS[words.join(' ')] ?? CONNECTIONS, [words]),
   };
   const problems: string[] = [];
   for (const [mode, run] of Object.entries(modes)) {

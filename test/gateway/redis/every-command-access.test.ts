@@ -63,10 +63,12 @@ t.test('the permissions of the other protocols agree with the table', async (t) 
 
 t.test('without a login, only the login commands run', async (t) => {
   const [client, before] = [await rig.connect(), await state()];
-  const lines = [...HARMLESS, ...SUBSCRIBING, ...WRITES, ...ADMINISTRATIVE];
-  const replies = await rig.pipeline(client, ...lines);
-  for (const [i, line] of lines.entries())
-    t.matchStrict(replies[i], /^-(EXECABORT .*: )?NOAUTH Authentication required\.$/, line);
+  // One connection may not send them all before a login.
+  for (const lines of [HARMLESS, SUBSCRIBING, WRITES, ADMINISTRATIVE]) {
+    const replies = await rig.pipeline(await rig.connect(), ...lines);
+    for (const [i, line] of lines.entries())
+      t.matchStrict(replies[i], /^-(EXECABORT .*: )?NOAUTH Authentication required\.$/, line);
+  }
   t.matchStrict(await rig.pipeline(client, ...BEFORE_LOGIN), [
     /^-WRONGPASS/,
     /^-NOAUTH HELLO/,
