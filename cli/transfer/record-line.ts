@@ -170,6 +170,7 @@ function typingOf({ type: name, db }: Fields, fields: Fields): Typing | undefine
   const isDatabase = typeof db === 'number' && Number.isInteger(db) && db >= 0 && db < DATABASE_COUNT;
   if (type === 'string') return isDatabase && db !== 0 ? { type, db } : undefined;
   if (type === undefined || typeof (fields.value ?? fields.valueBase64) !== 'object') return undefined;
+  if (type === 'stream' && Array.isArray(fields.value)) return undefined;
   if (db === undefined) return { type };
   if (isDatabase) return { type, db };
   throw new MalformedLine(`"db" must be a number from 0 to ${DATABASE_COUNT - 1}`);
