@@ -29,7 +29,7 @@ const HOUR_MS = 3_600_000;
 const DIFFERENCES: readonly Difference[] = [
   {
     reason: 'A score has the fewest digits that identify it, as from Redis 7.2 on, and −0 is stored as 0.',
-    commands: /^z/,
+    commands: /^b?z/,
     normalize: (reply, isRedis) => (isRedis ? mapLeaves(reply, shortestScore) : reply),
   },
   {
