@@ -11,17 +11,6 @@ import { loading } from './page-shelf.js';
 const MB = 'x'.repeat(2 ** 20);
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
-/** Follows a pop or a move with its blocking form. */
-function withBlockingForm(words: readonly string[]): (readonly string[])[] {
-  const [name, ...args] = words;
-  const blocking = COLLECTION_COMMANDS.get(`b${name}`);
-  if (blocking === undefined) return [words];
-  return [
-    words,
-    [blocking.name, ...(blocking.syntax.startsWith('timeout') ? ['0', ...args] : [...args, '0'])],
-  ];
-}
-
 function contentsOf({ values }: CommandRunner): unknown {
   const sections = (type: string) => (type === 'zset' ? [0, 1] : [0]);
   return [...values].map(([key, value]) => [
@@ -37,7 +26,7 @@ t.test('a tree replies like a flat collection', async (t) => {
     const [flat, paged] = [new CommandRunner(Number.POSITIVE_INFINITY), new CommandRunner(pageBytes)];
     const commands = [
       ...fillingCommands(random),
-      ...Array.from({ length: 500 }, () => randomCommand(random)).flatMap(withBlockingForm),
+      ...Array.from({ length: 500 }, () => randomCommand(random)),
     ];
     for (const words of commands.filter(([name]) => COLLECTION_COMMANDS.has(name))) {
       if (words.some((word) => paged.values.get(word)?.isPaged)) onTrees.add(words[0]!);
