@@ -36,7 +36,10 @@ export class BackupTaker {
   async #take(node: string): Promise<void> {
     const { cluster, history, transcript, options } = this.#context;
     const calledAt = cluster.clock.monotonicMs();
-    const begun = await this.#call(node, { op: 'begin', ...(options.pages && { anyType: true }) });
+    const begun = await this.#call(node, {
+      op: 'begin',
+      ...((options.pages ?? options.queues) && { anyType: true }),
+    });
     const begunAt = cluster.clock.monotonicMs();
     let outcome = begun;
     if (begun.kind === 'result') {
@@ -62,8 +65,10 @@ export class BackupTaker {
         await this.#pause();
         continue;
       }
-      for (const { key, value } of unpackRecords(answer.body.records as Uint8Array))
-        entries.push([Buffer.from(key).toString(), nameOf(valueText({ value }))]);
+      for (const { key, value } of unpackRecords(answer.body.records as Uint8Array)) {
+        const name = Buffer.from(key).toString();
+        if (!this.#context.keys.jobs.includes(name)) entries.push([name, nameOf(valueText({ value }))]);
+      }
       cursor = answer.body.cursor;
       if (cursor === null) return answer;
     }

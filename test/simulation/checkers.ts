@@ -99,6 +99,8 @@ const indexes: Checker = { name: 'indexes', check: ({ wrongIndexes }) => [...wro
 
 const pages: Checker = { name: 'pages', check: ({ wrongTrees }) => [...wrongTrees] };
 
+const queues: Checker = { name: 'queues', check: ({ wrongQueues }) => [...wrongQueues] };
+
 const backups: Checker = {
   name: 'backups',
   check: (run) => run.backups.flatMap((backup) => findBackupProblems(backup, run.histories, run.replicas)),
@@ -168,6 +170,7 @@ export const ALL_CHECKERS: readonly Checker[] = [
   serializability,
   intents,
   watches,
+  queues,
   replicas,
   repairs,
   liveness,

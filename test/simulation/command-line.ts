@@ -18,6 +18,7 @@ export const USAGE = `npm run sim -- [options]
   --watch                 with watchers of keys and prefixes, and clients of a list
   --ordered               with listings in key order, and tiny ordered indexes
   --pages                 like --transactions, on collections with tiny pages
+  --queues                with blocking pops and streams, for 30 virtual seconds by default; --pages makes their pages tiny
   --latency 300ms         in three regions, with unequal round trips up to this, and jitter
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
   --explore [--runs 10000] explorations of the order of messages; with --seed 42 that one, with --minutes 10 for so long
@@ -66,6 +67,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       watch: { type: 'boolean', default: false },
       ordered: { type: 'boolean', default: false },
       pages: { type: 'boolean', default: false },
+      queues: { type: 'boolean', default: false },
       latency: { type: 'string' },
       scenario: { type: 'string' },
       explore: { type: 'boolean', default: false },
@@ -91,10 +93,13 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ...(values.watch ? { watch: true } : {}),
     ...(values.ordered ? { ordered: true } : {}),
     ...(values.pages ? { pages: true } : {}),
+    ...(values.queues ? { queues: true } : {}),
     ...(values.latency === undefined ? {} : { latencyMs: parseLatencyMs(values.latency) }),
   };
   const { scenario, explore, name, list, messages } = values;
   if (values.runs !== undefined && !explore) throw new Error('--runs is for --explore');
+  if (values.queues && (explore || values.watch || values.ordered))
+    throw new Error('--queues does not combine with --explore, --watch or --ordered');
   if (name !== undefined && !values.planted) throw new Error('--name is for --planted');
   const planted = values.planted ? (name ?? '') : undefined;
   const sizes = values.sizes?.split(',').map((size) => numberIn(size, 'sizes', 3, 200)!);
@@ -104,21 +109,33 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
 
 /** The shortest command that repeats a run. */
 export function commandOf(seed: number, given: GivenOptions): string {
-  const { nodes, clients, engine, faults, virtualSeconds, transactions, watch, ordered, pages, latencyMs } =
-    given;
+  const {
+    nodes,
+    clients,
+    engine,
+    faults,
+    virtualSeconds,
+    transactions,
+    watch,
+    ordered,
+    pages,
+    queues,
+    latencyMs,
+  } = given;
   const parts = [
     `npm run sim -- --seed ${seed}`,
     ...(transactions ? ['--transactions'] : []),
     ...(watch ? ['--watch'] : []),
     ...(ordered ? ['--ordered'] : []),
     ...(pages ? ['--pages'] : []),
+    ...(queues ? ['--queues'] : []),
     ...(latencyMs === undefined ? [] : [`--latency ${latencyMs}ms`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
     ...(engine === undefined ? [] : [`--engine ${engine}`]),
     ...(faults === undefined ? [] : [`--faults ${faultsText(faults)}`]),
     ...(virtualSeconds === undefined ||
-    (virtualSeconds === VIRTUAL_SECONDS_DEFAULT && !transactions && !pages)
+    (virtualSeconds === VIRTUAL_SECONDS_DEFAULT && !transactions && !pages && !queues)
       ? []
       : [`--virtual-seconds ${virtualSeconds}`]),
   ];

@@ -66,6 +66,8 @@ export interface FinishedRun extends Circumstances {
   readonly wrongIndexes: readonly string[];
   /** Stored roots that lacked pages, and pages that leaked, a sentence each. */
   readonly wrongTrees: readonly string[];
+  /** The violations of blocking pops and streams, a sentence each. */
+  readonly wrongQueues: readonly string[];
   /** Backups that were read completely. */
   readonly backups: readonly TakenBackup[];
   readonly watches: readonly RecordedWatch[];

@@ -9,6 +9,7 @@ import type { Keys } from './keys.js';
 import { LIST_CLIENTS } from './list-client.js';
 import { LISTING_CLIENTS } from './listings/workload.js';
 import type { SimulationOptions } from './options.js';
+import { QUEUE_CLIENTS } from './queues/workload.js';
 import { GROUPS } from './transactions/groups.js';
 import { TRANSACTION_CLIENTS } from './transactions/workload.js';
 import { WATCHERS } from './watches.js';
@@ -86,6 +87,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
   const clients =
     options.clients +
     (options.transactions ? TRANSACTION_CLIENTS : 0) +
+    (options.queues ? QUEUE_CLIENTS : 0) +
     (options.ordered ? LISTING_CLIENTS : 0) +
     (options.watch ? WATCHERS + LIST_CLIENTS : 0);
   const perKey = keys.stored.length;

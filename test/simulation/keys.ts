@@ -1,5 +1,6 @@
 /** The keys of a run, by what is done to them. */
 import type { SimulationOptions } from './options.js';
+import { JOB_KEYS } from './queues/layout.js';
 import { groupsOf } from './transactions/groups.js';
 
 const QUEUE_KEYS = 24;
@@ -23,7 +24,9 @@ export interface Keys {
   readonly all: readonly string[];
   /** The keys of the transaction clients. */
   readonly transactional: readonly string[];
-  /** Both: every key that a disk may hold. */
+  /** The keys of producers and consumers. */
+  readonly jobs: readonly string[];
+  /** Every key that a disk may hold. */
   readonly stored: readonly string[];
 }
 
@@ -38,6 +41,7 @@ export function keysOf(options: SimulationOptions): Keys {
   const queue = names('queue', options.ordered ? QUEUE_KEYS : 0).sort();
   const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing, ...queue];
   const transactional = groupsOf(options).flatMap(({ keys }) => keys);
+  const jobs = options.queues ? JOB_KEYS : [];
   return {
     hot,
     cold,
@@ -48,6 +52,7 @@ export function keysOf(options: SimulationOptions): Keys {
     queue,
     all,
     transactional,
-    stored: [...all, ...transactional],
+    jobs,
+    stored: [...all, ...transactional, ...jobs],
   };
 }

@@ -69,7 +69,9 @@ export interface SimulationOptions {
   readonly watch?: true;
   /** Adds the clients and faults of `listings/`, and makes the ordered index tiny. It is never drawn. */
   readonly ordered?: true;
-  /** Implies `transactions`, whose keys then hold collections with tiny pages (`pages/`). It is never drawn. */
+  /** Adds the producers and consumers of `queues/`, and leaves fewer ordinary clients. It is never drawn. */
+  readonly queues?: true;
+  /** Tiny pages (`pages/`), and collections in the keys of transactions. Without `queues`, it implies `transactions`. It is never drawn. */
   readonly pages?: true;
   /** With `ordered`: the cluster starts below the feature level of the index, and is upgraded under load. */
   readonly upgrade?: boolean;
@@ -181,13 +183,14 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     backupEveryMs: pick(BACKUP_EVERY_MS),
   };
   const known = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
-  const hasTransactions = given.transactions ?? given.pages;
+  const hasTransactions = given.transactions ?? (given.queues ? undefined : given.pages);
   const options = {
     seed,
     ...drawn,
     ...(isContended ? CONTENDED : {}),
-    ...(hasTransactions ? TRANSACTIONAL : {}),
-    ...(given.pages ? { transactions: given.pages, backupEveryMs: drawn.backupEveryMs || 5000 } : {}),
+    ...(hasTransactions || given.queues ? TRANSACTIONAL : {}),
+    ...(hasTransactions && { transactions: hasTransactions }),
+    ...(given.pages ? { backupEveryMs: drawn.backupEveryMs || 5000 } : {}),
     // The checker of transactions expects the lasting marks of the same level.
     ...(given.ordered ? { upgrade: seed % 4 === 0 && !hasTransactions } : {}),
     ...(given.latencyMs === undefined ? {} : acrossRegions(drawn)),

@@ -2,9 +2,11 @@
  * Ways for a simulated client to reach the cluster: raw frames to one node at a time, with a time-out of its own and
  * another node after a failure; and the client library, which does all that itself. The third is `redis-port.ts`.
  */
+
 import { KvError } from '../../src/base/errors.js';
 import type { SeededRandom } from '../../src/base/seeded-random.js';
 import { type KvClient, openClient } from '../../src/client/kv-client.js';
+import type { ConnectOptions } from '../../src/client/options/options.js';
 import type { Clock } from '../../src/ports/clock.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { Body } from '../../src/wire/body.js';
@@ -228,14 +230,19 @@ export class LibraryPort implements Port {
 }
 
 /** Connects the client library to a virtual cluster; needs time to pass. */
-export async function openLibrary(cluster: Cluster, random: SeededRandom, host: string): Promise<KvClient> {
+export async function openLibrary(
+  cluster: Cluster,
+  random: SeededRandom,
+  host: string,
+  options?: ConnectOptions,
+): Promise<KvClient> {
   const ports = {
     clock: cluster.clock,
     network: cluster.network.host(host),
     random,
     hasher: await loadKeyHasher(),
   };
-  return openClient(ports, cluster.names.map(addressOf));
+  return openClient(ports, cluster.names.map(addressOf), options);
 }
 
 const NONE = { time: 0, node: 0 };

@@ -10,6 +10,7 @@ import type { Cluster } from '../support/cluster.js';
 import { type Answer, type AskOptions, LOST, REFUSED, type SetOptions } from '../support/frame-client.js';
 import { RespClient } from '../support/resp-client.js';
 import { GRACE_MS, isNodesFault, type Port, SCAN_TRIES, withPatience } from './port.js';
+import type { Failure } from './transactions/port.js';
 
 /** DEL looks first and deletes then, and what is pipelined on one key waits for each other. */
 const PATIENCE_MS = 2 * REQUEST_TIMEOUT_MS_DEFAULT + GRACE_MS;
@@ -86,13 +87,22 @@ export class RedisPort implements Port {
   }
 
   /** Sends any command. @returns its reply, unless that is an error or does not come. */
-  async command(words: readonly string[]): Promise<Reply | Extract<Answer, { kind: 'error' }>> {
+  async command(words: readonly string[]): Promise<Reply | Failure> {
     let received: Reply | undefined;
     const answer = await this.#ask(words, (reply) => {
       received = reply;
       return { kind: 'absent' };
     });
     return answer.kind === 'error' ? answer : received!;
+  }
+
+  /** Runs commands in a transaction. @returns the result of EXEC. */
+  async multi(commands: readonly (readonly string[])[]): Promise<Reply | Failure> {
+    // If MULTI were refused, pipelined commands would run one by one.
+    const begun = await this.command(['MULTI']);
+    if ('code' in begun) return { ...begun, definite: true };
+    for (const words of commands) void this.command(words);
+    return this.command(['EXEC']);
   }
 
   async close(): Promise<void> {
@@ -131,7 +141,7 @@ export class RedisPort implements Port {
   }
 }
 
-function errorAnswer(text: string): Answer {
+export function errorAnswer(text: string): Failure {
   const code = text.slice(0, text.indexOf(' '));
   return { kind: 'error', code, message: text, definite: !text.includes(MAY_HAVE_HAPPENED) };
 }

@@ -19,6 +19,7 @@ export class Report {
   readonly #outcomes = new Map<string, number>();
   readonly faults = new Map<string, number>();
   readonly pageActivity = new Map<string, number>();
+  readonly queueActivity = new Map<string, number>();
   readonly failed: number[] = [];
   runs = 0;
   #virtualMs = 0;
@@ -46,6 +47,7 @@ export class Report {
     addAll(this.#outcomes, result.outcomes);
     addAll(this.faults, result.faults);
     addAll(this.pageActivity, result.pageActivity);
+    addAll(this.queueActivity, result.queueActivity);
     if (!result.ok) this.failed.push(result.options.seed);
   }
 
@@ -59,6 +61,7 @@ export class Report {
       `operations: ${listed(this.#outcomes)}`,
       `faults: ${listed(this.faults)}`,
       ...(this.pageActivity.size === 0 ? [] : [`pages: ${listed(this.pageActivity)}`]),
+      ...(this.queueActivity.size === 0 ? [] : [`queues: ${listed(this.queueActivity)}`]),
       ...(this.failed.length === 0 ? [] : [`failed: ${this.failed.join(' ')}`]),
     ].join('\n');
   }

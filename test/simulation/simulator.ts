@@ -38,6 +38,7 @@ import {
   type SimulationOptions,
 } from './options.js';
 import { PageWatch, pageOptionsOf } from './pages/page-watch.js';
+import { QueueWorkload } from './queues/workload.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
 import { groupsOf } from './transactions/groups.js';
 import { TransactionWorkload } from './transactions/workload.js';
@@ -67,6 +68,8 @@ export interface SimulationResult {
   readonly faults: ReadonlyMap<string, number>;
   /** Empty without `pages`. */
   readonly pageActivity: ReadonlyMap<string, number>;
+  /** Empty without `queues`. */
+  readonly queueActivity: ReadonlyMap<string, number>;
   readonly virtualMs: number;
   /** Pieces of bytes that arrived somewhere. */
   readonly pieces: number;
@@ -129,6 +132,7 @@ class Simulation {
   readonly #flipped = new Set<string>();
   readonly #endMs: number;
   #nemesis: Nemesis | undefined;
+  #queues: QueueWorkload | undefined;
   #healedAt = 0;
   /** It grows by the time that the final transactions take, up to their allowance. */
   #recoveryMs = RECOVERY_MS;
@@ -180,7 +184,8 @@ class Simulation {
       (name) =>
         this.#flipped.has(name) || CORRUPTING_FAULTS.some((fault) => this.#nemesis!.struck.has(fault)),
     );
-    this.#pages = options.pages && new PageWatch(this.#cluster, this.#keys.transactional);
+    this.#pages =
+      options.pages && new PageWatch(this.#cluster, [...this.#keys.transactional, ...this.#keys.jobs]);
     this.#endMs = options.virtualSeconds * 1000;
   }
 
@@ -202,6 +207,7 @@ class Simulation {
       outcomes: history.outcomes,
       faults: this.#nemesis?.struck ?? new Map(),
       pageActivity: new Map(Object.entries(this.#pages?.activity ?? {})),
+      queueActivity: this.#queues?.activity ?? new Map(),
       virtualMs: this.#cluster.clock.monotonicMs(),
       pieces: this.#transcript.pieces,
       convergedMs: this.#convergedMs,
@@ -237,9 +243,12 @@ class Simulation {
     const length = watches === undefined ? 0 : LIST_CLIENTS;
     const lists = Array.from({ length }, (_, i) => new ListClient(i, context, this.#values));
     const listings = this.#options.ordered ? new ListingWorkload(context, this.#values) : undefined;
+    const queues = this.#options.queues && new QueueWorkload(context, RECOVERY_MS);
+    this.#queues = queues;
+    if (queues !== undefined) await cluster.until(queues.open());
     await this.#trouble(
       context,
-      [backups, transactions, watches, listings, ...lists].filter((each) => each !== undefined),
+      [backups, transactions, watches, listings, queues, ...lists].filter((each) => each !== undefined),
     );
     await watches?.awaitLatest('after the faults', this.#healedAt + RECOVERY_MS);
     const all = this.#keys.all;
@@ -266,6 +275,7 @@ class Simulation {
     watches?.close();
     if (listings !== undefined)
       this.#unrecovered.push(...(await cluster.until(listings.listEverywhere(this.#now + RECOVERY_MS))));
+    const wrongQueues = queues === undefined ? [] : await cluster.until(queues.finish());
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
@@ -290,12 +300,16 @@ class Simulation {
       groups: groupsOf(this.#options),
       hasClockSkew: this.#nemesis!.strikes.some(({ fault }) => CLOCK_FAULTS.includes(fault)),
       glimpses: this.#history.glimpses,
-      unresolved: [...unresolved, ...(transactions === undefined ? [] : findProvisional(cluster))],
+      unresolved: [
+        ...unresolved,
+        ...((transactions ?? queues) === undefined ? [] : findProvisional(cluster)),
+      ],
       scans: this.#history.scans,
       pages: this.#history.pages,
       listingsMin: listings === undefined ? 0 : FINAL_QUERIES.length * cluster.names.length,
       wrongIndexes,
       wrongTrees,
+      wrongQueues,
       backups: backups.taken,
       watches: watches?.recorded ?? [],
       outdatedWatches: watches?.problems ?? [],
@@ -345,7 +359,7 @@ class Simulation {
       // A transaction record or the list may be on any node.
       isAnyoneAlone:
         options.replicas === 1 &&
-        (options.changeEveryMs > 0 || options.transactions === true || options.watch === true),
+        (options.changeEveryMs > 0 || (options.transactions ?? options.watch ?? options.queues) === true),
       lost: this.#lost,
       off: new Set(),
       damagedSince: this.#damagedSince,
@@ -471,7 +485,7 @@ class Simulation {
   /** Lets time pass until the sweeper has resolved the intents that no client has met. @returns those that remain. */
   async #awaitSweep(): Promise<string[]> {
     for (;;) {
-      const locked = provisionalKeys(this.#cluster, this.#keys.transactional);
+      const locked = provisionalKeys(this.#cluster, [...this.#keys.transactional, ...this.#keys.jobs]);
       if (locked.length === 0 || this.#now >= this.#healedAt + CONVERGENCE_MS)
         return locked.map((text) => `${text} ${CONVERGENCE_MS} ms after the last fault`);
       await this.#cluster.run(CALM_MS);

@@ -120,6 +120,8 @@ export const INSTRUMENTS: readonly Instrument[] = [
   },
   { ...simulator('simulator-pages', '--pages', '--faults', 'all'), seedFile: 'pages' },
   { ...simulator('simulator-pages-watch', '--pages', '--watch', '--ordered'), seedFile: 'pages' },
+  { ...simulator('simulator-queues', '--queues'), seedFile: 'queues' },
+  { ...simulator('simulator-queues-pages', '--queues', '--pages', '--faults', 'all'), seedFile: 'queues' },
   { ...simulator('simulator-regions', ...REGIONS), seedFile: 'regions' },
   {
     ...simulator('simulator-regions-transactions', '--transactions', '--watch', ...REGIONS),

@@ -62,6 +62,10 @@ export class Cluster {
   readonly log: string[] = [];
   /** Which nodes have lost something, and must have no vote until they have got it back. */
   readonly losses = new Losses(this.log);
+  /** Every kill of a running node, in order. */
+  readonly crashes: { readonly node: string; readonly atMs: number }[] = [];
+  /** The end of every {@link terminate}, in order. */
+  readonly stops: Cluster['crashes'] = [];
   readonly #machines = new Map<string, VirtualMachine>();
   readonly #overrides: (name: string) => Partial<NodeOptions>;
   readonly #pageCacheShare: number;
@@ -138,6 +142,7 @@ export class Cluster {
 
   /** Ends a node as `kill -9` does. */
   crash(name: string): void {
+    if (this.isRunning(name)) this.crashes.push({ node: name, atMs: this.clock.monotonicMs() });
     this.machine(name).disk.crash();
     this.machine(name).exit();
   }
@@ -210,7 +215,9 @@ export class Cluster {
 
   /** Ends a node as SIGTERM does. Resolves when its program has ended, also if it is killed meanwhile; needs time to pass. */
   terminate(name: string): Promise<void> {
-    return this.machine(name).terminate();
+    const ended = this.machine(name).terminate();
+    void ended.then(() => this.stops.push({ node: name, atMs: this.clock.monotonicMs() }));
+    return ended;
   }
 
   /**

@@ -41,7 +41,7 @@ export interface SetOptions extends AskOptions {
 }
 
 /** For what was asked on a connection that ended, and on one that was never accepted. */
-export const LOST: Answer = {
+export const LOST: Extract<Answer, { kind: 'error' }> = {
   kind: 'error',
   code: 'CONNECTION_LOST',
   message: 'it ended',

@@ -9,6 +9,7 @@ export type SeedFile =
   | 'watch'
   | 'ordered'
   | 'pages'
+  | 'queues'
   | 'regions'
   | 'explorer'
   | 'explorer-transactions'

@@ -31,8 +31,8 @@ const TREE_GROUPS: readonly Group[] = [
 ];
 
 export function groupsOf({ transactions, pages }: SimulationOptions): readonly Group[] {
-  if (pages) return TREE_GROUPS;
-  return transactions ? GROUPS : [];
+  if (!transactions) return [];
+  return pages ? TREE_GROUPS : GROUPS;
 }
 
 export function hasSingleKeyWrites({ kind }: Group): boolean {

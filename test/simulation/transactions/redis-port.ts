@@ -56,13 +56,9 @@ export class RedisTransactionPort implements TransactionPort {
   }
 
   async multi(steps: readonly Step[]): Promise<Outcome> {
-    // If MULTI were refused, pipelined commands would run one by one.
-    const begun = await this.#ask(['MULTI']);
-    if (isFailure(begun)) return { ...begun, definite: true };
-    for (const step of steps) void this.#ask(commandOf(step));
-    return this.#ask(['EXEC'], (reply) =>
-      reply.kind === 'null' ? WATCH_FIRED : accessesOf(steps, itemsOf(reply)),
-    );
+    const reply = await this.#port.multi(steps.map(commandOf));
+    if ('code' in reply) return reply;
+    return reply.kind === 'null' ? WATCH_FIRED : accessesOf(steps, itemsOf(reply));
   }
 
   /** Reads outside of MULTI, so that only WATCH makes the reads part of the transaction. */

@@ -1,0 +1,51 @@
+/** Runs of the simulator with blocking pops and streams: the seeds of `queues.txt`, and a run without faults. */
+import t from 'tap';
+import { fixedSeeds } from '../support/seeds.js';
+import type { GivenOptions } from './options.js';
+import { failureText, Report } from './report.js';
+import { ALL_FAULTS } from './seed-runs.js';
+import { simulate } from './simulator.js';
+
+const EVIDENCE = [
+  'jobs popped',
+  'pops undone',
+  'entries acknowledged',
+  'waits: timeout',
+  'waits: unblocked',
+  'waits: lost',
+];
+
+t.test('under all faults, each job is delivered or still there', async (t) => {
+  const report = new Report(() => performance.now());
+  for (const seed of fixedSeeds('queues')) {
+    const given: GivenOptions = {
+      ...ALL_FAULTS,
+      queues: true,
+      nodes: 3,
+      virtualSeconds: 15,
+      ...(seed % 2 === 0 && { pages: true }),
+    };
+    const result = await simulate(seed, given);
+    report.add(result);
+    t.ok(result.ok, result.ok ? `seed ${seed}` : failureText(result, given));
+  }
+  for (const what of EVIDENCE) t.ok(report.queueActivity.get(what), what);
+});
+
+t.test('without faults, no wait fails and no outcome is in doubt', async (t) => {
+  const { failures, queueActivity } = await simulate(1, {
+    queues: true,
+    faults: [],
+    nodes: 3,
+    replicas: 3,
+    virtualSeconds: 4,
+    delayMs: [0.1, 10],
+    requestsMax: 100_000,
+    changeEveryMs: 0,
+  });
+  t.strictSame(failures, []);
+  t.strictSame(
+    ['waits: error', 'waits: lost', 'outcomes in doubt'].filter((what) => queueActivity.get(what)),
+    [],
+  );
+});
