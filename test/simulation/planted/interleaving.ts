@@ -128,7 +128,11 @@ export class Interleaving {
   }
 
   /** Starts a transaction whose reads rely on WATCH, or a script. */
-  startAs(method: 'watch' | 'script', node: string, ...steps: readonly Step[]): Promise<void> {
+  startAs(
+    method: 'watch' | 'script' | 'script with undeclared keys',
+    node: string,
+    ...steps: readonly Step[]
+  ): Promise<void> {
     return this.#start(node, steps, true, ({ methods }) =>
       methods.find(({ name }) => name === method)!.run(steps),
     );

@@ -4,6 +4,7 @@ import { ABSENT, type KeyState } from '../../../src/ops/key-view.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import { Job } from '../../../src/transactions/job.js';
 import { Locks } from '../../../src/transactions/sharing/locks.js';
+import { SpeculativeSeries } from '../../../src/transactions/sharing/speculation.js';
 import { copyOf } from '../../../src/transactions/snapshot.js';
 import { Steps } from '../../../src/transactions/steps.js';
 import { NO_VERSION } from '../../../src/version/version.js';
@@ -154,6 +155,19 @@ const rewriteDropsFlag = bug(
     }),
 );
 
+const predictionTrusted = bug(
+  'a speculative run counts though a lock found another state',
+  NOT_SERIALIZABLE,
+  async (run) => {
+    await run.startAs('script with undeclared keys', 'a', ...appendBoth('v1'));
+    const lockY = run.hold('lock', 'y');
+    await run.start('a', ...appendBoth('v2'));
+    await run.start('b', append('y', 'v3'));
+    await lockY.proceed();
+  },
+  () => patch(SpeculativeSeries.prototype, { holdsAt: () => true }),
+);
+
 const watchIgnored: PlantedBug = {
   name: 'a transaction locks a key without checking its WATCH',
   run: simulated({ ...SMALL_RUN, delayMs: [1, 10] }),
@@ -169,5 +183,6 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   expiryPerLock,
   expiryNotCommitted,
   rewriteDropsFlag,
+  predictionTrusted,
   watchIgnored,
 ];
