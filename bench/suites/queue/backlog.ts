@@ -4,7 +4,10 @@ import type { Host } from '../../harness/host.js';
 import { connectIoredis, execute, type Redis } from '../../protocols/ioredis.js';
 import { dataOf, JOB_NAME } from './client.js';
 
-const JOBS_PER_PIPELINE = 500;
+const JOBS_PER_PIPELINE = 128;
+const IDS_PER_PUSH = 2000;
+/** A timeout on a saturated machine should not end a load of minutes. */
+const TRIES_MAX = 5;
 const CONNECTIONS = 4;
 const TIMEOUT_MS = 60_000;
 
@@ -21,12 +24,14 @@ export function writeBacklog(name: string, jobs: number, address: Address, host:
   }).flat();
   let lastId = 0;
 
-  async function write(client: Redis): Promise<void> {
+  const idsAfter = (id: number, count: number) =>
+    Array.from({ length: Math.min(count, jobs - id) }, (_, i) => id + 1 + i);
+
+  async function writeHashes(client: Redis): Promise<void> {
     while (lastId < jobs) {
-      const ids = Array.from({ length: Math.min(JOBS_PER_PIPELINE, jobs - lastId) }, () => ++lastId);
-      const pipeline = client.pipeline();
-      for (const id of ids) pipeline.hset(`${prefix}${id}`, ...fields);
-      await execute(pipeline.lpush(`${prefix}wait`, ...ids));
+      const commands = idsAfter(lastId, JOBS_PER_PIPELINE).map((id) => ['hset', `${prefix}${id}`, ...fields]);
+      lastId += commands.length;
+      await withRetries(() => execute(client.pipeline(commands)));
     }
   }
 
@@ -34,7 +39,13 @@ export function writeBacklog(name: string, jobs: number, address: Address, host:
     const clients = await Promise.all(
       Array.from({ length: CONNECTIONS }, () => connectIoredis(address, TIMEOUT_MS, host)),
     );
-    await Promise.all(clients.map(write));
+    await Promise.all(clients.map(writeHashes));
+    for (let id = 0; id < jobs; id += IDS_PER_PUSH)
+      await clients[0]!.lpush(`${prefix}wait`, ...idsAfter(id, IDS_PER_PUSH));
     await clients[0]!.set(`${prefix}id`, jobs);
   });
+}
+
+function withRetries(write: () => Promise<unknown>, triesLeft = TRIES_MAX): Promise<unknown> {
+  return triesLeft === 1 ? write() : write().catch(() => withRetries(write, triesLeft - 1));
 }
