@@ -3,7 +3,7 @@ import type { Address } from '../../../src/ports/network.js';
 import type { Host } from '../../harness/host.js';
 import { integer } from '../../harness/options.js';
 import { DATA, selection } from '../../harness/shared-options.js';
-import { REDIS, startRedis } from '../../servers/redis-group.js';
+import { REDIS, rewriteInProgress, startRedis } from '../../servers/redis-group.js';
 import { FAILOVER_TIMEOUT_MS, startSentinels } from '../../servers/redis-sentinels.js';
 
 export interface Store {
@@ -12,6 +12,8 @@ export interface Store {
   readonly primary: Address;
   /** Of the servers that hold data. */
   readonly pids: readonly number[];
+  /** Waits for a log rewrite, whose whole CPU time would count at the moment when its process exits. */
+  settle?(): Promise<void>;
   killPrimary(): Promise<void>;
 }
 
@@ -66,5 +68,11 @@ async function startMonitoredRedis(host: Host, { dataParent, downAfterMs }: Stor
   const primary = await startRedis(group);
   const { pids } = group;
   const sentinels = await startSentinels(group, primary, downAfterMs);
-  return { sentinels, primary, pids, killPrimary: () => group.kill(primary) };
+  return {
+    sentinels,
+    primary,
+    pids,
+    settle: () => group.untilReady(() => rewriteInProgress(group)),
+    killPrimary: () => group.kill(primary),
+  };
 }

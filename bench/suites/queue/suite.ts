@@ -25,7 +25,7 @@ const OPTIONS = {
   Load: {
     backlogs: integers('backlogs LIST', '1000,1000000', [100, 10_000_000], 'waiting jobs'),
     concurrency: integer('concurrency', 50, [1, 1000], "the worker's concurrency"),
-    ...turnTimes(8, 8),
+    ...turnTimes(8, 12),
   },
   Servers: STORE_OPTIONS,
 };
@@ -83,6 +83,7 @@ Requires redis-server on the PATH, except with --only quoral.`,
           host.shell.say(`${name}: writing a backlog of ${grouped(backlog)} jobs`);
           const store = await start(host, settings);
           await writeBacklog(BUSY_QUEUE, backlog, store.primary, host);
+          await store.settle?.();
           host.shell.say(`${name}: running jobs`);
           rows.push({ store: name, backlog, ...(await measure(store, settings, host)) });
         });
