@@ -84,3 +84,27 @@ t.test('a node that is cut off or stops closes the connection without a reply', 
   await cluster.eventually(() => stopped.isClosed);
   t.strictSame([cutOff.replies, stopped.replies], [[], []]);
 });
+
+t.test('requests behind a wait cannot keep the memory that other clients need', async (t) => {
+  const small = await Cluster.formed({ nodes: ['a'], options: { clientMemoryBytes: 1024 * 1024 } });
+  const [waiter, producer] = [await RespClient.connect(small, 'a'), await RespClient.connect(small, 'a')];
+  const trickle = async (client: RespClient, pieces: readonly string[]) => {
+    for (const piece of pieces) {
+      client.send(piece);
+      await small.run(10);
+    }
+    await small.run(5000);
+  };
+  const filler = 'x'.repeat(50_000);
+  await trickle(waiter, ['BLPOP q 0\r\n', ...Array(30).fill(`ECHO ${filler}\r\n`)]);
+  t.notOk(waiter.isClosed, 'it stays while no other client waits');
+  await trickle(producer, [
+    '*3\r\n$5\r\nRPUSH\r\n$5\r\nother\r\n$150000\r\n',
+    filler,
+    filler,
+    filler,
+    '\r\n',
+  ]);
+  await trickle(producer, ['LLEN other\r\n']);
+  t.strictSame(producer.replies, [':1', ':1']);
+});

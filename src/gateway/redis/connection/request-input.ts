@@ -72,8 +72,10 @@ export class RequestInput implements PipelineInput {
   countMemory(): void {
     const { account } = this.#session.memory;
     const { pendingBytes, heldBytes } = this.parser;
-    account.setReceiving(pendingBytes, this.#session.transaction.heldBytes);
-    const parkedBytes = heldBytes > UNRESERVED_BYTES_MAX ? heldBytes : 0;
+    // The budget waits for running requests to end. Those behind a blocked command may never start, so they count as incomplete.
+    const isBlocked = this.#session.waiting !== undefined;
+    account.setReceiving(pendingBytes + (isBlocked ? heldBytes : 0), this.#session.transaction.heldBytes);
+    const parkedBytes = heldBytes > UNRESERVED_BYTES_MAX && !isBlocked ? heldBytes : 0;
     if (parkedBytes !== this.#parkedBytes) account.addRunning(parkedBytes - this.#parkedBytes);
     this.#parkedBytes = parkedBytes;
   }
