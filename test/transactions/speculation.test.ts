@@ -1,12 +1,16 @@
 /** Speculative runs: what they save, and that a wrong prediction never counts. */
 import t, { type Test } from 'tap';
+import { foundByRead } from '../../src/ops/key-view.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { pause } from '../../src/ports/pause.js';
+import { LocalStates } from '../../src/transactions/local-states.js';
 import { Locks } from '../../src/transactions/sharing/locks.js';
 import { Steps } from '../../src/transactions/steps.js';
 import type { TransactionView } from '../../src/transactions/view.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
+import { RespClient } from '../support/resp-client.js';
+import { numbers } from './pages/rig.js';
 import { add, bytes, get, sessionOn, text } from './rig.js';
 
 const cluster = await Cluster.formed();
@@ -136,4 +140,25 @@ t.test('the memory of predictions is returned', async (t) => {
     runs.add((await cluster.until(transact(run))).runs);
   }
   t.strictSame([...runs], [1]);
+});
+
+t.test('a stale root whose pages are gone fails no transaction', async (t) => {
+  const paged = await Cluster.formed({ options: { pageBytes: 256 } });
+  await (await RespClient.connect(paged, 'a')).run('RPUSH', 'list', ...numbers(300));
+  await paged.run(100);
+  const record = paged.storedBytes('a', 'list')!;
+  const { peek } = LocalStates.prototype;
+  t.teardown(
+    patch(LocalStates.prototype, {
+      peek(key) {
+        return text(key) === 'list' ? foundByRead(record, 0, record.length) : peek.call(this, key);
+      },
+    }),
+  );
+  await cluster.until(transact(walk));
+  const redis = await RespClient.connect(cluster, 'a');
+  t.equal(
+    await redis.run('EVAL', `return redis.call('LINDEX', KEYS[2], 150) or 0`, '2', 'head', 'list'),
+    ':0',
+  );
 });

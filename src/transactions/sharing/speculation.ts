@@ -53,9 +53,12 @@ export class Speculator {
   }
 }
 
-/** A watched key must be locked even if no run touches it. On a full replica, a needless lock would leave a tombstone. */
-function maySpeculate({ watched, returnsVersions, room, isHeavy }: Job<unknown>): boolean {
-  return watched.size === 0 && !returnsVersions && room === 'assumed' && !isHeavy;
+/**
+ * A watched key must be locked even if no run touches it. On a full replica, a needless lock would leave a tombstone. A job that
+ * has loaded pages may be starting over because they were gone, and would predict the same root again.
+ */
+function maySpeculate({ watched, returnsVersions, room, isHeavy, pages }: Job<unknown>): boolean {
+  return watched.size === 0 && !returnsVersions && room === 'assumed' && !isHeavy && pages.loads === 0;
 }
 
 export class SpeculativeSeries extends Series {
