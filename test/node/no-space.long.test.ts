@@ -2,6 +2,7 @@
 import t from 'tap';
 import { RecordApplier } from '../../src/replication/anti-entropy/record-applier.js';
 import { type Resource, Space, type SpaceLevel } from '../../src/storage/space.js';
+import { Rig, textsOf } from '../service/blocking/rig.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { RespClient } from '../support/resp-client.js';
@@ -205,3 +206,22 @@ t.test('transactions do not grow a single full replica', async (t) => {
   await cluster.run(100);
   t.strictSame(cluster.storedValues('new'), ['v', 'v', '']);
 });
+
+for (const resource of ['disk', 'memory'] as const)
+  t.test(`without ${resource}, waiters are woken, and blocking pops drain a list`, async (t) => {
+    const rig = await Rig.formed();
+    await rig.write('rpush backlog 1 2 3');
+    const woken = await rig.block('blpop q 0', 'blpop empty q 0');
+    await report(rig.cluster, ['a'], resource, 'exhausted');
+    await rig.write('rpush q x y');
+    t.strictSame(textsOf(woken).sort(), ['q x', 'q y'], 'their own node has not stored the push');
+    await report(rig.cluster, ALL, resource, 'exhausted');
+    for (const [command, reply] of [
+      ['blpop backlog 0', 'backlog 1'],
+      ['blmove backlog new left left 0', 'NO_SPACE'],
+      ['blpop absent backlog 0', 'backlog 2'],
+      ['blpop backlog 0', 'backlog 3'],
+      ['blpop backlog 1', 'nil'],
+    ] as const)
+      t.equal(await rig.cluster.until(rig.start(command).ended), reply, command);
+  });

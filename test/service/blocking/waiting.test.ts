@@ -2,6 +2,9 @@
 import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { definite } from '../../../src/base/errors.js';
+import { collectionFromJson } from '../../../src/collections/json.js';
+import { packRecords } from '../../../src/wire/backup-records.js';
+import type { Body } from '../../../src/wire/body.js';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
 import { AccessRig } from '../access/rig.js';
 import { Rig, textsOf, Waiting } from './rig.js';
@@ -189,4 +192,24 @@ t.test('waiters are refused at their share of the memory, and free it', async (t
     [new Set(textsOf(all)), memory.ledger.blocked, blocking.counts.waiters],
     [new Set(['nil']), 0, 0],
   );
+});
+
+t.test('a restore wakes a waiter', async (t) => {
+  const own = await Rig.formed();
+  const all = await own.block('blpop q 0');
+  const restore = (body: Body) =>
+    own.cluster.until(sessionAt(own.cluster, 'b').restore({ run: 'run', ...body }));
+  const { version } = await restore({ step: 'inspect' });
+  await restore({
+    step: 'begin',
+    version,
+    backup: 'backup',
+    prefix: latin1Bytes(''),
+    blocks: 0,
+    takenAtMs: 0,
+  });
+  const record = { key: latin1Bytes('q'), value: collectionFromJson('list', ['1', '2'], false), expiryMs: 0 };
+  await restore({ step: 'write', block: 0, records: packRecords([record]) });
+  await own.cluster.run(100);
+  t.strictSame([textsOf(all), await own.read('lrange q 0 -1')], [['q 1'], ['2']]);
 });
