@@ -55,8 +55,9 @@ export class Trimming {
   }
 
   #wholeChunks({ size, bytes }: StreamEditor, excess: number): number {
-    const count = this.#limit === 0 ? excess : Math.min(excess, this.#limit ?? LIMIT_DEFAULT);
-    const chunk = Math.min(CHUNK_ENTRIES, Math.ceil((CHUNK_BYTES * size) / bytes));
+    const limit = this.#limit === 0 ? size : (this.#limit ?? LIMIT_DEFAULT);
+    const count = Math.min(excess, limit);
+    const chunk = Math.min(limit, CHUNK_ENTRIES, Math.ceil((CHUNK_BYTES * size) / bytes));
     return count === size ? count : count - (count % chunk);
   }
 }
