@@ -33,6 +33,8 @@ const COUNT_MAX = 2 ** 59;
 const BAD_COUNT = 'COUNT must be > 0';
 /** XAUTOCLAIM examines at most this many pending entries for each one that it may claim. */
 const EXAMINED_PER_CLAIM = 10;
+/** Examining an entry loads its page, so large entries end a call early, and its cursor continues. */
+const EXAMINED_BYTES_MAX = 8 * 1024 * 1024;
 
 export const STREAM_CLAIM_COMMANDS = inGroup('stream', [
   {
@@ -77,12 +79,15 @@ function claim(args: readonly string[], keys: Workspace): Reply {
 function autoClaim(args: readonly string[], keys: Workspace): Reply {
   const { from, count, ...options } = parseAutoClaim(args, keys.nowMs);
   const [stream, group] = [keys.open(args[0]!, 'stream'), requireGroup(keys, args[0]!, args[1]!)];
-  const candidates = group.pending({ from, count: count * EXAMINED_PER_CLAIM + 1 });
-  const end = Math.min(candidates.length, count * EXAMINED_PER_CLAIM);
+  const averageBytes = stream.bytes / (stream.size || 1);
+  const examinedMax = Math.min(count * EXAMINED_PER_CLAIM, Math.ceil(EXAMINED_BYTES_MAX / averageBytes));
+  const candidates = group.pending({ from, count: examinedMax + 1 });
+  const end = Math.min(candidates.length, examinedMax);
   const [claimed, deleted]: [Pending[], StreamId[]] = [[], []];
   let at = 0;
   for (; at < end && claimed.length + deleted.length < count; at++) {
-    if (at % count === 0) stream.prefetch(candidates.slice(at, at + count).map(({ id }) => id));
+    if (at % count === 0)
+      stream.prefetch(candidates.slice(at, Math.min(end, at + count)).map(({ id }) => id));
     const pending = candidates[at]!;
     if (!stream.has(pending.id)) deleted.push(pending.id);
     else if (idleMs(keys, pending.deliveredMs) >= options.idleMsMin)
