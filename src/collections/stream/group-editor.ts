@@ -80,13 +80,16 @@ export class GroupEditor {
   /** @returns the number of its pending entries, which are deleted too. */
   deleteConsumer(name: string): number {
     if (!this.#consumers.delete(this.#prefix + name)) return 0;
-    const ranks = ranksOf(this.#owned, this.#prefix + prefixOf(name));
-    const keys = this.#owned.slice(...ranks).map((key) => this.#prefix + key.slice(-ID_BYTES));
-    this.#pending.prefetch(keys);
-    this.#owned.removeRange(...ranks);
-    for (const key of keys) this.#pending.delete(key);
+    const [from, to] = ranksOf(this.#owned, this.#prefix + prefixOf(name));
+    if (to - from === this.countPending()) this.#pending.removeRange(...ranksOf(this.#pending, this.#prefix));
+    else {
+      const keys = this.#ownedIds(from, to).map((id) => this.#prefix + id);
+      this.#pending.prefetch(keys);
+      for (const key of keys) this.#pending.delete(key);
+    }
+    this.#owned.removeRange(from, to);
     this.#update({ consumerCount: this.#state.consumerCount - 1 });
-    return keys.length;
+    return to - from;
   }
 
   countPending(): number {
@@ -106,8 +109,20 @@ export class GroupEditor {
   pending(query: PendingQuery = {}): Pending[] {
     if (query.consumer === undefined)
       return decodeAll(this.#pending.slice(...ranksOf(this.#pending, this.#prefix, query)), decodePending);
-    const keys = this.#owned.slice(...ranksOf(this.#owned, this.#prefix + prefixOf(query.consumer), query));
-    return this.findPending(keys.map((key) => key.slice(-ID_BYTES)));
+    return this.findPending(
+      this.#ownedIds(...ranksOf(this.#owned, this.#prefix + prefixOf(query.consumer), query)),
+    );
+  }
+
+  /** The first `count` pending entries of each consumer. Their missing pages are loaded together. */
+  pendingOfEach(consumers: readonly Consumer[], count: number): Pending[][] {
+    const prefixes = consumers.map(({ name }) => this.#prefix + prefixOf(name));
+    this.#owned.prefetch(prefixes.flatMap((prefix) => [prefix, prefix + AFTER_ALL]));
+    const ranges = prefixes.map((prefix) => ranksOf(this.#owned, prefix, { count }));
+    this.#owned.prefetchRanks(ranges.flatMap(([from, to]) => (from < to ? [from, to - 1] : [])));
+    const ids = ranges.map((range) => this.#ownedIds(...range));
+    this.#pending.prefetch(ids.flat().map((id) => this.#prefix + id));
+    return ids.map((each) => this.findPending(each));
   }
 
   /** Skips the ids that are not pending. */
@@ -132,6 +147,10 @@ export class GroupEditor {
     this.#reassign(found, []);
     for (const { id } of found) this.#pending.delete(this.#prefix + id);
     return found.length;
+  }
+
+  #ownedIds(from: number, to: number): StreamId[] {
+    return this.#owned.slice(from, to).map((key) => key.slice(-ID_BYTES));
   }
 
   #reassign(removed: readonly Pending[], added: readonly Pending[]): void {

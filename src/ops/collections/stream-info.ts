@@ -121,8 +121,9 @@ function fullContents(stream: StreamEditor, count: number): Fields {
 }
 
 function fullConsumers(group: GroupEditor, count: number): Reply {
-  return group.consumers().map(({ name, seenMs, pendingCount }) => {
-    const pending = pendingCount === 0 ? [] : group.pending({ count, consumer: name });
+  const consumers = group.consumers();
+  return group.pendingOfEach(consumers, count).map((pending, i) => {
+    const { name, seenMs, pendingCount } = consumers[i]!;
     return fieldsReply({
       name,
       'seen-time': seenMs,

@@ -107,6 +107,7 @@ t.test('an approximate trim removes whole chunks', async (t) => {
     [1, 'maxlen ~ 150', 100],
     [1, 'maxlen ~ 0', 250],
     [1, 'maxlen ~ 0 limit 199', 100],
+    [200, 'maxlen ~ 10 limit 50', 50],
     [1, 'minid ~ 240 limit 0', 200],
     [4096, 'maxlen ~ 240', 8],
   ] as const;
@@ -130,6 +131,7 @@ t.test('a backlog is delivered in portions, and a command touches few of its pag
     ['xack s g 2500', 4, 4],
     ['xclaim s g d 0 2500', 8, 6],
     ['xpending s g', 4, 0],
+    ['xgroup|delconsumer s g c', 8, 0],
     ['xgroup|destroy s g', 8, 0],
   ];
   for (const [line, read, written] of cases) {
@@ -142,6 +144,21 @@ t.test('a backlog is delivered in portions, and a command touches few of its pag
       `${line}: ${shelf.loaded.size} read, ${fresh} written`,
     );
   }
+});
+
+t.test('XINFO loads the pages of all consumers together', async (t) => {
+  const { runner, run } = start(2000, 'v', 2048);
+  for (let i = 0; i < 50; i++) run(`xreadgroup group g c${i} count 40 streams s >`);
+  runner.flush();
+  t.matchStrict(run('xinfo|stream s full'), /name c49 seen-time :1000 pel-count :40 pending 1961-0 /);
+  t.ok(runner.shelfOf('s').voidRuns < 15);
+});
+
+t.test('XAUTOCLAIM examines large entries in portions', async (t) => {
+  const { run } = start(3, 'v'.repeat(4 * 1024 * 1024), 2048);
+  run('xclaim s g c 0 1 2 3 force justid');
+  t.equal(run('xautoclaim s g d 0 0 justid'), '3-0 1-0 2-0');
+  t.equal(run('xautoclaim s g d 0 3 justid'), '0-0 3-0');
 });
 
 t.test('consumers can drain a stream that producers have filled', async (t) => {
