@@ -15,7 +15,7 @@ const USING_DATA = new Set(
     .map(({ permission }) => permission.name),
 );
 /** These examples touch no key, and SWAPDB is always refused. */
-const WITHOUT_DATA = /^(eval|exec|quoral (status|owners)|swapdb)/;
+const WITHOUT_DATA = /^(eval|exec|quoral (status|owners)|swapdb|wait)/;
 const LINES = [...HARMLESS, ...WRITES]
   .filter((line) => USING_DATA.has(nameOf(line)) && !WITHOUT_DATA.test(line))
   .concat(SUBSCRIBING, "eval redis.call('rpush',KEYS[1],1) 1 k", "eval redis.call('rpush','k',1) 0");

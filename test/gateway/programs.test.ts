@@ -45,7 +45,9 @@ const CASES = [
   "EVAL redis.call('SET','other',redis.call('PING').ok)error('é') 1 k; GET other",
   `MULTI; EVALSHA ${shaOf(INCR)} 1 k; EVAL ${INCR} 1 k; EVAL ( 0; EXEC`,
   ...COLLECTION_EXAMPLES.filter(({ command }) => command.keys !== undefined && command.access !== 'read').map(
-    ({ command, line }) => `${creatingLines('k')[command.group]}; ${line}; TYPE other`,
+    // A command that waits is never forwarded, but in MULTI it does not wait.
+    ({ command, line }) =>
+      `${creatingLines('k')[command.group]}; ${command.wait ? `MULTI; ${line}; EXEC` : line}; TYPE other`,
   ),
 ];
 
