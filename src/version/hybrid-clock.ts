@@ -19,6 +19,9 @@ const RESERVE = 20_000 * COUNTER_LIMIT;
 /** A new bound is stored when less than this is left (10 s). */
 const RESERVE_LOW = 10_000 * COUNTER_LIMIT;
 
+/** A disk that takes longer to store a bound counts as failed, and requests stop waiting for it. */
+const BOUND_WAIT_MS = 1000;
+
 /** No time above this (in 2089) is issued or observed, so that every bound is a safe integer. */
 const TIME_MAX = VERSION_TIME_MAX - RESERVE;
 
@@ -62,6 +65,8 @@ export class HybridClock {
   #refused = 0;
   #durableBound: number;
   #requestedBound: number;
+  /** Since when a requested bound has been missing, also across failed attempts (monotonic). */
+  #requestedAtMs: number | undefined;
 
   constructor(options: HybridClockOptions) {
     this.#clock = options.clock;
@@ -100,8 +105,8 @@ export class HybridClock {
 
   /**
    * Issues a time above `atLeast` and above every time that this node has issued or observed.
-   * @returns 0 if the durable bound is too low. A new bound has then been requested, and the caller replies
-   *   `CLOCK_NOT_READY`. Also 0 if the time would be too close to the end of the range.
+   * @returns 0 if the durable bound is too low. A new bound has then been requested; see {@link expectsBound}.
+   *   Also 0 if the time would be too close to the end of the range.
    */
   issue(atLeast: number): number {
     const own = this.current();
@@ -140,6 +145,13 @@ export class HybridClock {
     return this.current() + 1 < this.#durableBound;
   }
 
+  /** Whether a new bound should soon be durable, so that a refused caller had better wait than fail. */
+  get expectsBound(): boolean {
+    return (
+      this.#requestedAtMs !== undefined && this.#clock.monotonicMs() - this.#requestedAtMs < BOUND_WAIT_MS
+    );
+  }
+
   /**
    * How far this clock is ahead of the wall clock, in milliseconds. Negative while it refuses to follow a wall-clock
    * jump.
@@ -173,11 +185,14 @@ export class HybridClock {
   #reserve(time = this.current()): void {
     const bound = Math.min(Math.max(time, this.#requestedBound) + RESERVE, VERSION_TIME_MAX);
     this.#requestedBound = bound;
+    this.#requestedAtMs ??= this.#clock.monotonicMs();
     this.#persist(bound, (error) => {
       if (this.#requestedBound === Number.POSITIVE_INFINITY) return; // Closed in the meantime.
       if (error === undefined) this.#durableBound = Math.max(this.#durableBound, bound);
+      if (this.#requestedBound !== bound) return;
+      if (error === undefined) this.#requestedAtMs = undefined;
       // Forget the failed request, so that the next tick retries.
-      else if (this.#requestedBound === bound) this.#requestedBound = this.#durableBound;
+      else this.#requestedBound = this.#durableBound;
     });
   }
 }

@@ -86,16 +86,13 @@ t.test('clocks hours apart, both ways: the last acknowledged write wins', async 
   }
 });
 
-t.test('a wall clock that jumps loses no write', async (t) => {
+t.test('a wall clock that jumps neither fails nor loses a write', async (t) => {
   const cluster = await Cluster.formed();
   const clients = cluster.names.map((name) => cluster.client(name));
-  let last = '';
   for (let i = 0; i < 40; i++) {
     if (i % 8 === 3) cluster.skew('b', (i % 16 === 3 ? 1 : -1) * HOUR_MS);
-    const answer = await cluster.until(clients[i % 3]!.set('k', `v${i}`));
-    if (answer.kind === 'done') last = `v${i}`;
-    else t.matchStrict(answer, { code: 'CLOCK_NOT_READY', definite: true });
-    t.equal(brief(await cluster.until(clients[(i + 2) % 3]!.get('k'))), last);
+    t.equal(brief(await cluster.until(clients[i % 3]!.set('k', `v${i}`))), 'done');
+    t.equal(brief(await cluster.until(clients[(i + 2) % 3]!.get('k'))), `v${i}`);
   }
 });
 

@@ -52,6 +52,23 @@ t.test('a new clock issues nothing before its bound is durable', async (t) => {
   t.ok(clock.issue(0) > 0);
 });
 
+t.test('a bound is expected for one second, however often storing it fails', async (t) => {
+  const { wall, store, clock } = startClock();
+  t.notOk(clock.expectsBound);
+  wall.jumpWall(60_000);
+  const expected = [0, 999, 1].map((ms) => {
+    wall.advance(ms);
+    t.equal(clock.issue(0), 0);
+    store.answer(new Error('no space left on device'));
+    return clock.expectsBound;
+  });
+  t.strictSame(expected, [true, true, false]);
+  clock.tick();
+  store.answerAll();
+  wall.jumpWall(60_000);
+  t.strictSame([clock.issue(0), clock.expectsBound], [0, true], 'and again once the disk has recovered');
+});
+
 t.test('times follow the wall clock and grow within a millisecond', async (t) => {
   const { wall, clock } = startClock();
   const first = clock.issue(0);

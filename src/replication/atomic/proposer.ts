@@ -33,7 +33,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import type { Version } from '../../version/version.js';
 import { AcceptRound, type FirstRound } from '../coordinator/accept-round.js';
 import { Objections } from '../coordinator/objections.js';
-import { CLOCK_AHEAD, Request, type RequestContext } from '../coordinator/request.js';
+import { Request, type RequestContext } from '../coordinator/request.js';
 import { DONE, FAILED, RESEND, WAIT } from '../coordinator/write-quorum.js';
 import type { LegacyCheck } from '../legacy-hooks.js';
 import { isMoving } from '../peer.js';
@@ -133,7 +133,7 @@ export class Proposer extends Request {
     const time = context.hybridClock.issue(
       Math.max(this.#objections.highestTime, this.#batch.highestStamp(), timeMin),
     );
-    if (time === 0) return this.fail('CLOCK_NOT_READY', CLOCK_AHEAD, true);
+    if (time === 0) return this.onClockNotReady();
     this.#phase = 'prepare';
     context.counters.atomicRounds++;
     this.#prepare.start({ time, node: this.#shared.fastPath.node ?? context.versionNode }, this.#legacy);

@@ -78,7 +78,7 @@ export const POOL_MAX = 4096;
 
 const RESEND_MS_MAX = 200;
 
-export const CLOCK_AHEAD =
+const CLOCK_AHEAD =
   'the version clock of this node is ahead of its persisted bound; try again, or use another node';
 
 export abstract class Request implements InFlight {
@@ -226,6 +226,14 @@ export abstract class Request implements InFlight {
     return roundTrips.farthestMs === 0
       ? 0
       : hybridClock.read().physical + roundTrips.farthestMs * COUNTER_LIMIT;
+  }
+
+  /**
+   * The clock issued no version. It passes its bound whenever a peer returns from a crash, because that peer's clock starts ahead.
+   * So the request waits for the next sweep while a new bound is being stored.
+   */
+  protected onClockNotReady(): void {
+    if (!this.context.hybridClock.expectsBound) this.fail('CLOCK_NOT_READY', CLOCK_AHEAD, true);
   }
 
   /** Replicas of the key that can take requests now. */

@@ -15,7 +15,7 @@ import type { Reply } from '../reply.js';
 import { AcceptRound } from './accept-round.js';
 import { Objections } from './objections.js';
 import { countState, DECLINED, DEFERRED, GRANTED, IDLE, PENDING } from './replica-states.js';
-import { CLOCK_AHEAD, Request, resetArray } from './request.js';
+import { Request, resetArray } from './request.js';
 import type { OperationCounts } from './request-meter.js';
 import { hasShortage, noRoomError } from './room.js';
 import { DONE, FAILED, RESEND, UNKNOWN, WAIT } from './write-quorum.js';
@@ -107,8 +107,9 @@ export class WriteRequest extends Request {
     } else if (this.#phase === 'accept') {
       if (accept.onSweep(nowMs)) this.proceed();
       else if (accept.hasReplicasToRetry && this.isTimeToResend(nowMs) && accept.resend()) this.proceed();
-    } else if (this.#phase === 'new') this.proceed();
-    else if (this.#queried.includes(DEFERRED) && this.isTimeToResend(nowMs)) this.#queryAgain();
+    } else if (this.#phase === 'query' && this.#queried.includes(DEFERRED) && this.isTimeToResend(nowMs))
+      this.#queryAgain();
+    else this.proceed();
   }
 
   protected override get hasNoEffectYet(): boolean {
@@ -220,7 +221,7 @@ export class WriteRequest extends Request {
     const timeMin = this.#attempts === 0 ? 0 : this.retryTimeMin();
     // The clock is above every version that this node has seen since it started. A replica with a higher one replies STALE.
     this.#time = context.hybridClock.issue(Math.max(this.#objections.highestTime, timeMin));
-    if (this.#time === 0) return this.fail('CLOCK_NOT_READY', CLOCK_AHEAD, true);
+    if (this.#time === 0) return this.onClockNotReady();
     this.#node = context.versionNode;
     this.#accept.record.sealAs(this.#time, this.#node, this.key.hashLo);
     // Late replies to an earlier attempt or to the version query must not count for this round.

@@ -22,25 +22,18 @@ export const clockSkewLosesNoUpdate: Scenario = {
       120: ['c', 9 * HOUR_MS],
     };
     const wrong: string[] = [];
-    let [last, acknowledged, refused] = ['', 0, 0];
+    let last = '';
     for (let i = 0; i < 160; i++) {
       const jump = jumps[i];
       if (jump !== undefined) cluster.skew(...jump);
       const answer = brief(await world.until(world.client(NODES[i % 3]!).set('k', `v${i}`)));
-      if (answer === 'done') [last, acknowledged] = [`v${i}`, acknowledged + 1];
-      else if (answer === 'CLOCK_NOT_READY!') refused++;
+      if (answer === 'done') last = `v${i}`;
       else wrong.push(`write ${i}: ${answer}`);
       const read = await world.get(NODES[(i + 2) % 3]!, 'k');
       if (read !== last) wrong.push(`read ${i}: ${read}, not ${last}`);
       if (i % 10 === 0) await cluster.run(100);
     }
     world.equal(wrong, [], 'updates lost');
-    world.equal(
-      acknowledged + refused,
-      160,
-      'updates, acknowledged or definitely refused right after a jump',
-    );
-    world.ok(refused <= 6, `${refused} were refused`);
     world.equal(await world.everywhere('k', { quorum: 3 }), { a: last, b: last, c: last }, 'in the end');
   },
 };

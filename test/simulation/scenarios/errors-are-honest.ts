@@ -16,14 +16,16 @@ export const errorsAreHonest: Scenario = {
       'QUORUM_UNAVAILABLE!',
       'W=4 of 3',
     );
+    cluster.disk('a').failure = 'input/output error';
     cluster.skew('a', HOUR_MS);
     world.equal(
       await world.set('a', 'clock jumped', 'x'),
       'CLOCK_NOT_READY!',
-      'right after the clock jumped an hour',
+      'the clock jumped an hour, and its bound cannot be stored',
     );
+    cluster.disk('a').failure = undefined;
     cluster.skew('a', 0);
-    await cluster.run(1000);
+    await cluster.run(5000);
     world.crash('b', 'c');
     await world.quiet();
     world.equal(await world.set('b', 'node down', 'x'), 'CONNECT_FAILED!', 'at a node that is down');

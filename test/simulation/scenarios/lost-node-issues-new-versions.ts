@@ -2,7 +2,6 @@ import type { Scenario, World } from '../scenario.js';
 
 /** How far the clock of the proxy is ahead: no other clock reaches its timestamps. */
 const AHEAD_MS = 3_600_000;
-const TRIES_MAX = 20;
 
 /** A clock that stalls gives the same times again when it is started again. */
 function stopClock({ cluster }: World, name: string, atMs: number): void {
@@ -10,12 +9,8 @@ function stopClock({ cluster }: World, name: string, atMs: number): void {
   cluster.drift(name, -1);
 }
 
-/** A node whose clock has leapt has to note that first. */
-async function write(world: World, at: string, value: string): Promise<string> {
-  let answer = '';
-  for (let i = 0; i < TRIES_MAX && (i === 0 || answer === 'CLOCK_NOT_READY!'); i++)
-    answer = await world.set(at, 'k', value, { budgetMs: 300 });
-  return answer;
+function write(world: World, at: string, value: string): Promise<string> {
+  return world.set(at, 'k', value, { budgetMs: 300 });
 }
 
 const HEIRS = [

@@ -12,9 +12,7 @@ export const writeByAClockBehind: Scenario = {
     for (const name of cluster.names) await world.get(name, 'k');
     for (const other of ['b', 'c']) cluster.network.setDelay('a', other, [60, 60]);
     cluster.skew('c', 9 * HOUR_MS);
-    world.equal(await world.set('c', 'k', 'early'), 'CLOCK_NOT_READY!', 'a write at c right after the jump');
-    await cluster.run(10);
-    world.equal(await world.set('c', 'k', 'ahead'), 'done', 'a write at c, a little later');
+    world.equal(await world.set('c', 'k', 'ahead'), 'done', 'a write at c right after the jump');
     const before = await cluster.requests('a');
     world.equal(await world.set('a', 'k', 'update'), 'done', 'an update at a');
     const after = await cluster.requests('a');
