@@ -31,7 +31,8 @@ const COSTLIEST = `
   hscan k 0 match ${PATTERN} count ${ELEMENTS}, sscan k 0 match ${PATTERN} count ${ELEMENTS}, zscan k 0 match ${PATTERN} count ${ELEMENTS}
   spop k 1000, lpop k 1000, rpop k 1000, zpopmin k 1000, zpopmax k 1000, zmpop 2 other k min count 1000, lmpop 2 other k left count 1000
   xinfo stream k full count 0, xpending k g - + 1000, xautoclaim k g d 0 0 count 1000
-  zrangestore other k 0 -1, zremrangebyrank k 0 -2, mget k other k, sinterstore new k other`
+  zrangestore other k 0 -1, zremrangebyrank k 0 -2, mget k other k, sinterstore new k other
+  bitfield_ro k${' get i64 0'.repeat(REPEATS)}`
   .trim()
   .split(/\s*\n\s*|, /);
 
