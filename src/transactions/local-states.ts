@@ -1,10 +1,10 @@
 /** The states of keys in this node's own replica. They may be stale or uncommitted, so they serve only as predictions. */
 import { ABSENT, type FoundKey, foundByRead } from '../ops/key-view.js';
-import { COMMITTED, QUEUED, type RecordStore } from '../storage/record-store.js';
+import { COLD, COMMITTED, QUEUED, type RecordStore } from '../storage/record-store.js';
 import { NO_VERSION } from '../version/version.js';
 import type { Registers } from './registers.js';
 
-export type LocalRecords = Pick<RecordStore, 'findForRead' | 'bytes' | 'start' | 'length'>;
+export type LocalRecords = Pick<RecordStore, 'find' | 'findForRead' | 'bytes' | 'start' | 'length'>;
 
 const NO_RECORD: FoundKey = { ...ABSENT, version: NO_VERSION };
 
@@ -18,14 +18,15 @@ export class LocalStates {
   }
 
   /**
-   * Never waits for the disk: a key that would have to counts as absent.
+   * @param mayBlock asked if the read would wait for the disk. If it may not, the key counts as absent.
    * @returns undefined if the key is locked, or this node is not its replica. The value is valid until the next call.
    */
-  peek(key: Uint8Array): FoundKey | undefined {
+  peek(key: Uint8Array, mayBlock?: () => boolean): FoundKey | undefined {
     if (!this.#registers.isLocal(key)) return undefined;
     const records = this.#records;
     const { hashHi, hashLo } = this.#registers.keyRef(key);
-    const state = records.findForRead(hashHi, hashLo, key, 0, key.length);
+    let state = records.findForRead(hashHi, hashLo, key, 0, key.length);
+    if (state === COLD && mayBlock?.()) state = records.find(hashHi, hashLo, key, 0, key.length);
     if (state !== COMMITTED && state !== QUEUED) return NO_RECORD;
     const found = foundByRead(records.bytes, records.start, records.length);
     return found.isProvisional === true ? undefined : found;

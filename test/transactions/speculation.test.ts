@@ -1,8 +1,10 @@
 /** Speculative runs: what they save, and that a wrong prediction never counts. */
+
 import t, { type Test } from 'tap';
 import { foundByRead } from '../../src/ops/key-view.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { pause } from '../../src/ports/pause.js';
+import { COLD, RecordStore } from '../../src/storage/record-store.js';
 import { LocalStates } from '../../src/transactions/local-states.js';
 import { Locks } from '../../src/transactions/sharing/locks.js';
 import { Steps } from '../../src/transactions/steps.js';
@@ -77,6 +79,11 @@ t.test(
     t.strictSame(locked, ['head', 'x', 'y', 'path']);
   },
 );
+
+t.test('keys that are only on the disk cost no second run', async (t) => {
+  t.teardown(patch(RecordStore.prototype, { findForRead: () => COLD }));
+  t.strictSame(await cluster.until(transact(walk)), { result: 'head x y', runs: 1 });
+});
 
 t.test('each participant builds on the speculative writes before it', async (t) => {
   const enqueue = (view: TransactionView) => {

@@ -24,6 +24,8 @@ const REMEMBERED_KEYS_MAX = 4096;
 const KEYS_MAX = TRANSACTION_KEYS_MAX / 2;
 /** For the predicted states of all attempts on this node. No request pays for them, so none fails because of them. */
 const BYTES_MAX = 8 * 1024 * 1024;
+/** Per series. The lock would make the same blocking read, and finds the record cached instead. */
+const BLOCKING_READS_MAX = 128;
 
 /** Chooses the batches that speculate. Where all keys are declared, a wrong prediction would cost a run, and a right one save none. */
 export class Speculator {
@@ -66,6 +68,8 @@ export class SpeculativeSeries extends Series {
   readonly #predicted = new Map<string, FoundKey>();
   readonly #speculator: Speculator;
   #predictedBytes = 0;
+  #blockingReadsLeft = BLOCKING_READS_MAX;
+  readonly #mayBlock = () => this.#blockingReadsLeft-- > 0;
 
   constructor(locks: Locks, nowMs: number, speculator: Speculator) {
     super(locks, nowMs, true);
@@ -108,9 +112,14 @@ export class SpeculativeSeries extends Series {
   }
 
   #predict(name: string, key: Uint8Array | undefined): FoundKey | undefined {
-    const found = key && this.#speculator.local.peek(key);
+    if (key === undefined) return undefined;
+    const found = this.#speculator.local.peek(key, this.#mayBlock);
     const bytes = heldBytesOf(found?.value);
-    if (found === undefined || bytes > this.#speculator.bytesLeft) return undefined;
+    if (found === undefined || bytes > this.#speculator.bytesLeft) {
+      // The run is void, so further reads would save nothing.
+      this.#blockingReadsLeft = 0;
+      return undefined;
+    }
     this.#speculator.bytesLeft -= bytes;
     this.#predictedBytes += bytes;
     const state = hasExpired(found, this.nowMs) ? EXPIRED : copyOf(found);
