@@ -12,6 +12,7 @@ import {
   APPLIED,
   FLAG_BARRED,
   FLAG_EXISTED,
+  FLAG_NON_VOTING,
   FLAG_PASSED,
   FLAG_REPLACED,
   FLAG_WATERMARK,
@@ -81,7 +82,12 @@ export class LinkClient extends ReplicaClient {
       case 'barred':
         return writeStale(outbox, id, clock, reply.time, reply.node, FLAG_BARRED);
       case 'unsure':
-        return writeUnsure(outbox, id, clock, reply.isPassed ? FLAG_PASSED : 0);
+        return writeUnsure(
+          outbox,
+          id,
+          clock,
+          (reply.isPassed ? FLAG_PASSED : 0) | (reply.isNonVoting ? FLAG_NON_VOTING : 0),
+        );
       case 'refused':
         return writeError(outbox, id, reply.code, reply.message, true);
       case 'lost':
@@ -107,7 +113,7 @@ function readBody(frame: Frame, bytes: number, reply: Reply): boolean {
       reply.plain('same');
       return bytes === 0;
     case UNSURE:
-      reply.plain('unsure').passed((frame.flags & FLAG_PASSED) !== 0);
+      reply.unsure((frame.flags & FLAG_NON_VOTING) !== 0).passed((frame.flags & FLAG_PASSED) !== 0);
       return bytes === 0;
     case APPLIED: {
       const existed = (frame.flags & FLAG_EXISTED) !== 0;

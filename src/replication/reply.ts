@@ -43,6 +43,8 @@ export class Reply {
    * For `stale` and `unsure`: the higher version may derive from an atomic operation that did not see the version sent.
    */
   isPassed = false;
+  /** For `unsure`: the replica is non-voting, so it does not know what was promised. */
+  isNonVoting = false;
   /** For `applied`: the key had a value before. */
   existed = false;
   /** For `record`. */
@@ -60,10 +62,18 @@ export class Reply {
     return this.kind === 'applied' || this.kind === 'stale' || this.kind === 'unsure';
   }
 
-  plain(kind: 'same' | 'unsure' | 'lost'): this {
+  plain(kind: 'same' | 'lost'): this {
     this.kind = kind;
     this.watermark = 0;
     this.isPassed = false;
+    return this;
+  }
+
+  unsure(isNonVoting: boolean): this {
+    this.kind = 'unsure';
+    this.watermark = 0;
+    this.isPassed = false;
+    this.isNonVoting = isNonVoting;
     return this;
   }
 
@@ -117,6 +127,7 @@ export class Reply {
     this.time = other.time;
     this.node = other.node;
     this.isPassed = other.isPassed;
+    this.isNonVoting = other.isNonVoting;
     this.existed = other.existed;
     this.watermark = other.watermark;
     this.code = other.code;

@@ -33,8 +33,9 @@ async function applied(rig: ReplicaRig, time: number, isRepair = false): Promise
 async function verdict(rig: ReplicaRig, time: number): Promise<string> {
   let text = '';
   const client = new (class extends ReplicaClient {
-    override onReply(_id: number, { kind, isPassed }: Reply): void {
+    override onReply(_id: number, { kind, isPassed, isNonVoting }: Reply): void {
       text = isPassed ? `${kind} passed` : kind;
+      if (kind === 'unsure' && isNonVoting) text += ' non-voting';
     }
   })();
   rig.replica.apply(rig.key('k'), record(time, `v${time}`), false, client, 1);
@@ -272,6 +273,12 @@ t.test('promises in a slot that has moved away are dropped, on disk too', async 
   t.equal(promises.blockerOf(HASH_HI, HASH_LO, 19, 2), undefined);
   await rig.settle();
   t.equal((await restarted(rig)).size, 0);
+});
+
+t.test('a recovering replica marks a newer, the held and an older version as non-voting', async (t) => {
+  const rig = await replicaRig();
+  rig.unsynced.add(slotOf(HASH_HI));
+  for (const time of [20, 20, 10]) t.equal(await verdict(rig, time), 'unsure non-voting');
 });
 
 t.test('a new owner is unsure only of versions from before its vote', async (t) => {

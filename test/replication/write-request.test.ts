@@ -6,7 +6,7 @@ import { Reply } from '../../src/replication/reply.js';
 import { coordinating } from './coordinator-rig.js';
 import { keyRef } from './replica-rig.js';
 
-function writing({ coordinator, peers, sent } = coordinating(2)) {
+function writing({ coordinator, peers, sent } = coordinating(2), w = 2) {
   let answer = '';
   const responder: Responder = {
     origin: FROM_FRAME,
@@ -18,7 +18,7 @@ function writing({ coordinator, peers, sent } = coordinating(2)) {
       answer = `${code}${definite ? '!' : '?'}`;
     },
   };
-  coordinator.put(keyRef('k'), new Uint8Array(1), 0, 1, 0, 2, 1000, responder, 1);
+  coordinator.put(keyRef('k'), new Uint8Array(1), 0, 1, 0, w, 1000, responder, 1);
   const [first, second] = [peers[0]!, peers[1]!];
   return { coordinator, first, second, id: sent()[0]!.id, answer: () => answer };
 }
@@ -66,3 +66,39 @@ t.test('a replica that has another configuration is asked again, and the client 
   coordinator.onReply(second, id, reply.applied(false));
   t.equal(answer(), 'done');
 });
+
+/** A two-phase write to three replicas, of which the first has accepted it. */
+function acceptedOnce(w: number) {
+  const rig = coordinating(3);
+  rig.peers[2]!.unsureUntilMs = Number.POSITIVE_INFINITY;
+  const { coordinator, first, second, id: queryId, answer } = writing(rig, w);
+  for (const peer of [first, second]) coordinator.onReply(peer, queryId, reply.plain('same'));
+  const { id } = rig.sent()[0]!;
+  coordinator.onReply(first, id, reply.applied(false));
+  return { ...rig, id, answer };
+}
+
+for (const w of [2, 3])
+  t.test(`W = ${w}: a non-voting replica counts only beside a majority`, async (t) => {
+    const { coordinator, peers, id, answer } = acceptedOnce(w);
+    coordinator.onReply(peers[2]!, id, reply.unsure(true));
+    t.equal(answer(), '');
+    coordinator.onReply(peers[1]!, id, reply.unsure(false));
+    t.equal(answer(), 'done');
+  });
+
+for (const superseded of [new Reply().named('stale', 1e15, 7), new Reply().unsure(false)])
+  t.test(
+    `${superseded.kind} from a replica that is newer than the query completes no majority`,
+    async (t) => {
+      const { coordinator, clock, peers, placement, sent, answer } = acceptedOnce(2);
+      const owners = peers.with(2, { ...peers[2]! });
+      coordinator.setPlacement({ ...placement, epoch: 2, since: () => 2, owners: () => owners });
+      clock.advance(100);
+      const { id } = sent()[0]!;
+      coordinator.onReply(owners[2]!, id, superseded);
+      t.equal(answer(), '');
+      coordinator.onReply(owners[1]!, id, superseded);
+      t.equal(answer(), 'done');
+    },
+  );

@@ -57,6 +57,8 @@ export class AcceptRound {
   readonly #states: number[] = [];
   #isOpen = false;
   #firstRound: FirstRound = 'none';
+  /** The replica set before any move. */
+  #firstOwners: readonly ReplicaPeer[] = [];
   /** How long a conflict has left the round undecided, as of the last sweep. */
   #undecidedMs = FLOAT_ZERO;
   #sweptAtMs = FLOAT_ZERO;
@@ -75,6 +77,7 @@ export class AcceptRound {
   start(needed: number, firstRound: FirstRound): void {
     this.replaced.reset();
     this.#firstRound = firstRound;
+    this.#firstOwners = this.#request.owners;
     this.#undecidedMs = 0;
     this.#open(needed, false);
     this.#sendAll();
@@ -117,7 +120,8 @@ export class AcceptRound {
         if (this.#firstRound !== 'none' && reply.isPassed) {
           this.#states[replica] = PASSED;
           quorum.passed++;
-        } else quorum.stale++;
+        } else if (this.#missedQuery(replica)) quorum.uninformed++;
+        else quorum.stale++;
         this.#onConflict(reply);
         break;
       case 'barred':
@@ -127,6 +131,7 @@ export class AcceptRound {
         break;
       case 'unsure':
         if (this.#firstRound === 'query' && reply.isPassed) quorum.lost++;
+        else if (reply.isNonVoting || this.#missedQuery(replica)) quorum.uninformed++;
         else quorum.unsure++;
         break;
       case 'refused':
@@ -265,6 +270,11 @@ export class AcceptRound {
   #isTemporary({ kind, code }: Reply): boolean {
     if (kind === 'refused') return this.#request.isTransient(code) || awaitsPages(code, this.record);
     return kind === 'unsure' && this.quorum.needsVotes && this.#request.isCatchingUp;
+  }
+
+  /** A node that became a replica after the version query, even in place of its own lost disk, may not know the promises since then. */
+  #missedQuery(replica: number): boolean {
+    return this.#firstRound === 'query' && !this.#firstOwners.includes(this.#request.owners[replica]!);
   }
 
   #onConflict(reply: Reply): void {

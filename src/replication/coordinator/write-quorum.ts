@@ -44,6 +44,11 @@ export class WriteQuorum {
   stale = 0;
   unsure = 0;
   /**
+   * Replicas that hold the version or a higher one, but cannot know whether an atomic operation skips it. They count
+   * towards W, never towards a majority.
+   */
+  uninformed = 0;
+  /**
    * Replicas that never accepted the version, and hold a higher one from an atomic operation that may have skipped it.
    */
   passed = 0;
@@ -62,6 +67,7 @@ export class WriteQuorum {
     this.accepted = 0;
     this.stale = 0;
     this.unsure = 0;
+    this.uninformed = 0;
     this.passed = 0;
     this.blocked = 0;
     this.lost = 0;
@@ -69,7 +75,9 @@ export class WriteQuorum {
 
   /** No replica has the version, and none can still receive it. */
   get isNowhere(): boolean {
-    return !this.#hasCrossed && this.outstanding + this.accepted + this.unsure + this.lost === 0;
+    return (
+      !this.#hasCrossed && this.outstanding + this.accepted + this.unsure + this.uninformed + this.lost === 0
+    );
   }
 
   /**
@@ -82,7 +90,8 @@ export class WriteQuorum {
 
   decide(): WriteDecision {
     assert(this.outstanding >= 0 && this.blocked >= 0, 'a write counts only responses that it waited for');
-    const responses = this.accepted + this.stale + this.unsure + this.passed + this.blocked + this.lost;
+    const responses =
+      this.accepted + this.stale + this.unsure + this.uninformed + this.passed + this.blocked + this.lost;
     assert(this.outstanding + responses <= this.#replicas, 'a write counts each replica once');
     if (this.#isDone()) return DONE;
     if (this.#isDead()) return RESEND;
@@ -95,7 +104,9 @@ export class WriteQuorum {
     const isCommitted = this.accepted >= majority(this.#replicas);
     // Once a majority has accepted the version it is committed, and a replica with a higher one counts towards W too.
     const superseded = this.stale + this.unsure + (isCommitted ? this.passed : 0);
-    return (isCommitted || this.#isTwoPhase) && this.accepted + superseded >= this.#needed;
+    const votes = this.accepted + superseded;
+    const copies = votes >= majority(this.#replicas) ? votes + this.uninformed : votes;
+    return (isCommitted || this.#isTwoPhase) && copies >= this.#needed;
   }
 
   #isDead(): boolean {

@@ -249,10 +249,10 @@ export class Replica {
       this.legacyTable.isBallot(time, node)
     )
       recentRepairs.remember(hashHi, hashLo, time, node);
-    // A non-voting replica's acceptance must not count towards W. A delete reports the version that it replaced, from which
+    // A non-voting replica's acceptance must not count towards a majority. A delete reports the version that it replaced, from which
     // the coordinator decides whether the key existed.
     if (!isRepair && !records.canVote(key))
-      replier.afterCommit.add(seq, client, id, replier.reply.plain('unsure'));
+      replier.afterCommit.add(seq, client, id, replier.reply.unsure(true));
     else if (!isRepair && heldTime !== 0 && isTombstone(record.bytes, record.start))
       replier.afterCommit.add(seq, client, id, replier.reply.applied(existed === 1, heldTime, heldNode));
     else committer.wait(seq, client, id, existed);
@@ -287,7 +287,7 @@ export class Replica {
           state,
           client,
           id,
-          reply.plain('unsure').passed(verdict === 'unsure-passed'),
+          reply.unsure(!this.#incoming.canVote).passed(verdict === 'unsure-passed'),
         );
       case 'blocked': {
         const promise = promises.blockerOf(key.hashHi, key.hashLo, time, node)!;
@@ -299,7 +299,7 @@ export class Replica {
       }
       // An atomic operation may have been computed from this version, so it must not be denied.
       case 'blocked-unsure':
-        return client.onReply(id, reply.plain('unsure').passed(true));
+        return client.onReply(id, reply.unsure(!this.#incoming.canVote).passed(true));
       // The version is at or below the tombstone GC watermark, so the evidence that it was accepted may be gone.
       case 'too-old':
         return client.onReply(id, reply.plain('lost'));
