@@ -1,6 +1,6 @@
 /**
  * Message types and header flags. A type is one byte, and its number is never changed or reused. Client requests are
- * 0x10–0x1f and 0x30–0x3f, their replies 0x20–0x2f, and peer messages 0x40–0x7f. FORMAT.md leads to their descriptions.
+ * 0x10–0x1f and 0x30–0x3f, their replies 0x20–0x2f, and peer messages 0x40–0xbf. FORMAT.md leads to their descriptions.
  * A peer RPC has its number in its declaration (`peer-rpc.ts`).
  */
 import { assert } from '../base/errors.js';

@@ -27,8 +27,10 @@ export const PAGES_LEVEL = 7;
 export const STREAMS_LEVEL = 7;
 /** The stored recovery state may say that configurations were lost. An older release would take that for a full loss. */
 export const LOST_CONFIGS_LEVEL = 7;
+/** Peers remember each other's log positions on disk. An older release would write on without advancing its own position. */
+export const WITNESS_LEVEL = 8;
 /** The highest level that this version supports. */
-export const FEATURE_LEVEL_MAX = LASTING_MARKS_LEVEL;
+export const FEATURE_LEVEL_MAX = WITNESS_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
 
