@@ -1,0 +1,19 @@
+/** The voting rules of `src/docs/repair.md` are sufficient in their model, and each one is necessary. */
+import t from 'tap';
+import { search } from './search.js';
+import { VOTING_RULES, votingModel } from './voting.js';
+
+for (const isThirdWitness of [true, false]) {
+  const { states, violation, trace } = search(votingModel(isThirdWitness));
+  t.equal(
+    violation,
+    undefined,
+    `the third replica is ${isThirdWitness ? 'a' : 'no'} witness (${states} states)`,
+    { trace },
+  );
+}
+
+for (const rule of Object.keys(VOTING_RULES) as (keyof typeof VOTING_RULES)[]) {
+  const { violation, trace } = search(votingModel(true, rule));
+  t.equal(violation, VOTING_RULES[rule], `without "${rule}": ${trace}`);
+}
