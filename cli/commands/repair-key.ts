@@ -3,7 +3,7 @@
  * copies may be stale, so falling back to them requires the operator's `--accept-loss`.
  */
 import { definite, KvError } from '../../src/base/errors.js';
-import { readStatus } from '../../src/base/node-status.js';
+import { BLOCKED_BY_CORRUPTION, readStatus } from '../../src/base/node-status.js';
 import type { OwnersView } from '../../src/client/requests/views.js';
 import type { CliClient, RequestOptions } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
@@ -62,7 +62,10 @@ async function repaired(
 async function requireAll(client: CliClient, owners: OwnersView['owners']): Promise<void> {
   for (const { name, live } of owners) {
     if (!live) throw definite('QUORUM_UNAVAILABLE', `${name} is down and may hold the key: start it first`);
-    if (readStatus(await client.status(name)).state !== 'serving')
+    const { state, sync } = readStatus(await client.status(name));
+    // Such a recovery waits for this repair.
+    const isBlocked = state === 'syncing' && sync?.problem?.includes(BLOCKED_BY_CORRUPTION) === true;
+    if (state !== 'serving' && !isBlocked)
       throw definite('QUORUM_UNAVAILABLE', `${name} may hold the key but is not serving yet: wait for it`);
   }
 }

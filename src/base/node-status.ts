@@ -163,3 +163,6 @@ export type ReportedPart<Name extends keyof NodeStatus> = Reported<StatusPart<Na
 export function readStatus(body: unknown): ReportedStatus {
   return conform(STATUS, body) ?? {};
 }
+
+/** Part of `sync.problem` while a recovery waits for the repair of a peer's record. */
+export const BLOCKED_BY_CORRUPTION = 'is corrupt and must be repaired first';

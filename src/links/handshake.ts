@@ -12,29 +12,21 @@ import {
   supportProblem,
 } from '../membership/config/feature-level.js';
 import { forkName } from '../membership/config/fork.js';
-import { type LogPosition, REMEMBER } from '../replication/recovery/log-history.js';
+import type { WitnessedPositions } from '../replication/recovery/witnessed-positions.js';
 import { type Body, integerField, stringField } from '../wire/body.js';
 import { httpField } from '../wire/http-field.js';
 import { PROTOCOL_VERSION } from '../wire/message-type.js';
-import { handle } from '../wire/peer-rpc.js';
 import { linkFeatures } from './features.js';
 
 export interface HandshakeOptions {
   readonly state: ClusterState;
   /** The feature levels of this node. */
   readonly support: LevelSupport;
+  readonly witnessed: Pick<WitnessedPositions, 'of'>;
 }
 
 export class Handshake {
-  readonly handlers = [
-    handle(REMEMBER, (position, { member }: { readonly member: Member }) => {
-      this.#remembered.set(member.name, { ...position, identity: member.identity });
-      return {};
-    }),
-  ];
   readonly #options: HandshakeOptions;
-  /** The last log position that each member has reported, by name. Used for rollback detection. */
-  readonly #remembered = new Map<string, LogPosition & { readonly identity: string }>();
 
   constructor(options: HandshakeOptions) {
     this.#options = options;
@@ -73,9 +65,9 @@ export class Handshake {
   }
 
   /** The handshake field with the member's last reported log position. */
-  remembered({ name, identity }: Member): Body {
-    const known = this.#remembered.get(name);
-    return known?.identity === identity ? { remembered: { run: known.run, step: known.step } } : {};
+  remembered(member: Member): Body {
+    const remembered = this.#options.witnessed.of(member);
+    return remembered === undefined ? {} : { remembered };
   }
 
   /**

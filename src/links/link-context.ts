@@ -47,6 +47,8 @@ export interface LinkContext {
   onLinkUp(link: PeerLink): void;
   /** Called only for a link that was up. */
   onLinkDown(link: PeerLink): void;
+  /** The peer's address has refused a connection, or cannot be reached. */
+  onDialFailed(link: PeerLink): void;
   /** A peer has sent an epoch that differs from this node's. */
   onPeerEpoch(link: PeerLink, epoch: number): void;
   /** A peer disagrees about the owners of a slot. */

@@ -390,7 +390,9 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   onDialFailed(handler: DialHandler, error: Error | undefined): void {
     if (this.#dialling !== handler) return; // Already abandoned.
     this.#dialling = undefined;
-    if (this.#channel === undefined) this.#down(error?.message ?? 'connection closed');
+    if (this.#channel !== undefined) return;
+    this.#down(error?.message ?? 'connection closed');
+    this.#context.onDialFailed(this);
   }
 
   #adopt(channel: FrameConnection, peerAddress: string): void {

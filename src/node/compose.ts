@@ -24,12 +24,13 @@ import { PageFetcher } from '../replication/pages/fetcher.js';
 import { PageLoader } from '../replication/pages/page-loader.js';
 import type { Placement } from '../replication/peer.js';
 import { CorruptRecovery } from '../replication/recovery/corrupt-recovery.js';
+import { WitnessedPositions } from '../replication/recovery/witnessed-positions.js';
 import { HeldVersions } from '../replication/replica/held-versions.js';
 import { IncompleteKeys } from '../replication/replica/incomplete-keys.js';
-import { NonVotingSlots } from '../replication/replica/non-voting-slots.js';
 import { RecentRepairs } from '../replication/replica/recent-repairs.js';
 import { recordCheck } from '../replication/replica/record-check.js';
 import { Replica } from '../replication/replica/replica.js';
+import { Votes } from '../replication/replica/votes.js';
 import { RoundTrips } from '../replication/round-trips.js';
 import { MemoryBudget } from '../scheduling/memory/budget.js';
 import { clientMemoryLimit } from '../scheduling/memory/ledger.js';
@@ -72,7 +73,8 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const { committer, hybridClock, store, gcWatermarks, accepted, history, promises, trees, dueIndex } =
     storage;
   const recovery = new CorruptRecovery(clock, log);
-  const [unsynced, incoming] = [new NonVotingSlots(), new NonVotingSlots()];
+  const votes = new Votes(committer, promises);
+  const { unsynced, incoming } = votes;
   const space = new Space(options.name, clock, log);
   promises.isDiskFull = () => space.shortage === 'disk';
   const diskWatch = new DiskWatch({ disk: ports.disk, engine, committer, space });
@@ -82,6 +84,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     store,
     pages: storage.pages,
     space,
+    votes,
     unsynced,
     incoming,
     incomplete: new IncompleteKeys(),
@@ -176,7 +179,9 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     isSound,
     diskWatch,
     legacy,
+    isNew: storage.isNew,
     history,
+    witnessed: new WitnessedPositions({ engine, committer, state }),
     replica,
     heldVersions,
     scheduler: new Scheduler(clock, () => replica.requests + heldVersions.requests, latencies),
@@ -200,7 +205,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     joinWaits: [],
   };
   coordinator.blocked.handler = (key, deadlineMs) => parts.transactions.waitFor(key, deadlineMs);
-  const handshake = new Handshake({ state, support: ownSupport(options) });
+  const handshake = new Handshake({ state, support: ownSupport(options), witnessed: parts.witnessed });
   return {
     ...parts,
     fetcher,
@@ -258,6 +263,9 @@ function linkContext(
     },
     onLinkDown: (link) => {
       for (const task of node.background()?.tasks ?? []) task.onLinkDown?.(link);
+    },
+    onDialFailed: (link) => {
+      for (const task of node.background()?.tasks ?? []) task.onDialFailed?.(link);
     },
     onPeerEpoch: (link, epoch) => configs.onPeerEpoch(link, epoch),
     onOwnersMismatch: (link) => configs.onOwnersMismatch(link),

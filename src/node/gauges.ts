@@ -4,7 +4,7 @@ import type { NodeParts } from './node-parts.js';
 
 /** @param inboundBytes the bytes queued for sending on inbound connections. */
 export function gaugesOf(parts: NodeParts, inboundBytes: number): Readonly<Record<string, number>> {
-  const { coordinator, replica, committer, peers, state, unsynced } = parts;
+  const { coordinator, replica, committer, peers, state, votes } = parts;
   let [outboxBytes, pendingCalls] = [inboundBytes, 0];
   for (const link of peers.links()) {
     pendingCalls += link.rpcs.waiting;
@@ -20,6 +20,6 @@ export function gaugesOf(parts: NodeParts, inboundBytes: number): Readonly<Recor
     outboxBytes,
     pendingCalls,
     // A node that has not joined yet votes on nothing.
-    slotsWithoutVote: state.config === undefined ? SLOT_COUNT : unsynced.count,
+    slotsWithoutVote: state.config === undefined || !votes.isConfirmed ? SLOT_COUNT : votes.unsynced.count,
   };
 }

@@ -11,11 +11,13 @@ import type { Crypto } from '../ports/crypto.js';
 import type { Disk } from '../ports/disk.js';
 import type { LuaBinary } from '../ports/lua-binary.js';
 import type { Network } from '../ports/network.js';
+import type { PositionNote } from '../ports/position-note.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
 import type { TlsStatus } from '../ports/tls.js';
 import type { ProcessMemory, Usage } from '../ports/usage.js';
 import type { Hints } from '../replication/hints/hints.js';
 import type { LogHistory } from '../replication/recovery/log-history.js';
+import type { WitnessedPositions } from '../replication/recovery/witnessed-positions.js';
 import type { HeldVersions } from '../replication/replica/held-versions.js';
 import type { ClusterParts, ClusterPorts } from '../service/cluster/parts.js';
 import type { DiskWatch } from '../storage/disk-watch.js';
@@ -40,6 +42,7 @@ export interface NodePorts extends ClusterPorts {
   readonly bootId: string;
   /** Absent when the storage is not on a volume. */
   readonly commitCounters?: CommitCounters | undefined;
+  readonly positionNote?: PositionNote | undefined;
 }
 
 /** The parts of a started node. */
@@ -47,7 +50,10 @@ export interface NodeParts extends ClusterParts, PageCopyParts {
   readonly clock: CheckedClock;
   readonly memory: MemoryMonitor;
   readonly diskWatch: DiskWatch;
+  /** This run has created the node's identity. */
+  readonly isNew: boolean;
   readonly history: LogHistory;
+  readonly witnessed: WitnessedPositions;
   readonly legacy: LegacyRetries;
   readonly heldVersions: HeldVersions;
   readonly hints: Hints;

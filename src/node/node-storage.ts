@@ -26,7 +26,8 @@ import { metaStorage, readBound } from './metadata.js';
 import type { NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
 import { configToFork, hasOldRecords, storeFork } from './startup/fork-storage.js';
-import { beginRun, slotsLost } from './startup/last-run.js';
+import { beginRun } from './startup/last-run.js';
+import { damageRecorder, storedLoss } from './startup/loss-marker.js';
 
 export interface NodeStorage
   extends Parts<
@@ -65,6 +66,7 @@ export async function openStorage(
     fsync,
     log,
     onStateChange,
+    reload: damageRecorder(engine),
     limits: options.orderedLimits,
     batchOpsMax: options.batchOpsMax,
   });
@@ -81,7 +83,14 @@ export async function openStorage(
   const gcWatermarks = new SlotWatermarks(committer);
   const damaged = await gcWatermarks.load(engine);
   gcWatermarks.keepsCollected = original !== undefined && hasOldRecords(ports);
-  const history = await beginRun({ ...ports, committer, fsync, runId: randomId(random), damaged });
+  const history = await beginRun({
+    ...ports,
+    committer,
+    fsync,
+    identity: identity.id,
+    runId: randomId(random),
+    damaged,
+  });
   gcWatermarks.drop(damaged);
   const hybridClock = new HybridClock({
     clock,
@@ -97,7 +106,7 @@ export async function openStorage(
     (bound) => committer.put(ACCEPTED_KEY, encodeU64(bound)),
   );
   const young = new YoungHashes(horizonStep(options.tombstoneGraceMs), accepted.time);
-  const hasLoss = slotsLost(engine).length > 0;
+  const hasLoss = storedLoss(engine) !== undefined;
   const trees = await openTrees(engine, committer, store, hasLoss, young);
   if (hasLoss) orderedKeys.onLoss();
   await orderedKeys.load();

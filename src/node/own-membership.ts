@@ -23,6 +23,7 @@ import type { NodeParts } from './node-parts.js';
 import { EMPTY_PLACEMENT, MemberPlacement } from './placement.js';
 import { ownFounder, ownMember } from './startup/bootstrap.js';
 import { duplicateProblem, markDuplicate } from './startup/duplicate-mark.js';
+import { storedLoss } from './startup/loss-marker.js';
 import { requireReachable } from './startup/startup-checks.js';
 
 /** Twice the interval at which members redial a peer. */
@@ -44,7 +45,7 @@ export class OwnMembership {
   removal: string | undefined;
   /** Another process has won this node's identity. */
   isDuplicate = false;
-  /** Set only if the node waits before bootstrapping a cluster. The node releases it once it serves. */
+  /** Set only if the node waits for former peers. The node releases it once it serves. */
   readonly clientHold: ClientHold | undefined;
   readonly #node: NodeContext;
   readonly #parts: NodeParts;
@@ -65,24 +66,42 @@ export class OwnMembership {
     this.#stopSignal = stopSignal;
     this.#onRemoved = onRemoved;
     const { join, founderWaitMs = BOOTSTRAP_WAIT_MS } = node.options;
-    this.#bootstrapWaitMs = parts.state.config === undefined && join.length === 0 ? founderWaitMs : 0;
+    const { config } = parts.state;
+    // A single node that has lost writes may also have lost the configurations in which it had peers.
+    const mayHavePeers =
+      config === undefined
+        ? join.length === 0
+        : config.members.length === 1 && storedLoss(node.ports.engine) !== undefined;
+    this.#bootstrapWaitMs = mayHavePeers ? founderWaitMs : 0;
     this.clientHold = this.#bootstrapWaitMs > 0 ? new ClientHold() : undefined;
   }
 
   /**
    * Resumes the stored membership. Without one, joins through the seeds, forms a cluster with them under
    * `--bootstrap-expect`, or bootstraps one alone if there are no seeds.
+   * @param laterConfig supersedes the stored one.
    */
-  async establish(): Promise<void> {
+  async establish(laterConfig: ClusterConfig | undefined): Promise<void> {
     const { state } = this.#parts;
     const { options, ports } = this.#node;
-    if (state.config !== undefined) return this.applyConfig();
+    if (state.config !== undefined) return this.#resume(laterConfig);
     const me = ownMember(options, state.identity, this.#node.address());
     if (options.join.length > 0) requireReachable(me.address);
     if (options.bootstrapExpect) return this.#form(me);
     const seeds = this.#bootstrapWaitMs > 0 ? await this.#awaitFormerPeers() : options.join;
     const bootstrap = () => firstConfig([ownFounder(options, me)], randomId(ports.random));
     await state.adopt(seeds.length === 0 ? bootstrap() : await this.#join(me, seeds));
+  }
+
+  /** The node does not vote before this resolves. A former peer that dials it meanwhile brings the later configuration. */
+  async #resume(laterConfig: ClusterConfig | undefined): Promise<void> {
+    this.applyConfig();
+    if (laterConfig !== undefined) await this.#parts.state.adopt(laterConfig);
+    else if (this.#bootstrapWaitMs > 0 && !this.#stopSignal.isStopped) {
+      const message = 'this node may have lost writes: waiting for members that it has forgotten';
+      this.#node.ports.log.info(message, { ms: this.#bootstrapWaitMs });
+      await this.#stopSignal.sleep(this.#bootstrapWaitMs);
+    }
   }
 
   async #form(member: Member): Promise<void> {

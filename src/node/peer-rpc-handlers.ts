@@ -21,11 +21,11 @@ export interface PeerRpcTargets
       | 'backupViews'
       | 'clock'
       | 'coordinator'
-      | 'handshake'
       | 'hybridClock'
       | 'legacy'
       | 'replica'
       | 'transactions'
+      | 'witnessed'
     >,
     BackgroundTasks {
   readonly counts: KeyCounts;
@@ -48,7 +48,6 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.counts,
     targets.detection.detector,
     targets.forwarding,
-    targets.handshake,
     targets.hintReceiver,
     targets.legacy,
     targets.levelUpgrade,
@@ -62,6 +61,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.transactions,
     targets.treeLeases,
     targets.watchLinks.notifier,
+    targets.witnessed,
   ];
   const handlers = [
     ...components.flatMap((component) => component.handlers),

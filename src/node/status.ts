@@ -110,16 +110,16 @@ export function statusOf(input: StatusInput): NodeStatus {
 
 /**
  * The first state that applies: `storage-failed`; `joining` (not a member yet); `removed` (no longer a member);
- * `disowned` (replaced by a node with another data directory); `syncing` (recovering lost data); `serving`.
+ * `disowned` (replaced by a node with another data directory); `syncing` (recovering lost data, or checking for a loss); `serving`.
  */
-function stateOf({ committer, state, unsynced }: NodeParts): string {
+function stateOf({ committer, state, votes }: NodeParts): string {
   const { config, identity } = state;
   if (committer.isFailed) return 'storage-failed';
   if (config === undefined) return 'joining';
   const me = memberNamed(config, identity.name);
   if (me === undefined) return 'removed';
   if (me.identity !== identity.id) return 'disowned';
-  return unsynced.count > 0 ? 'syncing' : 'serving';
+  return votes.isConfirmed && votes.unsynced.count === 0 ? 'serving' : 'syncing';
 }
 
 /**

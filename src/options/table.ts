@@ -98,6 +98,11 @@ const TABLE = {
     fallback: '',
     help: 'turn a copy of a data directory into a member of a separate cluster with this name',
   }),
+  /** Makes the node recover all its slots from its peers before it votes. */
+  restored: option(SWITCH, {
+    fallback: false,
+    help: 'the data directory was restored from a backup or snapshot: recover from the other nodes before voting',
+  }),
   /** Starts although an earlier run lost its identity to another process. */
   reclaimIdentity: option(SWITCH, {
     fallback: false,

@@ -14,6 +14,18 @@ export const COUNTER_DIRECTORY = process.platform === 'linux' ? '/dev/shm' : tmp
 const BYTES = 8;
 const FAILED = -1;
 
+/** Every user can create files in the counters' directory, so this reads only our own. */
+export function readOwnFile(path: string): Buffer | undefined {
+  try {
+    const stats = lstatSync(path);
+    return stats.isFile() && stats.uid === (process.geteuid?.() ?? stats.uid)
+      ? readFileSync(path)
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 export class CommitCounterFiles implements CommitCounters {
   readonly #directory: string;
   readonly #log: Log;
@@ -28,15 +40,8 @@ export class CommitCounterFiles implements CommitCounters {
   }
 
   read(runId: string): number | undefined {
-    const path = this.#pathOf(runId);
-    try {
-      // Every user can create files in this directory, so trust only our own.
-      const stats = lstatSync(path);
-      const isOwn = stats.isFile() && stats.uid === (process.geteuid?.() ?? stats.uid);
-      return isOwn && stats.size === BYTES ? readU64(viewOf(readFileSync(path)), 0) : undefined;
-    } catch {
-      return undefined;
-    }
+    const bytes = readOwnFile(this.#pathOf(runId));
+    return bytes?.length === BYTES ? readU64(viewOf(bytes), 0) : undefined;
   }
 
   /** @throws when a stale counter can be neither written nor removed: the node must not acknowledge the batch. */

@@ -16,6 +16,7 @@ import { SystemDisk } from '../os/disk-space.js';
 import { isExposed } from '../os/exposure.js';
 import { installedLuaBinary } from '../os/lua-binary.js';
 import { openFilesMax } from '../os/open-files.js';
+import { PositionFile } from '../os/position-file.js';
 import { processMemory } from '../os/process-memory.js';
 import { processUsage } from '../os/process-usage.js';
 import { SystemClock } from '../os/system-clock.js';
@@ -166,6 +167,8 @@ async function makeNode(
   const memoryLimitBytes = memoryLimit(options.maxMemory, log);
   const { engine, name: storage } = await openEngine(options, clock, log, memoryLimitBytes);
   const filesMax = openFilesMax();
+  const positionNote = disk && new PositionFile(COUNTER_DIRECTORY, options.data, options.name, log);
+  positionNote?.removeOrphans();
   return new QuoralNode(
     {
       ...options,
@@ -197,6 +200,7 @@ async function makeNode(
       memory,
       bootId: bootId(),
       commitCounters: storage === 'memory' ? undefined : new CommitCounterFiles(COUNTER_DIRECTORY, log),
+      positionNote,
     },
   );
 }

@@ -26,7 +26,7 @@ export interface EngineReopenerOptions {
   readonly log: Log;
   /** Checks the content of the reopened engine. Returns an error message, or undefined if it is the expected store. */
   readonly contentProblem: () => string | undefined;
-  /** Reads from the expected store, before anything is written to it. */
+  /** Uses the expected store, before anything else is written to it. */
   readonly reload?: (() => Promise<void>) | undefined;
   /** Called when the engine works again. */
   readonly onReopen: () => void;

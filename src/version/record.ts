@@ -14,6 +14,7 @@ import {
   type ByteSlice,
   copyBetween,
   copyRange,
+  equalBytes,
   setU32At,
   u32At,
   u64At,
@@ -263,6 +264,16 @@ export function copyClientHeader(target: Uint8Array, at: number, bytes: Uint8Arr
 export function checkRecord(bytes: Uint8Array, hashLo: number, start = 0, length = bytes.length): boolean {
   if (length < RECORD_HEADER_BYTES) return false;
   return crc32(bytes, hashLo, start + TIME_OFFSET, start + length) === recordChecksum(bytes, start);
+}
+
+/**
+ * Whether corrupt bytes, which may have padding at their end, were a copy of this intact record. The CRC covers the version, so
+ * either the CRC or all that it covers identifies the record.
+ */
+export function isCorruptCopy(remains: Uint8Array, record: Uint8Array): boolean {
+  if (remains.length < record.length) return false;
+  if (recordChecksum(remains, 0) === recordChecksum(record, 0)) return true;
+  return equalBytes(remains.subarray(TIME_OFFSET, record.length), record.subarray(TIME_OFFSET));
 }
 
 /** Whether bytes from a peer have the shape of a record: known flags, fields in range, no value on a tombstone. Ignores the CRC. */

@@ -10,7 +10,7 @@ const USUAL: AcceptFacts = {
   order: 1,
   isRepair: false,
   isExchange: false,
-  canVote: true,
+  vote: 'granted',
   isSlotIncoming: false,
   mayBeBelowCorrupt: false,
   isBelowWatermark: false,
@@ -28,8 +28,8 @@ const SAME = { order: 0 };
 const OLDER = { order: -1 };
 const REPAIR = { isRepair: true };
 const EXCHANGE = { isRepair: true, isExchange: true };
-const RECOVERING = { canVote: false };
-const INCOMING = { canVote: false, isSlotIncoming: true };
+const RECOVERING = { vote: 'lost' } as const;
+const INCOMING = { vote: 'incoming', isSlotIncoming: true } as const;
 const BLOCKED = { isBlocked: true, spanStatus: 'skippable' } as const;
 const PROMISED = { spanStatus: 'skippable' } as const;
 const OWN_BALLOT = { spanStatus: 'own' } as const;

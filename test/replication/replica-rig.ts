@@ -6,10 +6,11 @@ import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
 import { IncompleteKeys } from '../../src/replication/replica/incomplete-keys.js';
-import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.js';
+import type { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.js';
 import { RecentRepairs } from '../../src/replication/replica/recent-repairs.js';
 import { Replica } from '../../src/replication/replica/replica.js';
 import { ReplicaClient } from '../../src/replication/replica/replica-client.js';
+import { Votes } from '../../src/replication/replica/votes.js';
 import type { Reply } from '../../src/replication/reply.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
 import type { Slot } from '../../src/ring/slot.js';
@@ -118,12 +119,13 @@ export async function replicaRig(
   const onCorrupt = (key: KeyRef): void => void corruptKeys.push(new TextDecoder().decode(key.key()));
   const abandonedKeys: string[] = [];
   const incomplete = new IncompleteKeys();
-  const unsynced = new NonVotingSlots();
-  const incoming = new NonVotingSlots();
   const gcWatermarks = new SlotWatermarks(committer);
   const trees = new SlotTrees(new YoungHashes(HORIZON_STEP, 0));
   const dueIndex = new DueIndex(trees);
   const promises = new KeyPromises(clock, committer);
+  const votes = new Votes(committer, promises);
+  votes.confirm();
+  const { unsynced, incoming } = votes;
   const replica: Replica = new Replica({
     space: new Space('a', { monotonicMs: () => 0 }, log),
     incomplete,
@@ -134,6 +136,7 @@ export async function replicaRig(
     pages,
     committer,
     recentRepairs: writtenBack,
+    votes,
     unsynced,
     incoming,
     gcWatermarks,

@@ -152,8 +152,7 @@ export class Cluster {
     this.crash(name);
     const machine = this.machine(name);
     machine.disk.losePower(isAllLost);
-    machine.boots++;
-    machine.counters.clear();
+    machine.reboot();
     // After a graceful shutdown nothing can be missing, so nothing is checked.
     if (machine.options.fsync !== 'always' && machine.disk.has(RUN_KEY)) this.losses.note(name);
   }

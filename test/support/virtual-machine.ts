@@ -39,6 +39,8 @@ export class VirtualMachine {
   readonly memory = new VirtualMemory();
   /** Commit counters by run. They outlive the process, but not a reboot. */
   readonly counters = new Map<string, number>();
+  /** Like the counters, it lasts until a reboot. */
+  positionNote: Uint8Array | undefined;
   /** Another program listens on the node's port. */
   isPortTaken = false;
   readonly #name: string;
@@ -74,6 +76,12 @@ export class VirtualMachine {
       luaBinary: installedLuaBinary,
       credentials: this.credentials,
       bootId: `boot-${this.boots}`,
+      positionNote: {
+        read: () => this.positionNote,
+        write: (position) => {
+          this.positionNote = position;
+        },
+      },
       commitCounters: {
         read: (runId) => this.counters.get(runId),
         write: (runId, seq) => void this.counters.set(runId, seq),
@@ -111,6 +119,13 @@ export class VirtualMachine {
     const onExit = this.#onExit;
     this.#onExit = undefined;
     onExit?.();
+  }
+
+  /** Starts a new boot, which forgets what the machine kept in memory. The disk stays as it is. */
+  reboot(): void {
+    this.boots++;
+    this.counters.clear();
+    this.positionNote = undefined;
   }
 
   /** Sets how far the wall clock is ahead of the true time. */

@@ -27,7 +27,7 @@ export const PAGES_LEVEL = 7;
 export const STREAMS_LEVEL = 7;
 /** The stored recovery state may say that configurations were lost. An older release would take that for a full loss. */
 export const LOST_CONFIGS_LEVEL = 7;
-/** Peers remember each other's log positions on disk. An older release would write on without advancing its own position. */
+/** Members store their peers' log positions, and vote only with a stored grant, which older releases do not always write. */
 export const WITNESS_LEVEL = 8;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = WITNESS_LEVEL;

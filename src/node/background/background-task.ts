@@ -10,6 +10,7 @@ export interface BackgroundTask {
   onClusterChange?(): void;
   onLinkUp?(link: PeerLink): void;
   onLinkDown?(link: PeerLink): void;
+  onDialFailed?(link: PeerLink): void;
   /** Resolves when the task has no work in flight. Storage stays open until then. */
   stop?(): Promise<void> | void;
 }

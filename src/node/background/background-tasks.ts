@@ -24,7 +24,7 @@ import { PageListing } from '../../storage/pages/page-listing.js';
 import { PageSweeper } from '../../storage/pages/page-sweeper.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
-import { slotsLost } from '../startup/last-run.js';
+import { storedLoss } from '../startup/loss-marker.js';
 import { isIndirect } from '../startup/startup-checks.js';
 import { abandonedPromises } from './abandoned-promises.js';
 import { AddressUpdate } from './address-update.js';
@@ -37,6 +37,7 @@ import { MemberSearch } from './member-search.js';
 import { type PageTasks, pageTasksOf } from './page-tasks.js';
 import { RollbackDetection } from './rollback-detection.js';
 import { SlotMoves } from './slot-moves.js';
+import { StartConfirmation } from './start-confirmation.js';
 import { TransactionSweeper } from './transaction-sweeper.js';
 import { WatchLinks } from './watch-links.js';
 
@@ -46,6 +47,7 @@ export interface BackgroundTasks {
   readonly antiEntropyHandlers: AntiEntropyHandlers;
   readonly recovery: ReplicaRecovery;
   readonly rollbackDetection: RollbackDetection;
+  readonly confirmation: StartConfirmation;
   readonly pageTasks: PageTasks;
   readonly scrub: RecordScrub;
   readonly collector: TombstoneCollector;
@@ -72,7 +74,7 @@ export function createBackgroundTasks(
   address: () => string,
   onDuplicate: (address: string) => void,
 ): BackgroundTasks {
-  const { clock, engine, log, hasher } = ports;
+  const { clock, engine, log, hasher, positionNote } = ports;
   const { name, tombstoneGraceMs: graceMs, autoRemoveAfterMs: afterMs = 0 } = options;
   const { peers } = parts;
   const { antiEntropy, handlers } = antiEntropyOf(parts, ports);
@@ -89,10 +91,11 @@ export function createBackgroundTasks(
     hasher,
     pull,
     peers: () => peers.links(),
-    slotsLost: () => slotsLost(engine),
+    storedLoss: () => storedLoss(engine),
   });
   parts.state.onAdopting = (config) => recovery.onAdopting(config);
-  const rollbackDetection = new RollbackDetection({ ...parts, recovery, log });
+  const rollbackDetection = new RollbackDetection({ ...parts, recovery, log, positionNote });
+  const confirmation = new StartConfirmation({ ...parts, onConfirmed: () => recovery.onConfirmed() });
   const audit = new VersionAudit({
     ...parts,
     log,
@@ -147,6 +150,7 @@ export function createBackgroundTasks(
     antiEntropyHandlers: handlers,
     recovery,
     rollbackDetection,
+    confirmation,
     pageTasks,
     scrub,
     collector,
@@ -167,6 +171,7 @@ export function createBackgroundTasks(
       handlers,
       recovery,
       rollbackDetection,
+      confirmation,
       pageTasks,
       scrub,
       collector,

@@ -2,38 +2,48 @@
  * Detects that this node's data directory was restored from an old copy. See `replication/recovery/log-history.ts` and
  * `src/docs/repair.md`.
  *
- * While records are being written, the node logs one step a second (about 50 bytes) and then reports it to every live
- * peer. Each handshake carries the last step that the sender remembers of the receiver, so a rollback is found before
- * the peer counts this node's vote. A rollback of less than one step can go unnoticed.
+ * While records are being written, the node logs one step a second (about 50 bytes) and then reports it to its witnesses: its machine,
+ * and every live peer. Each handshake carries the last step that the sender remembers of the receiver.
  */
 import { messageOf } from '../../base/errors.js';
 import type { PeerLink } from '../../links/peer-link.js';
 import type { Log } from '../../ports/log.js';
-import { ANY_STEPS, logPosition, REMEMBER } from '../../replication/recovery/log-history.js';
+import {
+  logPosition,
+  REMEMBER,
+  ROLLBACK_MESSAGE,
+  UNSYNCED_STEPS,
+} from '../../replication/recovery/log-history.js';
 import type { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js';
 import type { CommitListener } from '../../storage/group-committer.js';
 import { HISTORY_KEY } from '../../storage/keyspace.js';
 import type { Body } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
-import type { NodeParts } from '../node-parts.js';
+import type { NodeParts, NodePorts } from '../node-parts.js';
+import { notePosition } from '../startup/last-run.js';
 import type { BackgroundTask } from './background-task.js';
 
 const STEP_MS = 1000;
 const TIMEOUT_MS = 5000;
 
 export interface RollbackDetectionOptions
-  extends Pick<NodeParts, 'history' | 'accepted' | 'committer' | 'peers'> {
+  extends Pick<NodeParts, 'history' | 'accepted' | 'committer' | 'peers' | 'state'>,
+    Pick<NodePorts, 'positionNote'> {
   readonly recovery: ReplicaRecovery;
   readonly log: Log;
 }
 
 export class RollbackDetection implements BackgroundTask, CommitListener {
   readonly #options: RollbackDetectionOptions;
-  /** The count of accepted records at the last step. */
+  /** The count of accepted records at the last tick. */
   #records = 0;
+  /** Steps go on briefly after the last record, so that the loss of an fsynced record never passes for that of the tail. */
+  #stepsDue = 0;
   #nextMs = 0;
   /** The last step that is in the log. */
   #stored: number;
+  /** The first step after the last rollback. It follows the non-voting state in the log. */
+  #stepAfterLoss = 0;
 
   constructor(options: RollbackDetectionOptions) {
     this.#options = options;
@@ -41,22 +51,31 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
   }
 
   onTick(nowMs: number): void {
-    const { accepted, history } = this.#options;
-    if (nowMs < this.#nextMs || accepted.records === this.#records) return;
+    const { records } = this.#options.accepted;
+    if (records !== this.#records) this.#stepsDue = UNSYNCED_STEPS + 1;
+    this.#records = records;
+    if (nowMs < this.#nextMs || this.#stepsDue === 0) return;
     this.#nextMs = nowMs + STEP_MS;
-    this.#records = accepted.records;
-    history.advance();
-    this.#store();
+    this.#stepsDue--;
+    this.takeStep();
   }
 
   onLinkUp(link: PeerLink): void {
-    this.#report(link);
+    if (this.mayReport()) this.#report(link);
   }
 
   onCommit(step: number, _unused: number, ok: boolean): void {
     if (!ok) return;
     this.#stored = Math.max(this.#stored, step);
-    for (const link of this.#options.peers.links()) if (link.isLive) this.#report(link);
+    if (!this.mayReport()) return;
+    const { state, history, peers } = this.#options;
+    notePosition(this.#options, state.identity.id, { run: history.run, step: this.#stored });
+    for (const link of peers.links()) if (link.isLive) this.#report(link);
+  }
+
+  /** A report replaces a witness's evidence, so it waits until the loss that the evidence revealed is on disk. */
+  mayReport(): boolean {
+    return this.#stored >= this.#stepAfterLoss;
   }
 
   /** Checks the log position that a peer remembers for this node against the local history. */
@@ -64,24 +83,18 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
     const { history, recovery, log } = this.#options;
     const remembered = s.parse(logPosition, body.remembered);
     if (remembered === undefined || history.has(remembered)) return;
-    log.error('rollback detected: the data directory is an old copy and lacks acknowledged writes', {
-      peer,
-    });
-    // Log the non-voting state before erasing the evidence, so that a crash in between cannot hide the rollback.
+    log.error(ROLLBACK_MESSAGE, { peer });
     recovery.onRollback();
     history.skipTo(remembered);
-    this.#store();
+    this.#stepAfterLoss = history.step;
+    this.takeStep();
   }
 
-  /** A corrupt part of the log was dropped, and may have contained the last steps. */
-  onLogCorrupt(): void {
-    const { history } = this.#options;
-    history.skipTo({ run: history.run, step: history.step + ANY_STEPS });
-    this.#store();
-  }
-
-  #store(): void {
+  /** Also call it at a shutdown, and when the storage has been reopened, which may have dropped the last steps. */
+  takeStep(): void {
     const { committer, history } = this.#options;
+    if (committer.isFailed) return;
+    history.advance();
     const seq = committer.put(HISTORY_KEY, history.encode());
     if (seq > 0) committer.wait(seq, this, history.step, 0);
   }

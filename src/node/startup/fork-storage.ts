@@ -27,14 +27,14 @@ export function configToFork(notes: StateStorage, name: string): ClusterConfig |
 
 /** Resolves when the fork is durable. The configuration is written last, so a crash before that repeats all of it. */
 export async function storeFork(
-  { crypto, log }: NodePorts,
+  { crypto, log, engine }: NodePorts,
   { committer, notes }: { readonly committer: GroupCommitter; readonly notes: StateStorage },
   original: ClusterConfig,
   name: string,
 ): Promise<void> {
   const config = forkOf(original, name, crypto);
   // Another copy may be newer, and no peer remembers this one's log position. So it recovers before it votes.
-  disownLastRun(committer, effectiveReplicas(config) > 1);
+  disownLastRun(engine, committer, effectiveReplicas(config) > 1);
   // Without the vote, which has the original's id and addresses.
   await writeState(notes, 'cluster', { config });
   log.info('forked the cluster', { from: original.clusterId, clusterId: config.clusterId });

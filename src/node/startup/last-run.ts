@@ -1,65 +1,75 @@
 /**
- * Detects at startup whether the previous run may have lost acknowledged writes. See `src/docs/repair.md`.
+ * Detects at startup whether writes that an earlier run acknowledged may be missing. See `src/docs/repair.md`.
  *
- * Killing the process loses nothing, because the operating system has the log. These events do lose writes:
+ * Killing the process loses nothing, because the operating system has the log. These events lose at most its unsynced tail, and
+ * nothing if `fsync` is `always`:
  *
- * - Power loss, unless `fsync` is `always`. Each run stores a run marker with the machine's boot id, and a graceful
- *   shutdown deletes it. A marker from another boot means that the log tail may be missing.
+ * - Power loss. Each run stores a run marker with the machine's boot id, and a graceful shutdown deletes it. A marker from another
+ *   boot means that the log tail may be missing.
  * - A detached volume, which leaves the boot id unchanged. After a crash, the store must therefore prove that it has
  *   the last batch that the run committed (`storage/commit-stamp.ts`). A missing commit counter counts as a loss.
- * - Log corruption. The engine reports when it had to drop part of the log.
  *
- * The evidence is short-lived: the next run overwrites the run marker, and an engine reports corruption only once or
- * twice. So a loss marker is stored before anything else, even if this start then fails. It stays until
- * `replication/recovery/replica-recovery.ts` has stored the non-voting slots in its place.
+ * These can lose writes of any age:
+ *
+ * - Damage. The engine reports when it had to drop part of the log.
+ * - A rollback to an earlier copy. The machine's position note, the commit counter of an fsynced run or the operator reveals it.
  */
 import type { CommitCounters } from '../../ports/commit-counters.js';
+import type { Log } from '../../ports/log.js';
+import type { PositionNote } from '../../ports/position-note.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import { ANY_STEPS, LogHistory } from '../../replication/recovery/log-history.js';
-import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
-import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import {
+  ANY_STEPS,
+  LogHistory,
+  type LogPosition,
+  ROLLBACK_MESSAGE,
+  UNSYNCED_STEPS,
+  witnessedPosition,
+} from '../../replication/recovery/log-history.js';
+import type { LostSlots } from '../../replication/recovery/recovery-quorum.js';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { lastStamp } from '../../storage/commit-stamp.js';
 import type { FsyncPolicy, GroupCommitter } from '../../storage/group-committer.js';
-import { HISTORY_KEY, LOSS_KEY, RUN_KEY } from '../../storage/keyspace.js';
+import { HISTORY_KEY, IDENTITY_KEY, LOSS_KEY, RUN_KEY } from '../../storage/keyspace.js';
 import { type Body, decodeBody, encodeBody, stringField } from '../../wire/body.js';
-
-/** The loss marker for all slots. Any other marker has one bit per slot. */
-const ANY_SLOT = new Uint8Array(0);
+import * as s from '../../wire/schema.js';
+import {
+  combineLosses,
+  damageIn,
+  encodeLoss,
+  LOST_EVERYTHING,
+  LOST_TAIL,
+  storedLoss,
+  storeLoss,
+} from './loss-marker.js';
 
 /** The evidence about the last run. */
 export interface RunPorts {
   readonly engine: StorageEngine;
   readonly bootId: string;
   readonly commitCounters?: CommitCounters | undefined;
+  readonly positionNote?: PositionNote | undefined;
 }
 
 export interface RunOptions extends RunPorts {
   readonly committer: GroupCommitter;
+  readonly log: Log;
   readonly fsync: FsyncPolicy;
+  readonly identity: string;
   /** Unique to this run. */
   readonly runId: string;
-  /** Slots with other losses found during startup. */
+  /** Slots with other damage found during startup. */
   readonly damaged: readonly Slot[];
 }
 
-/** The log steps (`log-history.ts`) that may not have been fsynced at a power loss. */
-const UNSYNCED_STEPS = 3;
-
 /**
  * Call first after opening the engine. Stores a loss marker if writes may be missing, and resolves when it is on disk.
+ * @param isRestored the operator has said that the directory is an earlier copy.
  */
-export async function recordLosses(ports: RunPorts): Promise<void> {
-  const { engine, bootId } = ports;
-  const lost = new Set<number>();
-  if (engine.hasDroppedWrites === true) for (const slot of engine.droppedSlots ?? ALL_SLOTS) lost.add(slot);
-  if (hasLostPower(engine, bootId) || mayHaveLostCommits(ports)) for (const slot of ALL_SLOTS) lost.add(slot);
-  if (lost.size === 0) return;
-  for (const slot of slotsLost(engine)) lost.add(slot);
-  const batch = engine.batch();
-  batch.put(LOSS_KEY, encodeLoss(lost));
-  await new Promise<void>((resolve, reject) => {
-    batch.write(true, (error) => (error === undefined ? resolve() : reject(error)));
-  });
+export function recordLosses(ports: RunPorts, isRestored: boolean): Promise<void> {
+  const { engine } = ports;
+  const restored = isRestored && engine.getSync(IDENTITY_KEY) !== undefined ? LOST_EVERYTHING : undefined;
+  return storeLoss(engine, combineLosses(damageIn(engine), lossOfLastRun(ports), restored));
 }
 
 /**
@@ -67,12 +77,9 @@ export async function recordLosses(ports: RunPorts): Promise<void> {
  * @returns the log history, for rollback detection.
  */
 export async function beginRun(options: RunOptions): Promise<LogHistory> {
-  const { engine, committer, bootId, fsync, runId, damaged } = options;
-  if (damaged.length > 0) committer.put(LOSS_KEY, encodeLoss(new Set([...slotsLost(engine), ...damaged])));
-  const history = new LogHistory(engine.getSync(HISTORY_KEY), runId, stepsLost(options));
-  committer.put(HISTORY_KEY, history.encode());
+  const { engine, committer, bootId, fsync, runId, commitCounters: counters } = options;
+  const history = resumeHistory(options);
   const lastRunId = stringField(lastRun(engine) ?? {}, 'runId');
-  const counters = fsync === 'always' ? undefined : options.commitCounters;
   if (counters !== undefined) {
     // Before the marker, so that a crash never leaves a marker without its counter.
     counters.write(runId, 0);
@@ -82,9 +89,40 @@ export async function beginRun(options: RunOptions): Promise<LogHistory> {
   await new Promise<void>((resolve, reject) => {
     committer.putDurable(RUN_KEY, marker, (error) => (error === undefined ? resolve() : reject(error)));
   });
-  if (lastRunId !== undefined) options.commitCounters?.remove(lastRunId);
+  if (lastRunId !== undefined) counters?.remove(lastRunId);
+  notePosition(options, options.identity, history);
   committer.identifyBy(RUN_KEY, marker);
   return history;
+}
+
+/** Checks the stored history against the machine's note, and queues any further loss before the history that hides it. */
+function resumeHistory(options: RunOptions): LogHistory {
+  const { engine, committer, log, identity, runId, damaged } = options;
+  const history = new LogHistory(engine.getSync(HISTORY_KEY), runId, unsyncedSteps(options));
+  const known = storedLoss(engine);
+  // A recovery of everything also covers whatever a witness remembers.
+  if (known?.loss === 'everything' && known.slots.length === SLOT_COUNT)
+    history.skipTo({ run: runId, step: history.step + ANY_STEPS });
+  const note = options.positionNote?.read();
+  const noted = note && s.parse(witnessedPosition, decodeBody(note));
+  const isRolledBack = noted?.identity === identity && !history.has(noted);
+  if (isRolledBack) {
+    log.error(ROLLBACK_MESSAGE);
+    history.skipTo(noted);
+  }
+  const found = isRolledBack ? LOST_EVERYTHING : combineLosses({ loss: 'everything', slots: damaged });
+  if (found !== undefined) committer.put(LOSS_KEY, encodeLoss(combineLosses(known, found)!));
+  committer.put(HISTORY_KEY, history.encode());
+  return history;
+}
+
+/** Tells the machine of a position that is in the log. */
+export function notePosition(
+  { positionNote }: Pick<RunPorts, 'positionNote'>,
+  identity: string,
+  { run, step }: LogPosition,
+): void {
+  positionNote?.write(encodeBody({ identity, run, step }));
 }
 
 /** The last write of a graceful shutdown. */
@@ -96,47 +134,33 @@ export function endRun(committer: GroupCommitter): void {
  * For a copy of a data directory: drops the run marker, whose commit counter the original may still be using.
  * @param mayLackWrites records a loss in all slots.
  */
-export function disownLastRun(committer: GroupCommitter, mayLackWrites: boolean): void {
-  if (mayLackWrites) committer.put(LOSS_KEY, ANY_SLOT);
+export function disownLastRun(
+  engine: StorageEngine,
+  committer: GroupCommitter,
+  mayLackWrites: boolean,
+): void {
+  if (mayLackWrites) committer.put(LOSS_KEY, encodeLoss(combineLosses(storedLoss(engine), LOST_TAIL)!));
   endRun(committer);
 }
 
-/** The slots in the stored loss marker. */
-export function slotsLost(engine: StorageEngine): readonly number[] {
-  const stored = engine.getSync(LOSS_KEY);
-  if (stored === undefined) return [];
-  const slots = new NonVotingSlots();
-  return slots.restore(stored) ? slots.slots() : ALL_SLOTS;
-}
-
-function encodeLoss(lost: ReadonlySet<number>): Uint8Array {
-  if (lost.size === SLOT_COUNT) return ANY_SLOT;
-  const slots = new NonVotingSlots();
-  for (const slot of lost) slots.add(slot);
-  return slots.encode();
-}
-
-/** How many steps of the previous run may be missing because of a loss that is already recorded. */
-function stepsLost(ports: RunPorts): number {
-  const { engine, bootId } = ports;
-  if (engine.hasDroppedWrites === true) return ANY_STEPS;
-  if (!hasLostPower(engine, bootId)) return mayHaveLostCommits(ports) ? UNSYNCED_STEPS : 0;
-  return stringField(lastRun(engine)!, 'fsync') === 'never' ? ANY_STEPS : UNSYNCED_STEPS;
-}
-
-function hasLostPower(engine: StorageEngine, bootId: string): boolean {
-  const last = lastRun(engine);
-  return (
-    last !== undefined && stringField(last, 'fsync') !== 'always' && stringField(last, 'bootId') !== bootId
-  );
+/** How many steps of the previous run may be missing with the tail of its log. */
+function unsyncedSteps(ports: RunPorts): number {
+  if (lossOfLastRun(ports) !== LOST_TAIL) return 0;
+  const last = lastRun(ports.engine)!;
+  const hasRebooted = stringField(last, 'bootId') !== ports.bootId;
+  return hasRebooted && stringField(last, 'fsync') === 'never' ? ANY_STEPS : UNSYNCED_STEPS;
 }
 
 /** A run of an older version kept no counter, and is judged by the boot id alone. */
-function mayHaveLostCommits({ engine, commitCounters }: RunPorts): boolean {
+function lossOfLastRun({ engine, bootId, commitCounters }: RunPorts): LostSlots | undefined {
   const last = lastRun(engine);
-  if (last?.isCounted !== true) return false;
-  const committed = commitCounters?.read(stringField(last, 'runId') ?? '');
-  return committed === undefined || lastStamp(engine) < committed;
+  if (last === undefined) return undefined;
+  const isCounted = last.isCounted === true;
+  const committed = isCounted ? commitCounters?.read(stringField(last, 'runId') ?? '') : undefined;
+  const isBehind = committed !== undefined && lastStamp(engine) < committed;
+  if (stringField(last, 'fsync') === 'always') return isBehind ? LOST_EVERYTHING : undefined;
+  const isUnproved = stringField(last, 'bootId') !== bootId || (isCounted && committed === undefined);
+  return isBehind || isUnproved ? LOST_TAIL : undefined;
 }
 
 /** The run marker, if the previous run did not shut down gracefully. */

@@ -24,12 +24,15 @@ export interface StoredMembership {
 
 const TIMEOUT_MS = 1000;
 
-/** @throws KvError `NOT_A_MEMBER`, `JOIN_REFUSED` */
+/**
+ * @returns for a one-member configuration, a later one that a seed knows. The data directory is then an old copy.
+ * @throws KvError `NOT_A_MEMBER`, `JOIN_REFUSED`
+ */
 export async function checkStoredMembership(
   { options, config, address, engine, committer }: StoredMembership,
   ports: OneShotPorts,
-): Promise<void> {
-  const { name, join, reclaimIdentity } = options;
+): Promise<ClusterConfig | undefined> {
+  const { name, join, reclaimIdentity, restored } = options;
   const { clusterId } = config;
   const ringAt = (at: Address, expected = ''): Promise<Body> =>
     requestOnce(
@@ -51,13 +54,21 @@ export async function checkStoredMembership(
   }
   clearDuplicateMark(engine, committer);
   // A node with peers is in an established cluster. A seed in another cluster has more likely lost its own data.
-  if (config.members.length > 1) return;
+  if (config.members.length > 1) return undefined;
   const seeds = join.filter((seed) => seed !== address);
   const responses = await Promise.all(seeds.map((seed) => ringAt(seed)));
+  const known = responses.flatMap((ring) => (ring.clusterId === clusterId ? (parseConfig(ring) ?? []) : []));
+  const [latest] = known.sort((a, b) => b.epoch - a.epoch);
+  if (latest !== undefined && latest.epoch > config.epoch) return latest;
+  if (restored && seeds.length > 0 && responses.every((ring) => ring.clusterId === undefined))
+    throw definite(
+      'JOIN_REFUSED',
+      `the restored data directory lists ${name} as the only member, and no node of --join responds: start one of them, or omit --join to run alone`,
+    );
   const foreign = seeds.find(
     (_, i) => (stringField(responses[i]!, 'clusterId') ?? config.clusterId) !== config.clusterId,
   );
-  if (foreign === undefined) return;
+  if (foreign === undefined) return undefined;
   const message = `${name} bootstrapped its own cluster in this data directory, but ${foreign} is in a different cluster`;
   throw definite(
     'JOIN_REFUSED',

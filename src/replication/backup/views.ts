@@ -16,7 +16,7 @@ import { SystemSnapshot } from '../../storage/system-snapshot.js';
 import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { LocalParts, Parts } from '../replica/local-parts.js';
-import { type ScanRangeRequest, type ScanRangeResult, votelessSlots } from '../replica/scan-range.js';
+import type { ScanRangeRequest, ScanRangeResult } from '../replica/scan-range.js';
 import type { RoundTrips } from '../round-trips.js';
 import type { LastBackup } from './last-backup.js';
 import { BACKUPS_MAX, HOLD_MS_MAX, HOLD_ROUND_TRIPS, RETAINED_BYTES_MAX, VIEW_LEASE_MS } from './limits.js';
@@ -82,7 +82,7 @@ export class BackupViews {
     if (this.#leases.size >= BACKUPS_MAX || this.#leases.has(id))
       throw definite('BUSY', `${this.#leases.size} backups are already running`);
     // A slot that starts voting while the queue drains may need records that are queued behind the hold.
-    const votelessBefore = votelessSlots(this.#options);
+    const votelessBefore = this.#options.votes.nonVotingSlots();
     const hold = { id, epoch, timer: clock.setTimer(this.#holdMs(), () => this.#release(id)) };
     this.#hold = hold;
     const system = new SystemSnapshot(store, committer.newestSeq);
@@ -90,7 +90,7 @@ export class BackupViews {
     try {
       if (!(await committer.hold())) throw definite('STORAGE_FAILED', 'its storage has failed');
       if (this.#hold !== hold) throw definite('BUSY', 'its disk did not commit the queued writes in time');
-      const voteless = [...new Set([...votelessBefore, ...votelessSlots(this.#options)])];
+      const voteless = [...new Set([...votelessBefore, ...this.#options.votes.nonVotingSlots()])];
       const view = new View(store.iterate(new Uint8Array(SLOT_BYTES)), system, voteless);
       this.#leases.set(id, {
         view,

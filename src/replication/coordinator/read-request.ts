@@ -6,6 +6,7 @@
 
 import { assert, unreachable } from '../../base/errors.js';
 import { majority, quorumOf } from '../../membership/config/cluster-config.js';
+import { WITNESS_LEVEL } from '../../membership/config/feature-level.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import {
   expiredForm,
@@ -17,7 +18,7 @@ import {
 } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
-import { FLAG_VERSION_ONLY, FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
+import { FLAG_IF_INTACT, FLAG_VERSION_ONLY, FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
 import { writeReplicaApply, writeReplicaRead } from '../../wire/replica-messages.js';
 import { hasSelf, holders, type ReplicaPeer, type Responder } from '../peer.js';
 import type { Reply } from '../reply.js';
@@ -46,8 +47,9 @@ const NO_REPLY = 0;
  * - `enough`: recovers a record that the local replica lost, from N − majority + 1 other voting replicas.
  * - `all`: the same from every other node that may hold it, voting or not. The result is not written back, because a
  *   promise could block it for as long as the local replica cannot vote.
+ * - `intact`: like `all`, but fails if one of them may have lost data of the slot.
  */
-export type ReadPurpose = 'read' | 'enough' | 'all';
+export type ReadPurpose = 'read' | 'enough' | 'intact' | 'all';
 
 export class ReadRequest extends Request {
   /** Reset by the coordinator before {@link start}. */
@@ -90,7 +92,7 @@ export class ReadRequest extends Request {
   #restart(): void {
     const replicas = this.owners.length;
     this.#needed = this.#quorumSize();
-    this.#quorum.reset(replicas, this.#needed, this.#purpose !== 'all' && this.#needed >= majority(replicas));
+    this.#quorum.reset(replicas, this.#needed, !this.#asksAll() && this.#needed >= majority(replicas));
     resetArray(this.#state, replicas, IDLE);
     this.#hedgeAtMs = Number.POSITIVE_INFINITY;
     this.#hasBegun = false;
@@ -108,15 +110,27 @@ export class ReadRequest extends Request {
         );
       case 'enough':
         return replicas - majority(replicas) + 1;
+      case 'intact':
       case 'all':
         // With no other replica the read must fail, because nothing can confirm that the record is absent.
         return Math.max(1, this.owners.filter(({ isSelf }) => !isSelf).length);
     }
   }
 
+  #asksAll(): boolean {
+    return this.#purpose === 'all' || this.#purpose === 'intact';
+  }
+
+  /** The flags of REPLICA_READ that lift the need for a vote. */
+  #voteFlags(): number {
+    if (!this.#asksAll()) return 0;
+    const isChecked = this.#purpose === 'intact' && this.context.placement.featureLevel >= WITNESS_LEVEL;
+    return FLAG_WITHOUT_VOTE | (isChecked ? FLAG_IF_INTACT : 0);
+  }
+
   protected override lookUpReplicas(): void {
     super.lookUpReplicas();
-    if (this.#purpose === 'all') this.owners = holders(this.context.placement, this.slot);
+    if (this.#asksAll()) this.owners = holders(this.context.placement, this.slot);
   }
 
   protected override get hasNoEffectYet(): boolean {
@@ -378,7 +392,7 @@ export class ReadRequest extends Request {
       haveTime,
       haveNode,
       versionOnly,
-      this.#purpose === 'all' ? FLAG_WITHOUT_VOTE : 0,
+      this.#voteFlags(),
     );
   }
 
@@ -459,7 +473,7 @@ export class ReadRequest extends Request {
     const isMissing = this.#quorum.newestTime === 0;
     assert(isMissing || this.#hasNewestRecord(), 'a read returns the newest reported version');
     // Repair the replicas that are known to be behind, without waiting for them.
-    for (let i = 0; i < this.#state.length && this.#purpose !== 'all'; i++) {
+    for (let i = 0; i < this.#state.length && !this.#asksAll(); i++) {
       const isBehind = this.#state[i] === RESPONDED && this.#quorum.needsRepair(i);
       if (isBehind && this.owners[i]!.isLive) this.#writeBack(i, NO_REPLY);
     }

@@ -21,7 +21,7 @@ import { coversSummary, isTombstone } from '../../version/record.js';
 import { requireEpoch } from '../../wire/epoch.js';
 import type { Coordinator } from '../coordinator.js';
 import type { LocalParts } from '../replica/local-parts.js';
-import { EXAMINED_BYTES_MAX, votelessSlots } from '../replica/scan-range.js';
+import { EXAMINED_BYTES_MAX } from '../replica/scan-range.js';
 import { LISTED_BYTES_MAX, type PackedRun, type RunRequest } from './rpc.js';
 import { RunWriter } from './run.js';
 
@@ -76,7 +76,7 @@ export class RunReader {
   }
 
   nonVotingSlots(): Slot[] {
-    return votelessSlots(this.#parts) as Slot[];
+    return this.#parts.votes.nonVotingSlots();
   }
 
   /** The run reflects a queued change, so its reply must wait for the log. */

@@ -49,7 +49,9 @@ import { CopyPace } from './copy-pace.js';
 import { CopyRate } from './copy-rate.js';
 
 export interface SlotIntakeOptions
-  extends Parts<'clock' | 'engine' | 'hasher' | 'committer' | 'gcWatermarks' | 'promises' | 'trees'> {
+  extends Parts<
+    'clock' | 'engine' | 'hasher' | 'committer' | 'gcWatermarks' | 'promises' | 'trees' | 'votes'
+  > {
   readonly accepted: Pick<AcceptedBound, 'time'>;
   readonly replica: Pick<Replica, 'legacyTable'>;
   readonly coordinator: Pick<Coordinator, 'rewrite'>;
@@ -57,8 +59,6 @@ export interface SlotIntakeOptions
   readonly state: ClusterState;
   /** The incoming slots, on which this node does not vote yet. Maintained by this class. */
   readonly incoming: NonVotingSlots;
-  /** The slots that this node is recovering after data loss. */
-  readonly unsynced: NonVotingSlots;
   readonly peers: () => Iterable<RemotePeer>;
   /**
    * Copies a peer's records of these slots. With `deadUpTo`, also removes local records up to that time that the peer
@@ -393,11 +393,11 @@ export class SlotIntake {
     return reported >= majority(replicas) || this.#haveOldRequestsExpired();
   }
 
-  /** For a slot that this node keeps. Its own copy counts as a report, unless it is recovering the slot. */
+  /** For a slot that this node keeps. Its own copy counts as a report, if it votes. */
   #hasEnoughReports(slot: Slot, former: readonly ReplicaPeer[]): boolean {
     const quorum = this.#quorums.get(slot) ?? new RecoveryQuorum();
     const self = former.find(({ isSelf }) => isSelf)!;
-    if (!this.#options.unsynced.has(slot)) quorum.addReport(self.name, 'sure');
+    if (this.#options.votes.onSlot(slot) === 'granted') quorum.addReport(self.name, 'sure');
     const others = this.#sourceNames(former);
     const situation = { replicas: former.length, others, loss: 'everything', hasPendingPeer: true } as const;
     return quorum.decide(situation) === 'sure';

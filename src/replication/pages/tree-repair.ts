@@ -2,12 +2,12 @@
  * Repairs the trees of held records (`src/docs/repair.md`). A damaged or missing page is fetched by name. If no peer
  * supplies it, the record counts as corrupt until one does, or until `recovery/corrupt-recovery.ts` has replaced it.
  */
-import { copyBytes, equalBytes, latin1 } from '../../base/bytes.js';
-import { databaseField, userKey } from '../../base/databases.js';
+import { copyBytes, equalBytes } from '../../base/bytes.js';
 import type { PageRef } from '../../collections/tree/page-source.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import type { TaskName } from '../../scheduling/scheduler.js';
+import { keyFields } from '../key-fields.js';
 import { holders, type Placement } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { inLanes } from './batches.js';
@@ -162,12 +162,4 @@ export class TreeRepair {
     const held = replica.isServing ? replica.pageGate.heldRoot(key) : undefined;
     return held !== undefined && equalBytes(held, root);
   }
-}
-
-/** The whole key, in a form that `kvcli` accepts. */
-function keyFields(stored: Uint8Array): Record<string, string | number> {
-  const key = userKey(stored);
-  const text = latin1(key);
-  const name = /^[ -~]+$/.test(text) ? { key: text } : { hexKey: Buffer.from(key).toString('hex') };
-  return { ...name, ...databaseField(stored) };
 }

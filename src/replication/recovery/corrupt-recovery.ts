@@ -10,11 +10,12 @@
  * 3. It then reads from enough voting peers to intersect every majority, and restores the result. One of them has any
  *    committed version. If they have no record, it was never committed or was a collected tombstone, and the corrupt
  *    record is removed.
- * 4. If too few peers vote, because one is recovering or catching up and is itself waiting for this record, it reads
- *    from all peers and previous owners, voting or not. A version that none of them holds is gone
- *    (`recovery-quorum.ts`, rule 2). It does the same if the result of step 3 is below an outstanding promise, because
- *    resolving that promise may need this replica's vote. Non-voting peers cannot show that a version was never
- *    committed, so an intact record that lacks a page does not give way to their older one.
+ * 4. If too few peers vote, because one is catching up and is itself waiting for this record, it reads from all peers
+ *    and previous owners, voting or not, provided that none has lost data. It also reads from all if the result of step 3
+ *    is below an outstanding promise, because resolving that promise may need this replica's vote. Non-voting peers cannot
+ *    show that a version was never committed, so an intact record that lacks a page does not give way to their older one.
+ * 5. If a peer has lost data too, this may be the last copy of an acknowledged write. The peers' newest record then replaces
+ *    it only if it provably is the same record or a later one. Otherwise the key fails until it is written again.
  */
 import { copyBytes } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
@@ -22,7 +23,9 @@ import { FROM_NODE } from '../../base/origin.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import { KeyRef } from '../../ring/key-ref.js';
+import type { ReadPurpose } from '../coordinator/read-request.js';
 import type { Coordinator } from '../coordinator.js';
+import { keyFields } from '../key-fields.js';
 import type { Responder } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 
@@ -39,17 +42,21 @@ const WAIT_MS = REQUEST_TIMEOUT_MS_MAX + 1000;
 const PENDING_MAX = 4096;
 /** A key that has not been found again for this long after its wait has most likely moved to other replicas. */
 const EXPIRE_MS = 60_000;
+const UNPROVED =
+  'a corrupt record may be the last copy of a write, because another replica has lost data: write or delete the key, or run kvcli repair --key KEY --accept-loss';
 
 interface PendingRepair {
   /** When the record may be fetched from the peers. */
   dueMs: number;
   /** When to retry the no-op atomic operation. */
   retryAtMs: number;
+  /** The log has named the key as one that needs the operator. */
+  isReported?: boolean;
 }
 
 interface Fetched {
   readonly key: KeyRef;
-  readonly from: 'enough' | 'all';
+  readonly from: Exclude<ReadPurpose, 'read'>;
   /** Step 3 has failed, so the result may be older than a committed version. */
   readonly lacksVotes?: true;
 }
@@ -132,10 +139,23 @@ export class CorruptRecovery implements Responder {
     const { maintenance } = this.#replica!;
     const record = length === 0 ? undefined : copyBytes(bytes.subarray(start, start + length));
     if (fetched.lacksVotes && maintenance.holdsNewerRoot(fetched.key, record)) return this.#retryLater(id);
-    const outcome = maintenance.restore(fetched.key, record, fetched.from === 'all');
+    if (fetched.lacksVotes && fetched.from === 'all' && !this.losesNothing(fetched.key, record))
+      return this.#onUnproved(id, fetched.key);
+    const outcome = maintenance.restore(fetched.key, record, fetched.from !== 'enough');
     if (outcome === 'done') this.#pending.delete(id);
     else if (outcome === 'blocked') this.#fetch(id, { ...fetched, from: 'all' });
     else this.#retryLater(id);
+  }
+
+  /** Whether `record` is at least as new as the corrupt one (step 5). */
+  losesNothing(key: KeyRef, record: Uint8Array | undefined): boolean {
+    return this.#replica!.maintenance.isSupersededBy(key, record);
+  }
+
+  #onUnproved(id: string, key: KeyRef): void {
+    if (this.#pending.get(id)?.isReported !== true) this.#log.error(UNPROVED, keyFields(key.key()));
+    this.#retryLater(id);
+    this.#pending.get(id)!.isReported = true;
   }
 
   onWritten(): void {
@@ -146,12 +166,17 @@ export class CorruptRecovery implements Responder {
     const id = this.#byToken.get(token);
     const fetched = this.#take(token);
     if (id === undefined || fetched === undefined) return;
-    if (fetched.from === 'enough') this.#fetch(id, { ...fetched, from: 'all', lacksVotes: true });
+    if (fetched.from === 'enough') this.#fetch(id, { ...fetched, from: 'intact', lacksVotes: true });
+    else if (fetched.from === 'intact') this.#fetch(id, { ...fetched, from: 'all' });
     else this.#retryLater(id);
   }
 
   #retryLater(id: string): void {
-    this.#pending.set(id, { dueMs: this.#clock.monotonicMs() + RETRY_MS, retryAtMs: 0 });
+    this.#pending.set(id, {
+      ...this.#pending.get(id),
+      dueMs: this.#clock.monotonicMs() + RETRY_MS,
+      retryAtMs: 0,
+    });
   }
 
   #fetch(id: string, fetched: Fetched): void {

@@ -3,12 +3,12 @@
  * `src/docs/repair.md`.
  *
  * A data directory restored from a backup or snapshot looks like that of a killed node, although later acknowledged
- * writes are missing. So the node counts steps in its log and reports each to its peers
- * (`background/rollback-detection.ts`). If a peer remembers a step that is not in this history, the data was rolled
+ * writes are missing. So the node counts steps in its log and reports each to its witnesses
+ * (`background/rollback-detection.ts`). If one remembers a step that is not in this history, the data was rolled
  * back.
  *
- * Power loss and log corruption are detected separately and start their own recovery. The history skips the steps that
- * they may have lost, so that they are not mistaken for a rollback.
+ * A power loss is detected separately and starts its own recovery. The history skips the steps that it may have lost, so
+ * that it is not mistaken for a rollback.
  */
 
 import { arrayField, decodeBody, encodeBody, integerField } from '../../wire/body.js';
@@ -24,9 +24,25 @@ export interface LogPosition {
 
 export const logPosition: s.Schema<LogPosition> = s.map({ run: s.string, step: s.integer(1) });
 
+/** A position as a witness stores it. */
+export interface WitnessedPosition extends LogPosition {
+  readonly identity: string;
+}
+
+export const witnessedPosition: s.Schema<WitnessedPosition> = s.map({
+  identity: s.string,
+  run: s.string,
+  step: s.integer(1),
+});
+
+export const ROLLBACK_MESSAGE =
+  'rollback detected: the data directory is an old copy and lacks acknowledged writes';
+
 /** A member reports its log position. */
 export const REMEMBER = peerRpc('REMEMBER', 0x6b, { request: logPosition, reply: s.empty });
 
+/** The steps that may not have been fsynced under `everysec`. */
+export const UNSYNCED_STEPS = 3;
 /** More steps than any run can reach. */
 export const ANY_STEPS = 1_000_000_000;
 /** The steps of older runs are assumed to be present. */
@@ -43,7 +59,7 @@ export class LogHistory {
   /**
    * @param stored the history stored by earlier runs.
    * @param run the id of this run.
-   * @param explained how many steps after the stored ones may be missing because of a known loss.
+   * @param explained how many further steps of the last run may be missing because of a known loss. A later run is never explained.
    */
   constructor(stored: Uint8Array | undefined, run: string, explained: number) {
     this.run = run;
@@ -56,7 +72,9 @@ export class LogHistory {
       this.#runs.set(known.run, known.step);
       this.#step = known.step;
     }
-    if (explained > 0) this.#resetTo(this.#step + explained);
+    const last = [...this.#runs.keys()].at(-1);
+    this.#step += explained;
+    if (last !== undefined) this.#runs.set(last, this.#step);
     this.advance();
   }
 
@@ -80,14 +98,10 @@ export class LogHistory {
 
   /** Treats all steps up to this position as present, because their recovery has begun. */
   skipTo({ step }: LogPosition): void {
-    this.#resetTo(Math.max(step, this.#step));
-    this.advance();
-  }
-
-  #resetTo(step: number): void {
-    this.#since = step;
-    this.#step = step;
+    this.#step = Math.max(step, this.#step);
+    this.#since = this.#step;
     this.#runs.clear();
+    this.advance();
   }
 
   encode(): Uint8Array {

@@ -2,14 +2,17 @@
  * The state of replica recovery: the slots that lost data, the peers' reports on them, and which slots may vote again.
  * `replica-recovery.ts` does the RPCs. The remaining slots are stored, so that recovery resumes after a restart.
  *
+ * The stored state is also the replica's *grant*: it votes only on the slots that this state leaves out, and on none without it. The
+ * first one is stored before the node's first configuration.
+ *
  * A slot votes again only after the disk records it as recovered. Operators and peers act on that vote, for example by
  * removing a node; a replica that lost the record in a crash would wait forever to copy the slot from that node again.
  */
 
-import { assert } from '../../base/errors.js';
+import { assert, definite } from '../../base/errors.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
-import { LOST_CONFIGS_LEVEL } from '../../membership/config/feature-level.js';
+import { LOST_CONFIGS_LEVEL, WITNESS_LEVEL } from '../../membership/config/feature-level.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { epochMismatch } from '../../wire/epoch.js';
@@ -18,7 +21,13 @@ import type { Coordinator } from '../coordinator.js';
 import { isReplicaOf, type ReplicaPeer } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { NonVotingSlots } from '../replica/non-voting-slots.js';
-import { type Loss, type RecoveryDecision, RecoveryQuorum, type RecoveryReport } from './recovery-quorum.js';
+import {
+  type Loss,
+  type RecoveryDecision,
+  RecoveryQuorum,
+  type RecoveryReport,
+  type RecoverySituation,
+} from './recovery-quorum.js';
 import type { BARRIER } from './recovery-reports.js';
 
 /** The flags in the first byte of the stored state. Two bitmaps follow: the non-voting slots and the weak slots. */
@@ -31,11 +40,9 @@ type Recovered = ReadonlyMap<Slot, Exclude<RecoveryDecision, 'wait'>>;
 type OwnReport = Omit<ReplyOf<typeof BARRIER>, 'promising'> & { readonly promising: readonly Slot[] };
 
 export interface RecoveringSlotsOptions
-  extends Parts<'committer' | 'gcWatermarks' | 'promises' | 'unsynced'> {
+  extends Parts<'committer' | 'gcWatermarks' | 'promises' | 'unsynced' | 'votes'> {
   readonly state: ClusterState;
   readonly coordinator: Coordinator;
-  /** Slots that are moving to this node. It cannot report on them yet. */
-  readonly incoming: NonVotingSlots;
 }
 
 /** A replica list without this node. */
@@ -56,6 +63,10 @@ export class RecoveringSlots {
   readonly #others = new WeakMap<readonly ReplicaPeer[], Others>();
   /** The recovery that is being written to disk. A new loss cancels it. */
   #storing: Recovered | undefined;
+  /** The last write of the state has failed. */
+  #isUnstored = false;
+  /** Slots recovered although several replicas had lost data. The caller resets it. */
+  doubtful = 0;
   /** The worst loss among the recovering slots. */
   loss: Loss = 'everything';
   /** The loss may include configurations under which this node has voted. Stored with the slots. */
@@ -72,17 +83,23 @@ export class RecoveringSlots {
     return this.#options.unsynced.count + this.#weak.count;
   }
 
-  /**
-   * Restores the stored state. Without one, a member marked `mustSync` replaces a lost disk and must recover
-   * everything.
-   */
+  /** Restores the stored state. Without one, the node must recover everything. */
   load(stored: Uint8Array | undefined, name: string): 'new here' | 'known' {
     this.#storing = undefined;
-    if (stored !== undefined && this.#restore(stored)) return 'known';
     const { state } = this.#options;
-    if (memberNamed(state.config!, name)?.mustSync !== true) return 'known';
-    this.markLost('everything');
-    return 'new here';
+    // The stored state includes them.
+    this.takeExpected(state.epoch);
+    if (stored !== undefined && this.#restore(stored)) return 'known';
+    const isReplacement = stored === undefined && memberNamed(state.config!, name)?.mustSync === true;
+    // Earlier releases stored a state only after a loss.
+    if (stored === undefined && !isReplacement && state.guardedLevel < WITNESS_LEVEL) void this.#store();
+    else this.markLost('everything');
+    return isReplacement ? 'new here' : 'known';
+  }
+
+  /** Repeats a failed write. Call it before anything else is queued on the reopened storage. */
+  storeAgain(): void {
+    if (this.#isUnstored) void this.#store();
   }
 
   /** Stores slots as lost before the configuration that assigns them, so that a crash cannot keep only that. */
@@ -203,7 +220,13 @@ export class RecoveringSlots {
     this.#storing = undefined;
     if (error !== undefined) throw error;
     markRecovered(recovered, unsynced, this.#weak);
-    for (const [slot, decision] of recovered) if (decision === 'sure') this.#quorums.delete(slot);
+    for (const [slot, decision] of recovered) {
+      if (decision !== 'sure') continue;
+      const { placement } = coordinator;
+      const situation = this.#situation(placement.previousOwners(slot) ?? placement.owners(slot));
+      if (situation !== undefined && this.#quorums.get(slot)?.mayHaveLostWrites(situation)) this.doubtful++;
+      this.#quorums.delete(slot);
+    }
   }
 
   #recovered(): Recovered {
@@ -242,16 +265,18 @@ export class RecoveringSlots {
   }
 
   #decideAmong(owners: readonly ReplicaPeer[], quorum: RecoveryQuorum): RecoveryDecision {
-    const others = this.#othersAmong(owners);
-    // This node is not in that replica set, so none of its commits relied on this node.
-    if (others.peers.length === owners.length) return 'sure';
-    const hasPendingPeer = others.peers.some((peer) => peer.isLive && !quorum.hasReportFrom(peer.name));
-    return quorum.decide({
-      replicas: owners.length,
-      others: others.names,
-      loss: this.loss,
-      hasPendingPeer,
-    });
+    const situation = this.#situation(owners);
+    if (situation === undefined) return 'sure';
+    const { peers } = this.#othersAmong(owners);
+    const hasPendingPeer = peers.some((peer) => peer.isLive && !quorum.hasReportFrom(peer.name));
+    return quorum.decide({ ...situation, hasPendingPeer });
+  }
+
+  /** Undefined if this node is not in that replica set, so that none of its commits relied on this node. */
+  #situation(owners: readonly ReplicaPeer[]): RecoverySituation | undefined {
+    const { names } = this.#othersAmong(owners);
+    if (names.length === owners.length) return undefined;
+    return { replicas: owners.length, others: names, loss: this.loss, hasPendingPeer: false };
   }
 
   /** Cached, because many slots share one owner list. */
@@ -269,17 +294,21 @@ export class RecoveringSlots {
    * This node's reply to BARRIER: the slots that it has not lost, those of them that may lack the log tail, their GC
    * watermarks, and the slots with outstanding promises.
    * @throws KvError `EPOCH_MISMATCH` if a slot has moved away and may have been purged; the requester's configuration
-   *   is stale.
+   *   is stale. `SYNCING` or `STORAGE_FAILED` while this node cannot know what it has lost.
    */
   ownReport(requested: readonly Slot[]): OwnReport {
-    const { unsynced, incoming, gcWatermarks, promises, coordinator, state } = this.#options;
+    const { votes, gcWatermarks, promises, coordinator, state } = this.#options;
     if (!requested.every((slot) => isReplicaOf(coordinator.placement, slot)))
       throw epochMismatch(state.epoch);
     const [open, openBefore] = [promises.slotsWithOutstanding(), promises.slotsWithOutstanding(true)];
-    const slots = requested.filter(
-      (slot) => !incoming.has(slot) && (this.loss === 'end' || !unsynced.has(slot)),
-    );
-    const weak = slots.filter((slot) => unsynced.has(slot) || this.#weak.has(slot));
+    const slots = requested.filter((slot) => {
+      const vote = votes.onSlot(slot);
+      if (vote === 'failed')
+        throw definite('STORAGE_FAILED', `the storage of ${state.identity.name} has failed`);
+      if (vote === 'unconfirmed') throw definite('SYNCING', `${state.identity.name} has just started`);
+      return vote === 'granted' || (vote === 'lost' && this.loss === 'end');
+    });
+    const weak = slots.filter((slot) => votes.onSlot(slot) === 'lost' || this.#weak.has(slot));
     const collected = slots.map((slot) => gcWatermarks.collected(slot));
     const watermarks = slots.map((slot) => gcWatermarks.watermark(slot));
     const promising = requested.filter((slot) => open.has(slot));
@@ -306,7 +335,13 @@ export class RecoveringSlots {
     const hasLevel = this.#options.coordinator.placement.featureLevel >= LOST_CONFIGS_LEVEL;
     const first = (isTail ? LOST_TAIL : 0) | (hasLevel && this.mayLackConfigs ? MAY_LACK_CONFIGS : 0);
     const value = Uint8Array.of(first, ...unsynced.encode(), ...weak.encode());
-    return new Promise((resolve) => this.#options.committer.putDurable(UNSYNCED_KEY, value, resolve));
+    this.#isUnstored = this.#options.committer.isFailed;
+    return new Promise((resolve) =>
+      this.#options.committer.putDurable(UNSYNCED_KEY, value, (error) => {
+        if (error !== undefined) this.#isUnstored = true;
+        resolve(error);
+      }),
+    );
   }
 
   #restore(stored: Uint8Array): boolean {

@@ -18,15 +18,22 @@
  *    promised that too. With reports from all peers it copies the proposal if one exists, and the proposer has ended. Some peers may
  *    never report, so a peer with an outstanding promise is asked again: once the promise is resolved, its report counts normally.
  *
- * Rule 3 never applies to a replica that lost its disk, because an old version may survive only on a peer that is down. Nor does it
+ * Rule 3 never applies to a replica that lost its disk, or whose files are damaged or rolled back, because
+ * an old version may survive only on a peer that is down. Nor does it
  * apply if no other replica lost anything.
  */
 import { assert } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
 
 export type RecoveryReport = 'sure' | 'weak' | 'lost';
-/** The replica lost all its data, or at most the end of its log. */
+/** The replica may have lost writes of any age, or at most the unsynced end of its log. */
 export type Loss = 'everything' | 'end';
+
+export interface LostSlots {
+  readonly loss: Loss;
+  readonly slots: readonly number[];
+}
+
 /** `weak`: the replica may vote, but keeps requesting the missing reports. */
 export type RecoveryDecision = 'wait' | 'weak' | 'sure';
 
@@ -69,16 +76,26 @@ export class RecoveryQuorum {
 
   decide({ replicas, others, loss, hasPendingPeer }: RecoverySituation): RecoveryDecision {
     assert(others.length <= replicas, 'a recovery counts only replicas of the slot');
-    const count = { sure: 0, weak: 0, lost: 0 };
-    for (const name of others) {
-      const report = this.#reports.get(name);
-      if (report !== undefined) count[report]++;
-    }
-    const { sure, weak, lost } = count;
+    const { sure, weak, lost } = this.#count(others);
     if (sure + weak + lost >= others.length) return 'sure';
     if (sure >= replicas - majority(replicas) + 1 && this.#promising.size === 0) return 'sure';
     if (loss === 'everything' || hasPendingPeer || weak === 0) return 'wait';
     // These peers lack at most the end of their logs.
     return sure + weak >= majority(replicas) - 1 ? 'weak' : 'wait';
+  }
+
+  /** Whether a majority of the replicas may lack a write, one of them after losing more than the end of its log. */
+  mayHaveLostWrites({ replicas, others, loss }: RecoverySituation): boolean {
+    const { sure, lost } = this.#count(others);
+    return sure < replicas - majority(replicas) + 1 && (loss === 'everything' || lost > 0);
+  }
+
+  #count(others: readonly string[]): Record<RecoveryReport, number> {
+    const count = { sure: 0, weak: 0, lost: 0 };
+    for (const name of others) {
+      const report = this.#reports.get(name);
+      if (report !== undefined) count[report]++;
+    }
+    return count;
   }
 }

@@ -14,12 +14,12 @@
 import { isFarther, nearestFirst } from '../../base/distance.js';
 import { messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import type { ClusterConfig } from '../../membership/config/cluster-config.js';
+import { BLOCKED_BY_CORRUPTION, type NodeStatus } from '../../base/node-status.js';
+import { type ClusterConfig, memberNamed } from '../../membership/config/cluster-config.js';
 import { isDead } from '../../membership/config/config-changes.js';
 import { SlotOwners } from '../../membership/config/slot-owners.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import type { Space } from '../../storage/space.js';
@@ -29,8 +29,9 @@ import { isReplicaOf, type RemotePeer } from '../peer.js';
 import { promisesToTransfer } from '../replica/acceptor/promise-transfer.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { Replica } from '../replica/replica.js';
+import { ROLLBACK_MESSAGE } from './log-history.js';
 import { RecoveringSlots, type RecoveringSlotsOptions } from './recovering-slots.js';
-import type { Loss } from './recovery-quorum.js';
+import type { Loss, LostSlots } from './recovery-quorum.js';
 import { BARRIER, type PullSlots, requestReports } from './recovery-reports.js';
 
 /** Slots copied from one peer before moving on to the next. */
@@ -38,7 +39,7 @@ const SLOTS_PER_ROUND = 256;
 
 const LOSSES: Readonly<Record<Loss, string>> = {
   everything: 'its data',
-  end: 'the end of its log (after a power loss, a detached volume or disk damage)',
+  end: 'the end of its log (after a power loss or a detached volume)',
 };
 
 export interface ReplicaRecoveryOptions
@@ -50,8 +51,10 @@ export interface ReplicaRecoveryOptions
   readonly space: Pick<Space, 'shortage'>;
   readonly peers: () => Iterable<RemotePeer & { readonly handshakeEpoch: number }>;
   readonly pull: PullSlots;
-  /** The slots in which the previous run may have lost writes (`node/startup/last-run.ts`). */
-  readonly slotsLost: () => readonly number[];
+  /** The writes that an earlier run may have lost (`node/startup/loss-marker.ts`). */
+  readonly storedLoss: () => LostSlots | undefined;
+  /** This run has created the node's identity. */
+  readonly isNew: boolean;
 }
 
 export class ReplicaRecovery {
@@ -82,7 +85,7 @@ export class ReplicaRecovery {
   /** Loads the recovery state. Must run before the node votes on anything. */
   onClusterChange(): void {
     const { clusterId, epoch } = this.#options.state.config!;
-    const { engine, name, slotsLost } = this.#options;
+    const { engine, name, storedLoss } = this.#options;
     // The cluster id changes when a bootstrap node that lost its data rejoins its original cluster.
     if (this.#loadedFor === clusterId) {
       const forgotten = this.#slots.takeExpected(epoch);
@@ -90,13 +93,12 @@ export class ReplicaRecovery {
       return;
     }
     this.#loadedFor = clusterId;
-    const lost = slotsLost();
-    const hasLostTail = lost.length > 0;
-    this.#slots.mayLackConfigs = hasLostTail;
+    const lost = storedLoss();
+    this.#slots.mayLackConfigs = lost !== undefined;
     const isReplacement = this.#slots.load(engine.getSync(UNSYNCED_KEY), name) === 'new here';
-    if (hasLostTail && !isReplacement) this.#slots.markLost('end', lost);
+    if (lost !== undefined && !isReplacement) this.#slots.markLost(lost.loss, lost.slots);
     // Only a replacement node is fenced by a new epoch. Otherwise, wait for earlier requests to time out.
-    this.#begin(isReplacement && !hasLostTail ? 0 : REQUEST_TIMEOUT_MS_MAX);
+    this.#begin(isReplacement && lost === undefined ? 0 : REQUEST_TIMEOUT_MS_MAX);
   }
 
   /**
@@ -104,17 +106,42 @@ export class ReplicaRecovery {
    * gains from a move that has ended. After a loss, it may also have voted in a move that is still running.
    */
   onAdopting(config: ClusterConfig): void {
-    const { coordinator, hasher, name } = this.#options;
+    const { coordinator, hasher, name, state, log } = this.#options;
     const { placement } = coordinator;
     const self = config.members.findIndex((member) => member.name === name);
-    if (placement.epoch === 0 || self < 0) return;
-    this.#confirmConfig();
+    if (self < 0) return;
     const next = new SlotOwners(config, hasher);
+    const hasOwned = (slot: Slot): boolean => (next.previous(slot) ?? next.owners(slot)).includes(self);
+    if (state.config === undefined) return this.#storeFirstGrant(config, hasOwned);
+    if (placement.epoch === 0) return;
+    this.#confirmConfig();
+    const isRolledBack = this.isUnknownToSoleMember(config);
+    if (isRolledBack) {
+      log.error(ROLLBACK_MESSAGE, { epoch: state.epoch, clusterEpoch: config.epoch });
+      this.#slots.mayLackConfigs = true;
+    }
     const mayHaveVoted = (slot: Slot): boolean =>
-      (next.previous(slot) ?? next.owners(slot)).includes(self) ||
-      (this.#slots.mayLackConfigs && next.owners(slot).includes(self));
-    const forgotten = ALL_SLOTS.filter((slot) => mayHaveVoted(slot) && !isReplicaOf(placement, slot));
+      hasOwned(slot) || (this.#slots.mayLackConfigs && next.owners(slot).includes(self));
+    const forgotten = ALL_SLOTS.filter(
+      (slot) => mayHaveVoted(slot) && (isRolledBack || !isReplicaOf(placement, slot)),
+    );
     if (forgotten.length > 0) this.#slots.expectLost(config.epoch, forgotten);
+  }
+
+  /** A sole member accepts each next configuration itself. If it has no record of that, its data directory is an old copy. */
+  isUnknownToSoleMember({ epoch }: ClusterConfig): boolean {
+    const { config, vote } = this.#options.state;
+    return config?.members.length === 1 && vote?.accepted?.config.epoch !== epoch;
+  }
+
+  /**
+   * A founder votes from the start, and a joining node owns nothing yet. An identity from an earlier run that already owns slots
+   * in a later configuration has lost the configurations before it. A replacement gets no grant.
+   */
+  #storeFirstGrant(config: ClusterConfig, hasOwned: (slot: Slot) => boolean): void {
+    const { engine, name, isNew } = this.#options;
+    if (memberNamed(config, name)!.mustSync === true || engine.getSync(UNSYNCED_KEY) !== undefined) return;
+    this.#slots.expectLost(config.epoch, isNew || config.epoch === 1 ? [] : ALL_SLOTS.filter(hasOwned));
   }
 
   /** No configuration is missing once this node has reached the epoch with which each peer has greeted it. */
@@ -128,12 +155,10 @@ export class ReplicaRecovery {
     );
   }
 
-  /**
-   * Storage was reopened at run time and dropped a corrupt part of the log. @param slots those affected; undefined for
-   * all.
-   */
-  onLogCorrupt(slots: Iterable<number> | undefined): void {
-    this.#onLoss('end', slots);
+  /** Storage was reopened at run time. @param lost the writes that it may have dropped. */
+  onReopened(lost: LostSlots | undefined): void {
+    if (lost === undefined) this.#slots.storeAgain();
+    else this.#onLoss(lost.loss, lost.slots);
   }
 
   /** A peer remembers a later log position than this node has: the data directory was restored from an old copy. */
@@ -158,7 +183,7 @@ export class ReplicaRecovery {
   onTick(nowMs: number): void {
     this.#confirmConfig();
     if (this.#slots.left === 0 || this.#isBusy || this.#isStopped || nowMs < this.#notBeforeMs) return;
-    if (this.#backoff.mustWait) return;
+    if (this.#backoff.mustWait || !this.#options.votes.isConfirmed) return;
     this.#isBusy = true;
     this.#round = this.#recoveryRound()
       .catch((error) => this.#onError(error))
@@ -174,7 +199,15 @@ export class ReplicaRecovery {
 
   /** Progress for the node status; undefined if no slot is non-voting. */
   status(): NodeStatus['sync'] {
-    const left = this.#options.unsynced.count;
+    const { votes, state } = this.#options;
+    if (state.config !== undefined && !votes.isConfirmed)
+      return {
+        slotsLeft: SLOT_COUNT,
+        slots: SLOT_COUNT,
+        etaMs: null,
+        problem: 'waiting to hear from the other nodes',
+      };
+    const left = votes.unsynced.count;
     if (left === 0) return undefined;
     const done = this.#total - left;
     const elapsedMs = this.#options.clock.monotonicMs() - this.#startedMs;
@@ -183,15 +216,22 @@ export class ReplicaRecovery {
   }
 
   #begin(waitMs: number): void {
-    const { log, clock } = this.#options;
+    const { clock, votes } = this.#options;
+    this.#startedMs = clock.monotonicMs();
+    this.#notBeforeMs = this.#startedMs + waitMs;
+    if (votes.isConfirmed) this.onConfirmed();
+  }
+
+  /** Until now, a slot that seemed to have no other replica might have had one in a lost configuration. */
+  onConfirmed(): void {
+    const { log, coordinator } = this.#options;
     const { loss } = this.#slots;
+    if (coordinator.placement.epoch === 0) return;
     const alone = this.#slots.dropUnreplicated();
     if (alone > 0) {
       const what = loss === 'end' ? 'recent writes' : 'the data';
       log.error(`${what} of slots without another replica may be permanently lost`, { slots: alone });
     }
-    this.#startedMs = clock.monotonicMs();
-    this.#notBeforeMs = this.#startedMs + waitMs;
     this.#total = this.#options.unsynced.count;
     if (this.#total === 0) return;
     const message = `this node may have lost ${LOSSES[loss]}: excluded from quorums until it has recovered`;
@@ -259,20 +299,24 @@ export class ReplicaRecovery {
     await this.#commitRecovered();
     const missing = slots.length - completed.length;
     if (missing > 0) {
-      const cause = 'a record could not be transferred, or is corrupt and must be repaired first';
+      const cause = `a record could not be transferred, or ${BLOCKED_BY_CORRUPTION}`;
       this.#onProblem(`${missing} slots are not fully copied from ${link.name} yet: ${cause}`);
     }
     return newReports;
   }
 
   async #commitRecovered(): Promise<void> {
-    const { unsynced } = this.#options;
+    const { unsynced, log } = this.#options;
     const before = unsynced.count;
     await this.#slots.commitRecovered();
     if (unsynced.count >= before) return;
     this.#lastProblem = '';
-    if (unsynced.count === 0)
-      this.#options.log.info('recovery complete: this node votes again', { slots: this.#total });
+    if (unsynced.count > 0) return;
+    const { doubtful } = this.#slots;
+    this.#slots.doubtful = 0;
+    const message = 'writes may be permanently lost in slots of which several replicas lost data together';
+    if (doubtful > 0) log.error(message, { slots: doubtful });
+    log.info('recovery complete: this node votes again', { slots: this.#total });
   }
 
   #onError(error: unknown): void {

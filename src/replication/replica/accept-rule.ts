@@ -7,6 +7,7 @@
  * write could take effect twice.
  */
 import type { SpanStatus } from './acceptor/promise-span.js';
+import type { Vote } from './votes.js';
 
 /** The rule reads only the facts that it needs, so they can be computed lazily. */
 export interface AcceptFacts {
@@ -16,8 +17,7 @@ export interface AcceptFacts {
   readonly isRepair: boolean;
   /** A repair by anti-entropy. No quorum counts the reply. */
   readonly isExchange: boolean;
-  /** The replica has not lost data of this key, and is not still acquiring it. */
-  readonly canVote: boolean;
+  readonly vote: Vote;
   /** The replica is still copying the slot from its previous owners. */
   readonly isSlotIncoming: boolean;
   /** The stored record is corrupt, and may have been as new as this one. */
@@ -64,17 +64,21 @@ export type AcceptVerdict =
 export function decideAccept(facts: AcceptFacts): AcceptVerdict {
   if (facts.mayBeBelowCorrupt) return 'corrupt';
   const { order, isRepair } = facts;
-  if (order === 0) return isRepair || facts.canVote ? 'accepted' : 'unsure';
+  if (order === 0) return isRepair || facts.vote === 'granted' ? 'accepted' : 'unsure';
   if (order < 0) return isRepair ? 'stale' : decideSuperseded(facts);
   if (facts.isBelowWatermark) {
     if (!isRepair) return 'too-old';
     if (facts.mayResurrect) return 'collected';
   }
   // A recovering replica copies records below its promises. It votes again only once it knows their outcome (`recovery-quorum.ts`).
-  if (!facts.isBlocked || (facts.isExchange && !facts.canVote)) return 'store';
+  if (!facts.isBlocked || (facts.isExchange && isCopying(facts.vote))) return 'store';
   if (isRepair) return 'blocked';
   const mayBeBase = facts.isSlotIncoming || facts.hasInheritedPromise || facts.wasUsedAsBase;
   return mayBeBase ? 'blocked-unsure' : 'blocked';
+}
+
+function isCopying(vote: Vote): boolean {
+  return vote === 'lost' || vote === 'incoming' || vote === 'inherited';
 }
 
 /** The replica holds something newer than the version that its coordinator sends. */
@@ -83,7 +87,7 @@ function decideSuperseded(facts: AcceptFacts): AcceptVerdict {
   const isForeign = facts.isSlotIncoming || facts.predatesVote;
   const isPassed = isForeign || spanStatus === 'skippable';
   const unsure = isPassed ? 'unsure-passed' : 'unsure';
-  if (facts.wasUsedAsBase || !facts.canVote) return unsure;
+  if (facts.wasUsedAsBase || facts.vote !== 'granted') return unsure;
   if (spanStatus === 'own') return 'accepted-as-promised';
   if (facts.wasAccepted) return 'accepted';
   if (facts.mayHaveForgotten || isForeign) return unsure;

@@ -13,7 +13,6 @@ import { COUNTER_LIMIT, chainNode, isInChain, isSameChain, type Version } from '
 import { type Prepare, WaitingPrepares } from './acceptor/waiting-prepares.js';
 import type { GrowthGate } from './growth-gate.js';
 import type { LocalRecords } from './local-records.js';
-import { lacksVote } from './non-voting-slots.js';
 import type { PageGate } from './page-gate.js';
 import type { ReplicaClient } from './replica-client.js';
 import type { ReplicaOptions } from './replica-options.js';
@@ -70,14 +69,14 @@ export class Acceptor {
     client: ReplicaClient,
     id: number,
   ): void {
-    const { committer, unsynced, incoming, promises, gcWatermarks } = this.#parts;
+    const { votes, promises, gcWatermarks } = this.#parts;
     const records = this.#records;
     const replier = this.#replier;
     const { hashHi, hashLo } = key;
     this.promisedBytes = undefined;
-    if (committer.isFailed) return replier.refuse(client, id, 'failed');
     // An inherited promise does not prevent this: only an atomic operation can resolve it.
-    if (lacksVote(hashHi, unsynced, incoming)) return replier.refuse(client, id, 'nonVoting');
+    const vote = votes.onSlot(slotOf(hashHi));
+    if (vote !== 'granted') return replier.refuseVote(client, id, vote);
     const isShort = base !== undefined && this.#parts.space.shortage !== undefined;
     if (isShort && !this.#gates.growth.admits(key, base, 'write-back'))
       return replier.refuseGrowth(client, id);
@@ -196,9 +195,9 @@ export class Acceptor {
 
   /** The held record, if it has this version and can be the base of the fast path. Valid until the next lookup; it may still be queued. */
   heldAt(key: KeyRef, { time, node }: Version): RecordBytes | undefined {
-    const { committer, gcWatermarks, store } = this.#parts;
+    const { gcWatermarks, store } = this.#parts;
     const records = this.#records;
-    if (committer.isFailed || !records.canVote(key) || records.findWhole(key) === CORRUPT) return undefined;
+    if (!records.canVote(key) || records.findWhole(key) === CORRUPT) return undefined;
     return records.compareToHeld(time, node) === 0 && time > gcWatermarks.proposed(slotOf(key.hashHi))
       ? store
       : undefined;
@@ -206,9 +205,9 @@ export class Acceptor {
 
   /** The acceptance status of a version that is below a later promise. */
   acceptanceStatusOf(key: KeyRef, time: number, node: number): AcceptanceStatus {
-    const { committer, recentRepairs, promises } = this.#parts;
+    const { recentRepairs, promises } = this.#parts;
     const records = this.#records;
-    if (committer.isFailed || !records.canVote(key) || records.find(key) === CORRUPT) return 'unsure';
+    if (!records.canVote(key) || records.find(key) === CORRUPT) return 'unsure';
     if (records.compareToHeld(time, node) === 0 || records.wasAccepted(key, time, node)) return 'taken';
     const isUnsure =
       recentRepairs.mayHaveForgotten(key.hashHi, time) ||

@@ -7,11 +7,8 @@
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import type { Parts } from './local-parts.js';
-import { lacksVote } from './non-voting-slots.js';
 
-export type HeldVersionsOptions = Parts<
-  'committer' | 'store' | 'promises' | 'unsynced' | 'incoming' | 'incomplete'
->;
+export type HeldVersionsOptions = Parts<'committer' | 'store' | 'votes' | 'incomplete'>;
 
 export class HeldVersions {
   readonly #options: HeldVersionsOptions;
@@ -49,13 +46,8 @@ export class HeldVersions {
 
   /** Whether this replica counts towards a quorum for keys with this hash. */
   canVote(hashHi: number, hashLo: number): boolean {
-    const { committer, promises, unsynced, incoming, incomplete } = this.#options;
-    return (
-      !committer.isFailed &&
-      !lacksVote(hashHi, unsynced, incoming) &&
-      !incomplete.mayHave(hashHi) &&
-      !promises.isNonVotingKey(hashHi, hashLo)
-    );
+    const { votes, incomplete } = this.#options;
+    return votes.onKey(hashHi, hashLo) === 'granted' && !incomplete.mayHave(hashHi);
   }
 
   /** Whether the record just found is in the log. */

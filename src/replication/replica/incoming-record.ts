@@ -10,6 +10,7 @@ import type { AcceptFacts } from './accept-rule.js';
 import type { SpanStatus } from './acceptor/promise-span.js';
 import type { LocalRecords } from './local-records.js';
 import type { ReplicaOptions } from './replica-options.js';
+import type { Vote } from './votes.js';
 
 export class IncomingRecord implements AcceptFacts {
   time = 0;
@@ -45,8 +46,8 @@ export class IncomingRecord implements AcceptFacts {
     return this;
   }
 
-  get canVote(): boolean {
-    return this.#records.canVote(this.#key);
+  get vote(): Vote {
+    return this.#parts.votes.onKey(this.#key.hashHi, this.#key.hashLo);
   }
 
   get isSlotIncoming(): boolean {

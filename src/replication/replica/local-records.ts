@@ -20,7 +20,6 @@ import {
 import { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
 import { CorruptKeys } from './corrupt-keys.js';
-import { lacksVote } from './non-voting-slots.js';
 import type { ReplicaOptions } from './replica-options.js';
 
 export interface StoreListener {
@@ -107,8 +106,7 @@ export class LocalRecords {
 
   /** Whether this replica's record of the key counts towards a quorum. */
   canVote({ hashHi, hashLo }: KeyRef): boolean {
-    const { unsynced, incoming, promises } = this.#parts;
-    return !lacksVote(hashHi, unsynced, incoming) && !promises.isNonVotingKey(hashHi, hashLo);
+    return this.#parts.votes.onKey(hashHi, hashLo) === 'granted';
   }
 
   /**

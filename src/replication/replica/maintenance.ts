@@ -3,7 +3,7 @@
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { COMMITTED, CORRUPT } from '../../storage/record-store.js';
-import { holdsRoot, isTombstone, recordVersion } from '../../version/record.js';
+import { holdsRoot, isCorruptCopy, isTombstone, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { NO_VERSION } from '../../version/version.js';
 import type { LocalRecords } from './local-records.js';
@@ -54,6 +54,16 @@ export class Maintenance {
     const { time, node } = record === undefined ? NO_VERSION : recordVersion(record, 0);
     this.#records.findEvenIfIncomplete(key);
     return this.#records.compareToHeld(time, node) < 0;
+  }
+
+  /** Whether `record` provably is the key's corrupt record or a later one. It is undefined for none. */
+  isSupersededBy(key: KeyRef, record: Uint8Array | undefined): boolean {
+    const { committer, incomplete, store } = this.#parts;
+    if (committer.isFailed || record === undefined) return false;
+    if (incomplete.has(key)) return !this.holdsNewerRoot(key, record);
+    if (recordVersion(record, 0).time > this.#records.corruptKeys.boundOf(key)) return true;
+    const remains = store.readRemains(key.hashHi, key.bytes, key.start, key.length);
+    return remains !== undefined && isCorruptCopy(remains, record);
   }
 
   /** The held tree is complete, so a record that counted as corrupt for its pages votes again. */

@@ -3,7 +3,7 @@
  * was accepted or promised there, so its replies must not count towards a quorum. It still stores writes for them, so
  * that it does not fall further behind.
  */
-import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 
 export class NonVotingSlots {
   readonly #bits = new Uint8Array(SLOT_COUNT / 8);
@@ -56,11 +56,4 @@ export class NonVotingSlots {
     }
     return true;
   }
-}
-
-/** Whether the replica is non-voting on keys with this hash: it is recovering their slot, or taking it over. */
-export function lacksVote(hashHi: number, unsynced: NonVotingSlots, incoming: NonVotingSlots): boolean {
-  if (unsynced.count === 0 && incoming.count === 0) return false;
-  const slot = slotOf(hashHi);
-  return unsynced.has(slot) || incoming.has(slot);
 }

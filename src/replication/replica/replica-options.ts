@@ -16,6 +16,7 @@ import type { KeyPromises } from './acceptor/key-promises.js';
 import type { IncompleteKeys } from './incomplete-keys.js';
 import type { NonVotingSlots } from './non-voting-slots.js';
 import type { RecentRepairs } from './recent-repairs.js';
+import type { Votes } from './votes.js';
 
 export interface ReplicaParts {
   readonly clock: Clock;
@@ -24,7 +25,8 @@ export interface ReplicaParts {
   readonly committer: GroupCommitter;
   readonly space: Space;
   readonly promises: KeyPromises;
-  /** Slots that the replica is recovering after data loss. */
+  readonly votes: Votes;
+  /** Slots that the replica is recovering after data loss. Only {@link votes} decides what counts towards a quorum. */
   readonly unsynced: NonVotingSlots;
   /** Slots that the replica is taking over from their previous owners. */
   readonly incoming: NonVotingSlots;

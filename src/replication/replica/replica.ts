@@ -24,7 +24,7 @@
  *    under a new version, so a false denial could make a write take effect twice. A repair can deliver a version before
  *    its own coordinator does, so the replica remembers what repairs delivered (`recent-repairs.ts`).
  *
- * A replica is *non-voting* on a slot (a hash range of keys) while it recovers lost data or takes the slot over. It
+ * A replica is *non-voting* on a slot (a hash range of keys) while it recovers lost data or takes the slot over (`votes.ts`). It
  * then refuses reads, and stores writes but replies `unsure`. It refuses everything while its storage has failed, and
  * every request for a corrupt record except a write that is certainly newer (`corrupt-keys.ts`). While it is short
  * of disk or memory, it refuses records that would make it grow (`growth-gate.ts`). It also refuses a record whose
@@ -44,7 +44,12 @@ import type { Space } from '../../storage/space.js';
 import { holdsRoot, isTombstone } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { EXPIRED_BIT } from '../../version/version.js';
-import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY, FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
+import {
+  FLAG_FOR_WRITE,
+  FLAG_IF_INTACT,
+  FLAG_VERSION_ONLY,
+  FLAG_WITHOUT_VOTE,
+} from '../../wire/message-type.js';
 import type { LegacyTable } from '../legacy-hooks.js';
 import { type AcceptVerdict, decideAccept } from './accept-rule.js';
 import { Acceptor } from './acceptor.js';
@@ -108,8 +113,8 @@ export class Replica {
   /**
    * Replies with the record, or only with its version if the reader has the same or a newer one.
    * @param haveTime with `haveNode`, the version that the reader already has; 0 for none.
-   * @param flags those of REPLICA_READ: `FLAG_VERSION_ONLY`; `FLAG_WITHOUT_VOTE` to read from a non-voting replica;
-   *   `FLAG_FOR_WRITE` to get an upper bound on the version of a corrupt record.
+   * @param flags those of REPLICA_READ: `FLAG_VERSION_ONLY`; `FLAG_WITHOUT_VOTE` to read from a non-voting replica,
+   *   with `FLAG_IF_INTACT` only if it has lost nothing; `FLAG_FOR_WRITE` to get an upper bound on the version of a corrupt record.
    */
   read(
     key: KeyRef,
@@ -120,9 +125,7 @@ export class Replica {
     id: number,
   ): void {
     this.requests++;
-    if (!this.isServing) return this.#replier.refuse(client, id, 'failed');
-    if ((flags & FLAG_WITHOUT_VOTE) === 0 && !this.#records.canVote(key))
-      return this.#replier.refuse(client, id, 'nonVoting');
+    if (this.#refusesRead(key, flags, client, id)) return;
     const versionOnly = (flags & FLAG_VERSION_ONLY) !== 0;
     const state = this.#parts.store.findForRead(
       key.hashHi,
@@ -134,6 +137,17 @@ export class Replica {
     );
     if (state === COLD) this.#readCold(key, haveTime, haveNode, flags, client, id);
     else this.#replyToRead(this.#records.noteFound(key, state), key, haveTime, haveNode, flags, client, id);
+  }
+
+  #refusesRead({ hashHi, hashLo }: KeyRef, flags: number, client: ReplicaClient, id: number): boolean {
+    const { votes } = this.#parts;
+    const vote = votes.onKey(hashHi, hashLo);
+    if (vote === 'granted') return false;
+    const needsNoVote =
+      (flags & FLAG_WITHOUT_VOTE) !== 0 && ((flags & FLAG_IF_INTACT) === 0 || votes.isIntact(slotOf(hashHi)));
+    if (needsNoVote && vote !== 'failed') return false;
+    this.#replier.refuseVote(client, id, vote);
+    return true;
   }
 
   /**
@@ -153,7 +167,7 @@ export class Replica {
       isAwaited: () => client.awaits(id),
       onDropped: () => this.#replier.refuse(client, id, 'readsFull'),
       onLoaded: (warmed) => {
-        if (!this.isServing) return this.#replier.refuse(client, id, 'failed');
+        if (this.#refusesRead(warmed, flags, client, id)) return;
         this.#replyToRead(this.#records.findWhole(warmed), warmed, haveTime, haveNode, flags, client, id);
       },
     });
@@ -287,7 +301,7 @@ export class Replica {
           state,
           client,
           id,
-          reply.unsure(!this.#incoming.canVote).passed(verdict === 'unsure-passed'),
+          reply.unsure(this.#incoming.vote !== 'granted').passed(verdict === 'unsure-passed'),
         );
       case 'blocked': {
         const promise = promises.blockerOf(key.hashHi, key.hashLo, time, node)!;
@@ -299,7 +313,7 @@ export class Replica {
       }
       // An atomic operation may have been computed from this version, so it must not be denied.
       case 'blocked-unsure':
-        return client.onReply(id, reply.unsure(!this.#incoming.canVote).passed(true));
+        return client.onReply(id, reply.unsure(this.#incoming.vote !== 'granted').passed(true));
       // The version is at or below the tombstone GC watermark, so the evidence that it was accepted may be gone.
       case 'too-old':
         return client.onReply(id, reply.plain('lost'));

@@ -11,6 +11,7 @@ import type { LocalRecords } from './local-records.js';
 import type { ReplicaClient } from './replica-client.js';
 import type { ReplicaOptions } from './replica-options.js';
 import { RepliesAfterCommit } from './replies-after-commit.js';
+import type { Vote } from './votes.js';
 
 const REFUSALS = {
   failed: [
@@ -23,6 +24,7 @@ const REFUSALS = {
     'SYNCING',
     'this replica is still catching up on the slot of this key, after a slot move or data loss',
   ],
+  unconfirmed: ['SYNCING', 'this replica has just started, and is waiting to hear from its peers'],
   lacksPages: ['SYNCING', 'this replica is still copying the pages of this collection'],
   readsFull: ['BUSY', 'this replica has too many large reads waiting for its disk'],
   promisesFull: ['BUSY', 'this replica has too many atomic operations in flight'],
@@ -67,6 +69,10 @@ export class Replier {
   refuse(client: ReplicaClient, id: number, reason: keyof typeof REFUSALS): void {
     const [code, message] = REFUSALS[reason];
     client.onReply(id, this.reply.refused(code, message));
+  }
+
+  refuseVote(client: ReplicaClient, id: number, vote: Exclude<Vote, 'granted'>): void {
+    this.refuse(client, id, vote === 'failed' || vote === 'unconfirmed' ? vote : 'nonVoting');
   }
 
   refuseGrowth(client: ReplicaClient, id: number): void {

@@ -11,7 +11,6 @@ import type { RecordStore } from '../../storage/record-store.js';
 import { typedHeaderOf } from '../../version/record.js';
 import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
 import { TargetIndex } from '../watch/target-index.js';
-import type { ReplicaOptions } from './replica-options.js';
 import { type REPLICA_SCAN, RUN_RECORDS_MAX } from './scan-rpc.js';
 
 export type ScanRangeRequest = Omit<RequestOf<typeof REPLICA_SCAN>, 'epoch'>;
@@ -50,11 +49,6 @@ export async function scanRange(
 export function slotsInRun(slots: readonly number[], from: Uint8Array, upTo: Uint8Array | null): number[] {
   const [first, last] = [slotOfEngineKey(from), upTo === null ? SLOT_COUNT : slotOfEngineKey(upTo)];
   return slots.filter((slot) => slot >= first && slot <= last);
-}
-
-/** The slots with any key on which the replica cannot vote now. A slot may be listed twice. */
-export function votelessSlots(parts: Pick<ReplicaOptions, 'unsynced' | 'incoming' | 'promises'>): number[] {
-  return [...parts.unsynced.slots(), ...parts.incoming.slots(), ...parts.promises.slotsWithNonVotingKeys];
 }
 
 /** Whether a run may examine more records than it returns. */

@@ -11,6 +11,7 @@ import { isNumber, numberOf } from '../../monitoring/status-fields.js';
 import { StatusPoller } from '../../monitoring/status-poller.js';
 import { TrafficHistory } from '../../monitoring/traffic-history.js';
 import type { Clock } from '../../ports/clock.js';
+import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
 import type { Body } from '../../wire/body.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
 import type { ClusterParts } from './parts.js';
@@ -58,12 +59,11 @@ export class Overviews {
   /** The reply to a STATUS that has the field `overview`. */
   extendedStatus({ nowMs, fromStep }: Body): Body {
     const { clock, parts, status } = this.#options;
-    const { unsynced, incoming } = parts;
-    const taking = incoming.encode();
-    const nonVoting = unsynced.encode().map((bits, i) => bits | taking[i]!);
+    const nonVoting = new NonVotingSlots();
+    for (const slot of parts.votes.nonVotingSlots()) nonVoting.add(slot);
     return {
       ...status(),
-      nonVoting: unsynced.count + incoming.count === 0 ? new Uint8Array(0) : nonVoting,
+      nonVoting: nonVoting.count === 0 ? new Uint8Array(0) : nonVoting.encode(),
       traffic: this.#history.report(numberOf(fromStep), isNumber(nowMs) ? nowMs - clock.wallMs() : 0),
     };
   }

@@ -7,7 +7,6 @@ import {
   type ScanRangeResult,
   scanRange,
   slotsInRun,
-  votelessSlots,
 } from '../../replication/replica/scan-range.js';
 import { REPLICA_SCAN } from '../../replication/replica/scan-rpc.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
@@ -34,7 +33,7 @@ export class ReplicaScan {
     if (request.backup !== undefined) return backupViews.read(request.backup, request);
     const { placement } = coordinator;
     // Sample before reading: a slot that starts voting during the read may have been read while it was incomplete.
-    const nonVoting = votelessSlots(this.#parts);
+    const nonVoting = this.#parts.votes.nonVotingSlots();
     const result = await scanRange(store, request, isSound);
     const unreadable = result.voteless ?? [];
     this.#scrub.onUnreadable(unreadable);

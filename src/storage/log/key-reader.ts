@@ -73,6 +73,12 @@ export class KeyReader {
     return new Uint8Array(buffer, byteOffset + valueStartAt(words, 0) * 4, valueLengthAt(words, 0));
   }
 
+  /** The entry's bytes behind its key, located without trusting its header. */
+  readUnverified(): Uint8Array | undefined {
+    const bytes = new Uint8Array(this.entryBytes);
+    return this.#fill(bytes) ? bytes.subarray(4 * (HEADER_WORDS + ((this.#keyLength + 3) >>> 2))) : undefined;
+  }
+
   /** Like {@link read}, into the reused buffer; see {@link StorageEngine.borrow}. */
   borrow(mayBlock: boolean): ByteSlice | 'declined' | undefined {
     const { entryBytes } = this;

@@ -3,23 +3,22 @@ import { GroupCommitter, type GroupCommitterOptions } from '../group-committer.j
 import { OrderedKeys } from './ordered-keys.js';
 import type { IndexStorage } from './stored-values.js';
 
-export function indexedCommitter(
-  options: Omit<GroupCommitterOptions, 'reload'> & Pick<IndexStorage, 'limits'>,
-): {
+export function indexedCommitter(options: GroupCommitterOptions & Pick<IndexStorage, 'limits'>): {
   committer: GroupCommitter;
   orderedKeys: OrderedKeys;
 } {
   const committer: GroupCommitter = new GroupCommitter({
     ...options,
-    reload: () => {
+    reload: async () => {
       // If this attempt to reopen fails, the next one may not report the loss again.
       if (options.engine.hasDroppedWrites === true) orderedKeys.onLoss();
-      return orderedKeys.load();
+      await options.reload?.();
+      await orderedKeys.load();
     },
     onStateChange: (state) => {
       if (state === 'failed') orderedKeys.forgetMemory();
       else {
-        if (committer.hasLostCommits) orderedKeys.onLoss();
+        if (committer.lostCommits !== undefined) orderedKeys.onLoss();
         orderedKeys.onStorageOpen();
       }
       options.onStateChange?.(state);

@@ -114,7 +114,7 @@ export class Machine {
       state,
       agreement,
       admission,
-      handshake: new Handshake({ state, support: this.#support }),
+      handshake: new Handshake({ state, support: this.#support, witnessed: { of: () => undefined } }),
     };
   }
 

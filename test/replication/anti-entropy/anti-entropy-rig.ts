@@ -15,9 +15,9 @@ import { RecordApplier } from '../../../src/replication/anti-entropy/record-appl
 import { AcceptedBound } from '../../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
 import { IncompleteKeys } from '../../../src/replication/replica/incomplete-keys.js';
-import { NonVotingSlots } from '../../../src/replication/replica/non-voting-slots.js';
 import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
+import { Votes } from '../../../src/replication/replica/votes.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
 import { KeyRef } from '../../../src/ring/key-ref.js';
 import { SLOT_COUNT, type Slot, slotOf } from '../../../src/ring/slot.js';
@@ -102,9 +102,10 @@ export class Side implements ExchangePeer {
     this.gcWatermarks = new SlotWatermarks(committer);
     const parts = { clock, store: this.store, pages, committer, trees, gcWatermarks: this.gcWatermarks };
     const writtenBack = new RecentRepairs(clock, false);
-    const votes = { unsynced: new NonVotingSlots(), incoming: new NonVotingSlots() };
     const accepted = new AcceptedBound(0, () => {});
     const promises = new KeyPromises(clock, committer);
+    const votes = new Votes(committer, promises);
+    votes.confirm();
     this.replica = new Replica({
       orderedKeys: new OrderedKeys({ clock, engine, committer, log }),
       space: new Space('a', { monotonicMs: () => 0 }, log),
@@ -113,7 +114,9 @@ export class Side implements ExchangePeer {
       hasQuorumWithRoom: () => true,
       dueIndex: new DueIndex(this.trees),
       ...parts,
-      ...votes,
+      votes,
+      unsynced: votes.unsynced,
+      incoming: votes.incoming,
       recentRepairs: writtenBack,
       accepted,
       promises,

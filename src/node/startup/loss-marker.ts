@@ -1,0 +1,70 @@
+/**
+ * The loss marker: the durable record that writes may be missing. The evidence of a loss is short-lived, so the node stores the marker
+ * before anything else, even if its start then fails. It stays until `replication/recovery/recovering-slots.ts` has stored the
+ * non-voting slots in its place.
+ *
+ * It holds one bit per slot, or nothing for all slots. For a full loss, one more byte follows the bits. An older release takes
+ * that for a lost tail in all slots.
+ */
+import type { StorageEngine } from '../../ports/storage-engine.js';
+import type { LostSlots } from '../../replication/recovery/recovery-quorum.js';
+import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
+import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.js';
+import { LOSS_KEY } from '../../storage/keyspace.js';
+
+const BITMAP_BYTES = SLOT_COUNT / 8;
+
+export const LOST_TAIL: LostSlots = { loss: 'end', slots: ALL_SLOTS };
+export const LOST_EVERYTHING: LostSlots = { loss: 'everything', slots: ALL_SLOTS };
+
+/** Damage can strike records of any age, so it is never just a lost tail. */
+export function damageIn({ hasDroppedWrites, droppedSlots }: StorageEngine): LostSlots | undefined {
+  if (hasDroppedWrites !== true) return undefined;
+  return droppedSlots === undefined ? LOST_EVERYTHING : { loss: 'everything', slots: [...droppedSlots] };
+}
+
+/** All the slots, with the worst of the losses; undefined if no slot is lost. */
+export function combineLosses(...found: (LostSlots | undefined)[]): LostSlots | undefined {
+  const losses = found.filter((each): each is LostSlots => each !== undefined && each.slots.length > 0);
+  if (losses.length === 0) return undefined;
+  const loss = losses.some((each) => each.loss === 'everything') ? 'everything' : 'end';
+  return { loss, slots: [...new Set(losses.flatMap(({ slots }) => slots))] };
+}
+
+export function storedLoss(engine: StorageEngine): LostSlots | undefined {
+  const stored = engine.getSync(LOSS_KEY);
+  if (stored === undefined) return undefined;
+  if (stored.length === 0) return LOST_TAIL;
+  const slots = new NonVotingSlots();
+  if (!slots.restore(stored.subarray(0, BITMAP_BYTES))) return LOST_EVERYTHING;
+  return { loss: stored.length === BITMAP_BYTES ? 'end' : 'everything', slots: slots.slots() };
+}
+
+/** Adds a loss to the marker, and resolves when that is on disk. It writes to the engine itself, so no batch may be in flight. */
+export async function storeLoss(engine: StorageEngine, found: LostSlots | undefined): Promise<void> {
+  const all = combineLosses(found) && combineLosses(found, storedLoss(engine));
+  if (all === undefined) return;
+  const batch = engine.batch();
+  batch.put(LOSS_KEY, encodeLoss(all));
+  await new Promise<void>((resolve, reject) => {
+    batch.write(true, (error) => (error === undefined ? resolve() : reject(error)));
+  });
+}
+
+/** The marker's stored form. */
+export function encodeLoss({ loss, slots }: LostSlots): Uint8Array {
+  if (loss === 'end' && slots.length === SLOT_COUNT) return new Uint8Array(0);
+  const bits = new NonVotingSlots();
+  for (const slot of slots) bits.add(slot);
+  return loss === 'end' ? bits.encode() : Uint8Array.of(...bits.encode(), 1);
+}
+
+/** @returns the function to call each time that the engine is reopened. The engine reports damage only once, even if storing it fails. */
+export function damageRecorder(engine: StorageEngine): () => Promise<void> {
+  let unstored: LostSlots | undefined;
+  return async () => {
+    unstored = combineLosses(unstored, damageIn(engine));
+    await storeLoss(engine, unstored);
+    unstored = undefined;
+  };
+}

@@ -1,0 +1,74 @@
+/**
+ * The last log position that each peer has reported: the evidence with which a handshake exposes a peer whose data directory is
+ * an old copy (`log-history.ts`). It is stored, so that it outlasts a restart of this node.
+ */
+import type { ClusterState } from '../../membership/cluster-state.js';
+import type { Member } from '../../membership/config/cluster-config.js';
+import { featureLevelOf, WITNESS_LEVEL } from '../../membership/config/feature-level.js';
+import { WITNESSED_KEY } from '../../storage/keyspace.js';
+import { decodeBody, encodeBody } from '../../wire/body.js';
+import { handle } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
+import type { Parts } from '../replica/local-parts.js';
+import { type LogPosition, REMEMBER, type WitnessedPosition, witnessedPosition } from './log-history.js';
+
+const storedSchema = s.map({ clusterId: s.string, positions: s.array(witnessedPosition) });
+
+export interface WitnessedPositionsOptions extends Parts<'engine' | 'committer'> {
+  readonly state: ClusterState;
+}
+
+export class WitnessedPositions {
+  readonly handlers = [
+    handle(REMEMBER, (position, { member }: { readonly member: Member }) => {
+      this.#remember(member, position);
+      return {};
+    }),
+  ];
+  readonly #options: WitnessedPositionsOptions;
+  /** By the member's identity. */
+  readonly #positions = new Map<string, WitnessedPosition>();
+
+  constructor(options: WitnessedPositionsOptions) {
+    this.#options = options;
+    const stored = this.#read();
+    // The copies that form a fork were taken at different times, which is no rollback.
+    if (stored === undefined || stored.clusterId !== options.state.config?.clusterId) return;
+    for (const position of stored.positions) this.#positions.set(position.identity, position);
+  }
+
+  of({ identity }: Member): LogPosition | undefined {
+    const known = this.#positions.get(identity);
+    return known && { run: known.run, step: known.step };
+  }
+
+  #remember({ identity }: Member, position: LogPosition): void {
+    const known = this.#positions.get(identity);
+    if (known?.run === position.run && known.step === position.step) return;
+    this.#positions.set(identity, { ...position, identity });
+    this.store();
+  }
+
+  /** The write follows the fsync policy. Call it again after a storage failure. */
+  store(): void {
+    const { state, committer } = this.#options;
+    const { config } = state;
+    if (config === undefined || featureLevelOf(config) < WITNESS_LEVEL) return;
+    const members = new Set(config.members.map(({ identity }) => identity));
+    for (const identity of this.#positions.keys())
+      if (!members.has(identity)) this.#positions.delete(identity);
+    if (this.#positions.size === 0) return;
+    const positions = [...this.#positions.values()];
+    committer.put(WITNESSED_KEY, encodeBody({ clusterId: config.clusterId, positions }));
+  }
+
+  #read() {
+    try {
+      const stored = this.#options.engine.getSync(WITNESSED_KEY);
+      return stored && s.parse(storedSchema, decodeBody(stored));
+    } catch {
+      // Corrupt. Each peer reports its position again after its handshake.
+      return undefined;
+    }
+  }
+}
