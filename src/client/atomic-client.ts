@@ -12,6 +12,7 @@ import type { ExpiryWarning } from './expiry-warning.js';
 import { Election } from './leases/election.js';
 import { Lease } from './leases/lease.js';
 import type { LeasePorts } from './leases/ports.js';
+import { Renewals } from './leases/renewals.js';
 import { acquireRenewingLock, type RenewingLock } from './leases/renewing-lock.js';
 import type { LeaseOptions, RenewingLockOptions } from './options/lease-options.js';
 import { checkNames } from './options/option-names.js';
@@ -42,7 +43,6 @@ import {
   readPrevious,
   readStored,
   removeRequest,
-  renewRequest,
   replaceRequest,
   setLeasedRequest,
   sumLike,
@@ -94,12 +94,11 @@ export abstract class AtomicClient extends WatchClient {
       random,
       pauses,
       closeListeners: new Set(),
+      renewals: new Renewals({ dispatcher, clock, pauses, random }),
       isClosed: () => this.#isClosed,
       entryOf: (key: BytesLike, options: ReadOptions) => this.#entry(key, options),
       setLeased: (key, value, condition, options) =>
         this.runRequest(() => setLeasedRequest(this.targetOf(key, options), value, condition)),
-      renew: (key, version, options) =>
-        this.runRequest(() => renewRequest(this.targetOf(key, options), version)),
     };
     this.#updates = new Updates({
       clock,

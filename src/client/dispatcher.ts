@@ -39,7 +39,7 @@ import type { NodeConnection, Welcome } from './transport/node-connection.js';
 import type { NodePool } from './transport/node-pool.js';
 import type { Request } from './transport/request.js';
 import { lastAttemptMs, RequestIds } from './transport/request-ids.js';
-import { RequestTable } from './transport/request-table.js';
+import { RequestTable, SHARED_REQUESTS_MAX } from './transport/request-table.js';
 import { writeRequest } from './transport/request-writer.js';
 import { mayRetry, RELOGIN_DELAY_MS_MAX, retryDelayMs, suggestsStaleRing } from './transport/retry.js';
 import type { Settings } from './transport/settings.js';
@@ -99,6 +99,11 @@ export class Dispatcher implements NodeListener {
     this.#ring = ring;
   }
 
+  /** How many renewals fit into the request table beside a full window of operations. */
+  get spareRequests(): number {
+    return SHARED_REQUESTS_MAX - this.#settings.inFlightMax;
+  }
+
   run(request: Request): Promise<unknown> {
     return new Promise((resolve) => {
       request.resolve = resolve;
@@ -121,7 +126,7 @@ export class Dispatcher implements NodeListener {
     if (!request.background) {
       this.#unfinished++;
       this.#ring.onUse(nowMs);
-    }
+    } else if (request.tried !== undefined) this.#ring.onUse(nowMs);
     if (request.background || (this.#waiting.first() === undefined && this.#hasRoom(request))) {
       this.#admit(request, nowMs);
     } else {
@@ -210,6 +215,7 @@ export class Dispatcher implements NodeListener {
 
   /** The attempt did not run. The key is contended, and coordinators in several regions would starve each other. */
   #onRedirected(request: Request): void {
+    request.tried?.delete(request.connection!.node);
     this.#detach(request);
     request.avoid = undefined;
     const nowMs = this.#clock.monotonicMs();

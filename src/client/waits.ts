@@ -19,10 +19,9 @@ import { AbortWatch } from './timing/abort-watch.js';
 import { Pauses } from './timing/pauses.js';
 import { withEarlierDoubt } from './transport/errors.js';
 import type { Request } from './transport/request.js';
+import { WAITS_MAX } from './transport/request-table.js';
 import { isRefusal, retryDelayMs } from './transport/retry.js';
 
-/** They use the part of the request table that `inFlightMax` leaves free. */
-const WAITS_MAX = 4096;
 const NEW_ENTRIES = toBytes('$');
 
 export interface WaitPorts {

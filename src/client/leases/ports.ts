@@ -3,8 +3,9 @@ import type { BytesLike } from '../../base/bytes.js';
 import type { Version } from '../../version/version.js';
 import type { OperationOptions, ReadOptions, ReplaceOptions } from '../options/options.js';
 import type { LockWaitPorts } from '../recipes/lock-wait.js';
-import type { Condition, Renewal } from '../requests/atomic-requests.js';
+import type { Condition } from '../requests/atomic-requests.js';
 import type { Entry } from '../requests/replies.js';
+import type { Renewals } from './renewals.js';
 
 export interface LeasePorts extends LockWaitPorts {
   readonly client: LockWaitPorts['client'] & {
@@ -12,6 +13,7 @@ export interface LeasePorts extends LockWaitPorts {
   };
   /** The client calls these functions when it closes. */
   readonly closeListeners: Set<() => void>;
+  readonly renewals: Renewals;
   isClosed(): boolean;
   entryOf(key: BytesLike, options: ReadOptions): Promise<Entry | null>;
   setLeased(
@@ -20,5 +22,4 @@ export interface LeasePorts extends LockWaitPorts {
     condition: Condition,
     options: ReplaceOptions,
   ): Promise<Version | null>;
-  renew(key: Uint8Array, version: Version, options: ReplaceOptions): Promise<Renewal>;
 }

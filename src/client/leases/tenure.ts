@@ -6,14 +6,13 @@
  * successful write or renewal, and the tenure ends a margin before that, whatever is still in flight.
  */
 import type { BytesLike } from '../../base/bytes.js';
-import { asKvError, definite, KvError } from '../../base/errors.js';
+import { definite, KvError } from '../../base/errors.js';
 import type { Version } from '../../version/version.js';
 import type { LeaseSettings } from '../options/lease-options.js';
 import type { OperationOptions } from '../options/options.js';
 import type { Condition } from '../requests/atomic-requests.js';
 import { Alarm } from '../timing/alarm.js';
 import { showKey } from '../transport/errors.js';
-import { retryDelayMs } from '../transport/retry.js';
 import type { LeasePorts } from './ports.js';
 
 /** The share of the TTL that is left when the signal aborts. It covers late timers, clock skew and the holder's reaction. */
@@ -101,31 +100,34 @@ export class Tenure {
   }
 
   async #keepRenewing(owned: OwnedKey, state: RenewalState): Promise<void> {
-    const { clock, pauses, random } = this.#ports;
+    const { clock, pauses, renewals } = this.#ports;
     const { signal } = state.stop;
-    for (let failures = 0; ; ) {
+    const onError = (error: KvError): void => {
+      state.error = error;
+    };
+    while (!signal.aborted) {
       const dueInMs = state.sentMs + this.#settings.ttlMs / RENEWALS_PER_TTL - clock.monotonicMs();
-      await pauses.wait(failures === 0 ? Math.max(0, dueInMs) : retryDelayMs(failures, random), signal);
-      // After a pause of the process this timer fires before the alarm, and must not prolong a key that is given up.
-      if (!signal.aborted) this.#checkDeadline(owned, state);
+      await pauses.wait(Math.max(0, dueInMs), signal);
+      const deadlineMs = this.#deadlineOf(state);
+      const reply = await renewals.run({ ...owned, settings: this.#settings, deadlineMs, signal, onError });
       if (signal.aborted) return;
-      const sentMs = clock.monotonicMs();
-      const outcome = await this.#ports
-        .renew(owned.key, owned.version, this.#requestOptions({ signal }))
-        .catch(asKvError);
-      if (signal.aborted) return;
-      if (outcome === 'replaced') return this.#onReplaced(owned);
-      if (outcome === 'absent')
+      if (reply === undefined) return this.#checkDeadline(owned, state);
+      if (reply.outcome === 'replaced') return this.#onReplaced(owned);
+      if (reply.outcome === 'absent')
         return this.end(definite('CONFLICT', `${showKey(owned.key)} was deleted or has expired`));
-      if (outcome === 'renewed') [state.sentMs, state.error, failures] = [sentMs, undefined, 0];
-      else [state.error, failures] = [outcome, failures + 1];
+      [state.sentMs, state.error] = [reply.sentMs, undefined];
     }
   }
 
-  #checkDeadline({ key }: OwnedKey, { sentMs, error }: RenewalState): void {
+  #deadlineOf({ sentMs }: RenewalState): number {
+    return sentMs + this.#settings.ttlMs * (1 - MARGIN_SHARE);
+  }
+
+  #checkDeadline({ key }: OwnedKey, state: RenewalState): void {
     const nowMs = this.#ports.clock.monotonicMs();
-    const deadlineMs = sentMs + this.#settings.ttlMs * (1 - MARGIN_SHARE);
+    const deadlineMs = this.#deadlineOf(state);
     if (nowMs < deadlineMs) return this.#alarm.fireBy(deadlineMs, nowMs);
+    const { error } = state;
     const cause = error === undefined ? '' : `: ${error.message}`;
     this.end(definite('TIMEOUT', `${showKey(key)} was not renewed in time${cause}`, error));
   }

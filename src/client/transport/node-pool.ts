@@ -87,6 +87,7 @@ export class NodePool {
   /** The connection for `request`; undefined if no eligible node is connected. */
   route(request: Request, nowMs: number): NodeConnection | undefined {
     if (request.pinned !== undefined) return request.pinned.pinnedConnection();
+    if (request.tried !== undefined) return this.#untriedConnection(request, request.tried, nowMs);
     if (request.type !== POST) return this.#bestConnection(request, nowMs);
     const last = this.#publishing;
     if (
@@ -107,6 +108,22 @@ export class NodePool {
     if (!isFirst || node.health !== 'ready' || node.needsConnections)
       ownerToOpen(owners, nowMs, avoid)?.open();
     return node?.connection();
+  }
+
+  /** Also connects to all owners, so that a later attempt need not wait. A node that is cut off reports them as down. */
+  #untriedConnection(request: Request, tried: Set<ClientNode>, nowMs: number): NodeConnection | undefined {
+    const owners = this.#ownersOf(request);
+    for (const owner of owners) if (owner.canOpen(nowMs)) owner.open();
+    const isUntried = (node: ClientNode) => node.health === 'ready' && !tried.has(node);
+    const node = owners.find(isUntried) ?? this.#all.find(isUntried) ?? this.#leastRecent(tried);
+    if (node === undefined) return this.#bestConnection(request, nowMs);
+    tried.delete(node);
+    tried.add(node);
+    return node.connection();
+  }
+
+  #leastRecent(tried: ReadonlySet<ClientNode>): ClientNode | undefined {
+    return [...tried].find((node) => node.health === 'ready');
   }
 
   onRedirected(request: Request, nowMs: number): void {

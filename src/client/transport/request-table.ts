@@ -11,6 +11,10 @@ const GENERATION_MAX = 0xffff;
 
 /** Maximum requests in flight. Leaves room in the 16-bit index for background requests. */
 export const REQUESTS_MAX = 60_000;
+/** The most BLOCK requests of a client. */
+export const WAITS_MAX = 4096;
+/** What operations and renewals may use together. The rest is for waits and refreshes of the ring. */
+export const SHARED_REQUESTS_MAX = REQUESTS_MAX + 1024;
 
 export class RequestTable {
   readonly #entries: (Request | undefined)[] = [];

@@ -114,7 +114,7 @@ export class Request {
   attemptsInDoubt = 0;
   /** Never retried: the work continues on the node if the reply is lost, and a second request would be rejected. */
   isSingleAttempt = false;
-  /** An internal request, or a BLOCK. It is exempt from the in-flight limits, and `drain` does not wait for it. */
+  /** An internal request, a renewal or a BLOCK. It is exempt from the in-flight limits, and `drain` does not wait for it. */
   background = false;
 
   // Completion. Exactly one of `resolve` and `sink` is set.
@@ -139,6 +139,8 @@ export class Request {
   connection: NodeConnection | undefined = undefined;
   /** The node of the last failed attempt. Routing prefers any other node. */
   avoid: ClientNode | undefined = undefined;
+  /** A renewal: the nodes that it and its hedged duplicates were sent to. Routing prefers the others. */
+  tried: Set<ClientNode> | undefined = undefined;
   lastError: KvError | undefined = undefined;
 
   constructor(
