@@ -94,6 +94,7 @@ export abstract class AtomicClient extends WatchClient {
       random,
       pauses,
       closeListeners: new Set(),
+      dispatcher,
       renewals: new Renewals({ dispatcher, clock, pauses, random }),
       isClosed: () => this.#isClosed,
       entryOf: (key: BytesLike, options: ReadOptions) => this.#entry(key, options),

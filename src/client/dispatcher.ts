@@ -24,10 +24,10 @@ import type { ClientNode, NodeListener } from './transport/client-node.js';
 import {
   abortedError,
   closedError,
-  loginError,
   lostError,
   noFeatureError,
   noReceiptError,
+  refusalError,
   rejectWithCallerStack,
   replyError,
   showRequest,
@@ -41,7 +41,13 @@ import type { Request } from './transport/request.js';
 import { lastAttemptMs, RequestIds } from './transport/request-ids.js';
 import { RequestTable, SHARED_REQUESTS_MAX } from './transport/request-table.js';
 import { writeRequest } from './transport/request-writer.js';
-import { mayRetry, RELOGIN_DELAY_MS_MAX, retryDelayMs, suggestsStaleRing } from './transport/retry.js';
+import {
+  isRefusal,
+  mayRetry,
+  RELOGIN_DELAY_MS_MAX,
+  retryDelayMs,
+  suggestsStaleRing,
+} from './transport/retry.js';
 import type { Settings } from './transport/settings.js';
 import { SILENCE_MS, Timeouts } from './transport/timeouts.js';
 import { WaitQueue } from './transport/wait-queue.js';
@@ -135,6 +141,22 @@ export class Dispatcher implements NodeListener {
     }
   }
 
+  /**
+   * The one decision of the loops that repeat a request through outages.
+   * @returns the error with which to give up after a request has failed with `error`; undefined to try again.
+   */
+  finalError(error: KvError): KvError | undefined {
+    if (isRefusal(error)) return error;
+    const refusal = this.#pool.finalRefusal;
+    return refusal && withEarlierDoubt({ isInDoubt: !error.definite }, refusalError(refusal));
+  }
+
+  /** Set once the nodes' addresses have turned out to belong to another cluster, or to another kind of server. */
+  get replacedError(): KvError | undefined {
+    const refusal = this.#pool.finalRefusal;
+    return refusal?.code === 'PROTOCOL' ? refusalError(refusal) : undefined;
+  }
+
   /** Rejects new requests, and calls `onDrained` once all started requests have completed. */
   drain(onDrained: () => void): void {
     assert(this.#onDrained === undefined, 'a client is closed once');
@@ -167,6 +189,7 @@ export class Dispatcher implements NodeListener {
   onNodeUp(node: ClientNode, welcome: Welcome): void {
     this.#pool.proximity.measure(node);
     const nowMs = this.#clock.monotonicMs();
+    this.#pool.onConnectEnded(node, this.isOutsider(welcome) ? node.lastError : undefined, nowMs);
     if (welcome.epoch > (this.#pool.config?.epoch ?? welcome.epoch))
       this.#ring.onRingStale(nowMs, this.#unfinished > 0);
     if (this.#parked === 0) return;
@@ -232,8 +255,9 @@ export class Dispatcher implements NodeListener {
     this.#ring.onRingStale(nowMs, this.#unfinished > 0);
   }
 
-  onConnectFailed(_node: ClientNode, error: KvError): void {
+  onConnectFailed(node: ClientNode, error: KvError): void {
     const nowMs = this.#clock.monotonicMs();
+    this.#pool.onConnectEnded(node, error, nowMs);
     this.#table.forEach((request) => {
       if (request.state !== 'parked') return;
       if (this.#pool.refusalOf(request) !== undefined) this.#park(request, nowMs);
@@ -307,7 +331,7 @@ export class Dispatcher implements NodeListener {
       refusal !== undefined &&
       (reachAtMs >= request.deadlineMs || reachAtMs > nowMs + RELOGIN_DELAY_MS_MAX)
     ) {
-      this.#fail(request, loginError(refusal));
+      this.#fail(request, refusalError(refusal));
       return;
     }
     if (reachAtMs >= request.deadlineMs) {
@@ -372,7 +396,9 @@ export class Dispatcher implements NodeListener {
     const refusal = request.state === 'parked' ? this.#pool.refusalOf(request) : undefined;
     this.#fail(
       request,
-      refusal === undefined ? timeoutError(request, this.#pool.pendingLookup(request)) : loginError(refusal),
+      refusal === undefined
+        ? timeoutError(request, this.#pool.pendingLookup(request))
+        : refusalError(refusal),
     );
   }
 

@@ -20,7 +20,7 @@ import { Pauses } from './timing/pauses.js';
 import { withEarlierDoubt } from './transport/errors.js';
 import type { Request } from './transport/request.js';
 import { WAITS_MAX } from './transport/request-table.js';
-import { isRefusal, retryDelayMs } from './transport/retry.js';
+import { retryDelayMs } from './transport/retry.js';
 
 const NEW_ENTRIES = toBytes('$');
 
@@ -84,8 +84,9 @@ export class Waits {
         const error = requireKvError(thrown);
         const delayMs = retryDelayMs(failures, random);
         const leftMs = deadlineMs - clock.monotonicMs() - delayMs;
-        const isTransient = error.code === 'TIMEOUT' || error.code === 'REMOVED' || !isRefusal(error);
-        if (!mayRetry || !isTransient || leftMs <= 0) throw withEarlierDoubt({ isInDoubt }, error);
+        const final = dispatcher.finalError(error);
+        if (final !== undefined || !mayRetry || leftMs <= 0)
+          throw withEarlierDoubt({ isInDoubt }, final ?? error);
         isInDoubt ||= !error.definite;
         args = withWait(args, wait, leftMs);
         await this.#pauses.wait(delayMs, command.options.signal);

@@ -42,7 +42,7 @@ export class Election {
    * Candidates are not elected in order.
    *
    * @throws KvError `ABORTED` if `signal` fires or {@link resign} is called first; `BAD_REQUEST` if this candidate already
-   *   campaigns or leads; any error that a retry cannot fix.
+   *   campaigns or leads; any error that a retry cannot fix, such as `PROTOCOL` if another cluster has replaced the client's.
    */
   async campaign(value: BytesLike, options: OperationOptions = {}): Promise<RenewingLock> {
     checkNames(options, 'campaign');

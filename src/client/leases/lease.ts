@@ -25,7 +25,7 @@ interface KeyEntry {
 export class Lease {
   /**
    * Aborts when the lease ends. Its reason is a KvError: `TIMEOUT` if a key was not renewed for four fifths of the TTL,
-   * `CONFLICT` if a key has vanished, or `CLOSED`.
+   * `CONFLICT` if a key has vanished, `PROTOCOL` if another cluster has replaced the client's, or `CLOSED`.
    */
   readonly signal: AbortSignal;
   readonly #tenure: Tenure;

@@ -8,7 +8,6 @@ import { newHolderId } from '../recipes/lock.js';
 import { untilAcquired, type WaitLimits } from '../recipes/lock-wait.js';
 import { keyBytes } from '../requests/operations.js';
 import { showKey } from '../transport/errors.js';
-import { isRefusal } from '../transport/retry.js';
 import type { LeasePorts } from './ports.js';
 import { type OwnedKey, orExpire, Tenure } from './tenure.js';
 
@@ -21,7 +20,8 @@ export class RenewingLock {
   readonly token: number;
   /**
    * Aborts when the lock may be lost. Its reason is a KvError: `TIMEOUT` if the lock was not renewed for four fifths of
-   * the TTL, `CONFLICT` if its key was replaced or has vanished, or `CLOSED`.
+   * the TTL, `CONFLICT` if its key was replaced or has vanished, `PROTOCOL` if another cluster has replaced the
+   * client's, or `CLOSED`.
    */
   readonly signal: AbortSignal;
   readonly #tenure: Tenure;
@@ -83,7 +83,8 @@ export async function acquireKey(acquisition: Acquisition, ports: LeasePorts): P
     failure = undefined;
     return tryOnce(acquisition, ports).catch((error: unknown) => {
       failure = asKvError(error);
-      if (isRefusal(failure) && failure.code !== 'TIMEOUT') throw failure;
+      const final = ports.dispatcher.finalError(failure);
+      if (final !== undefined) throw final;
       return null;
     });
   });

@@ -100,10 +100,13 @@ export class Tenure {
   }
 
   async #keepRenewing(owned: OwnedKey, state: RenewalState): Promise<void> {
-    const { clock, pauses, renewals } = this.#ports;
+    const { clock, dispatcher, pauses, renewals } = this.#ports;
     const { signal } = state.stop;
     const onError = (error: KvError): void => {
       state.error = error;
+      // Another cluster does not know this holder. After any other refusal the key is still held, until its deadline.
+      const { replacedError } = dispatcher;
+      if (replacedError !== undefined) this.end(replacedError);
     };
     while (!signal.aborted) {
       const dueInMs = state.sentMs + this.#settings.ttlMs / RENEWALS_PER_TTL - clock.monotonicMs();

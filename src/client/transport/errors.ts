@@ -126,8 +126,8 @@ export function noClusterError(node: string): KvError {
   return definite('NOT_A_MEMBER', `${node} is not a member of a cluster yet`);
 }
 
-/** No node accepted the login. Each request gets its own error, because the stack trace is the caller's. */
-export function loginError(refusal: KvError): KvError {
+/** No node accepted the client or its login. Each request gets its own error, because the stack trace is the caller's. */
+export function refusalError(refusal: KvError): KvError {
   return definite(refusal.code, refusal.message, refusal.cause);
 }
 

@@ -16,6 +16,7 @@ import { CHANGE, POST } from '../../wire/message-type.js';
 import { ClientNode, type NodeListener, type NodeSettings } from './client-node.js';
 import type { NodeConnection, Welcome } from './node-connection.js';
 import { Proximity } from './proximity.js';
+import { Refusals } from './refusals.js';
 import { NO_SLOT, type Request } from './request.js';
 import { RELOGIN_DELAY_MS_MAX } from './retry.js';
 import { chooseNode, ownerToOpen } from './routing.js';
@@ -58,6 +59,8 @@ export class NodePool {
   #turn = 0;
   /** Published messages keep their order by staying on one connection. */
   #publishing: NodeConnection | undefined;
+  /** The refused connections since the client last had one to its cluster. */
+  readonly #refusals = new Refusals();
   #isClosed = false;
 
   constructor(seeds: readonly Address[], hasher: KeyHasher, settings: PoolSettings, listener: NodeListener) {
@@ -170,6 +173,19 @@ export class NodePool {
     const sinceMs = request.startMs - RELOGIN_DELAY_MS_MAX;
     const nodes = request.pinned === undefined ? this.#all : [request.pinned];
     return nodes.find((node) => node.refusal !== undefined && node.failedAtMs > sinceMs)?.refusal;
+  }
+
+  /** Why the nodes keep refusing the client, once waiting for them is pointless. */
+  get finalRefusal(): KvError | undefined {
+    return this.#refusals.verdict(this.#all);
+  }
+
+  /** An attempt to connect has ended, with `error` unless the node can now take requests. */
+  onConnectEnded(node: ClientNode, error: KvError | undefined, nowMs: number): void {
+    if (!this.#all.includes(node)) return;
+    if (error === undefined) this.#refusals.onAccepted();
+    else if (this.#all.every(({ health }) => health === 'down'))
+      this.#refusals.onFailed(node.address, error, nowMs);
   }
 
   /** The last connection error of the first node that has one. */

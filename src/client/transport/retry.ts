@@ -97,6 +97,8 @@ export function isPermanent(error: KvError): boolean {
 /** Whether a retry on the same node would fail again, until an operator changes that node or the client. */
 export function isRefusal(error: KvError): boolean {
   const { code, cause } = error;
+  // It ends a request, but says nothing about the next one.
+  if (code === 'TIMEOUT') return false;
   return isPermanent(error) || code === 'PROTOCOL' || code === 'REMOVED' || cause instanceof TlsMismatchError;
 }
 

@@ -3,6 +3,7 @@ import '../async-dispose.js';
 import type { KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
+import { Refusals } from '../transport/refusals.js';
 
 const DONE = { done: true, value: undefined } as const;
 
@@ -28,7 +29,7 @@ export abstract class Stream<T = unknown> {
   /** Failed attempts since a node last established the stream. */
   failures = 0;
   /** Those of the failures that a retry on the same node cannot fix. */
-  refusals = 0;
+  readonly refusals = new Refusals();
   wasEstablished = false;
   protected readonly transport: StreamTransport;
   #state: 'new' | 'open' | 'ended' = 'new';
@@ -103,7 +104,7 @@ export abstract class Stream<T = unknown> {
   protected onEstablished(): void {
     this.wasEstablished = true;
     this.failures = 0;
-    this.refusals = 0;
+    this.refusals.onAccepted();
   }
 
   protected wake(): void {

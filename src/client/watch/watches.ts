@@ -3,7 +3,7 @@
  * fails moves to the node that failed longest ago. Watches prefer near nodes, and return to one that has recovered.
  *
  * A watch that has never had a complete listing gives up once it has failed on every node. An established one retries
- * through any outage, and gives up only after repeated refusals, such as by another cluster at its nodes' addresses.
+ * through any outage, and gives up only after repeated refusals (`transport/refusals.ts`).
  * Without watches there is no timer and no link. A second instance does the same for subscriptions.
  */
 import { definite, type KvError } from '../../base/errors.js';
@@ -14,14 +14,14 @@ import type { RingObserver } from '../dispatcher.js';
 import { AbortWatch } from '../timing/abort-watch.js';
 import { Alarm } from '../timing/alarm.js';
 import type { ClientNode } from '../transport/client-node.js';
+import { refusalError } from '../transport/errors.js';
 import type { NodePool } from '../transport/node-pool.js';
-import { isPermanent, isRefusal, reconnectDelayMs } from '../transport/retry.js';
+import { EXTRA_ATTEMPTS } from '../transport/refusals.js';
+import { isPermanent, reconnectDelayMs } from '../transport/retry.js';
 import type { Stream, StreamTransport } from './stream.js';
 import { type LinkListener, WatchLink } from './watch-link.js';
 
 const TICK_MS = 1000;
-/** Attempts beyond one per node, for errors that pass. */
-const EXTRA_ATTEMPTS = 2;
 /** How long watches stay away from a near node that failed them. It doubles with each return, because a move repeats the listings. */
 const AWAY_MS_FIRST = 10_000;
 const AWAY_MS_MAX = 300_000;
@@ -91,24 +91,25 @@ export class Watches implements StreamTransport, LinkListener {
   onWatchFailed(link: WatchLink, stream: Stream, error: KvError): void {
     if (isPermanent(error)) return stream.end(error);
     this.#avoid(link);
-    this.#retryLater(stream, error);
+    this.#retryLater(stream, link, error);
   }
 
   onLinkFailed(link: WatchLink, streams: readonly Stream[], error: KvError): void {
     this.#drop(link);
     this.#avoid(link);
-    for (const stream of streams) this.#retryLater(stream, error);
+    for (const stream of streams) this.#retryLater(stream, link, error);
   }
 
-  #retryLater(stream: Stream, error: KvError): void {
-    stream.failures++;
-    if (isRefusal(error)) stream.refusals++;
-    // A member has accepted the watch, and will serve it once it has a quorum again.
-    else if (error.code === 'QUORUM_UNAVAILABLE') stream.refusals = 0;
-    const attempts = stream.wasEstablished ? stream.refusals : stream.failures;
-    if (attempts >= this.#pool.nodes.length + EXTRA_ATTEMPTS)
-      return stream.end(definite(error.code, error.message, error.cause));
+  #retryLater(stream: Stream, { address }: WatchLink, error: KvError): void {
     const nowMs = this.#clock.monotonicMs();
+    const { nodes } = this.#pool;
+    stream.failures++;
+    // A member has accepted the watch, and will serve it once it has a quorum again.
+    if (error.code === 'QUORUM_UNAVAILABLE') stream.refusals.onAccepted();
+    else stream.refusals.onFailed(address, error, nowMs);
+    const cannotStart = !stream.wasEstablished && stream.failures >= nodes.length + EXTRA_ATTEMPTS;
+    const final = cannotStart ? error : stream.refusals.verdict(nodes);
+    if (final !== undefined) return stream.end(refusalError(final));
     this.#waiting.add(stream);
     this.#retry.fireBy(nowMs + reconnectDelayMs(stream.failures, this.#random), nowMs);
   }
