@@ -80,6 +80,8 @@ export class Renewals {
       const target = { key, options: { ...settings, signal }, timeoutMs: dispatcher.timeouts.requestMs };
       const request = renewRequest(target, version);
       request.tried = tried;
+      // A failover would abandon the attempt.
+      request.isSingleAttempt = true;
       this.#send(request).then(
         (received) => {
           reply ??= received;

@@ -112,7 +112,7 @@ export class Request {
   parseResult: ResultParser<unknown> | undefined = undefined;
   /** How many failed attempts may have taken effect, or still may. */
   attemptsInDoubt = 0;
-  /** Never retried: the work continues on the node if the reply is lost, and a second request would be rejected. */
+  /** The dispatcher never retries it: its caller does, or a second request would be rejected while the first still runs. */
   isSingleAttempt = false;
   /** An internal request, a renewal or a BLOCK. It is exempt from the in-flight limits, and `drain` does not wait for it. */
   background = false;
