@@ -4,7 +4,11 @@ import { endOf } from './lease-rig.js';
 import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
 
 /** A lease of 3 s, whose keys have the same first replica. Its first renewals are due in a second. */
-async function leased(keyCount: number, onRenewal: (request: Received, confirm: () => void) => void) {
+async function leased(
+  keyCount: number,
+  onRenewal: (request: Received, confirm: () => void) => void,
+  gapMs = 0,
+) {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
   await cluster.warm(kv);
@@ -16,7 +20,12 @@ async function leased(keyCount: number, onRenewal: (request: Received, confirm: 
     };
   const lease = await kv.lease({ ttlMs: 3000 });
   const keys = await cluster.keysOf(cluster.nodes[0]!, keyCount);
-  await cluster.run(Promise.all(keys.map((key) => lease.set(key, 'v'))));
+  const sets: Promise<unknown>[] = [];
+  for (const key of keys) {
+    sets.push(lease.set(key, 'v'));
+    await cluster.pass(gapMs);
+  }
+  await cluster.run(Promise.all(sets));
   cluster.forget();
   return { cluster, lease, counts: () => cluster.nodes.map((node) => node.received.length) };
 }
@@ -43,10 +52,11 @@ t.test('a node that works through a backlog of renewals gets no duplicates', asy
 
 t.test('a renewal leaves a node that confirms only other keys', async (t) => {
   let stuck: string | undefined;
-  const { cluster, lease } = await leased(5, ({ key, node }, confirm) => {
+  const onRenewal = ({ key, node }: Received, confirm: () => void) => {
     stuck ??= key;
     if (key !== stuck || node.name !== 'n1') confirm();
-  });
+  };
+  const { cluster, lease } = await leased(10, onRenewal, 95);
   await cluster.pass(6000);
   t.equal(endOf(lease), undefined);
 });
