@@ -47,6 +47,7 @@ t.test('a known loss accounts for the steps that are missing', async (t) => {
   t.ok(next.has({ run: 'r1', step: stored.step + 3 }));
   t.notOk(next.has({ run: 'r1', step: stored.step + 30 }), 'a minute is more than that');
   t.ok(run('r2', 0, stored, ANY_STEPS).has({ run: 'r1', step: stored.step + 30 }));
+  t.notOk(next.has({ run: 'later', step: stored.step + 1 }), 'a lost tail never includes the start of a run');
 });
 
 t.test('the stored history stays small, and a malformed one counts as absent', async (t) => {

@@ -63,6 +63,11 @@ const CASES: readonly [name: string, facts: readonly Partial<AcceptFacts>[], ver
   ['a blocked repair to an incoming slot', [BLOCKED, REPAIR, INCOMING], 'blocked'],
   ['blocked anti-entropy', [BLOCKED, EXCHANGE], 'blocked'],
   ['blocked anti-entropy to a recovering replica', [BLOCKED, EXCHANGE, RECOVERING], 'store'],
+  [
+    'blocked anti-entropy to a replica that has just started',
+    [BLOCKED, EXCHANGE, { vote: 'unconfirmed' }],
+    'blocked',
+  ],
 
   ['an older write', [OLDER], 'stale'],
   ['an older write that a promise may have skipped', [OLDER, PROMISED], 'stale-passed'],
