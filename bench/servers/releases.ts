@@ -14,6 +14,7 @@ import { isRunning } from './is-running.js';
 export const RELEASES = {
   '0.2.0': 'a7669d5cae0fd068ff7b2a33c6540edda47c8ee2',
   '0.3.0': 'c3e9bae3f82ae06c4bdff00baec3acdc71f4881f',
+  '0.4.0': 'bf193725bd362731030f02b50d383a14622e2799',
 };
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url));
 const BUILD_WAIT = { intervalMs: 100, limitMs: 600_000 };

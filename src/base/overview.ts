@@ -132,7 +132,7 @@ export interface OverviewMember {
   readonly share: number;
   /** A pending change, such as `is leaving`. */
   readonly change?: string;
-  /** Such as `0.3.0`. */
+  /** Such as `0.5.0`. */
   readonly version?: string;
   readonly uptimeMs?: number;
   /** The size of its data files. */

@@ -23,7 +23,7 @@ function memberOf(name: string, i: number): OverviewMember {
     ...known,
     state: 'serving',
     ...(name === 'n99' && { change: 'is leaving' }),
-    version: '0.3.0',
+    version: '0.5.0',
     uptimeMs: 86_400_000 + i * 3_600_000,
     dataBytes: 40 * GIB,
     disk: { freeBytes: (isLow ? 2 : 150 + i) * GIB, totalBytes: 500 * GIB, state: isLow ? 'low' : 'ok' },
