@@ -36,7 +36,10 @@ async function statusOfAll(session: Session, { verbose }: { verbose: boolean }):
   if (settings.json) {
     for (const report of reports) await writeJson(output, report.status ?? { ...report, state: 'no answer' });
   } else {
-    await output.write(renderStatusTable(reports, verbose ? { colour: output.colour } : styleOf(output)));
+    // A pipe has no right edge, so the version displaces no column there that a script may read.
+    const width = output.columns + (output.isTerminal ? 0 : '  VERSION'.length);
+    const { colour } = output;
+    await output.write(renderStatusTable(reports, verbose ? { colour } : { colour, width }));
     for (const { name, problem } of reports) if (problem !== undefined) output.note(`${name}: ${problem}`);
     for (const line of brokenLinkLines(brokenLinks(reports))) output.note(line);
     // Group identical warnings, so that a cluster-wide problem is not printed once per node.

@@ -10,6 +10,7 @@ import { describePendingChange } from '../../src/membership/changes/move-progres
 import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
 import { memoryUse } from '../../src/monitoring/memory-status.js';
 import { movesLine, repairLine } from '../../src/monitoring/progress-text.js';
+import { releaseOf } from '../../src/monitoring/release.js';
 import {
   byName,
   bytes,
@@ -65,9 +66,10 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
     { title: 'FAILURES', align: 'right' },
     { title: 'CLIENTS', align: 'right', dropOrder: 2 },
     { title: 'MEMORY', align: 'right' },
+    { title: 'VERSION' },
   ] as const;
   const rows = byName(nodes).map(({ name, address, status }) => {
-    if (status === undefined) return [name, address, colour.red('no answer'), ...Array(7).fill(UNKNOWN)];
+    if (status === undefined) return [name, address, colour.red('no answer'), ...Array(8).fill(UNKNOWN)];
     const requests = status.requests ?? {};
     return [
       name,
@@ -80,6 +82,7 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
       count(requests.failures),
       count(status.connections?.clients),
       memoryUse(status.memory),
+      text(releaseOf(status)),
     ];
   });
   return renderTable(columns, rows, style);
@@ -178,7 +181,8 @@ function levelFacts({ current, supported, heldBackBy }: ReportedPart<'featureLev
 }
 
 function upFact(status: ReportedStatus): Fact {
-  return ['up', `${duration(status.uptimeMs)}, version ${text(status.software)}`];
+  const software = status.software?.replace(/[^/]*$/, () => releaseOf(status)!);
+  return ['up', `${duration(status.uptimeMs)}, version ${text(software)}`];
 }
 
 /** Facts about rebalancing, anti-entropy, hints and tombstones. Idle ones appear only with `verbose`. */

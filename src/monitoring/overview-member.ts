@@ -2,14 +2,16 @@
 
 import type { ReportedPart, ReportedStatus } from '../base/node-status.js';
 import type { OverviewMember, SpaceState } from '../base/overview.js';
+import { releaseOf } from './release.js';
 import { isNumber, numberOf, text } from './status-fields.js';
 
 export function reportedFields(status: ReportedStatus): Partial<OverviewMember> {
-  const { software, uptimeMs, disk, memory, hints, sync, requests } = status;
+  const version = releaseOf(status);
+  const { uptimeMs, disk, memory, hints, sync, requests } = status;
   const { slots, repair } = status.antiEntropy ?? {};
   const { diskBytes } = status.storage ?? {};
   return {
-    ...(typeof software === 'string' && { version: software.replace(/^.*\//, '') }),
+    ...(version !== undefined && { version }),
     ...(isNumber(uptimeMs) && { uptimeMs }),
     ...(isNumber(diskBytes) && { dataBytes: diskBytes }),
     ...(disk && { disk: { ...numbers(disk, 'freeBytes', 'totalBytes'), state: spaceState(disk) } }),

@@ -137,10 +137,10 @@ test('status --all asks every member, and fails when one does not answer', async
   t.equal(exitCode, 2);
   t.equal(
     output.text,
-    `NAME  ADDRESS         STATE         UP  READS  WRITES  FAILURES    MEMORY
-n1    127.0.0.1:7400  serving    2h 1m  1,000     200         6  84.1 MiB
-n2    127.0.0.1:7401  joining    2h 1m      -       -         -  84.1 MiB
-n10   127.0.0.1:7402  no answer      -      -       -         -         -
+    `NAME  ADDRESS         STATE         UP  READS  WRITES  FAILURES    MEMORY  VERSION
+n1    127.0.0.1:7400  serving    2h 1m  1,000     200         6  84.1 MiB  0.1.0
+n2    127.0.0.1:7401  joining    2h 1m      -       -         -  84.1 MiB  0.1.0
+n10   127.0.0.1:7402  no answer      -      -       -         -         -  -
 `,
   );
   t.strictSame(output.notes, [
