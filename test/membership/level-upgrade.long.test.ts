@@ -1,7 +1,7 @@
 /** The feature level in virtual clusters. A node with `featureLevelMax: 1` stands for a version that predates feature levels. */
 import t from 'tap';
 import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
-import { featureLevelOf } from '../../src/membership/config/feature-level.js';
+import { featureLevelOf, FEATURE_LEVEL_MAX as MAX } from '../../src/membership/config/feature-level.js';
 import { CONFIG_ACCEPT, LEVEL_PREPARE } from '../../src/membership/rpcs.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { CLUSTER_KEY, IDENTITY_KEY } from '../../src/storage/keyspace.js';
@@ -12,8 +12,8 @@ import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
 
 const OLD = { featureLevelMax: 1, holdFeatureLevel: false };
-const NEW = { featureLevelMax: 7, holdFeatureLevel: false };
-const HELD = { featureLevelMax: 7, holdFeatureLevel: true };
+const NEW = { featureLevelMax: MAX, holdFeatureLevel: false };
+const HELD = { featureLevelMax: MAX, holdFeatureLevel: true };
 /** Much longer than a rise takes. */
 const LONG_MS = 15_000;
 
@@ -40,7 +40,7 @@ function levels(cluster: Cluster, names = cluster.names): number[] {
 }
 
 function risen(cluster: Cluster, names = cluster.names): Promise<void> {
-  return cluster.eventually(() => levels(cluster, names).every((level) => level === 7));
+  return cluster.eventually(() => levels(cluster, names).every((level) => level === MAX));
 }
 
 async function heldBackBy(cluster: Cluster, name: string): Promise<unknown> {
@@ -70,12 +70,12 @@ async function runUntil(cluster: Cluster, condition: () => boolean): Promise<voi
 t.test('a new cluster starts at the highest level, and every member guards its storage', async (t) => {
   const cluster = new Cluster();
   await cluster.until(cluster.start('a'));
-  t.strictSame([storedConfig(cluster, 'a')?.epoch, levels(cluster, ['a'])], [1, [7]]);
+  t.strictSame([storedConfig(cluster, 'a')?.epoch, levels(cluster, ['a'])], [1, [MAX]]);
   for (const name of ['b', 'c']) await cluster.until(cluster.start(name));
   await cluster.settled();
-  t.strictSame(levels(cluster), [7, 7, 7]);
+  t.strictSame(levels(cluster), [MAX, MAX, MAX]);
   t.strictSame(guarded(cluster), ['a', 'b', 'c']);
-  const expected = { current: 7, supported: 7, stored: 7, hold: false, heldBackBy: [] };
+  const expected = { current: MAX, supported: MAX, stored: MAX, hold: false, heldBackBy: [] };
   t.strictSame((await cluster.status('b')).featureLevel, expected);
 });
 
@@ -88,10 +88,13 @@ for (const storage of ['level', 'log'] as const) {
     const before = storedConfig(cluster, 'a')!;
     await restartAs(cluster, 'c', NEW);
     await risen(cluster);
-    const after = { ...before, epoch: before.epoch + 1, featureLevel: 7, acceptors: ['a', 'b', 'c'] };
+    const after = { ...before, epoch: before.epoch + 1, featureLevel: MAX, acceptors: ['a', 'b', 'c'] };
     t.strictSame(storedConfig(cluster, 'c'), after, 'no slot has another `since` epoch');
     t.strictSame(guarded(cluster), ['a', 'b', 'c']);
-    await t.rejects(restartAs(cluster, 'b', OLD), /feature level 7.*only level 1.*newer version of kvd/);
+    await t.rejects(
+      restartAs(cluster, 'b', OLD),
+      new RegExp(`feature level ${MAX}.*only level 1.*newer version of kvd`),
+    );
     await restartAs(cluster, 'b', NEW);
     await cluster.linked();
   });
@@ -128,12 +131,12 @@ t.test('a member guards its storage at LEVEL_PREPARE, unless it is held or lacks
   const prepare = async (level: unknown) =>
     brief(await cluster.until((await impostor(cluster)).call(LEVEL_PREPARE.type, { level })));
   cluster.crash('c');
-  t.equal(await prepare(7), 'BAD_REQUEST!');
+  t.equal(await prepare(MAX), 'BAD_REQUEST!');
   await restartAs(cluster, 'a', NEW);
-  t.equal(await prepare(8), 'BAD_REQUEST!');
+  t.equal(await prepare(MAX + 1), 'BAD_REQUEST!');
   t.equal(await prepare('two'), 'BAD_REQUEST!');
   t.strictSame(guarded(cluster), []);
-  await prepare(7);
+  await prepare(MAX);
   t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], ['a']]);
 });
 
@@ -184,7 +187,7 @@ t.test('an older node that joins during the rise is either refused or keeps the 
     outcomes.add(`${joined}, level ${levels(cluster, ['a'])}, ${guard}`);
   }
   t.strictSame([...outcomes].sort(), [
-    'JOIN_REFUSED, level 7, guarded',
+    `JOIN_REFUSED, level ${MAX}, guarded`,
     'joined, level 1, guarded',
     'joined, level 1, unguarded',
   ]);
@@ -195,14 +198,14 @@ t.test('a replaced disk is refused with an older version, and guarded with this 
   cluster.loseDisk('c');
   await t.rejects(restartAs(cluster, 'c', OLD), {
     code: 'JOIN_REFUSED',
-    message: 'the cluster is at feature level 7, but c supports only level 1: upgrade kvd on c',
+    message: `the cluster is at feature level ${MAX}, but c supports only level 1: upgrade kvd on c`,
   });
   t.notOk(isGuarded(cluster, 'c'));
   await restartAs(cluster, 'c', HELD);
   t.strictSame(
     [levels(cluster), guarded(cluster)],
     [
-      [7, 7, 7],
+      [MAX, MAX, MAX],
       ['a', 'b', 'c'],
     ],
   );
@@ -221,7 +224,7 @@ t.test('an older version on a backup from before the rise gets no link in either
   await restartAs(cluster, 'b', OLD);
   await cluster.run(LONG_MS);
   const links = cluster.log.slice(sinceLine).filter((line) => /^[ac] info peer connected/.test(line));
-  t.strictSame([links, levels(cluster)], [[], [7, 1, 7]]);
+  t.strictSame([links, levels(cluster)], [[], [MAX, 1, MAX]]);
   const hello = {
     protocol: 1,
     role: 'peer',
@@ -231,7 +234,7 @@ t.test('an older version on a backup from before the rise gets no link in either
   };
   t.matchStrict(await cluster.until(cluster.client('c').call(HELLO, hello)), {
     code: 'PROTOCOL',
-    message: /feature level 7.*upgrade kvd on b/,
+    message: new RegExp(`feature level ${MAX}.*upgrade kvd on b`),
   });
 });
 
@@ -284,6 +287,8 @@ t.test('the level survives every kind of configuration change', async (t) => {
   const logged = cluster.log.filter((line) => line.includes('cluster feature level'));
   t.strictSame(
     logged,
-    cluster.names.map((name) => `${name} info cluster feature level {"featureLevel":7,"supported":7}`),
+    cluster.names.map(
+      (name) => `${name} info cluster feature level {"featureLevel":${MAX},"supported":${MAX}}`,
+    ),
   );
 });

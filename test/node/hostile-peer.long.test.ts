@@ -1,4 +1,5 @@
 /** A member that sends nonsense over its link: no node crashes, nothing is left in flight, and the others go on. */
+
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { parseConfig } from '../../src/membership/config/cluster-config.js';
@@ -18,6 +19,7 @@ import {
   RESULT,
   RING,
   SCAN,
+  typeName,
   WELCOME,
 } from '../../src/wire/message-type.js';
 import { writeReadRecord, writeReplicaApply } from '../../src/wire/replica-messages.js';
@@ -47,6 +49,11 @@ async function sinceOf(cluster: Cluster, key: string): Promise<number> {
   return config.since![partOf(slotOf(hasher.hi))]!;
 }
 
+/** The assigned numbers of the peer range. */
+const PEER_TYPES = Array.from({ length: 0x80 }, (_, i) => 0x40 + i).filter(
+  (type) => !typeName(type).startsWith('0x'),
+);
+
 t.test('random frames over a link', async (t) => {
   for (let seed = 0; seed < 15; seed++) {
     const cluster = await Cluster.formed({ seed });
@@ -61,7 +68,9 @@ t.test('random frames over a link', async (t) => {
     for (let i = 0; i < 150; i++) {
       if (i % 5 === 0)
         asked.push(client.set(`k${i}`, 'v', { budgetMs: 300 }), client.get('k', { budgetMs: 300 }));
-      const type = [0x40 + random.below(0x30), 0x03 + random.below(3), random.below(256)][random.below(3)]!;
+      const type = [PEER_TYPES[random.below(PEER_TYPES.length)], 0x03 + random.below(3), random.below(256)][
+        random.below(3)
+      ]!;
       const key = bytes(random.below(10));
       const lengths = [0, 8, 20, 32, 37, 20 + 17, random.below(80)];
       const body = bytes(lengths[random.below(lengths.length)]!);

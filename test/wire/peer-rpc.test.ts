@@ -1,6 +1,6 @@
 /** Properties of every declared peer RPC, checked on its examples and on seeded mutations of them. QUORAL_FUZZ_SEED sets the seed. */
 import { isDeepStrictEqual } from 'node:util';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { PeerLink } from '../../src/links/peer-link.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
@@ -141,7 +141,7 @@ t.test('a node has a handler for every RPC', async (t) => {
     );
 });
 
-t.test('a link sends an RPC only if its feature and its level allow it', async (t) => {
+async function linked(t: Test): Promise<{ cluster: Cluster; link: PeerLink }> {
   const links: PeerLink[] = [];
   const { start } = PeerLink.prototype;
   t.intercept(PeerLink.prototype, 'start', {
@@ -151,15 +151,43 @@ t.test('a link sends an RPC only if its feature and its level allow it', async (
     },
   });
   const cluster = await Cluster.formed();
-  const link = links.find(({ isUp }) => isUp)!;
+  return { cluster, link: links.find(({ isUp }) => isUp)! };
+}
+
+function outcomeOf(cluster: Cluster, call: Promise<unknown>): Promise<string> {
+  return cluster.until(
+    call.then(
+      () => 'sent',
+      ({ code }) => code,
+    ),
+  );
+}
+
+t.test('a link sends an RPC only if its feature and its level allow it', async (t) => {
+  const { cluster, link } = await linked(t);
   const outcome = (gate: Pick<PeerRpc, 'feature' | 'level'>) =>
-    cluster.until(
-      link.call({ ...CONFIG_PULL, ...gate }, {}, 1000).then(
-        () => 'sent',
-        ({ code }) => code,
-      ),
-    );
+    outcomeOf(cluster, link.call({ ...CONFIG_PULL, ...gate }, {}, 1000));
   t.equal(await outcome({ feature: 'backup', level: FEATURE_LEVEL_MAX }), 'sent');
   t.equal(await outcome({ feature: 'future' }), 'UNKNOWN_TYPE');
   t.equal(await outcome({ level: FEATURE_LEVEL_MAX + 1 }), 'UNKNOWN_TYPE');
 });
+
+t.test('every RPC has a number of the peer range', async (t) => {
+  t.strictSame(
+    declaredRpcs().filter(({ type }) => type < 0x40 || type > 0xbf),
+    [],
+  );
+});
+
+for (const type of [0x80, 0xbf])
+  t.test(`a link carries an RPC with the number ${type}, and refuses it without a handler`, async (t) => {
+    // The number may belong to a declared RPC, which then trades places with CONFIG_PULL.
+    const owner = declaredRpcs().find((rpc) => rpc.type === type);
+    if (owner !== undefined) t.intercept(owner, 'type', { value: CONFIG_PULL.type });
+    t.intercept(CONFIG_PULL, 'type', { value: type });
+    const { cluster, link } = await linked(t);
+    t.equal(await outcomeOf(cluster, link.call(CONFIG_PULL, {}, 1000)), 'sent');
+    let unused = 0xbe;
+    while (declaredRpcs().some((rpc) => rpc.type === unused)) unused--;
+    t.equal(await outcomeOf(cluster, link.call({ ...CONFIG_PULL, type: unused }, {}, 1000)), 'UNKNOWN_TYPE');
+  });

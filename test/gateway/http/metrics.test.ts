@@ -1,7 +1,9 @@
 /** `/metrics`: what it counts, that others can read it, and what it costs. */
+
 import t from 'tap';
 import { METRICS } from '../../../src/gateway/http/metrics/all.js';
 import { fullName } from '../../../src/gateway/http/metrics/exposition.js';
+import { FEATURE_LEVEL_MAX } from '../../../src/membership/config/feature-level.js';
 import { runTool, testWith } from '../../clients/tools.js';
 import { readPage } from '../../docs/pages.js';
 import { HttpRig } from './rig.js';
@@ -183,7 +185,7 @@ t.test('the feature level is shown with the members that hold it back', async (t
     text.split('\n').filter((line) => line.startsWith('quoral_feature_level')),
     [
       'quoral_feature_level 1',
-      'quoral_feature_level_supported 7',
+      `quoral_feature_level_supported ${FEATURE_LEVEL_MAX}`,
       'quoral_feature_level_held_back{member="a",reason="held"} 1',
     ],
   );
