@@ -67,8 +67,8 @@ async function bundleServer(): Promise<string[]> {
 async function bundlePrograms(): Promise<string[]> {
   const { metafile } = await build({
     ...shared,
-    // The modules that `kvd.js` and `kvcli.js` load, after checking the Node version.
-    entryPoints: ['cli/kvd-process.ts', 'cli/kvcli-process.ts'],
+    // The modules that `kvd.js` and `kvcli.js` load, after checking the Node version, and the watchdog of `kvcli lock`.
+    entryPoints: ['cli/kvd-process.ts', 'cli/kvcli-process.ts', 'cli/lock-watchdog.ts'],
     outdir: folder,
     chunkNames: `${PART}[hash]`,
     splitting: true,

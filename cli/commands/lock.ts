@@ -4,9 +4,12 @@ import { asKvError, messageOf } from '../../src/base/errors.js';
 import type { RenewingLock } from '../../src/client/index.js';
 import { MARGIN_SHARE } from '../../src/client/leases/tenure.js';
 import { LEASE_TTL_MS_DEFAULT } from '../../src/client/options/lease-options.js';
+import { isRefusal } from '../../src/client/transport/retry.js';
+import { closeLostTerminalsAtExit, ignoreHangUps } from '../lock/hang-up.js';
+import type { StopOutcome } from '../lock/process-session.js';
+import { SupervisedCommand } from '../lock/supervised-command.js';
 import { writeError } from '../output/error-view.js';
 import { writeWarning } from '../output/warning.js';
-import { ProcessGroup } from '../process-group.js';
 import { ABSENT, type ExitCode, FAILED, type Session } from '../session.js';
 import { systemCode } from '../system-error.js';
 import { keyOf } from './arguments.js';
@@ -20,35 +23,76 @@ export interface LockCommandOptions {
   readonly ttl?: number;
   /** False for --no-wait. */
   readonly wait?: number | false;
+  readonly nohup?: true;
 }
 
 export async function runLocked(
   session: Session,
   [name, ...command]: readonly string[],
-  { ttl: ttlMs = LEASE_TTL_MS_DEFAULT, wait = Number.MAX_SAFE_INTEGER }: LockCommandOptions,
+  { ttl: ttlMs = LEASE_TTL_MS_DEFAULT, wait = Number.MAX_SAFE_INTEGER, nohup }: LockCommandOptions,
 ): Promise<ExitCode> {
-  const { settings, signal, env, clock } = session;
-  const key = keyOf(name!, settings);
-  const lock = await (await session.client()).lock(key, { renew: true, ttlMs, waitMs: wait || 0, signal });
+  const { settings, env, clock } = session;
+  closeLostTerminalsAtExit();
+  if (nohup) ignoreHangUps();
+  const lock = await acquire(session, keyOf(name!, settings), ttlMs, wait || 0);
   if (lock === null) {
     report(session, 'CONFLICT', 'the lock is held, so the command was not run');
     return ABSENT;
   }
-  const group = new ProcessGroup(command, { ...env, QUORAL_LOCK_TOKEN: String(lock.token) });
-  await Promise.race([Promise.allSettled([group.exited]), once(lock.signal, 'abort')]);
+  const variables = { ...env, QUORAL_LOCK_TOKEN: String(lock.token) };
+  const child = new SupervisedCommand(command, variables, { forwardsHangUp: !nohup });
+  await Promise.race([Promise.allSettled([child.exited]), once(lock.signal, 'abort')]);
   const isLost = lock.signal.aborted;
   // Half the margin, so that the command is gone before the lock can expire.
-  await group.stop(clock, Math.min(GRACE_MS_MAX, (ttlMs * MARGIN_SHARE) / 2));
+  const outcome = await child.stop(clock, Math.min(GRACE_MS_MAX, (ttlMs * MARGIN_SHARE) / 2));
   if (isLost) {
     const { code, message } = asKvError(lock.signal.reason);
-    report(session, code, `the lock is lost, so the command was stopped: ${message}`);
+    report(session, code, `the lock is lost, ${outcomeText(outcome)}: ${message}`);
     return FAILED;
   }
+  if (outcome.survivors?.length) writeWarning(session, stillRunning(outcome.survivors));
   await release(session, lock);
-  return group.exited.catch((error: unknown) => {
+  return child.exited.catch((error: unknown) => {
     report(session, 'USAGE', `cannot run the command: ${messageOf(error)}`);
     return systemCode(error) === 'ENOENT' ? NOT_FOUND : NOT_EXECUTABLE;
   });
+}
+
+/** Tries once, and then says why it waits. */
+async function acquire(
+  session: Session,
+  key: Uint8Array,
+  ttlMs: number,
+  waitMs: number,
+): Promise<RenewingLock | null> {
+  const { output, settings, signal, clock } = session;
+  const client = await session.client();
+  const options = { renew: true, ttlMs, signal } as const;
+  const startMs = clock.monotonicMs();
+  const leftMs = () => Math.max(0, waitMs - Math.ceil(clock.monotonicMs() - startMs));
+  let note = 'the lock is held; waiting for it';
+  try {
+    const lock = await client.lock(key, options);
+    if (lock !== null || leftMs() === 0) return lock;
+  } catch (error) {
+    const failure = asKvError(error);
+    if (leftMs() === 0 || (isRefusal(failure) && failure.code !== 'TIMEOUT')) throw error;
+    note = `the lock is unavailable; waiting for it: ${failure.message}`;
+  }
+  output.note(settings.json ? JSON.stringify({ note }) : `kvcli: ${note}`);
+  return client.lock(key, { ...options, waitMs: leftMs() });
+}
+
+function outcomeText({ wasRunning, survivors }: StopOutcome): string {
+  if (survivors === undefined)
+    return 'so the command was signalled, but its processes cannot be listed and may still be running';
+  if (survivors.length > 0) return `but ${stillRunning(survivors)}`;
+  return wasRunning ? 'so the command was stopped' : 'and the command had already ended';
+}
+
+function stillRunning(pids: readonly number[]): string {
+  const [noun, verb] = pids.length === 1 ? ['process', 'is'] : ['processes', 'are'];
+  return `${noun} ${pids.join(', ')} of the command ${verb} still running`;
 }
 
 async function release(session: Session, lock: RenewingLock): Promise<void> {

@@ -70,6 +70,7 @@ export class StreamOutput implements Output {
   readonly #notes: ErrorOutput;
   /** The first write error, such as a closed pipe or a full disk. */
   #failure: Error | undefined;
+  #hasWritten = false;
 
   constructor(
     stream: TerminalStream,
@@ -104,6 +105,7 @@ export class StreamOutput implements Output {
   }
 
   async write(data: string | Uint8Array): Promise<void> {
+    this.#hasWritten = true;
     if (this.#failure === undefined && this.#stream.write(filterOutput(data, this.isTerminal))) return;
     if (this.#failure !== undefined) throw this.#failure;
     await this.#drained();
@@ -122,7 +124,10 @@ export class StreamOutput implements Output {
   flush(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#failure !== undefined) return resolve();
-      this.#stream.write('', () => this.errorStream.write('', () => resolve()));
+      const flushNotes = () => this.errorStream.write('', () => resolve());
+      // Even an empty write fails on a terminal that has been hung up, although no output is lost.
+      if (this.#hasWritten) this.#stream.write('', flushNotes);
+      else flushNotes();
     });
   }
 
