@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { Clock } from '../src/ports/clock.js';
 import type { Connect } from './client.js';
-import { asUsageError } from './command-line.js';
+import { asUsageError, type Command } from './command-line.js';
 import { type EndpointFlags, endpointOf } from './endpoint.js';
 import { buildProgram, type ProgramOptions } from './kvcli-program.js';
 import { LazyClient } from './lazy-client.js';
@@ -13,6 +13,7 @@ import { viewError, writeError } from './output/error-view.js';
 import { type Output, OutputClosed } from './output/output.js';
 import { writeWarning } from './output/warning.js';
 import { endpointFlagsOf, settingsOf, withoutEndpoint } from './program/global-options.js';
+import { misplacedOption } from './program/misplaced-options.js';
 import { escapeForParser, normalizeCommand } from './program/normalize-args.js';
 import { grammarOf, PROMPT_COMMANDS } from './prompt/grammar.js';
 import { History } from './prompt/history.js';
@@ -47,7 +48,7 @@ export async function runKvcli(args: readonly string[], world: World): Promise<E
     checkBytes(args);
     const settings = { json: args.includes('--json') };
     for (const warning of variableWarnings('kvcli', env)) writeWarning({ output, settings }, warning);
-    const global = globalOptions(args, output);
+    const global = await globalOptions(args, output);
     if (global === undefined) return await runOnce(args, world);
     return await runLines(world, new LazyClient(world.connect, endpointOf(global, env)), args);
   } catch (error) {
@@ -69,14 +70,24 @@ function checkBytes(args: readonly string[]): void {
 }
 
 /** The global options if the command line has nothing else; undefined if it has a command or an unknown option. */
-function globalOptions(args: readonly string[], output: Output): EndpointFlags | undefined {
+async function globalOptions(args: readonly string[], output: Output): Promise<EndpointFlags | undefined> {
   const program = buildProgram({
     mode: 'shell',
     write: (text) => writeHelp(output, text),
     run: async () => {},
   });
-  const { operands, unknown } = program.parseOptions(escapeForParser(program, args));
-  if (operands.length > 0 || unknown.length > 0) return undefined;
+  try {
+    const { operands, unknown } = program.parseOptions(escapeForParser(program, args));
+    if (operands.length > 0 || unknown.length > 0) return undefined;
+  } catch (error) {
+    // An invalid option is refused even after a Redis command, or `unlink k --db $UNSET` would run in database 0.
+    const usage = asUsageError(error, 'kvcli --help');
+    const [name] = (await normalizeCommand(program, args)).implicitRedis ?? [];
+    if (name === undefined || !(usage instanceof UsageError)) throw error;
+    throw new UsageError(usage.message, {
+      advice: `put options before "${name}"; for data, use "kvcli -- ${name} …"`,
+    });
+  }
   settingsOf(program.opts());
   return endpointFlagsOf(program.opts());
 }
@@ -99,8 +110,27 @@ async function runOnce(args: readonly string[], world: World): Promise<ExitCode>
     }
   };
   const program = buildProgram({ mode: 'shell', write: (text) => writeHelp(world.output, text), run });
-  await program.parseAsync(escapeForParser(program, await normalizeCommand(program, args)), { from: 'user' });
+  await parseAndRun(program, args, world);
   return exitCode;
+}
+
+/** @throws UsageError on a terminal if a Redis command would get an option as data. A script may mean that, so it is only warned. */
+async function parseAndRun(program: Command, args: readonly string[], world: World): Promise<void> {
+  const { words, implicitRedis } = await normalizeCommand(program, args);
+  const misplaced = implicitRedis && misplacedOption(program, implicitRedis);
+  if (misplaced !== undefined) {
+    const { problem, advice, isSeparator } = misplaced;
+    if (isOnTerminal(world) && !isSeparator) throw new UsageError(problem, { advice });
+    writeWarning(
+      { output: world.output, settings: { json: args.includes('--json') } },
+      `${problem}; ${advice}`,
+    );
+  }
+  await program.parseAsync(escapeForParser(program, words), { from: 'user' });
+}
+
+function isOnTerminal({ input, output }: World): boolean {
+  return input.isTTY === true && output.isTerminal;
 }
 
 /**
@@ -110,7 +140,7 @@ async function runOnce(args: readonly string[], world: World): Promise<ExitCode>
 async function runLines(world: World, connection: LazyClient, args: readonly string[]): Promise<ExitCode> {
   const { output, input } = world;
   const inherited = withoutEndpoint(args);
-  const isInteractive = input.isTTY === true && output.isTerminal;
+  const isInteractive = isOnTerminal(world);
   const lines = {
     run: (words: readonly string[], signal: AbortSignal) =>
       runLine([...inherited, ...words], { world, connection, signal, isInteractive }),
@@ -172,9 +202,7 @@ async function runLine(
   };
   try {
     const program = buildProgram({ mode: 'prompt', write: (text) => writeHelp(world.output, text), run });
-    await program.parseAsync(escapeForParser(program, await normalizeCommand(program, words)), {
-      from: 'user',
-    });
+    await parseAndRun(program, words, world);
     return exitCode;
   } catch (error) {
     return reportUsageError(error, world.output, { args: words, help: 'help' });

@@ -29,7 +29,7 @@ export interface ProgramOptions {
 
 const EPILOGUE = `
 Without a command, kvcli starts an interactive prompt, or runs piped commands line by line.
-Put -- before keys and values that start with a dash.
+Put -- before keys and values that start with a dash. With a Redis command, put options and -- before its name.
 
 Exit codes: 0 success, 1 key not found or condition not met, 2 error. Errors go to standard error. A failed write
 is marked (did not happen) or (may have happened).

@@ -30,10 +30,16 @@ function withVerbatimArgs(program: Command, words: readonly string[]): string[] 
 
 /** The index of the first argument from `start` that is not a global option, or `words.length` if there is none. */
 function operandFrom(program: Command, words: readonly string[], start: number): number {
+  const at = optionsEnd(program, words, start);
+  return words[at] === '--' ? words.length : at;
+}
+
+/** The index after the global options that begin at `start`. */
+function optionsEnd(program: Command, words: readonly string[], start: number): number {
   const withValue = program.options.flatMap(({ required, short, long }) => (required ? [short, long] : []));
   let at = start;
   while (words[at]?.startsWith('-') && words[at] !== '--') at += withValue.includes(words[at]) ? 2 : 1;
-  return words[at] === '--' ? words.length : Math.min(at, words.length);
+  return Math.min(at, words.length);
 }
 
 /** The Redis options of commands that kvcli also has, and the number of arguments that precede them. */
@@ -43,20 +49,31 @@ const OPTIONS: ReadonlyMap<string, readonly [wordsBefore: number, pattern: RegEx
   ['expire', [2, /^(nx|xx|gt|lt)$/i]],
 ]);
 
+export interface NormalizedCommand {
+  readonly words: readonly string[];
+  /** The Redis command and its arguments, unless `redis` or `--` precedes them. */
+  readonly implicitRedis?: readonly string[];
+}
+
 /** Lower-cases a kvcli command, or prefixes a Redis command with `redis`. */
-export async function normalizeCommand(program: Command, words: readonly string[]): Promise<string[]> {
-  const at = operandFrom(program, words, 0);
+export async function normalizeCommand(
+  program: Command,
+  words: readonly string[],
+): Promise<NormalizedCommand> {
+  const end = optionsEnd(program, words, 0);
+  const isLiteral = words[end] === '--';
+  const at = isLiteral ? end + 1 : end;
   const word = words[at];
-  if (word === undefined) return [...words];
+  if (word === undefined) return { words };
   const before = words.slice(0, at);
   const after = words.slice(at + 1);
-  if (word === '?') return [...before, 'help', ...after];
+  if (word === '?') return { words: [...before, 'help', ...after] };
   const name = word.toLowerCase();
   const isOurs = name === 'help' || program.commands.some((command) => command.name() === name);
   const isRedis = isOurs ? hasRedisOption(name, after) : await isRedisCommand(name);
-  return isRedis
-    ? [...before, VERBATIM_COMMAND, ...words.slice(at)]
-    : [...before, isOurs ? name : word, ...after];
+  if (!isRedis) return { words: [...before, isOurs ? name : word, ...after] };
+  const explicit = words.toSpliced(end, 0, VERBATIM_COMMAND);
+  return isLiteral ? { words: explicit } : { words: explicit, implicitRedis: words.slice(at) };
 }
 
 function hasRedisOption(name: string, args: readonly string[]): boolean {

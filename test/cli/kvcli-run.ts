@@ -1,6 +1,6 @@
 /** Runs kvcli against a fake cluster, as the shell would. */
 import { PassThrough, Readable } from 'node:stream';
-import { runKvcli } from '../../cli/kvcli-main.js';
+import { runKvcli, type World } from '../../cli/kvcli-main.js';
 import type { Network } from '../../src/ports/network.js';
 import { AutoClock } from './auto-clock.js';
 import { FakeClient } from './fake-client.js';
@@ -12,6 +12,8 @@ export interface RunOptions {
   readonly isTerminal?: boolean;
   /** An array gives the chunks in which the input arrives. */
   readonly input?: string | Uint8Array | readonly Uint8Array[];
+  /** Instead of `input`. */
+  readonly stream?: World['input'];
   readonly env?: Record<string, string>;
   /** Instead of a connection. */
   readonly connectError?: Error;
@@ -53,7 +55,7 @@ export async function kvcli(args: readonly string[], options: RunOptions = {}): 
     output,
     clock,
     env: options.env ?? {},
-    input: Readable.from([options.input ?? []].flat().map((chunk) => Buffer.from(chunk))),
+    input: options.stream ?? Readable.from([options.input ?? []].flat().map((chunk) => Buffer.from(chunk))),
     terminal: new PassThrough(),
     signal: options.signal ?? new AbortController().signal,
   });

@@ -6,7 +6,7 @@ import { projectRoot } from '../support/project-root.js';
 import { codeBlocks, pagesIn, readPage } from './pages.js';
 
 /** kvcli accepts these for users of redis-cli, and leaves them out of its help. */
-const HIDDEN = ['keys', 'ping'];
+const HIDDEN = ['keys', 'ping', 'unlink'];
 const helps = new Map<string, string>();
 
 t.test('unknown subcommands and options are reported', async (t) => {
