@@ -3,13 +3,15 @@
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
+import { SOFTWARE } from '../../src/base/software.js';
+import { versionOf } from '../../src/gateway/redis/redis-version.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { projectRoot } from '../support/project-root.js';
 import { type Launch, ProxiedCluster } from '../support/proxied-cluster.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
 import { testWithRelease } from '../support/released-build.js';
 import { CounterLoad } from './counter-load.js';
-import { type ProgramName, until } from './program.js';
+import { type ProgramName, run, until } from './program.js';
 import { stopAndCompare, untilInSync } from './replica-data.js';
 import { TransferLoad } from './transfer-load.js';
 import { Writers } from './writers.js';
@@ -25,6 +27,30 @@ const LEVEL_6_COMMANDS = [
   'SELECT 1',
   'PUBLISH channel m',
 ].map((line) => line.split(' '));
+
+await testWithRelease(
+  t,
+  '0.4.0',
+  'a held upgrade from 0.4.0, its rollback and a final upgrade count every increment once',
+  async (t, release) => {
+    const { cluster, load } = await startUnderLoad(t, release);
+    await untilLevel(cluster, 7);
+    await restartEach(cluster, load, HOLDING, NAMES);
+    t.strictSame(await levelsOf(cluster, NAMES), [7, 7, 7], 'the level is held');
+    await restartEach(cluster, load, launchOf(release), NAMES);
+    await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
+    t.strictSame(await levelsOf(cluster, NAMES), [7, 7, 7], 'the level stays while a released node runs');
+    const address = cluster.real.node('n1').address;
+    const { stdout } = await run(t, 'kvcli', ['-h', address, '--timeout', '10s', 'status', '--all']);
+    const version = versionOf(SOFTWARE);
+    t.strictSame(`${stdout}`.match(/\d+\.\d+\.\d+$/gm), [version, version, '0.4.0']);
+    await restartEach(cluster, load, CURRENT, ['n3']);
+    await untilLevel(cluster, FEATURE_LEVEL_MAX);
+    await load.progress();
+    await load.verify(t);
+    await refusesDowngrade(t, cluster, release);
+  },
+);
 
 await testWithRelease(
   t,
