@@ -98,7 +98,7 @@ t.test('a corrupt last copy beside a wiped replica fails until the operator acce
   rmSync(n2.data, { recursive: true });
   await cluster.restart('n1', 'n3');
   await n2.up([n1.address]);
-  await n1.program.says(/may be the last copy of a write.*"?key"?[=:]"?k/);
+  await n1.program.says(/"key":"k".*may be the last copy of a write/);
   await t.rejects(client.get('k'), { code: /^QUORUM_/ });
   const repair = new Program('kvcli', ['-h', n3.address, 'repair', '--key', 'k', '--accept-loss']);
   await repair.says(/rewritten from the newest readable copy/);
