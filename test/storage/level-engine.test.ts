@@ -60,6 +60,22 @@ t.test('a corrupt log is reported by this open and the next', async (t) => {
   }
 });
 
+t.test('a reopen reports a loss until a write succeeds', async (t) => {
+  const path = join(t.testdir(), 'data');
+  const engine = engineIn(path);
+  await engine.open();
+  await write(engine, 400, false);
+  await write(engine, 1, true);
+  await engine.close();
+  // Only the first block is lost, which the fsync marker cannot show.
+  damageLog(path, (log) => log.fill(1, 50, 60));
+  for (let opening = 0; opening < 4; opening++) {
+    await engine.open();
+    t.ok(engine.hasDroppedWrites, `opening ${opening}`);
+    await engine.close();
+  }
+});
+
 t.test('losing an unsynced tail is not reported as data loss', async (t) => {
   const path = join(t.testdir(), 'data');
   const engine = engineIn(path);
