@@ -21,6 +21,8 @@ export class LogDisk extends VirtualDisk {
   /** The files of a disk that was taken off, once something was opened in its place. */
   #takenOff: VirtualFiles['files'] | undefined;
   #isOff = false;
+  /** A file was damaged since the last opening. */
+  #isDamaged = false;
   #totalBytes = Infinity;
   #foreignBytes = 0;
   #asideBytes = 0;
@@ -64,6 +66,14 @@ export class LogDisk extends VirtualDisk {
   meterWrites(onWrite: (length: number) => void): void {
     this.#disk.isAlwaysAtOnce = true;
     this.#disk.onWrite = onWrite;
+  }
+
+  /** The next fsync fails. It writes all dirty pages but one, which the kernel drops. @param page 0 is the first of them. */
+  failNextFsync(page: number): void {
+    let before = page;
+    this.#disk.failingSync = 0;
+    this.#disk.isStranded = () => before-- === 0;
+    this.#disk.evictsAtOnce = true;
   }
 
   get dataFiles(): number {
@@ -115,7 +125,9 @@ export class LogDisk extends VirtualDisk {
   wasOpened(engine: LogEngine): void {
     this.#opened = engine;
     this.#closing = undefined;
-    this.onOpened(engine.hasDroppedWrites);
+    // Damage past the fsync marker shows as a lost tail.
+    this.onOpened(engine.hasDroppedWrites || (this.#isDamaged && engine.hasLostTail));
+    this.#isDamaged = false;
   }
 
   isClosing(content: ReadonlyMap<string, Uint8Array>): void {
@@ -140,6 +152,7 @@ export class LogDisk extends VirtualDisk {
   /** Any file, in any way. */
   override damageLog(): void {
     damageFile(this.#disk, this.random);
+    this.#isDamaged = true;
   }
 
   override takeOff(problem: string): void {

@@ -3,13 +3,14 @@
  *
  *     u32 log number · u32 size in words · u32 sum
  *
- * The marker is written after each fsync, before the callback. After an error it is written with the acknowledged
- * length. It is not fsynced itself: it survives a process crash, and a power loss usually sets it back by a few
- * seconds.
+ * The marker is written after each successful fsync, before the callback, and at no other time: recovery trusts the log
+ * up to it. It is fsynced itself only before a session's first write. It survives a process crash, and a power loss
+ * usually sets it back by a few seconds.
  */
 import type { Directory, FileCallback, StoredFile } from '../../ports/directory.js';
+import { FILE_HEADER_WORDS } from './data-file.js';
 import { sumOf } from './log-entry.js';
-import { readFileWords } from './words.js';
+import { readFileWords, syncFile } from './words.js';
 
 const NAME = 'synced';
 const WORDS = 3;
@@ -27,6 +28,14 @@ export class FsyncMarker {
     return new FsyncMarker(await directory.open(NAME));
   }
 
+  /** Durably marks an empty log, so that no power loss leaves a log with entries but without a readable marker. */
+  async begin(number: number): Promise<void> {
+    await new Promise<void>((resolve, reject) =>
+      this.write(number, FILE_HEADER_WORDS, (error) => (error === undefined ? resolve() : reject(error))),
+    );
+    await syncFile(this.#file);
+  }
+
   write(number: number, size: number, done: FileCallback): void {
     this.#words[0] = number;
     this.#words[1] = size;
@@ -39,12 +48,13 @@ export class FsyncMarker {
   }
 }
 
-/** The size up to which that log is known to have been fsynced, or 0. */
+/** The size up to which that log is known to have been fsynced, or 0. Undefined if the marker is unreadable. */
 export async function readFsyncMarker(
   directory: Directory,
   names: ReadonlyMap<string, number>,
   log: number,
-): Promise<number> {
+): Promise<number | undefined> {
   const words = await readFileWords(directory, names, NAME);
-  return words.length >= WORDS && words[0] === log && sumOf(words, 0, 2) === words[2] ? words[1]! : 0;
+  if (words.length < WORDS || sumOf(words, 0, 2) !== words[2]) return undefined;
+  return words[0] === log ? words[1]! : 0;
 }

@@ -59,6 +59,7 @@ export class NextLog {
     const state = this.#state;
     const header = state.nextHeader();
     const log = state.files.add(header, await createLog(state.directory, header));
+    log.synced = log.size;
     state.nextLog = log;
     try {
       await state.saveManifest();

@@ -6,8 +6,9 @@
  * that it touches. In a closed file, anything missing had been acknowledged. An open log ends with the end mark unless
  * a write was in flight. Valid entries after corruption, or after an end mark, prove that data was lost in between.
  *
- * A power loss can keep any of the sectors that were not fsynced. The scan ends at the first one that is missing,
- * because later entries depend on earlier ones: a root on its pages, and a page's deletion on the root that freed it.
+ * A power loss or a failed fsync can keep any of the sectors that were not fsynced. The scan ends at the first one that
+ * is missing, because later entries depend on earlier ones: a root on its pages, and a page's deletion on the root that
+ * freed it. Such a *gap* is no corruption.
  */
 
 import { FILE_HEADER_WORDS } from './data-file.js';
@@ -40,6 +41,8 @@ export interface ScanOptions {
   readonly isOpen: boolean;
   /** Words that are known to have been fsynced. Default: all. */
   readonly synced?: number;
+  /** No more than that was fsynced. Any invalid entry past it is then a gap, whatever its sectors hold. */
+  readonly isSyncedExact?: boolean;
   readonly index: KeyIndex;
   readonly hash: KeyHash;
   readonly pause: () => Promise<void>;
@@ -49,8 +52,10 @@ export interface Scan {
   readonly operations: Operations;
   /** Words up to the end of the last complete batch. For a closed file, all words. */
   readonly size: number;
-  /** Entries that had been completely written are lost. */
+  /** Corruption has destroyed entries that had been completely written. */
   readonly hasHoles: boolean;
+  /** The scan ended at an unwritten sector. */
+  readonly hasGap: boolean;
   /** The end mark follows the last complete batch, so no write was in flight. */
   readonly hasMark: boolean;
 }
@@ -60,13 +65,14 @@ export async function scanEntries(words: Int32Array, options: ScanOptions): Prom
   const operations = new Operations();
   let whole = { count: 0, size: FILE_HEADER_WORDS };
   let hasHoles = false;
+  let hasGap = false;
   let markAt = -1;
   let at = FILE_HEADER_WORDS;
   for (let steps = 1; at < words.length; steps++) {
     if (steps % STEP === 0) await pause();
     const isIntact = isWhole(words, at, options) && isValueIntact(words, at);
     if (!isIntact && at >= synced && isGap(words, at, options)) {
-      hasHoles = true;
+      hasGap = true;
       break;
     }
     if (isOpen && isMark(words, at, number, at)) {
@@ -90,9 +96,9 @@ export async function scanEntries(words: Int32Array, options: ScanOptions): Prom
     at += length;
     if ((flagsAt(words, at - length) & END) !== 0) whole = { count: operations.count, size: at };
   }
-  if (!isOpen) return { operations, size: words.length, hasHoles, hasMark: false };
+  if (!isOpen) return { operations, size: words.length, hasHoles, hasGap, hasMark: false };
   operations.count = whole.count;
-  return { operations, size: whole.size, hasHoles, hasMark: markAt === whole.size };
+  return { operations, size: whole.size, hasHoles, hasGap, hasMark: markAt === whole.size };
 }
 
 /** Whether an entry with a valid header starts at `at`, and ends within the file. */
@@ -110,11 +116,14 @@ function isIndexable(words: Int32Array, at: number, options: ScanOptions): boole
   return end === words.length ? !options.isOpen : isEntryOrMark(words, end, options.number, options.hash);
 }
 
-/** Whether an unwritten sector lies between `at` and a later entry. It shows an earlier end mark, or zeros. */
+/** Whether an unwritten sector lies between `at` and the next entry or the end. It shows an earlier end mark, or zeros. */
 function isGap(words: Int32Array, at: number, options: ScanOptions): boolean {
+  const { number, hash, isSyncedExact = false } = options;
+  // The file ends here, with the end mark or inside the entry that was being written.
+  if (at + MARK_WORDS >= words.length) return false;
+  if (isLogEntry(words, at, number, at, hash) && !isWhole(words, at, options)) return false;
+  if (isSyncedExact || words[at] === MARK) return true;
   const next = nextEntry(words, at + 1, options);
-  if (next === words.length) return false;
-  if (words[at] === MARK) return true;
   for (let start = at - (at % SECTOR_WORDS); start < next; start += SECTOR_WORDS) {
     // Its first word may be the second half of an end mark.
     const sector = words.subarray(Math.max(start + 1, FILE_HEADER_WORDS), start + SECTOR_WORDS);

@@ -1,6 +1,9 @@
 /** Rules of the log engine, whose files lose what was not synced when the power fails. */
 import { LogBatch } from '../../../src/storage/log/log-batch.js';
+import { LogSession } from '../../../src/storage/log/log-session.js';
+import type { LogEnd } from '../../../src/storage/log/recovery.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
+import { failedFsyncDropsAPage } from '../scenarios/failed-fsync-drops-a-page.js';
 import { powerLostEverywhere } from '../scenarios/power-lost-everywhere.js';
 import { explored, playing } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
@@ -35,4 +38,23 @@ const acknowledgedBeforeFile: PlantedBug = {
   },
 };
 
-export const LOG_ENGINE_BUGS: readonly PlantedBug[] = [acknowledgedBeforeDisk, acknowledgedBeforeFile];
+const failedFsyncCounts: PlantedBug = {
+  name: 'after a failed fsync, the log engine takes the acknowledged writes as fsynced',
+  run: playing(failedFsyncDropsAPage),
+  violation: /^unreadable fields after dropping page \d+: expected 0, found \d+$/,
+  plant() {
+    const { get } = Object.getOwnPropertyDescriptor(LogSession.prototype, 'end')!;
+    return patch(LogSession.prototype, {
+      get end() {
+        const end: LogEnd | undefined = get!.call(this);
+        return end && { ...end, synced: end.size };
+      },
+    });
+  },
+};
+
+export const LOG_ENGINE_BUGS: readonly PlantedBug[] = [
+  acknowledgedBeforeDisk,
+  acknowledgedBeforeFile,
+  failedFsyncCounts,
+];

@@ -32,6 +32,7 @@ import { errorsAreHonest } from './errors-are-honest.js';
 import { exchangeRevivesNothing } from './exchange-revives-nothing.js';
 import { expiredKeysStayAway } from './expired-keys-stay-away.js';
 import { expiredWhileCollecting } from './expired-while-collecting.js';
+import { failedFsyncDropsAPage } from './failed-fsync-drops-a-page.js';
 import { firstAttemptArrivesLast } from './first-attempt-arrives-last.js';
 import { flappingUnderLoad } from './flapping-under-load.js';
 import { flippedBit } from './flipped-bit.js';
@@ -142,6 +143,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     errorsAreHonest,
     exchangeRevivesNothing,
     expiredKeysStayAway,
+    failedFsyncDropsAPage,
     firstAttemptArrivesLast,
     flappingUnderLoad,
     flippedBit,

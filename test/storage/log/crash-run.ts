@@ -55,7 +55,7 @@ export async function crashRun(seed: number): Promise<CrashRun> {
     };
     const engine = new LogEngine({ directory: disk.directory(clock), clock, random, ...sizes });
     await engine.open();
-    const hasNewLoss = engine.hasDroppedWrites && !wasDropped && last.isSound;
+    const hasNewLoss = engine.hasDroppedWrites && !wasDropped && !last.name.startsWith('damage');
     const problem = hasNewLoss
       ? 'a loss that is none'
       : await history.check(engine, last.isSound, last.hasCopies);
@@ -68,7 +68,7 @@ export async function crashRun(seed: number): Promise<CrashRun> {
     wasDropped = engine.hasDroppedWrites;
     history.copySome(disk);
     await end(last.name, engine, disk, random);
-    if (last.name === 'power') history.onPowerLoss();
+    if (last.name === 'power' || last.name === 'lost sync') history.onPowerLoss();
     if (last.name.startsWith('damage')) story.push(history.damage(disk));
   }
   return { problem: undefined, story: story.join(', ') };

@@ -1,6 +1,6 @@
 /**
  * A sync that fails is reported once: the system then takes for written what is in memory only. Whichever sync of a store it is,
- * what had been acknowledged is there after the next opening and a loss of power, or the opening says that it may not be.
+ * what had been acknowledged is there after the next opening and a loss of power, if the system had kept it until that opening.
  */
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
@@ -79,7 +79,11 @@ for (const end of ['power', 'memory'] as const) {
         }
         const again = makeEngine();
         await again.open();
-        if (!again.hasDroppedWrites) t.strictSame(missing(again, acknowledged), [], `sync ${syncsBefore}`);
+        t.strictSame(
+          [again.hasDroppedWrites, missing(again, acknowledged)],
+          [false, []],
+          `sync ${syncsBefore}`,
+        );
         await again.close();
       }
       t.ok(failed > 40, `${failed} syncs failed`);

@@ -121,7 +121,7 @@ t.test('vital metadata that only a corrupt log holds is copied again', async (t)
   batch.put(IDENTITY_KEY, Buffer.from('who it is'));
   await new Promise((resolve) => batch.write(true, resolve));
   const size = disk.files.get('00000001.data')!.bytes.length;
-  await write(killed, [['key', 'value'.repeat(100)]]);
+  await write(killed, [['key', 'value'.repeat(100)]], true);
   disk.kill();
   const log = disk.files.get('00000001.data')!;
   log.bytes = log.bytes.slice(0, size);
@@ -344,9 +344,10 @@ t.test('a loss found while open is reported by the next open in the same process
   await engine.close();
   await engine.open();
   t.strictSame([engine.hasDroppedWrites, engine.droppedSlots], [true, new Set([7])]);
+  await write(engine, [['key', 'value']]);
   await engine.close();
   await engine.open();
-  t.notOk(engine.hasDroppedWrites, 'and no more than once');
+  t.notOk(engine.hasDroppedWrites, 'and no more after a write');
   await engine.close();
 });
 

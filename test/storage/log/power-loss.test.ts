@@ -44,7 +44,7 @@ async function survivors(disk: VirtualFiles): Promise<string> {
   const values = await engine.getMany(Array.from({ length: BATCHES }, (_, i) => keysOf(i)).flat());
   disk.kill();
   const entries = values.map((value) => (value === undefined ? '-' : value.length > 0 ? '+' : '?'));
-  return entries.join('') + (engine.hasDroppedWrites ? ' reported' : '');
+  return entries.join('') + (engine.hasDroppedWrites ? ' damage' : '') + (engine.hasLostTail ? ' tail' : '');
 }
 
 t.test('an unwritten sector ends the log, also at the second start', async (t) => {
@@ -57,7 +57,7 @@ t.test('an unwritten sector ends the log, also at the second start', async (t) =
       if (end + 8 <= logs[0]!.length) continue;
       logOf(disk).fill(0, start, end).set(logs[0]!.subarray(start, end), start);
       const [first, second] = [await survivors(disk), await survivors(disk)];
-      if (!/^(\+\+)+(--)+ reported$/.test(first) || second !== first)
+      if (!/^(\+\+)+(--)+ tail$/.test(first) || `${second} tail` !== first)
         wrong.push(`${valueBytes} bytes, sector ${sector}: ${first}, then ${second}`);
     }
   t.strictSame(wrong, []);
@@ -66,7 +66,7 @@ t.test('an unwritten sector ends the log, also at the second start', async (t) =
 t.test('an unwritten sector inside a value ends the log', async (t) => {
   const { disk } = await written(1500, 1);
   logOf(disk).fill(0, 7 * SECTOR, 8 * SECTOR);
-  t.matchStrict(await survivors(disk), /^\+\+-+ reported$/);
+  t.matchStrict(await survivors(disk), /^\+\+-+ tail$/);
 });
 
 t.test(

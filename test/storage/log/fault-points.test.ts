@@ -1,0 +1,22 @@
+/** Wherever a write or an fsync fails, the log loses only an unsynced suffix, and reports no damage. See `fault-run.ts`. */
+import t from 'tap';
+import { inLong } from '../../support/long.js';
+import { FUZZ_SEED } from '../../support/seeds.js';
+import { FaultRun } from './fault-run.js';
+
+const { SEED, SEEDS: COUNT } = process.env;
+const SEEDS = Number(COUNT ?? inLong(200, 20));
+const FIRST = Number(SEED ?? FUZZ_SEED);
+
+t.test('failed writes, failed fsyncs, kills and power losses cost only an unsynced suffix', async (t) => {
+  const counts = { failedCalls: 0, failedOpens: 0, lostTails: 0, merges: 0 };
+  const problems: string[] = [];
+  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
+    const run = new FaultRun(seed, counts);
+    const problem = await run.run();
+    if (problem !== undefined)
+      problems.push(`SEED=${seed}: ${problem}, after ${run.story.slice(-8).join(', ')}`);
+  }
+  t.strictSame(problems, []);
+  if (SEEDS >= 20) for (const [name, count] of Object.entries(counts)) t.ok(count > 0, `${count} ${name}`);
+});
