@@ -28,12 +28,14 @@ import {
   keyLengthAt,
   MARK,
   MARK_WORDS,
+  putMark,
   valueLengthAt,
 } from './log-entry.js';
 import { DELETED, Operations } from './operations.js';
 
 const STEP = 8192;
 const SECTOR_WORDS = 128;
+const PAGE_WORDS = 1024;
 
 export interface ScanOptions {
   readonly number: number;
@@ -125,11 +127,19 @@ function isGap(words: Int32Array, at: number, options: ScanOptions): boolean {
   if (isSyncedExact || words[at] === MARK) return true;
   const next = nextEntry(words, at + 1, options);
   for (let start = at - (at % SECTOR_WORDS); start < next; start += SECTOR_WORDS) {
-    // Its first word may be the second half of an end mark.
-    const sector = words.subarray(Math.max(start + 1, FILE_HEADER_WORDS), start + SECTOR_WORDS);
-    if (sector.every((word) => word === 0)) return true;
+    // The writer may have appended to a page after the kernel dropped it.
+    const isAppendedTo = start >= at && start % PAGE_WORDS === 0 && next < start + SECTOR_WORDS;
+    if (isUnwritten(words, start, isAppendedTo ? next : start + SECTOR_WORDS, number)) return true;
   }
   return false;
+}
+
+/** Whether the start of a sector holds only zeros, after the file's header or the second half of an end mark. */
+function isUnwritten(words: Int32Array, start: number, end: number, number: number): boolean {
+  const mark = new Int32Array(MARK_WORDS);
+  putMark(mark, 0, number, start - 1);
+  const from = words[start] === mark[1] ? start + 1 : start;
+  return words.subarray(Math.max(from, FILE_HEADER_WORDS), end).every((word) => word === 0);
 }
 
 function nextEntry(words: Int32Array, from: number, { number, hash }: ScanOptions): number {

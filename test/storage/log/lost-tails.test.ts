@@ -123,6 +123,23 @@ t.test('a reopen ends the log at a page that shows old disk content', async (t) 
   t.equal(await store.state(), 'bbaaaa tail');
 });
 
+t.test('a dropped page that a later batch was appended to ends the log', async (t) => {
+  const store = await new Store().start();
+  await store.write(keyOf(0), filled('a'), true);
+  await store.write(keyOf(0), 'b'.repeat(1200));
+  store.bytes(LOG).fill(0, PAGE);
+  await store.write(keyOf(1), 'b');
+  t.equal(await (await store.start()).state(2), 'a- tail');
+});
+
+t.test('closing fsyncs a first write that is still in flight', async (t) => {
+  const store = await new Store().start();
+  void store.write(keyOf(0), filled('a'));
+  await store.engine.close();
+  const { bytes, synced } = store.disk.files.get(LOG)!;
+  t.equal(synced!.length, bytes.length);
+});
+
 t.test('the committer learns of a lost tail without a commit counter', async (t) => {
   const store = await new Store().start();
   await store.fill();
