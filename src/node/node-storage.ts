@@ -27,7 +27,7 @@ import type { NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
 import { configToFork, hasOldRecords, storeFork } from './startup/fork-storage.js';
 import { beginRun } from './startup/last-run.js';
-import { damageRecorder, storedLoss } from './startup/loss-marker.js';
+import { storedLoss, storeLosses } from './startup/loss-marker.js';
 
 export interface NodeStorage
   extends Parts<
@@ -66,7 +66,7 @@ export async function openStorage(
     fsync,
     log,
     onStateChange,
-    reload: damageRecorder(engine),
+    reload: () => storeLosses(engine),
     limits: options.orderedLimits,
     batchOpsMax: options.batchOpsMax,
   });

@@ -128,6 +128,19 @@ t.test('a replica that reopens an empty log is non-voting, also after a restart'
   }
 });
 
+t.test('damage that was recovered does not cost the vote again after a kill', async (t) => {
+  const cluster = await Cluster.formed({ storage: 'log' });
+  await setAll(cluster, 'a', 'v', 3);
+  while ((await stateOf(cluster, 'c')) === 'serving') {
+    await cluster.stop('c');
+    cluster.damageLog('c');
+    await cluster.restart('c');
+  }
+  await cluster.eventually(async () => (await stateOf(cluster, 'c')) === 'serving');
+  await cluster.restart('c');
+  t.equal(await stateOf(cluster, 'c'), 'serving');
+});
+
 t.test('a founder whose log is gone still knows its cluster after a restart', async (t) => {
   const cluster = await Cluster.formed();
   const { epoch } = await cluster.status('a');

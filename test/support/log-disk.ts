@@ -21,8 +21,6 @@ export class LogDisk extends VirtualDisk {
   /** The files of a disk that was taken off, once something was opened in its place. */
   #takenOff: VirtualFiles['files'] | undefined;
   #isOff = false;
-  /** A file was damaged since the last opening. */
-  #isDamaged = false;
   #totalBytes = Infinity;
   #foreignBytes = 0;
   #asideBytes = 0;
@@ -125,9 +123,7 @@ export class LogDisk extends VirtualDisk {
   wasOpened(engine: LogEngine): void {
     this.#opened = engine;
     this.#closing = undefined;
-    // Damage past the fsync marker shows as a lost tail.
-    this.onOpened(engine.hasDroppedWrites || (this.#isDamaged && engine.hasLostTail));
-    this.#isDamaged = false;
+    this.onOpened(engine.hasDroppedWrites || engine.hasLostTail);
   }
 
   isClosing(content: ReadonlyMap<string, Uint8Array>): void {
@@ -152,7 +148,6 @@ export class LogDisk extends VirtualDisk {
   /** Any file, in any way. */
   override damageLog(): void {
     damageFile(this.#disk, this.random);
-    this.#isDamaged = true;
   }
 
   override takeOff(problem: string): void {

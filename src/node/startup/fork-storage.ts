@@ -12,6 +12,7 @@ import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { mapField } from '../../wire/body.js';
 import type { NodePorts } from '../node-parts.js';
 import { disownLastRun } from './last-run.js';
+import { storedLoss } from './loss-marker.js';
 
 /**
  * The configuration to fork; undefined if it belongs to this fork already.
@@ -43,5 +44,5 @@ export async function storeFork(
 /** Whether the copy has at most lost recent writes. Corruption, or a recovery that it was in, can affect records of any age. */
 export function hasOldRecords({ engine }: NodePorts): boolean {
   const recovering = engine.getSync(UNSYNCED_KEY)?.subarray(1) ?? [];
-  return engine.hasDroppedWrites !== true && !recovering.some((bits) => bits !== 0);
+  return storedLoss(engine)?.loss !== 'everything' && !recovering.some((bits) => bits !== 0);
 }

@@ -35,12 +35,11 @@ import { type Body, decodeBody, encodeBody, stringField } from '../../wire/body.
 import * as s from '../../wire/schema.js';
 import {
   combineLosses,
-  damageIn,
   encodeLoss,
   LOST_EVERYTHING,
   LOST_TAIL,
   storedLoss,
-  storeLoss,
+  storeLosses,
 } from './loss-marker.js';
 
 /** The evidence about the last run. */
@@ -69,7 +68,7 @@ export interface RunOptions extends RunPorts {
 export function recordLosses(ports: RunPorts, isRestored: boolean): Promise<void> {
   const { engine } = ports;
   const restored = isRestored && engine.getSync(IDENTITY_KEY) !== undefined ? LOST_EVERYTHING : undefined;
-  return storeLoss(engine, combineLosses(damageIn(engine), lossOfLastRun(ports), restored));
+  return storeLosses(engine, lossOfLastRun(ports), restored);
 }
 
 /**
@@ -145,8 +144,8 @@ export function disownLastRun(
 
 /** How many steps of the previous run may be missing with the tail of its log. */
 function unsyncedSteps(ports: RunPorts): number {
-  if (lossOfLastRun(ports) !== LOST_TAIL) return 0;
-  const last = lastRun(ports.engine)!;
+  if (lossOfLastRun(ports) !== LOST_TAIL && ports.engine.hasLostTail !== true) return 0;
+  const last = lastRun(ports.engine) ?? {};
   const hasRebooted = stringField(last, 'bootId') !== ports.bootId;
   return hasRebooted && stringField(last, 'fsync') === 'never' ? ANY_STEPS : UNSYNCED_STEPS;
 }

@@ -17,10 +17,10 @@ const BITMAP_BYTES = SLOT_COUNT / 8;
 export const LOST_TAIL: LostSlots = { loss: 'end', slots: ALL_SLOTS };
 export const LOST_EVERYTHING: LostSlots = { loss: 'everything', slots: ALL_SLOTS };
 
-/** Damage can strike records of any age, so it is never just a lost tail. */
-export function damageIn({ hasDroppedWrites, droppedSlots }: StorageEngine): LostSlots | undefined {
-  if (hasDroppedWrites !== true) return undefined;
-  return droppedSlots === undefined ? LOST_EVERYTHING : { loss: 'everything', slots: [...droppedSlots] };
+/** What the engine found when it was opened. Damage can strike records of any age, so it is never just a lost tail. */
+function reportedLoss({ hasDroppedWrites, droppedSlots, hasLostTail }: StorageEngine): LostSlots | undefined {
+  const damaged = hasDroppedWrites === true ? [...(droppedSlots ?? ALL_SLOTS)] : [];
+  return combineLosses({ loss: 'everything', slots: damaged }, hasLostTail === true ? LOST_TAIL : undefined);
 }
 
 /** All the slots, with the worst of the losses; undefined if no slot is lost. */
@@ -40,15 +40,24 @@ export function storedLoss(engine: StorageEngine): LostSlots | undefined {
   return { loss: stored.length === BITMAP_BYTES ? 'end' : 'everything', slots: slots.slots() };
 }
 
-/** Adds a loss to the marker, and resolves when that is on disk. It writes to the engine itself, so no batch may be in flight. */
-export async function storeLoss(engine: StorageEngine, found: LostSlots | undefined): Promise<void> {
-  const all = combineLosses(found) && combineLosses(found, storedLoss(engine));
+/**
+ * Adds the losses that the engine has just reported to the marker, and resolves when that is on disk. It writes to the engine
+ * itself, so no batch may be in flight.
+ * @param others losses with other evidence.
+ */
+export async function storeLosses(
+  engine: StorageEngine,
+  ...others: (LostSlots | undefined)[]
+): Promise<void> {
+  const found = combineLosses(reportedLoss(engine), ...others);
+  const all = found && combineLosses(found, storedLoss(engine));
   if (all === undefined) return;
   const batch = engine.batch();
   batch.put(LOSS_KEY, encodeLoss(all));
   await new Promise<void>((resolve, reject) => {
     batch.write(true, (error) => (error === undefined ? resolve() : reject(error)));
   });
+  if (engine.hasDroppedWrites === true) await engine.onDamageStored?.();
 }
 
 /** The marker's stored form. */
@@ -57,14 +66,4 @@ export function encodeLoss({ loss, slots }: LostSlots): Uint8Array {
   const bits = new NonVotingSlots();
   for (const slot of slots) bits.add(slot);
   return loss === 'end' ? bits.encode() : Uint8Array.of(...bits.encode(), 1);
-}
-
-/** @returns the function to call each time that the engine is reopened. The engine reports damage only once, even if storing it fails. */
-export function damageRecorder(engine: StorageEngine): () => Promise<void> {
-  let unstored: LostSlots | undefined;
-  return async () => {
-    unstored = combineLosses(unstored, damageIn(engine));
-    await storeLoss(engine, unstored);
-    unstored = undefined;
-  };
 }

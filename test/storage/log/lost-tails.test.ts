@@ -153,7 +153,7 @@ t.test('the committer learns of a lost tail without a commit counter', async (t)
   });
   await t.rejects(committer.synced());
   while (committer.isFailed) await new Promise((resolve) => setTimeout(resolve, 10));
-  t.strictSame([committer.hasLostCommits, store.engine.hasDroppedWrites], [true, false]);
+  t.strictSame([committer.lostCommits, store.engine.hasDroppedWrites], ['unsynced', false]);
   await committer.close();
 });
 
