@@ -136,6 +136,7 @@ t.test('invalid and oversized transactions are refused, and write nothing', asyn
   const writing = (count: number, bytes: number) => (tx: Transaction) => {
     for (let i = 0; i < count; i++) tx.set(`big ${i}`, new Uint8Array(bytes));
   };
+  const ignoringErrors = (tx: Transaction) => void t.throws(() => writing(4097, 1)(tx));
   const cases: [Promise<unknown>, RegExp][] = [
     [kv.transaction(7 as never), /^BAD_REQUEST: transaction requires a function/],
     [kv.transaction(() => {}, { attempts: 0 }), /^BAD_REQUEST: attempts must be/],
@@ -148,6 +149,7 @@ t.test('invalid and oversized transactions are refused, and write nothing', asyn
     [kv.transaction((tx) => tx.set('', 'v')), /^BAD_REQUEST: .*a key must be 1 to/],
     [kv.transaction((tx) => tx.getMany('key')), /^BAD_REQUEST: .*an array of keys/],
     [kv.transaction(writing(4097, 1)), /^TOO_LARGE: .* at most 4096 keys/],
+    [kv.transaction(ignoringErrors), /^TOO_LARGE: .* at most 4096 keys/],
     [kv.transaction(writing(17, 2 ** 20)), /^TOO_LARGE: the transaction needs \d+ bytes/],
   ];
   for (const [promise] of cases) promise.catch(() => {});

@@ -53,7 +53,7 @@ const NONE = {};
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptions> implements Transaction {
-  /** The first command that failed. */
+  /** The first failed command or exceeded limit. It cancels the transaction, even if the callback catches it. */
   failure: { readonly error: unknown } | undefined;
   readonly #ports: AttemptPorts;
   /** By Latin-1 key. */
@@ -247,7 +247,9 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
     const known = this.#touched.get(id);
     if (known !== undefined) return known;
     if (this.#touched.size === CLAIMED_KEYS_MAX)
-      throw definite('TOO_LARGE', `a transaction may use at most ${CLAIMED_KEYS_MAX} keys; split it`);
+      throw this.#fail(
+        definite('TOO_LARGE', `a transaction may use at most ${CLAIMED_KEYS_MAX} keys; split it`),
+      );
     const touched = { key: copyBytes(bytes) };
     this.#touched.set(id, touched);
     return touched;
