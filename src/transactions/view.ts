@@ -2,7 +2,7 @@
 
 import { latin1 } from '../base/bytes.js';
 import { storedKey } from '../base/databases.js';
-import { definite, type KvError, requireKvError } from '../base/errors.js';
+import { definite, KvError, requireKvError } from '../base/errors.js';
 import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import { currentMeter, spend, spendOnCopy } from '../base/work-meter.js';
 import { isPaged } from '../collections/collection.js';
@@ -158,10 +158,30 @@ export class TransactionView {
     const name = latin1(stored);
     // A key that is only overwritten must be locked too.
     this.#stateOf(name);
-    this.#write(
-      name,
-      isPaged(value) ? { value: value.adopt(this.#options.pages.sourceOf(name)), expiryMs } : state,
-    );
+    if (!isPaged(value)) return this.#write(name, state);
+    // The copy of another key's pages must fit in the transaction's record.
+    const adopted = this.checkLimit(() => value.adopt(this.#options.pages.sourceOf(name)));
+    this.#write(name, { value: adopted, expiryMs });
+  }
+
+  /**
+   * Reports that the transaction as a whole has reached a limit. Nothing is written, even if a command or a script catches the error.
+   * A void run is only repeated, because made-up results may have led it there.
+   * @param error definite.
+   */
+  abort(error: KvError): never {
+    if (!this.isVoid && !this.hasExceededLimit) this.limitError = error;
+    throw error;
+  }
+
+  /** Runs a check of such a limit, and passes its KvError to {@link abort}. */
+  checkLimit<T>(check: () => T): T {
+    try {
+      return check();
+    } catch (error) {
+      if (error instanceof KvError) this.abort(error);
+      throw error;
+    }
   }
 
   /** Runs `work` on the keys of a database, and then returns to the current one. */

@@ -12,6 +12,7 @@ import { FROM_REDIS } from '../../base/origin.js';
 import { READ, READ_WRITE } from '../../service/access/key-access.js';
 import { DATABASE } from '../../service/programs/encoding.js';
 import type { ServiceSession } from '../../service/session.js';
+import type { TransactionView } from '../../transactions/view.js';
 import type { Body } from '../../wire/body.js';
 import { Flusher } from '../../wire/outbox.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
@@ -95,11 +96,22 @@ async function run(session: Session, request: EvalRequest): Promise<Body> {
   const transaction = scriptRequest(session, script, { keys, argv, isReadOnly: readOnly });
   const isReadOnly = transaction.isReadOnly === true;
   const program = isReadOnly ? undefined : commandProgram({ session, command, database }, words);
-  const reply = encode((await transactCounted(session, { ...transaction, program, timeoutMs: budget }))!);
+  const bounded = {
+    ...transaction,
+    run: (view: TransactionView) => withinFrame(transaction.run(view), view),
+  };
+  const reply = encode((await transactCounted(session, { ...bounded, program, timeoutMs: budget }))!);
   if (reply[0] === ERROR_MARK) throw scriptError(reply, isReadOnly);
-  if (reply.length <= VALUE_BYTES_MAX) return { reply, sha: sha === undefined ? script.sha : undefined };
-  const message = `the script has run, but its reply is over the limit of ${VALUE_BYTES_MAX} bytes`;
-  throw new KvError('TOO_LARGE', message, { definite: isReadOnly });
+  return { reply, sha: sha === undefined ? script.sha : undefined };
+}
+
+/** Checks the reply before the commit. An error is truncated later, and a forwarded script's reply is far smaller. */
+function withinFrame(reply: Reply, view: TransactionView): Reply {
+  if (view.isVoid || reply.errorText !== undefined) return reply;
+  const bytes = encode(reply);
+  if (bytes.length > VALUE_BYTES_MAX)
+    view.abort(definite('TOO_LARGE', `the script's reply is over the limit of ${VALUE_BYTES_MAX} bytes`));
+  return (writer) => writer.raw(bytes);
 }
 
 /** The equivalent Redis request, which is what another node runs if the keys are contended. */
