@@ -20,11 +20,15 @@ const MESSAGES = {
   crash: 'Script crashed the Lua interpreter; please report the script as a bug',
 } as const;
 
+type ScriptLimit = keyof typeof MESSAGES;
+
 /** Ends a run. It is a JavaScript exception and no Lua error, so no `pcall` or coroutine can catch it. */
 export class LimitError extends Error {
   override readonly name = 'LimitError';
+  readonly limit: ScriptLimit;
 
-  constructor(limit: keyof typeof MESSAGES, cause?: unknown) {
+  constructor(limit: ScriptLimit, cause?: unknown) {
     super(MESSAGES[limit], { cause });
+    this.limit = limit;
   }
 }

@@ -67,8 +67,10 @@ export class ScriptRunner {
       return { outcome, reply, steps: loadSteps + this.#machine.steps };
     } catch (error) {
       if (error instanceof CallFailure) throw error.cause;
-      const reply = errorReply(`ERR ${this.#limitOf(error).message}. script: ${script.sha}`);
-      return { outcome: 'stopped', reply, steps: loadSteps + this.#machine.steps };
+      const { limit, message } = this.#limitOf(error);
+      const reply = errorReply(`ERR ${message}. script: ${script.sha}`);
+      const steps = loadSteps + this.#machine.steps;
+      return { outcome: 'stopped', isOutOfSteps: limit === 'steps', reply, steps };
     } finally {
       this.#sandbox.run = undefined;
     }

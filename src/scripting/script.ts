@@ -81,6 +81,8 @@ export interface RunResult {
    * - `stopped`: the script exceeded a limit, and the caller must discard its writes.
    */
   readonly outcome: 'returned' | 'raised' | 'stopped';
+  /** The script was stopped because it had no steps left. */
+  readonly isOutOfSteps?: boolean;
   /** The reply for the client, which owns its bytes. It is an `error` value unless the script returned. */
   readonly reply: ScriptValue;
   /** The steps that the run took. They exceed its limit only by those of restoring a large script or compiling it again. */

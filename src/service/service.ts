@@ -91,6 +91,10 @@ export class Service {
     });
   }
 
+  get featureLevel(): number {
+    return this.#backend.executor.coordinator.placement.featureLevel;
+  }
+
   /** Requests in flight hold as much memory as they may. */
   get isFull(): boolean {
     return this.#backend.executor.coordinator.isFull;

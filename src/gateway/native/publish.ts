@@ -20,6 +20,7 @@ export async function publish(
   const denial = access.commandProblem(PUBLISH) ?? access.topicProblem('channel', channel);
   if (denial !== undefined) throw denial;
   pubsub.requirePublishable('channel', name.length, payload.length);
+  pubsub.requireRoom();
   // A view would keep the whole body in memory, although only the payload is counted.
   return { receivers: await pubsub.publish({ kind: 'channel', channel, payload: payload.slice() }) };
 }

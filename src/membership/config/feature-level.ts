@@ -29,6 +29,8 @@ export const STREAMS_LEVEL = 7;
 export const LOST_CONFIGS_LEVEL = 7;
 /** Members store their peers' log positions, and vote only with a stored grant, which older releases do not always write. */
 export const WITNESS_LEVEL = 8;
+/** Members discard a forwarded MULTI whose scripts exceed their common limit. An older release would commit a part of it. */
+export const WHOLE_LIMITS_LEVEL = 8;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = WITNESS_LEVEL;
 /** The highest number that is valid as a level, in any version. */

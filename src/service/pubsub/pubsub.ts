@@ -125,13 +125,17 @@ export class PubSub {
     requireNameLength(kind, channelBytes);
     if (payloadBytes > VALUE_BYTES_MAX)
       throw definite('TOO_LARGE', `a message may have at most ${VALUE_BYTES_MAX} bytes, got ${payloadBytes}`);
+  }
+
+  /** A transaction asks before its commit, so that no message is refused afterwards. @throws KvError `BUSY` */
+  requireRoom(): void {
     if (this.#deliveries.isFull)
       throw definite('BUSY', 'too many messages wait for delivery on this node; try again after a pause');
   }
 
   /**
    * Every subscriber receives the messages of this node in the order of these calls.
-   * @param message has passed {@link requirePublishable}.
+   * @param message has passed {@link requirePublishable} and {@link requireRoom}.
    * @returns the number of receivers, once the responding peers have confirmed theirs. It never rejects.
    */
   publish(message: Message): Promise<number> {

@@ -164,7 +164,8 @@ if (IS_LONG)
     t.matchStrict(await exec('SETRANGE a 7000000 x', 'SETRANGE b 7000000 x'), /^-EXECABORT .* bytes/);
     t.equal(await client.run('EXISTS', 'a', 'b', 'k0'), ':0');
     await client.lines('SETRANGE a 1000000 x');
-    t.matchStrict(await exec('SET b 1', `MGET${' a'.repeat(300)}`), /^\[\+OK, -ERR the values exceed/);
+    t.matchStrict(await exec('SET b 1', `MGET${' a'.repeat(300)}`), /^-EXECABORT .*the values exceed/);
+    t.equal(await client.run('EXISTS', 'b'), ':0');
   });
 
 if (IS_LONG)

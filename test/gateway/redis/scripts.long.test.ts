@@ -75,9 +75,9 @@ t.test('an error keeps the earlier writes, and a limit discards them', async (t)
   t.matchStrict(await a.run('EVAL', ENDLESS, '1', 'e'), OVER_LIMIT);
   t.matchStrict(
     await multi(a, ['SET', 'e2', 'x'], ['EVAL', ENDLESS, '1', 'e'], ['EVAL', INCR, '1', 'e3'], ['GET', 'e']),
-    /^\[\+OK, -ERR Script exceeded .*, -ERR the scripts of this transaction exceeded .*, "kept"\]$/,
+    /^-EXECABORT .* the scripts of this transaction exceeded/,
   );
-  t.equal(await b.run('MGET', 'e', 'e2', 'e3'), '["kept", "x", $-1]');
+  t.equal(await b.run('MGET', 'e', 'e2', 'e3'), '["kept", $-1, $-1]');
 });
 
 t.test('the bytes that commands scan count as steps', async (t) => {

@@ -6,11 +6,13 @@
  * it, and only if it does not write. The rest run after the commit. Beside a script, PUBLISH runs on the view too, so
  * that its message keeps its place among the script's (`execution/run-messages.ts`).
  *
+ * A limit of the whole transaction discards it before the commit. After the commit, no limit keeps a command from running.
+ *
  * Each command runs in the database that the queued SELECTs before it choose, so a transaction can span databases.
  */
 
 import { latin1Bytes } from '../../../base/bytes.js';
-import { definite, KvError } from '../../../base/errors.js';
+import { definite, KvError, requireKvError } from '../../../base/errors.js';
 import { allOf } from '../../../base/key-window.js';
 import { pairOf } from '../../../ops/keys.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../../../ops/sequence.js';
@@ -20,14 +22,16 @@ import { SELECT } from '../../../service/access/permission.js';
 import type { ServiceSession } from '../../../service/session.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { refusalOf } from '../catalog/authorization.js';
+import { keyIndexes } from '../catalog/command.js';
 import {
+  COMMAND_BYTES,
   discardedBecause,
   type EndedTransaction,
   type QueuedCommand,
   type WatchedKeys,
 } from '../clients/transaction.js';
 import { databaseAt, inDatabase, storedName } from '../databases.js';
-import { errorText, ReplyError } from '../errors.js';
+import { CLOSED, errorText, ReplyError } from '../errors.js';
 import { BufferedExchange, type BufferedReply } from '../execution/buffered-exchange.js';
 import type { CommandContext, Session } from '../execution/command-context.js';
 import { runList } from '../execution/command-list.js';
@@ -62,7 +66,18 @@ export function execute(
   // EXEC runs alone, so all its steps are for the client's next reply.
   session.store.replyIndex = 0;
   const replies = new Replies(session.store.account);
-  return executeInto(replies, context, transaction).finally(() => replies.release());
+  return executeInto(replies, context, transaction)
+    .catch((error: unknown) => {
+      throw error instanceof KvError && error.definite && error.code === 'TOO_LARGE'
+        ? discarded(error)
+        : error;
+    })
+    .finally(() => replies.release());
+}
+
+/** @param error definite. */
+function discarded({ code, message }: KvError): ReplyError {
+  return new ReplyError(discardedBecause(errorText(code, message, true)));
 }
 
 async function executeInto(
@@ -83,6 +98,7 @@ async function executeInto(
     throw new ReplyError(discardedBecause(cannotScan(scans[0]!)));
   // A watched key that could not be read counts as changed.
   if (!areAllRead(watched)) return CHANGED;
+  if (commands.some(({ command }) => command.order === 'publish')) requireRoomForMessages(session);
 
   if (scans.length > 0) await readEachAlone(session, scans, replies);
   const key = onlyKey(onKeys, watched);
@@ -121,8 +137,15 @@ function placed(
 /** If only the SELECT failed, the commands after it would use the wrong database. */
 function requireSelectable(store: ServiceSession, database: number): void {
   const problem = store.access.commandProblem(SELECT) ?? store.databaseProblem(database);
-  if (problem !== undefined)
-    throw new ReplyError(discardedBecause(errorText(problem.code, problem.message, true)));
+  if (problem !== undefined) throw discarded(problem);
+}
+
+function requireRoomForMessages({ host }: Session): void {
+  try {
+    host.service.pubsub.requireRoom();
+  } catch (error) {
+    throw discarded(requireKvError(error));
+  }
 }
 
 /** The replies that wait for the rest of the transaction's. */
@@ -160,9 +183,17 @@ class Replies extends Map<PlacedCommand, BufferedReply> {
   get excess(): string {
     return `the transaction's replies exceed ${this.bytesMax} bytes; split it`;
   }
+
+  get omitted(): BufferedReply {
+    const text = `ERR the command has run, but its reply is omitted: ${this.excess}`;
+    return { bytes: latin1Bytes(`-${text}\r\n`), hasFailed: true };
+  }
 }
 
-/** Runs the commands that have no reply yet, in order. Messages keep their order without waiting, and so share a round trip. */
+/**
+ * Runs the commands that have no reply yet, in order. Messages keep their order without waiting, and so share a round trip.
+ * It is too late to discard the transaction, so beyond the limit of its replies, only the long ones are left out.
+ */
 async function runAfterCommit(
   session: Session,
   commands: readonly PlacedCommand[],
@@ -170,21 +201,26 @@ async function runAfterCommit(
 ): Promise<void> {
   const publishing: Promise<unknown>[] = [];
   const keyless = new KeylessWork(session.host.service.work);
-  let paidBytes = replies.bytes;
+  let unpaidBytes = 0;
   for (const queued of commands) {
     if (replies.has(queued)) continue;
     if (keyless.pause !== undefined) await keyless.pause;
-    const refusal = replies.hold()
-      ? refusalNow(session, queued)
-      : `ERR not executed, because ${replies.excess}`;
+    const hasRoom = replies.hold();
+    // The limit no longer bounds the work for replies that no client will read.
+    const isPointless = !hasRoom && !session.outbox.isOpen && queued.command.order !== 'publish';
+    const refusal = isPointless ? CLOSED : refusalNow(session, queued);
+    const keep = (reply: BufferedReply): void => {
+      unpaidBytes += reply.bytes.length;
+      replies.set(queued, hasRoom || reply.bytes.length <= COMMAND_BYTES ? reply : replies.omitted);
+    };
     session.store.database = queued.database;
     let done!: Promise<unknown>;
     // A reply arrives in a microtask at the earliest, so each command pays for the one before it.
     keyless.run(queued.args.count, () => {
-      done = run(session, queued, session.store, refusal).then((reply) => replies.set(queued, reply));
-      return replies.bytes - paidBytes;
+      done = run(session, queued, session.store, refusal).then(keep);
+      return unpaidBytes;
     });
-    paidBytes = replies.bytes;
+    unpaidBytes = 0;
     if (queued.command.order === 'publish') publishing.push(done);
     else await done;
   }
@@ -221,8 +257,9 @@ function areAllRead(watched: WatchedKeys): watched is Watches {
 function onlyKey(commands: readonly PlacedCommand[], watched: Watches): string | undefined {
   const key = commands[0]?.keys[0];
   if (key === undefined || watched.size > Number(watched.has(key))) return undefined;
-  const isPlain = ({ command, keys }: PlacedCommand) =>
-    !command.needsView && keys.length === 1 && keys[0] === key;
+  // In a sequence, an MGET that repeats the key would learn the size of its reply only after the commit.
+  const isPlain = ({ command, args, keys }: PlacedCommand) =>
+    !command.needsView && keys[0] === key && keyIndexes(command, args).length === 1;
   return commands.every(isPlain) ? key : undefined;
 }
 
@@ -326,8 +363,7 @@ async function runTransaction(
     // The memory budget's limit depends on the node, and so must not decide which guarantee a transaction has.
     const areValuesTooLarge =
       error.message === TOO_MUCH_COPIED && isReadOnly && !hasRun && commands.length > 0;
-    if (!areValuesTooLarge || commands.some(({ command }) => command.needsView))
-      throw new ReplyError(discardedBecause(errorText(error.code, error.message, true)));
+    if (!areValuesTooLarge || commands.some(({ command }) => command.needsView)) throw discarded(error);
   }
   await readEachAlone(session, commands, earlier);
   const isUnchanged = (await runTransaction(session, [], watched, earlier)) !== undefined;

@@ -1,5 +1,6 @@
 /** A list of commands as a program, for its sender. `connection/hosted-session.ts` runs it on another node. */
 
+import { WHOLE_LIMITS_LEVEL } from '../../../membership/config/feature-level.js';
 import { DATABASE, malformedResult, programOf, RESP_VERSION } from '../../../service/programs/encoding.js';
 import { PROGRAM_BYTES_MAX, type Program } from '../../../transactions/program.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -71,6 +72,8 @@ function inputOf(
 ): s.Infer<typeof LIST_PROGRAM.input> | undefined {
   if (commands.reduce((sum, { args }) => sum + bytesOf(args), 0) > PROGRAM_BYTES_MAX) return undefined;
   if (!commands.every(({ command }) => isForwardable(command))) return undefined;
+  const sharesSteps = !isPipelined && commands.some(({ command }) => command.group === 'scripting');
+  if (sharesSteps && host.service.featureLevel < WHOLE_LIMITS_LEVEL) return undefined;
   return {
     commands: commands.map(({ args, database, refusal }) => ({ words: wordsOf(args), database, refusal })),
     isPipelined,

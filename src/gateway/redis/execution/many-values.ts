@@ -115,7 +115,8 @@ export class ManyValues implements Responder {
 
   /** The values are valid only during the run. @throws KvError */
   readFrom(view: TransactionView, counters: Counters): void {
-    this.#hold(this.#keys().map((key) => view.read(key).value));
+    const values = this.#keys().map((key) => view.read(key).value);
+    view.checkLimit(() => this.#hold(values));
     this.#countLookUps(counters);
   }
 

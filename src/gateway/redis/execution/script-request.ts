@@ -2,12 +2,12 @@
 
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import { encodedBytesMax } from '../../../ops/sequence.js';
-import { LimitError, SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
+import { LimitError } from '../../../scripting/limits.js';
 import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { ReplyError } from '../errors.js';
 import { errorReply, type Reply } from '../replies.js';
-import { LuaSteps } from '../scripts/lua-steps.js';
+import { LuaSteps, NO_STEPS_LEFT, OutOfSteps } from '../scripts/lua-steps.js';
 import type { Session, ViewRequest } from './command-context.js';
 import { ScriptCalls } from './script-calls.js';
 import { ScriptGuesses } from './script-guesses.js';
@@ -18,14 +18,6 @@ const FRUITLESS_CALLS_MAX = 100;
 /** The cost of preparing the interpreter for a run. */
 const RUN_STEPS = 1000;
 const MAY_WRITE = 'ERR Can not execute a script with write flag using *_ro command.';
-const NO_STEPS_LEFT: RunResult = {
-  outcome: 'stopped',
-  reply: {
-    type: 'error',
-    text: `ERR the scripts of this transaction exceeded their common limit of ${SCRIPT_STEPS_MAX} steps; split it`,
-  },
-  steps: 0,
-};
 
 export interface ScriptArguments {
   readonly keys: readonly Uint8Array[];
@@ -73,14 +65,16 @@ export function scriptRequest(
 
   function run(view: TransactionView): Reply {
     const lua = new LuaSteps();
+    if (lua.stepsMax <= 0) throw new OutOfSteps(`ERR ${NO_STEPS_LEFT}`);
     const before = calls.sharedSteps;
-    const result = lua.stepsMax > 0 ? execute(view, lua.stepsMax) : NO_STEPS_LEFT;
+    const result = execute(view, lua.stepsMax);
     lua.spend(RUN_STEPS + result.steps, calls.sharedSteps - before);
     view.keepResult(encodedBytesMax(result.reply));
     if (result.outcome !== 'stopped') return replyOf(result.reply);
     // A void run that stopped early is simply repeated.
     if (!view.isVoid && view.limitError === undefined) lua.onStopped();
-    throw new ReplyError(errorTextIn(result.reply));
+    const text = errorTextIn(result.reply);
+    throw result.isOutOfSteps ? new OutOfSteps(text) : new ReplyError(text);
   }
 
   // A script may wait behind long scripts, and for other nodes that contend for its keys.

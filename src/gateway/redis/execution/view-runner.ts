@@ -1,7 +1,7 @@
 /** Runs Redis commands synchronously on a transaction's view, for EXEC and for scripts. */
 
 import { copyBytes } from '../../../base/bytes.js';
-import { assert, KvError } from '../../../base/errors.js';
+import { assert, definite, KvError } from '../../../base/errors.js';
 import { COPIED_BYTES_PER_STEP, spend, spendAfterwards, spendOnCopy } from '../../../base/work-meter.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { Message } from '../../../service/pubsub/topics.js';
@@ -9,6 +9,7 @@ import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorTextOf, ReplyError } from '../errors.js';
 import { OK, type Reply } from '../replies.js';
+import { NO_STEPS_LEFT, OutOfSteps } from '../scripts/lua-steps.js';
 import { BufferedExchange, type BufferedReply } from './buffered-exchange.js';
 import type { CommandContext, RunnableCommand, Session, ViewRequest } from './command-context.js';
 import { writeOperation } from './key-writes.js';
@@ -22,7 +23,7 @@ const ARGUMENT_STEPS = 10;
 export interface ViewRunOptions {
   /** An error to reply with instead of running the command. */
   readonly refusal?: string | undefined;
-  /** The command is a request of a pipeline, which counts it. */
+  /** The command is a request of a pipeline, which counts it. A script then has the step limit to itself. */
   readonly isPipelined?: boolean;
   /** Receives the size of the values of a reply such as MGET's before they are encoded, and may throw to prevent that. */
   readonly beforeValues?: (bytes: number) => void;
@@ -40,13 +41,14 @@ export function runOnView(
   command: RunnableCommand,
   args: RequestArguments,
   protocol: 2 | 3,
-  { refusal, isPipelined, beforeValues }: ViewRunOptions,
+  options: ViewRunOptions,
 ): BufferedReply {
+  const { refusal, isPipelined } = options;
   spend(CONTEXT_STEPS + args.count * ARGUMENT_STEPS);
   const statistics = session.runStatistics ?? new RunStatistics();
   const replies: BufferedReply[] = [];
   const exchange = new BufferedExchange(command, protocol, (reply) => replies.push(reply));
-  exchange.run(session, new ViewRunner(view, statistics, beforeValues), args, refusal);
+  exchange.run(session, new ViewRunner(view, statistics, options), args, refusal);
   const reply = replies[0];
   assert(reply !== undefined, 'a command on a view replies before it returns');
   if (!isPipelined) statistics.onCommand(command.fullName, reply.hasFailed);
@@ -58,13 +60,13 @@ class ViewRunner implements Runner {
   readonly counters: RunStatistics;
   readonly scope: { database: number };
   readonly #view: TransactionView;
-  readonly #beforeValues: ViewRunOptions['beforeValues'];
+  readonly #options: ViewRunOptions;
 
-  constructor(view: TransactionView, counters: RunStatistics, beforeValues: ViewRunOptions['beforeValues']) {
+  constructor(view: TransactionView, counters: RunStatistics, options: ViewRunOptions) {
     this.counters = counters;
     this.scope = view;
     this.#view = view;
-    this.#beforeValues = beforeValues;
+    this.#options = options;
   }
 
   get nowMs(): number {
@@ -101,7 +103,7 @@ class ViewRunner implements Runner {
 
   readKeys(context: CommandContext, values: ManyValues, reply: Reply): void {
     values.readFrom(this.#view, this.counters);
-    this.#beforeValues?.(values.valuesBytes);
+    this.#options.beforeValues?.(values.valuesBytes);
     this.#view.keepResult(values.valuesBytes);
     context.reply(reply);
   }
@@ -120,14 +122,20 @@ class ViewRunner implements Runner {
       // A void run stops its scripts early. With their writes, the next ones find the keys that they will need.
       if (!this.#view.isVoid) this.#view.rollBack(savepoint);
       messages.rollBack(messageCount);
+      if (error instanceof OutOfSteps && !this.#options.isPipelined)
+        this.#view.abort(definite('TOO_LARGE', NO_STEPS_LEFT));
       return context.fail(errorTextOf(error));
     }
     context.reply(reply);
   }
 
   publish(context: CommandContext, message: Message): void {
-    const receivers = context.host.service.pubsub.expectedReceivers(message);
-    this.counters.messages.add(message);
+    const { pubsub } = context.host.service;
+    const receivers = pubsub.expectedReceivers(message);
+    this.#view.checkLimit(() => {
+      pubsub.requireRoom();
+      this.counters.messages.add(message);
+    });
     this.#view.keep(message.payload.length);
     context.reply((reply) => reply.integer(receivers));
   }

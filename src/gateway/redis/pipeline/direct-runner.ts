@@ -7,6 +7,7 @@ import type { Origin } from '../../../base/origin.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import type { Executed } from '../../../service/executor.js';
+import type { Message } from '../../../service/pubsub/topics.js';
 import type { Responder, ServiceSession } from '../../../service/session.js';
 import { holdsCollection, isAbsent, valueStart } from '../../../version/record.js';
 import { errorText, WRONG_TYPE } from '../errors.js';
@@ -45,6 +46,11 @@ export class DirectRunner extends OperationRunner implements Responder {
   override get(_context: CommandContext, r: number): void {
     if (this.#entry.role === 'read') this.#entry.readInOrder(this);
     else this.#store.get(this.#entry.key, r, 0, this, 0);
+  }
+
+  override publish(context: CommandContext, message: Message): void {
+    context.host.service.pubsub.requireRoom();
+    super.publish(context, message);
   }
 
   override put(

@@ -1,6 +1,12 @@
 /** Connects the interpreter's own step counter to the meter of the current run. */
 import { currentMeter, spendAfterwards, type WorkMeter } from '../../../base/work-meter.js';
 import { SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
+import { ReplyError } from '../errors.js';
+
+export const NO_STEPS_LEFT = `the scripts of this transaction exceeded their common limit of ${SCRIPT_STEPS_MAX} steps; split it`;
+
+/** A script was stopped at the step limit. Inside MULTI, that limit is the transaction's. */
+export class OutOfSteps extends ReplyError {}
 
 /** All scripts of a MULTI share the limit, because they run in one turn. */
 const stepsOfScripts = new WeakMap<WorkMeter, number>();
