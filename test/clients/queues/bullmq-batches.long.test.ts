@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import t from 'tap';
 import { encodeBody } from '../../../src/wire/body.js';
 import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { encodeCommand, RespClient } from '../../support/resp-client.js';
 
 const JOBS = 1000;
 const SCRIPTS: Record<string, { content: string }> = createRequire(import.meta.url)(
@@ -42,4 +42,22 @@ t.test('one script removes them all', async (t) => {
   await client.run('HSET', 'q:meta', 'paused', '1');
   t.matchStrict(await run('obliterate', ['meta', ''], `${JOBS}`, 'force'), /^:/);
   t.equal(await client.run('KEYS', 'q:*[0-9]'), '[]');
+});
+
+t.test('the children of a flow beyond the step limit are all discarded', async (t) => {
+  const keys = 'wait paused meta id completed delayed active events marker'
+    .split(' ')
+    .map((key) => `f:${key}`);
+  const sha = JSON.parse(await client.run('SCRIPT', 'LOAD', SCRIPTS.addStandardJob!.content));
+  const parent = ['f:parent', 'f:parent:dependencies', { id: 'parent', queueKey: 'f' }];
+  const children = Array.from({ length: 1100 }, (_, id) => {
+    const args = encodeBody(['f:', `child${id}`, 'job', 1, ...parent] as never);
+    return ['EVALSHA', sha, `${keys.length}`, ...keys, args, '{}', encodeBody({ parent: parent[2] })];
+  });
+  const commands = [['MULTI'], ['HSET', 'f:parent', 'name', 'job'], ...children, ['EXEC']];
+  client.replies.length = 0;
+  client.send(Buffer.concat(commands.map(encodeCommand)));
+  await cluster.eventually(() => client.replies.length === commands.length);
+  t.matchStrict(client.replies.at(-1), /^-EXECABORT .* common limit of 20000000 steps/);
+  t.equal(await client.run('KEYS', 'f:*'), '[]');
 });
