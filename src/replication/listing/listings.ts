@@ -70,6 +70,7 @@ export class Listings {
         limit: wanted,
         values,
         tombstones: false,
+        fewTombstones: true,
       });
       const nowMs = this.#options.clock.wallMs();
       const page = await buildPage(keys, boundary, { limit, isReverse, nowMs, read });
@@ -80,7 +81,7 @@ export class Listings {
     }
   }
 
-  /** A page for watches, which read the keys themselves. They outlast the loss of a minority, whatever R is. */
+  /** A page for watches and flushes, which deal with each key themselves. Watches outlast the loss of a minority, whatever R is. */
   async versions(ranges: readonly KeyRange[]): Promise<ListedVersions> {
     const merged = await this.merge({
       ranges,
@@ -90,16 +91,14 @@ export class Listings {
       tombstones: true,
       acceptsMajority: true,
     });
-    const keys = merged.keys
-      .filter((key) => !key.isCommittedTombstone())
-      .map(({ position, newest, isCorrupt }) => ({
-        key: storedKeyAt(position),
-        version: isCorrupt ? undefined : recordVersion(newest!.bytes, newest!.start),
-      }));
+    const keys = merged.keys.map(({ position, newest, isCorrupt }) => ({
+      key: storedKeyAt(position),
+      version: isCorrupt ? undefined : recordVersion(newest!.bytes, newest!.start),
+    }));
     return { keys, boundary: merged.boundary };
   }
 
-  /** Collects runs from a quorum of every slot, under one epoch. */
+  /** Collects runs from a quorum of every slot, under one epoch. It drops the keys with committed tombstones. */
   async merge({
     acceptsMajority = false,
     ...query
@@ -119,7 +118,11 @@ export class Listings {
       );
     const merge = new Merge(quorum, runs, query.isReverse);
     const keys = await coordinator.work.inSlices({ next: () => ({ done: true, value: merge.keys() }) });
-    return { keys, boundary: merge.boundary() };
+    // If a member has omitted its tombstones, those of the others would all look uncommitted.
+    const hasTombstones = query.tombstones || [...runs.values()].every((run) => run.hasTombstones === true);
+    const isKept = (key: KeyVotes) =>
+      !key.hasOnlyTombstones || (hasTombstones && !key.isCommittedTombstone());
+    return { keys: keys.filter(isKept), boundary: merge.boundary() };
   }
 
   #currentQuorum(): ListQuorum {

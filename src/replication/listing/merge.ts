@@ -15,6 +15,7 @@ export class KeyVotes {
   /** Undefined if every listed record is corrupt. */
   newest: RunEntry | undefined;
   isCorrupt = false;
+  hasOnlyTombstones = true;
   readonly #voters: number;
   /** How many list the newest version. */
   #holders = 0;
@@ -27,6 +28,7 @@ export class KeyVotes {
   }
 
   add(entry: RunEntry): void {
+    if (entry.length === 0 || !isTombstone(entry.bytes, entry.start)) this.hasOnlyTombstones = false;
     if (entry.length === 0) {
       this.isCorrupt = true;
       return;

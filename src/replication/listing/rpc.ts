@@ -30,6 +30,8 @@ export const REPLICA_LIST = peerRpc('REPLICA_LIST', 0x56, {
     limit: s.integer(1, RUN_KEYS_MAX),
     values: s.boolean,
     tombstones: s.boolean,
+    /** Without `tombstones`: send them if there are few. Older nodes ignore it. */
+    fewTombstones: s.flag,
   }),
   reply: s.map({
     /** See `run.ts`. */
@@ -39,6 +41,8 @@ export const REPLICA_LIST = peerRpc('REPLICA_LIST', 0x56, {
     /** The slots on which the run does not count. */
     nonVoting: s.array(slotSchema),
     crc: s.count,
+    /** The run has granted `fewTombstones`. */
+    hasTombstones: s.flag,
   }),
 });
 

@@ -40,6 +40,7 @@ export class RunReader {
   readonly #commits: Promise<boolean>[] = [];
   #positions: readonly string[] = [];
   #boundary: string | undefined;
+  #hasTombstones = false;
   #incompleteSlots: readonly Slot[] = [];
   /** Indexes into the positions: the next to look up, and the first that no load has covered. */
   #next = 0;
@@ -66,9 +67,10 @@ export class RunReader {
     for (const commit of this.#commits) if (!(await commit)) throw storageFailed();
     // Meanwhile, slots may have been purged after a move, lost, or recovered.
     this.requireEpoch();
-    return this.#writer.finish(this.#boundary, [
+    const run = this.#writer.finish(this.#boundary, [
       ...new Set([...before, ...this.#incompleteSlots, ...this.nonVotingSlots()]),
     ]);
+    return this.#hasTombstones ? { ...run, hasTombstones: true } : run;
   }
 
   requireEpoch(): void {
@@ -94,6 +96,7 @@ export class RunReader {
     spendOnScan(leafBytes() - bytesBefore);
     this.#positions = found.positions;
     this.#boundary = found.boundary;
+    this.#hasTombstones = found.hasTombstones === true;
     this.#incompleteSlots = orderedKeys.incompleteSlots();
     this.dependOnQueue();
     yield* this.#addRecords();
@@ -125,7 +128,8 @@ export class RunReader {
       return this.#writer.add(position, slotOf(hashHi), undefined);
     }
     if (state === QUEUED) this.dependOnQueue();
-    if (!this.#request.tombstones && isTombstone(store.bytes, store.start)) return true;
+    if (!this.#request.tombstones && !this.#hasTombstones && isTombstone(store.bytes, store.start))
+      return true;
     if (this.#request.values) spendOnScan(store.length);
     return this.#writer.add(position, slotOf(hashHi), store);
   }

@@ -29,6 +29,8 @@ export interface Run {
   readonly entries: readonly RunEntry[];
   readonly boundary: string | undefined;
   readonly nonVoting: ReadonlySet<number>;
+  /** Whether it has granted `fewTombstones`. */
+  readonly hasTombstones?: boolean | undefined;
 }
 
 /** Whether a listing in this direction reaches `a` before `b`. Both are positions, or both are boundaries. */
@@ -86,7 +88,7 @@ export class RunWriter {
 
 /** Undefined if the run is corrupt, out of order, outside the request's bounds, or makes no progress. */
 export function unpackRun(packed: PackedRun, { ranges, isReverse }: RunRequest): Run | undefined {
-  const { entries: bytes, boundary, nonVoting } = packed;
+  const { entries: bytes, boundary, nonVoting, hasTombstones } = packed;
   const [from, to] = [ranges[0]!.from, ranges.at(-1)!.to];
   if (packed.crc !== checksumOf(bytes, boundary)) return undefined;
   if (boundary !== undefined && !precedes(isReverse ? to : from, boundary, isReverse)) return undefined;
@@ -98,7 +100,12 @@ export function unpackRun(packed: PackedRun, { ranges, isReverse }: RunRequest):
     entries.push(entry);
     at = entry.start + entry.length;
   }
-  return { entries, boundary, nonVoting: nonVoting.length === 0 ? NO_SLOTS : new Set(nonVoting) };
+  return {
+    entries,
+    boundary,
+    nonVoting: nonVoting.length === 0 ? NO_SLOTS : new Set(nonVoting),
+    hasTombstones,
+  };
 }
 
 function entryAt(bytes: Uint8Array, at: number): RunEntry | undefined {

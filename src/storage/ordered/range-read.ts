@@ -11,6 +11,8 @@ export interface ReadOptions {
   readonly isReverse: boolean;
   /** Whether to list tombstones too. */
   readonly tombstones: boolean;
+  /** Without `tombstones`: list them too, beyond the limit, if the read meets only a few. */
+  readonly fewTombstones?: boolean | undefined;
   /** At least 1. */
   readonly limit: number;
 }
@@ -19,6 +21,8 @@ export interface IndexPage {
   readonly positions: string[];
   /** Where the next read continues, which is always past this one's start. Undefined if the ranges are exhausted. */
   readonly boundary: string | undefined;
+  /** Set if `fewTombstones` was granted. */
+  readonly hasTombstones?: true;
 }
 
 /** A read ends after the work of this many full leaves, which takes a millisecond or two. */
@@ -26,6 +30,8 @@ const LEAVES_MAX = 24;
 /** It also ends after skipping this many leaves, or with this many bytes of positions. */
 const SKIPPED_MAX = 8192;
 const PAGE_BYTES_MAX = 1024 * 1024;
+/** With more tombstones than this, as at the head of a queue, a read with `fewTombstones` lists none. */
+const FEW_TOMBSTONES_MAX = 32;
 /** Each read of a leaf sorts its pending changes. Above this share of its size, a rewrite is cheaper. */
 const PENDING_SHARE = 1 / 4;
 
@@ -35,6 +41,8 @@ export class RangeRead {
   /** What is left of the ranges, with the next one last. */
   readonly #ranges: KeyRange[];
   readonly #positions: string[] = [];
+  /** Undefined unless few are wanted and few have been met. */
+  #tombstones: Set<string> | undefined;
   #bytesLeft = PAGE_BYTES_MAX;
   #skipsLeft = SKIPPED_MAX;
 
@@ -43,9 +51,24 @@ export class RangeRead {
     this.#options = options;
     this.#ranges = ranges.filter(({ from, to }) => from < to);
     if (!options.isReverse) this.#ranges.reverse();
+    if (options.fewTombstones === true && !options.tombstones) this.#tombstones = new Set();
   }
 
   run(): IndexPage {
+    const { positions, boundary } = this.#read();
+    if (this.#tombstones === undefined) return { positions, boundary };
+    const { isReverse } = this.#options;
+    const passed = [...this.#tombstones].filter(
+      (position) => boundary === undefined || (isReverse ? position >= boundary : position < boundary),
+    );
+    if (passed.length > 0) {
+      positions.push(...passed);
+      positions.sort((a, b) => (a < b === isReverse ? 1 : -1));
+    }
+    return { positions, boundary, hasTombstones: true };
+  }
+
+  #read(): IndexPage {
     const [leaves, positions] = [this.#leaves, this.#positions];
     const { isReverse } = this.#options;
     const workEnd = leaves.workBytes + LEAVES_MAX * leaves.leafBytes;
@@ -75,8 +98,11 @@ export class RangeRead {
     return index;
   }
 
-  #isSkipped({ liveCount, pending }: Leaf): boolean {
-    return !this.#options.tombstones && liveCount + (pending?.liveCount ?? 0) === 0;
+  /** A leaf without live keys is read only if its tombstones may still be few. */
+  #isSkipped({ count, liveCount, pending }: Leaf): boolean {
+    if (this.#options.tombstones || liveCount + (pending?.liveCount ?? 0) > 0) return false;
+    if (count + (pending?.count ?? 0) > FEW_TOMBSTONES_MAX) this.#tombstones = undefined;
+    return this.#tombstones === undefined;
   }
 
   /** Returns false if the page has no room for some of the leaf's keys. */
@@ -151,8 +177,15 @@ export class RangeRead {
       while (hasEntry && bound.compare(entries) < 0) hasEntry = entries.next();
       bound.set(latin1Bytes(to));
       for (; hasEntry && bound.compare(entries) < 0; hasEntry = entries.next())
-        if ((tombstones || entries.state === LIVE) && !onEntry(entries)) return false;
+        if (!tombstones && entries.state !== LIVE) this.#onTombstone(entries);
+        else if (!onEntry(entries)) return false;
     }
     return true;
+  }
+
+  #onTombstone({ key, start, length }: Entry): void {
+    if (this.#tombstones === undefined) return;
+    this.#tombstones.add(latin1(key, start, length));
+    if (this.#tombstones.size > FEW_TOMBSTONES_MAX) this.#tombstones = undefined;
   }
 }
