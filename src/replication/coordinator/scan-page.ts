@@ -10,14 +10,15 @@
  * A key that is corrupt on so many replicas that R can never be reached is listed as unreadable, if the caller accepts
  * that. If an unreachable replica could still complete the quorum, the page fails instead.
  *
- * A page has no provisional records: it leaves out transaction records, and resolves intents (`scan-intents.ts`).
+ * A page has no provisional records: it leaves out transaction records, and reads the keys with intents (`scan-reads.ts`). It also reads
+ * a deleted or expired key on which the replicas disagree. Otherwise a later read could find a value that the scan has omitted.
  */
 
 import { compareBytes } from '../../base/bytes.js';
 import { definite, type KvError, messageOf } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { typeOf, type Value, type ValueType } from '../../collections/collection.js';
-import { quorumOf } from '../../membership/config/cluster-config.js';
+import { majority, quorumOf } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
@@ -46,11 +47,10 @@ import {
   type ScanRangeRequest,
   type ScanRangeResult,
 } from '../replica/scan-range.js';
-import type { ListedPrefixes } from '../watch/listed-prefixes.js';
 import { AT_LEAST_MAJORITY } from './blocked-requests.js';
 import { formatKey } from './request.js';
-import { type IntentResolver, resolveIntents } from './scan-intents.js';
 import { planScan, type ScanMember, type ScanPlacement } from './scan-plan.js';
+import { type IntentResolver, readKeys } from './scan-reads.js';
 
 export interface ScanPageRequest {
   /** The engine key to resume at; undefined for the first page. */
@@ -113,16 +113,22 @@ export async function scanPage(request: ScanPageRequest, context: ScanContext): 
   requireQuorum(request, context, runs, from, end, problem);
   const { undecided, unreadable } = findUndecided(request, context, runs, end);
   const nowMs = context.clock.wallMs();
-  const live = merge(runs, context, end).filter(
-    ([engineKey, record]) =>
-      isLive(record, nowMs) &&
-      !isSkipped(request, engineKey, record) &&
-      !(undecided.size > 0 && undecided.has(idOfEngineKey(engineKey))),
+  const merged = merge(runs, context, end);
+  const dead = merged.filter(([, record]) => !isLive(record, nowMs));
+  const disputed = disputedAmong(dead, runs, context);
+  // The read needs a majority, which a scan with a low R may lack.
+  for (const entry of disputed)
+    if (!hasMajority(slotOfEngineKey(entry[0]), context, runs)) disputed.delete(entry);
+  const isUnsettled = (entry: ScanRangeEntry): boolean => isProvisional(entry[1]) || disputed.has(entry);
+  const kept = merged.filter(
+    (entry) =>
+      (isUnsettled(entry) ? !isSkipped(request, entry[0]) : isLive(entry[1], nowMs)) &&
+      !(undecided.size > 0 && undecided.has(idOfEngineKey(entry[0]))),
   );
-  const intents = live.filter(([, record]) => isProvisional(record));
+  const unsettled = kept.filter(isUnsettled);
   const resolved =
-    intents.length === 0 ? undefined : await resolveIntents(intents, context.resolveIntent, BYTES_MAX);
-  const page = cutPage(live, resolved, end, request.values);
+    unsettled.length === 0 ? undefined : await readKeys(unsettled, context.resolveIntent, BYTES_MAX);
+  const page = cutPage(kept, isUnsettled, resolved, end, request.values);
   return { ...page, unreadable: unreadable.filter((key) => isBefore(key, page.cursor)).map(keyOfEngineKey) };
 }
 
@@ -133,44 +139,69 @@ export interface VersionPage {
   readonly cursor: Uint8Array | undefined;
 }
 
-/** Asks a majority, whatever R is. @throws KvError `QUORUM_UNAVAILABLE` */
+/** Without `r`, it asks a majority, whatever R is. */
+export type VersionsRequest = Pick<ScanRangeRequest, 'prefix' | 'watched'> &
+  Partial<Pick<ScanPageRequest, 'r' | 'finishesSlot'>>;
+
+/** @throws KvError `QUORUM_UNAVAILABLE` */
 export async function scanVersions(
-  prefixes: ListedPrefixes,
+  wanted: VersionsRequest,
   cursor: Uint8Array | undefined,
   context: ScanContext,
 ): Promise<VersionPage> {
-  const request = { ...prefixes, cursor, limit: VERSIONS_PER_PAGE, values: false, r: AT_LEAST_MAJORITY };
+  const request = { r: AT_LEAST_MAJORITY, ...wanted, cursor, limit: VERSIONS_PER_PAGE, values: false };
   const from = cursor ?? new Uint8Array(SLOT_BYTES);
   const { runs, end, problem } = await collectRuns(request, context, from);
   requireQuorum(request, context, runs, from, end, problem);
   const damaged = [...runs.values()].flatMap((run) => run.damaged).filter((key) => isBefore(key, end));
+  const merged = merge(runs, context, end);
+  const disputed = disputedAmong(
+    merged.filter(([, record]) => isTombstone(record)),
+    runs,
+    context,
+  );
   const keys = [
-    ...withoutCommittedTombstones(runs, context, end).map(([key, record]) => ({
-      key,
-      version: recordVersion(record),
-    })),
+    ...merged
+      .filter((entry) => !isTombstone(entry[1]) || disputed.has(entry))
+      .map(([key, record]) => ({ key, version: recordVersion(record) })),
     ...damaged.map((key) => ({ key, version: undefined })),
   ];
   return { keys: keys.map(({ key, version }) => ({ key: keyOfEngineKey(key), version })), cursor: end };
 }
 
-/** A tombstone that every voting responder holds is committed, so it can hide no value. */
-function withoutCommittedTombstones(
+/**
+ * Those of the newest records that some voting responder lacks. Such a record may be uncommitted, and hide a committed value.
+ * @param newest in key order.
+ */
+function disputedAmong(
+  newest: readonly ScanRangeEntry[],
   runs: Runs['runs'],
-  context: ScanContext,
-  end: Runs['end'],
-): ScanRangeEntry[] {
-  const idOf = ([key, record]: ScanRangeEntry) =>
-    `${recordTime(record)} ${recordNode(record)} ${idOfEngineKey(key)}`;
-  const holders = new Map<string, number>();
-  for (const run of runs)
-    for (const entry of merge(new Map([run]), context, end))
-      if (isTombstone(entry[1])) holders.set(idOf(entry), (holders.get(idOf(entry)) ?? 0) + 1);
-  return merge(runs, context, end).filter(
-    (entry) =>
-      !isTombstone(entry[1]) ||
-      holders.get(idOf(entry)) !== votesOn(slotOfEngineKey(entry[0]), context, runs),
+  { placement }: ScanContext,
+): Set<ScanRangeEntry> {
+  const disputed = new Set<ScanRangeEntry>();
+  for (const [member, { entries, voteless }] of runs) {
+    let at = 0;
+    for (const entry of newest) {
+      const slot = slotOfEngineKey(entry[0]);
+      if (voteless.has(slot) || !placement.owners(slot).includes(member)) continue;
+      while (at < entries.length && compareBytes(entries[at]![0], entry[0]) < 0) at++;
+      if (!isSameRecord(entry, entries[at])) disputed.add(entry);
+    }
+  }
+  return disputed;
+}
+
+function isSameRecord([key, record]: ScanRangeEntry, other: ScanRangeEntry | undefined): boolean {
+  return (
+    other !== undefined &&
+    compareBytes(key, other[0]) === 0 &&
+    recordTime(record) === recordTime(other[1]) &&
+    recordNode(record) === recordNode(other[1])
   );
+}
+
+function hasMajority(slot: number, context: ScanContext, runs: Runs['runs']): boolean {
+  return votesOn(slot, context, runs) >= majority(context.placement.owners(slot).length);
 }
 
 interface Runs {
@@ -318,9 +349,10 @@ function findUndecided(
   return { undecided, unreadable };
 }
 
-/** Each run is bounded but their union is not, so the page is cut at the size limit, or at the first intent that was not resolved. */
+/** Each run is bounded but their union is not, so the page is cut at the size limit, or at the first key that was not read. */
 function cutPage(
   records: readonly ScanRangeEntry[],
+  isUnsettled: (entry: ScanRangeEntry) => boolean,
   resolved: ReadonlyMap<ScanRangeEntry, KeyState> | undefined,
   end: Uint8Array | undefined,
   hasValues: boolean,
@@ -330,7 +362,7 @@ function cutPage(
   for (const entry of records) {
     const [engineKey, record] = entry;
     const state = resolved?.get(entry);
-    if (state === undefined && isProvisional(record)) return { entries, cursor: engineKey };
+    if (state === undefined && isUnsettled(entry)) return { entries, cursor: engineKey };
     if (state !== undefined && state.value === undefined) continue;
     const held =
       state?.value ??
@@ -390,9 +422,8 @@ function isLive(record: Uint8Array, nowMs: number): boolean {
   return !isTombstone(record) && (expiryMs === 0 || expiryMs > nowMs);
 }
 
-/** Whether a record is a transaction record, or an intent that the caller would not see. */
-function isSkipped({ isHidden }: ScanPageRequest, engineKey: Uint8Array, record: Uint8Array): boolean {
-  if (!isProvisional(record)) return false;
+/** Whether a key is not worth a read: it is a transaction record, or the caller would not see it. */
+function isSkipped({ isHidden }: ScanPageRequest, engineKey: Uint8Array): boolean {
   const key = keyOfEngineKey(engineKey);
   return isSystemKey(key) || isHidden?.(key) === true;
 }

@@ -14,6 +14,7 @@ import {
   scanPage,
   scanVersions,
   type VersionPage,
+  type VersionsRequest,
 } from '../../replication/coordinator/scan-page.js';
 import type { ScanMember } from '../../replication/coordinator/scan-plan.js';
 import { obstacleOf } from '../../replication/listing/errors.js';
@@ -24,7 +25,6 @@ import { RunReader } from '../../replication/listing/run-reader.js';
 import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
 import { fetchRange } from '../../replication/remote-range.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
-import type { ListedPrefixes } from '../../replication/watch/listed-prefixes.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { slotOfEngineKey } from '../../storage/keyspace.js';
 import type { Body } from '../../wire/body.js';
@@ -87,9 +87,9 @@ export class ClusterReads {
   }
 
   /** @throws KvError `NOT_A_MEMBER` or `QUORUM_UNAVAILABLE`. */
-  scanVersions(prefixes: ListedPrefixes, cursor: Uint8Array | undefined): Promise<VersionPage> {
+  scanVersions(request: VersionsRequest, cursor: Uint8Array | undefined): Promise<VersionPage> {
     return this.#retryWhileMoving(() =>
-      scanVersions(prefixes, cursor, this.#scanContext({ cursor, values: false })),
+      scanVersions(request, cursor, this.#scanContext({ cursor, values: false })),
     );
   }
 

@@ -1,12 +1,13 @@
-/** Finds the states of the keys that a page of a scan has found locked by transactions. The work per page is bounded. */
+/** Reads the keys whose states a scan's runs leave open: those with an intent or an unfinished delete. The work per page is bounded. */
 import { asKvError, definite } from '../../base/errors.js';
 import type { KeyState } from '../../ops/key-view.js';
 import { keyOfEngineKey } from '../../storage/keyspace.js';
+import { isProvisional } from '../../version/record.js';
 import type { ScanRangeEntry } from '../replica/scan-range.js';
 import { formatKey } from './request.js';
 
 /**
- * Returns the state that a key has once its intent is resolved. The page keeps the value.
+ * An ordinary read: returns the committed state that a key has once any intent is resolved. The page keeps the value.
  * @param intent the record; only its header if the scan has no values.
  */
 export type IntentResolver = (key: Uint8Array, intent: Uint8Array) => Promise<KeyState>;
@@ -15,13 +16,13 @@ export const PAGE_INTENTS_MAX = 256;
 const IN_FLIGHT_MAX = 16;
 
 /**
- * Resolves intents in order, until there are enough for a page.
+ * Reads the keys in order, until there are enough for a page.
  * @param bytesMax no more are started once the values exceed this size.
- * @returns the states of the first intents, at least one.
+ * @returns the states of the first keys, at least one.
  * @throws KvError that names a key whose state cannot be determined now.
  */
-export async function resolveIntents(
-  intents: readonly ScanRangeEntry[],
+export async function readKeys(
+  entries: readonly ScanRangeEntry[],
   resolve: IntentResolver,
   bytesMax: number,
 ): Promise<Map<ScanRangeEntry, KeyState>> {
@@ -35,11 +36,14 @@ export async function resolveIntents(
       bytes += state.value?.length ?? 0;
     } catch (error) {
       const { code, message } = asKvError(error);
-      throw definite(code, `cannot scan past ${formatKey(key)}, which a transaction has locked: ${message}`);
+      const why = isProvisional(entry[1])
+        ? 'which a transaction has locked'
+        : 'on which its replicas disagree';
+      throw definite(code, `cannot scan past ${formatKey(key)}, ${why}: ${message}`);
     }
   };
-  const count = Math.min(intents.length, PAGE_INTENTS_MAX);
+  const count = Math.min(entries.length, PAGE_INTENTS_MAX);
   for (let at = 0; at < count && bytes <= bytesMax; at += IN_FLIGHT_MAX)
-    await Promise.all(intents.slice(at, at + IN_FLIGHT_MAX).map(resolveOne));
+    await Promise.all(entries.slice(at, at + IN_FLIGHT_MAX).map(resolveOne));
   return states;
 }
