@@ -1,6 +1,6 @@
 /**
  * `redis COMMAND [ARG...]`: sends one command to a node over the Redis protocol and prints the reply. Apart from following
- * a subscription or a wait, kvcli does not interpret the command; the node rejects unknown ones. Each command uses a new connection, so
+ * a subscription, a wait or a flush, kvcli does not interpret the command; the node rejects unknown ones. Each command uses a new connection, so
  * connection state does not carry over.
  */
 
@@ -12,6 +12,7 @@ import { type ErrorView, writeError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type CommandHint, hintOf, namesText, redisCommands } from '../redis/command-docs.js';
 import { errorOfReply, INDEFINITE } from '../redis/error-reply.js';
+import { isFlush, requestFlush } from '../redis/flush.js';
 import { openSessionRedis } from '../redis/open.js';
 import { replyBytes, replyJson, replyText } from '../redis/reply-text.js';
 import { followSubscription, isSubscription } from '../redis/subscription.js';
@@ -112,7 +113,9 @@ async function sendCommand(
       const set = await connection.request(['QUORAL', 'LEVEL', String(r ?? 0), String(w ?? 0)], timeoutMs);
       if (set.type === 'error') return set;
     }
-    const reply = await connection.request(args, timeoutMs + waitMsOf(args));
+    const reply = await (isFlush(args)
+      ? requestFlush(session, connection, args)
+      : connection.request(args, timeoutMs + waitMsOf(args)));
     if (connection.hasExtra)
       session.output.note('kvcli: the node sent additional replies, which are not shown');
     return reply;

@@ -81,7 +81,7 @@ interface PendingRequest {
 
 /** The caller must await each request before sending the next. */
 export class RedisConnection implements ConnectionHandler {
-  readonly #host: Address;
+  readonly host: Address;
   readonly #options: RedisOptions;
   readonly #reader = new ReplyReader();
   #connection: Connection | undefined;
@@ -95,7 +95,7 @@ export class RedisConnection implements ConnectionHandler {
   #extra = 0;
 
   constructor(host: Address, options: RedisOptions) {
-    this.#host = host;
+    this.host = host;
     this.#options = options;
     options.network.connect(host, this, (connection) => this.#onConnect(connection));
   }
@@ -178,7 +178,7 @@ export class RedisConnection implements ConnectionHandler {
   onClose(error?: Error): void {
     if (this.#connection === undefined) {
       const reason = error === undefined ? 'the connection was refused' : messageOf(error);
-      return this.#fail(definite('CONNECT_FAILED', `cannot connect to ${this.#host}: ${reason}`, error));
+      return this.#fail(definite('CONNECT_FAILED', `cannot connect to ${this.host}: ${reason}`, error));
     }
     const within = this.#reader.isWithinReply ? 'in the middle of its reply' : 'without a reply';
     const reason = error === undefined ? '' : ` (${messageOf(error)})`;
@@ -207,7 +207,7 @@ export class RedisConnection implements ConnectionHandler {
 
   #timeoutMessage(timeoutMs: number): string {
     const time = `${formatCount(timeoutMs)} ms`;
-    if (this.#connection === undefined) return `cannot connect to ${this.#host} in ${time}`;
+    if (this.#connection === undefined) return `cannot connect to ${this.host} in ${time}`;
     if (this.#reader.isWithinReply) return `the reply was incomplete after ${time}`;
     return this.#pushes > 0 ? `no reply in ${time}, only push messages` : `no reply in ${time}`;
   }

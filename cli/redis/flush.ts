@@ -1,0 +1,122 @@
+/**
+ * Waits for FLUSHALL or FLUSHDB, which take as long as their keys need. A second connection to the same node counts the keys that are
+ * left, and shows that the node still responds.
+ */
+import { formatDuration } from '../../src/base/duration.js';
+import { indefinite, KvError, requireKvError } from '../../src/base/errors.js';
+import { formatCount } from '../../src/base/quantity.js';
+import type { Timer } from '../../src/ports/clock.js';
+import type { Address } from '../../src/ports/network.js';
+import type { Reply } from '../../src/wire/resp/reply-reader.js';
+import { startSteps } from '../output/progress.js';
+import type { Session } from '../session.js';
+import type { RedisConnection } from './connection.js';
+import { openSessionRedis } from './open.js';
+
+const POLL_MS = 1000;
+/** A node that answers no count for this long is given up. */
+const SILENCE_MS = 30_000;
+const MAY_CONTINUE = 'the flush may still be running';
+
+export function isFlush([name = '']: readonly string[]): boolean {
+  return /^flush(all|db)$/i.test(name);
+}
+
+/** Sends the command, and shows progress until its reply. @throws KvError as `RedisConnection.request` does. */
+export async function requestFlush(
+  session: Session,
+  connection: RedisConnection,
+  args: readonly string[],
+): Promise<Reply> {
+  const progress = new FlushProgress(session, connection.host, args[0]!.toUpperCase());
+  try {
+    return await Promise.race([connection.request(args, Infinity), progress.silence]);
+  } catch (error) {
+    if (!(error instanceof KvError) || error.definite) throw error;
+    throw indefinite(error.code, `${error.message}; ${MAY_CONTINUE}`, error);
+  } finally {
+    progress.stop();
+  }
+}
+
+class FlushProgress {
+  /** Rejects if the node stops responding. */
+  readonly silence: Promise<never>;
+  readonly #session: Session;
+  readonly #command: string;
+  readonly #stopped = new AbortController();
+  readonly #startMs: number;
+  #fail: (error: unknown) => void = () => {};
+  #heardAtMs: number;
+  #timer: Timer | undefined;
+  #connection: RedisConnection | undefined;
+  /** Started late, so that a short flush prints nothing. */
+  #steps: ReturnType<typeof startSteps> | undefined;
+  #keysMax = 0;
+
+  constructor(session: Session, host: Address, command: string) {
+    this.#session = { ...session, hosts: [host], signal: this.#stopped.signal };
+    this.#command = command;
+    this.#startMs = this.#heardAtMs = session.clock.monotonicMs();
+    this.silence = new Promise((_, reject) => {
+      this.#fail = reject;
+    });
+    this.#pollLater();
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+    if (this.#timer !== undefined) this.#session.clock.clearTimer(this.#timer);
+    this.#connection?.close();
+    this.#steps?.stop();
+  }
+
+  #pollLater(): void {
+    this.#timer = this.#session.clock.setTimer(POLL_MS, () => void this.#poll().catch(this.#fail));
+  }
+
+  async #poll(): Promise<void> {
+    const { clock, output, settings } = this.#session;
+    const keys = await this.#countKeys();
+    if (this.#stopped.signal.aborted) return this.#connection?.close();
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.#heardAtMs >= SILENCE_MS)
+      throw indefinite('CONNECTION_LOST', `the node has not responded for ${formatDuration(SILENCE_MS)}`);
+    this.#keysMax = Math.max(this.#keysMax, keys ?? 0);
+    const left = keys === undefined ? '' : `${formatCount(keys)} keys left, `;
+    this.#steps ??= startSteps({ output, clock, label: this.#command, quiet: settings.json });
+    const done = this.#keysMax - (keys ?? this.#keysMax);
+    this.#steps.update(done, this.#keysMax, `${left}running for ${formatDuration(nowMs - this.#startMs)}`);
+    this.#pollLater();
+  }
+
+  /** Undefined if the node does not say, for example because the user may not run INFO. */
+  async #countKeys(): Promise<number | undefined> {
+    const { clock, db = 0 } = this.#session;
+    try {
+      this.#connection ??= (await openSessionRedis(this.#session)).connection;
+      const reply = await this.#connection.request(['INFO', 'keyspace'], SILENCE_MS);
+      this.#heardAtMs = clock.monotonicMs();
+      return keysIn(reply, this.#command === 'FLUSHDB' ? db : undefined);
+    } catch (error) {
+      // A node that refuses the login, or closes the connection at its limit, is still there.
+      if (!['TIMEOUT', 'CONNECT_FAILED'].includes(requireKvError(error).code))
+        this.#heardAtMs = clock.monotonicMs();
+      this.#connection?.close();
+      this.#connection = undefined;
+      return undefined;
+    }
+  }
+}
+
+/** @param database undefined for all. */
+function keysIn(reply: Reply, database: number | undefined): number | undefined {
+  if (reply.type === 'error' || !('bytes' in reply)) return undefined;
+  return [
+    ...Buffer.from(reply.bytes)
+      .toString('latin1')
+      .matchAll(/^db(\d+):keys=(\d+)/gm),
+  ]
+    .filter(([, each]) => database === undefined || Number(each) === database)
+    .reduce((sum, [, , keys]) => sum + Number(keys), 0);
+}
