@@ -219,6 +219,11 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#channel?.connection.end();
   }
 
+  /** Drops the connection, also during its handshake. The link then connects again. */
+  disconnect(problem: string): void {
+    if (this.#channel !== undefined) this.#drop(definite('CONNECTION_LOST', problem));
+  }
+
   /** Whether to refuse the peer's connection because both sides dialled at once. If each accepted the other's, both would be closed. */
   get keepsOwnConnection(): boolean {
     if (this.#channel === undefined || this.isAccepted || this.#context.name > this.member.name) return false;

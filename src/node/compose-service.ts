@@ -20,6 +20,7 @@ import { Repairs } from '../service/cluster/repairs.js';
 import { ReplicaScan } from '../service/cluster/replica-scan.js';
 import { Collections } from '../service/collections.js';
 import { Executor } from '../service/executor.js';
+import { Flushes } from '../service/flush/flushes.js';
 import { Forwarding } from '../service/forwarding.js';
 import { ReceiptForwarder } from '../service/receipt-forwarder.js';
 import { Service } from '../service/service.js';
@@ -60,6 +61,7 @@ export function composeService(context: ServiceContext) {
   const repairs = new Repairs(parts, background.antiEntropy, name, clock);
   const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
   const backups = new Backups(parts, ports, reads);
+  const flushes = new Flushes(parts, ports, reads);
   const treeLeases = new TreeLeases({ ...parts, hasher }, name);
   const transfers = new TransferTable({ ...parts, random, leases: treeLeases });
   const { subscriptions } = background.watchLinks;
@@ -98,6 +100,7 @@ export function composeService(context: ServiceContext) {
     log,
     transactions,
     backups,
+    flushes,
     transfers,
     watches,
     monitor,
@@ -132,6 +135,7 @@ export function composeService(context: ServiceContext) {
     counts,
     scan,
     reads,
+    flushes,
     forwarding,
     treeLeases,
     startedMs,

@@ -6,6 +6,7 @@ import { clockAdvanceHandler } from '../service/cluster/clock-advance.js';
 import type { ClusterReads } from '../service/cluster/cluster-reads.js';
 import type { KeyCounts } from '../service/cluster/key-counts.js';
 import type { ReplicaScan } from '../service/cluster/replica-scan.js';
+import type { Flushes } from '../service/flush/flushes.js';
 import type { Forwarding } from '../service/forwarding.js';
 import { pagePrefetchHandler } from '../service/page-prefetch.js';
 import type { SharedScripts } from '../service/scripts/shared-scripts.js';
@@ -31,6 +32,7 @@ export interface PeerRpcTargets
   readonly counts: KeyCounts;
   readonly reads: ClusterReads;
   readonly scan: ReplicaScan;
+  readonly flushes: Flushes;
   readonly forwarding: Forwarding;
   readonly scripts: SharedScripts;
   readonly treeLeases: TreeLeases;
@@ -47,6 +49,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.collector,
     targets.counts,
     targets.detection.detector,
+    targets.flushes,
     targets.forwarding,
     targets.hintReceiver,
     targets.legacy,

@@ -46,6 +46,7 @@ import type { DatabaseKeyCounts, KeyCount, KeyCounts } from './cluster/key-count
 import type { Monitor } from './cluster/monitor.js';
 import type { Executed, RetryIdentity } from './executor.js';
 import { FaultBoundary } from './fault-boundary.js';
+import type { Flushes, FlushRequest } from './flush/flushes.js';
 import type { Forwarding } from './forwarding.js';
 import {
   type ListPage,
@@ -81,6 +82,7 @@ export interface Backend extends TransferBackend {
   readonly monitor: Monitor;
   readonly administration: Administration;
   readonly backups: BackupSteps;
+  readonly flushes: Pick<Flushes, 'run'>;
   readonly hotKeys: { top(count: number): HotKeyView };
   readonly slowLog: SlowLog;
   readonly pages: PageValues;
@@ -510,6 +512,12 @@ export class ServiceSession {
   /** One step of a download or upload in parts, on a stored key. Resolves with the reply to PARTS. */
   transfer(key: Uint8Array, body: Body): Promise<Body> {
     return new TransferSteps(this.#backend, this).run(key, body);
+  }
+
+  /** For FLUSHALL and FLUSHDB, which the Redis gateway has authorized. */
+  flush(request: Omit<FlushRequest, 'r' | 'w'>): Promise<void> {
+    assert(!this.#checksCommands, 'only the Redis gateway flushes');
+    return this.#backend.flushes.run({ ...request, r: this.r, w: this.w });
   }
 
   /** For the ACL commands, which the Redis gateway has authorized. */

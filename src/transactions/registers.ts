@@ -61,6 +61,11 @@ export class Registers {
     return hasSelf(this.#coordinator.placement.owners(slotOf(this.keyRef(key).hashHi)));
   }
 
+  /** Whether a running flush deletes the key's records of this version time. */
+  isFlushed(key: Uint8Array, time: number): boolean {
+    return this.#coordinator.flushFences.between(this.keyRef(key), time) !== undefined;
+  }
+
   /** Names the new pages of a key's collection. */
   namePages(key: Uint8Array, tree: Collection): Collection {
     const scope = this.#coordinator.pages.open();

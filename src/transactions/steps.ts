@@ -51,9 +51,17 @@ export class Steps {
     );
   }
 
-  /** Whether the key holds this transaction's intent. */
-  isLocked(key: Uint8Array, id: TransactionId, options?: StepOptions): Promise<boolean> {
-    return this.registers.read(key, (found) => belongsTo(found, id), options);
+  /** Whether the key holds this transaction's intent. @param unlessFlushed an intent that a running flush deletes does not count. */
+  isLocked(
+    key: Uint8Array,
+    id: TransactionId,
+    options?: StepOptions,
+    unlessFlushed = false,
+  ): Promise<boolean> {
+    const { registers } = this;
+    const isHeld = (found: FoundKey) =>
+      belongsTo(found, id) && !(unlessFlushed && registers.isFlushed(key, found.version.time));
+    return registers.read(key, isHeld, options);
   }
 
   /** @returns false if the record is no longer pending. */

@@ -46,6 +46,7 @@ import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
+import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
 import { CHANGES } from '../../src/service/forwarded-batch.js';
 import { PAGES_PREFETCH } from '../../src/service/page-prefetch.js';
 import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
@@ -280,6 +281,9 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   'RESULT (to REPAIR)': map(type.RESULT, REPAIR_RESULT),
   RESTORE: map(type.RESTORE, { step: 'progress', run: '5e1f', blocks: 41 }),
   ADVANCE_CLOCK: map(ADVANCE_CLOCK.type, { time: 4096 }),
+  FLUSH_HOLD: map(FLUSH_HOLD.type, { epoch: 3, id: '7', database: 1 }),
+  FLUSH_FENCE: map(FLUSH_FENCE.type, { step: 'end', id: '7', relays: true }),
+  FLUSH_KEYS: map(FLUSH_KEYS.type, { epoch: 3, time: 4096, keys: [Buffer.of(1)] }),
   CONTEND: map(CONTEND.type, { step: 'release', id: '9' }),
   FORWARD: map(FORWARD.type, { call: '7', program: Buffer.of(1), keys: [], watched: [], timeoutMs: 50 }),
   OFFER: map(OFFER.type, { call: '7', id: Buffer.alloc(20), round: 1, result: Buffer.of(1) }),

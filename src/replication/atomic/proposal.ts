@@ -14,6 +14,7 @@ import { Ticket } from '../../scheduling/work-budget.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
 import { CarriedPages } from '../coordinator/carried-pages.js';
+import { flushVersion } from '../coordinator/flush-fences.js';
 import type { OwnRecord } from '../coordinator/own-record.js';
 import type { Request, RequestContext } from '../coordinator/request.js';
 import { growthOf, hasShortage, noRoomError } from '../coordinator/room.js';
@@ -22,6 +23,15 @@ import type { AtomicBatch, Step, StepPages } from './batch.js';
 import { BatchPages } from './batch-pages.js';
 import type { FastPath, FastPathBase } from './fast-path.js';
 import { ReceiptTable } from './receipts/receipt-table.js';
+
+/**
+ * The inputs as if the flush had already deleted the base. Such a run must write its result, even if it changes nothing.
+ * @param fence the time of a fence between the base and the proposal, if there is one.
+ */
+export function afterFlush(step: Step, fence: number | undefined): Step {
+  if (fence === undefined || step.found.value === undefined) return step;
+  return { ...step, found: { value: undefined, expiryMs: 0, version: flushVersion(fence) } };
+}
 
 export class Proposal implements StepPages {
   /** The version that clients see once the proposal is committed. */

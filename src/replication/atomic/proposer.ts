@@ -32,6 +32,7 @@ import type { KeyState } from '../../ops/key-view.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Version } from '../../version/version.js';
 import { AcceptRound, type FirstRound } from '../coordinator/accept-round.js';
+import type { FlushFences } from '../coordinator/flush-fences.js';
 import { Objections } from '../coordinator/objections.js';
 import { Request, type RequestContext } from '../coordinator/request.js';
 import { DONE, FAILED, RESEND, WAIT } from '../coordinator/write-quorum.js';
@@ -45,7 +46,7 @@ import { decideCrossing } from './crossing.js';
 import type { FastPath } from './fast-path.js';
 import { PrepareRound } from './prepare-round.js';
 import { COMPUTE, REJECTED, WRITE_BACK } from './promise-quorum.js';
-import { Proposal } from './proposal.js';
+import { afterFlush, Proposal } from './proposal.js';
 
 /** How long a committed proposal waits for the acceptances that a W above a majority adds. */
 const EXTRA_WAIT_MS_MAX = 250;
@@ -60,6 +61,7 @@ export type LegacyCheckFactory = (batch: AtomicBatch, onReply: () => void) => Le
 /** What the proposers of one coordinator share, besides the {@link RequestContext}. */
 export interface ProposerContext {
   readonly fastPath: FastPath;
+  readonly flushFences: FlushFences;
   readonly legacyCheck: LegacyCheckFactory | undefined;
 }
 
@@ -128,6 +130,7 @@ export class Proposer extends Request {
     const { context } = this;
     const live = this.countLive();
     if (live < this.#majority()) return this.awaitsLinks ? undefined : this.#failUnavailable(live);
+    if (this.#shared.flushFences.holds(this.key)) return;
     if (this.#attempts.count++ === 0 && this.#tryFastPath()) return;
     const timeMin = this.#attempts.count === 1 ? 0 : this.retryTimeMin();
     const time = context.hybridClock.issue(
@@ -164,10 +167,14 @@ export class Proposer extends Request {
     if (!prepare.checkEarlierAttempts(this.#isDefinite())) return;
     if (this.#batch.isEmpty) return this.#abandon();
     this.#attempts.onBase(base);
-    const step = this.#proposal.stepOn(prepare.base, base, prepare.ballot, watermark);
+    const onBase = this.#proposal.stepOn(prepare.base, base, prepare.ballot, watermark);
+    const step = afterFlush(
+      onBase,
+      this.#shared.flushFences.between(this.key, base.time, prepare.ballot.time),
+    );
     let changed = this.#batch.run(step);
     if (changed instanceof VoidRun) return this.#load(changed, base);
-    if (changed === undefined && !prepare.canReplyFromBase)
+    if (changed === undefined && (!prepare.canReplyFromBase || step !== onBase))
       changed = this.#proposal.rewritten(step.found, this.#batch);
     if (changed !== undefined) return this.#propose(changed, step, 'prepare');
     prepare.release();
@@ -187,6 +194,7 @@ export class Proposer extends Request {
     const base = fastPath.baseOf(this.key, this.epoch);
     if (base === undefined || isMoving(placement, this.slot)) return false;
     if (base.version.time < this.#batch.highestStamp()) return false;
+    if (this.#shared.flushFences.between(this.key, base.version.time) !== undefined) return false;
     if (!this.maySkipFirstRound()) return false;
     const held = replica.acceptor.heldAt(this.key, base.version);
     if (held === undefined) return false;

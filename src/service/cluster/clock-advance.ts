@@ -33,8 +33,8 @@ export async function advanceClocks(
   const links = [...parts.peers.links()];
   const live = links.filter(({ isLive }) => isLive);
   const unreached = links.filter(({ isLive }) => !isLive).map(({ name }) => name);
-  const aheadMs = timeToWallMs(time) - parts.clock.wallMs();
-  if (aheadMs > AHEAD_MS_MAX && !parts.hybridClock.isDurablyPast(time)) {
+  if (!isObservable(parts, time) && !parts.hybridClock.isDurablyPast(time)) {
+    const aheadMs = timeToWallMs(time) - parts.clock.wallMs();
     const cause = `the version time is ${Math.floor(aheadMs / HOUR_MS)} hours ahead of this cluster's clock`;
     throw definite('TOO_LARGE', `${cause}, and the limit is ${AHEAD_MS_MAX / HOUR_MS} hours`);
   }
@@ -51,10 +51,25 @@ export function clockAdvanceHandler(parts: Clocks): RpcHandler {
   });
 }
 
-function advanceOwn({ hybridClock }: Clocks, time: number): void {
+/** Whether the members' clocks would follow this version time. */
+export function isObservable({ clock }: Clocks, time: number): boolean {
+  return timeToWallMs(time) - clock.wallMs() <= AHEAD_MS_MAX;
+}
+
+function advanceOwn(parts: Clocks, time: number): void {
+  requireObserved(parts, time);
+  requireDurablyPast(parts, time);
+}
+
+/** Advances this node's clock. @throws KvError `TOO_LARGE` */
+export function requireObserved({ hybridClock }: Clocks, time: number): void {
   hybridClock.observe(time);
   if (hybridClock.current() < time)
     throw definite('TOO_LARGE', "the version time is more than a day ahead of this node's clock");
+}
+
+/** @throws KvError `CLOCK_NOT_READY` */
+export function requireDurablyPast({ hybridClock }: Clocks, time: number): void {
   if (!hybridClock.isDurablyPast(time))
     throw definite('CLOCK_NOT_READY', 'this node is still storing its new version time');
 }

@@ -92,7 +92,14 @@ export class Locks {
   async validate(): Promise<boolean> {
     const names = [...this.states.keys()];
     await this.#forEach(names, async (name) => {
-      if (!(await this.steps.isLocked(this.#touched.get(name)!, this.owner.id, this.batch.deadline.step())))
+      if (
+        !(await this.steps.isLocked(
+          this.#touched.get(name)!,
+          this.owner.id,
+          this.batch.deadline.step(),
+          true,
+        ))
+      )
         this.#lose(name, CONFLICT);
     });
     return this.states.size === names.length;

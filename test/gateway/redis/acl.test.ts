@@ -3,10 +3,7 @@
 import t from 'tap';
 import { USERS_KEY } from '../../../src/base/system-keys.js';
 import { HttpGateway } from '../../../src/gateway/http/gateway.js';
-import { Grants } from '../../../src/service/access/grants.js';
-import { FULL_ACCESS } from '../../../src/service/access/rules.js';
 import { answerOf } from '../http/rig.js';
-import { Rig } from './rig.js';
 import { PASSWORD, SecuredRig } from './secured-rig.js';
 
 const NO_LOGIN = '-NOAUTH Authentication required.';
@@ -168,18 +165,6 @@ t.test('FLUSHALL deletes every key or refuses', async (t) => {
   t.matchStrict(await admin.lines('ACL DRYRUN some FLUSHDB', 'EXISTS a:1 b:1'), [/all keys"$/, ':2']);
   t.strictSame(await (await rig.user('all', '%R~* %W~* +flushall')).lines('FLUSHALL'), ['+OK']);
   t.matchStrict(await admin.lines('KEYS *', 'ACL USERS'), ['[]', /"all"/]);
-});
-
-t.test('FLUSHALL fails if its user loses access to keys meanwhile', async (t) => {
-  const node = new Rig();
-  const client = node.connect();
-  const principal = { name: 'ann', grants: new Grants(FULL_ACCESS) };
-  client.session.store.access.principal = principal;
-  node.scan = async () => {
-    principal.grants = new Grants({ ...FULL_ACCESS, keys: [] });
-    return { entries: [], unreadable: [Buffer.from('hidden')], cursor: undefined };
-  };
-  t.matchStrict(await client.line('FLUSHALL'), /^-NOPERM this user may no longer/);
 });
 
 t.test('administrative commands are logged, and no password appears anywhere', async (t) => {

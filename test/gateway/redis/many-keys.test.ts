@@ -3,10 +3,8 @@ import t from 'tap';
 import { definite, indefinite, type KvError } from '../../../src/base/errors.js';
 import { allOf, KeyWindow } from '../../../src/base/key-window.js';
 import { writeAll } from '../../../src/gateway/redis/execution/key-writes.js';
-import type { ScanPage } from '../../../src/replication/coordinator/scan-page.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
-import { Rig } from './rig.js';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key${i}`);
 const BUSY = definite('BUSY', 'no room; try again after a pause');
@@ -51,23 +49,6 @@ t.test('a partial failure reports how many keys are done and how many are unknow
   t.equal(await write(['busy', 'busy']), `${busy} (0 of 2 keys done)`);
   t.equal(await write(['there', 'busy', 'there']), `${busy} (2 of 3 keys done); open`);
   t.equal(await write(['late', 'there']), 'QUORUM_TIMEOUT out of time (1 of 2 keys done, 1 unknown); open');
-});
-
-t.test('FLUSHALL that is cut short says how many keys are gone', async (t) => {
-  const rig = new Rig();
-  const entries = ['a', 'b'].map((key) => ({ key: Buffer.from(key) })) as unknown as ScanPage['entries'];
-  rig.scan = async ({ cursor }) => {
-    if (cursor !== undefined) throw definite('QUORUM_UNAVAILABLE', 'nobody answers');
-    return { entries, unreadable: [], cursor: new Uint8Array(2) };
-  };
-  const client = rig.connect();
-  await client.line('FLUSHALL');
-  // An unknown outcome is reported once the connection has been silent for a moment.
-  await rig.clock.advanceAsync(100);
-  t.equal(
-    client.connection.take(),
-    '-QUORUM_UNAVAILABLE nobody answers, after 2 keys were deleted; it may have happened\r\n',
-  );
 });
 
 t.test('a key that is named very often is read once', async (t) => {

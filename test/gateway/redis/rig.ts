@@ -235,6 +235,7 @@ export class Rig {
         recentVersionTime: () => 0,
       }),
       backups: {} as never,
+      flushes: { run: async () => {} },
       transfers: {} as never,
       pubsub: new PubSub({
         work: executor.coordinator.work,

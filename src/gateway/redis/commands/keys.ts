@@ -1,6 +1,6 @@
 /** Generic key commands: existence, type, TTL and deletion. */
 
-import { definite, indefinite, KvError } from '../../../base/errors.js';
+import { definite } from '../../../base/errors.js';
 import { decodeValue } from '../../../collections/collection.js';
 import type { Entry } from '../../../ops/keys.js';
 import { READ_WRITE, WRITE } from '../../../service/access/key-access.js';
@@ -15,7 +15,6 @@ import { writeAll } from '../execution/key-writes.js';
 import { OK, type Reply } from '../replies.js';
 import { containerCommand, helpCommand } from './container.js';
 import { COMPACT_BYTES_MAX, encodingOf } from './object-encoding.js';
-import { eachPage } from './scan.js';
 
 const NO_SWAP =
   'ERR SWAPDB is not supported, because the database determines which nodes store a key; use SELECT, or MOVE each key';
@@ -76,8 +75,8 @@ export const KEY_COMMANDS: readonly Command[] = [
       ]),
     ],
   }),
-  flush('flushall', '1.0.0', 'Deletes all keys, one by one. Keys written concurrently may remain.'),
-  flush('flushdb', '1.0.0', 'Deletes all keys of the database, one by one.'),
+  flush('flushall', '1.0.0', 'Deletes all keys, and spares those that are written meanwhile.'),
+  flush('flushdb', '1.0.0', 'Deletes all keys of the database, and spares those that are written meanwhile.'),
   {
     name: 'swapdb',
     syntax: 'index1:integer index2:integer',
@@ -136,7 +135,6 @@ function flush(name: string, since: string, summary: string): Command {
     flags: ['write'],
     categories: ['keyspace', 'dangerous'],
     isForbiddenInMulti: true,
-    // A scan finds only the keys that the user may read.
     needsAllKeys: true,
     group: 'server',
     summary,
@@ -146,7 +144,7 @@ function flush(name: string, since: string, summary: string): Command {
     begin: (context, args) => {
       if (!isFlushType(args)) return context.fail(SYNTAX_ERROR);
       context.audit();
-      context.replyWith(name === 'flushall' ? flushAll(context) : deleteKeys(context, false));
+      context.replyWith(name === 'flushall' ? flushAll(context) : deleteKeys(context, context.database));
     },
   };
 }
@@ -158,32 +156,28 @@ function isFlushType(args: RequestArguments): boolean {
 /** Concurrent deletes. They are small, and those that start together share their messages and log writes. */
 const FLUSH_WINDOW = 512;
 
-/** A scan would hide the other databases from a user who may not select them, and their keys would remain. */
+/** A user who may not select the other databases cannot flush them either. */
 async function flushAll(context: CommandContext): Promise<Reply> {
   const { store } = context.session;
-  if (store.access.principal.grants?.allows(SELECT) !== true) {
-    for (const [database, { keys }] of await store.countDatabases())
-      if (keys > 0) store.requireDatabase(database);
-  }
-  return inDatabase(store, 0, () => deleteKeys(context, true));
+  if (store.access.principal.grants?.allows(SELECT) === true) return deleteKeys(context, undefined);
+  for (const [database, { keys }] of await store.countDatabases())
+    if (keys > 0) store.requireDatabase(database);
+  return deleteKeys(context, 0);
 }
 
-async function deleteKeys(context: CommandContext, inAnyDatabase: boolean): Promise<Reply> {
+/** @param database undefined for all. */
+async function deleteKeys(context: CommandContext, database: number | undefined): Promise<Reply> {
+  const { store } = context.session;
   // A plain delete needs no prepare round, and is allowed on a full disk.
-  const remove = (key: Uint8Array): Promise<boolean> =>
-    context.session.store.write(key, undefined).then(() => true);
-  let deleted = 0;
-  try {
-    for await (const keys of eachPage(context, { inAnyDatabase })) {
-      if (context.session.store.access.principal.grants?.allowsAllKeys(READ_WRITE) !== true)
-        throw definite('PERMISSION_DENIED', 'this user may no longer read and write all keys');
-      deleted += await writeAll(keys, remove, FLUSH_WINDOW);
-    }
-  } catch (error) {
-    if (deleted > 0 && error instanceof KvError) {
-      throw indefinite(error.code, `${error.message}, after ${deleted} keys were deleted`, error);
-    }
-    throw error;
-  }
+  const remove = (key: Uint8Array): Promise<boolean> => store.write(key, undefined).then(() => true);
+  const requireAccess = (): void => {
+    const { grants } = store.access.principal;
+    if (grants?.allowsAllKeys(READ_WRITE) !== true || (database === undefined && !grants.allows(SELECT)))
+      throw definite('PERMISSION_DENIED', 'this user may no longer read and write all keys');
+    store.requireDatabase(database ?? 0);
+  };
+  await inDatabase(store, 0, () =>
+    store.flush({ database, requireAccess, deletePlainly: (keys) => writeAll(keys, remove, FLUSH_WINDOW) }),
+  );
   return OK;
 }

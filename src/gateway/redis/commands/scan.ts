@@ -24,7 +24,7 @@ const COUNT_DEFAULT = 10;
 const PART_KEYS_MIN = 1000;
 /** The largest page that SCAN requests from the store. */
 const PAGE_KEYS_MAX = 10_000;
-/** The page size for full iterations, such as KEYS and FLUSHALL. */
+/** The page size for full iterations, such as KEYS. */
 const PAGE_KEYS = 1000;
 /**
  * After this many pages, SCAN returns its cursor even with too few keys (most were deleted or do not match), because it
@@ -243,8 +243,8 @@ function keyPages(
   return store.scanPages({ ...defaults, takesUnreadable: true, finishesSlot: true, ...options });
 }
 
-/** Yields the keys of the connection's database, or with `inAnyDatabase` all stored keys, one page at a time. */
-export async function* eachPage(
+/** Yields the keys of the connection's database, one page at a time. */
+async function* eachPage(
   context: CommandContext,
   options: Partial<ScanOptions> = {},
 ): AsyncGenerator<Uint8Array[]> {

@@ -1,0 +1,109 @@
+/** A member's side of a flush (`src/docs/flush.md`): it reports its highest version, takes the fence, and stores the tombstones. */
+import { definite, requireKvError } from '../../base/errors.js';
+import { spend } from '../../base/work-meter.js';
+import type { PeerLink } from '../../links/peer-link.js';
+import { pause } from '../../ports/pause.js';
+import { type FlushScope, flushVersion } from '../../replication/coordinator/flush-fences.js';
+import { Outcomes } from '../../replication/replica/outcomes.js';
+import { votelessSlots } from '../../replication/replica/scan-range.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
+import type { Slot } from '../../ring/slot.js';
+import { encodeRecord } from '../../version/record.js';
+import { RecordRef } from '../../version/record-ref.js';
+import { requireEpoch } from '../../wire/epoch.js';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import { requireDurablyPast, requireObserved } from '../cluster/clock-advance.js';
+import type { ClusterParts } from '../cluster/parts.js';
+import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from './rpcs.js';
+
+/** Half the default timeout, so that the held operations still succeed if the flush has failed. */
+const HOLD_MS = 1000;
+const HOLD_ROUND_TRIPS = 15;
+/** A peer that takes longer to confirm a fence is disconnected. */
+const RELAY_MS = 2000;
+const BOUND_POLL_MS = 10;
+const STEPS_PER_KEY = 400;
+const NO_VALUE = new Uint8Array(0);
+
+type FenceStep = RequestOf<typeof FLUSH_FENCE>;
+
+export class FlushMember {
+  readonly handlers = [
+    handle(FLUSH_HOLD, (request) => this.#onHold(request)),
+    handle(FLUSH_FENCE, (request) => this.#onFence(request).then(() => ({}))),
+    handle(FLUSH_KEYS, (request) => this.#onKeys(request)),
+  ];
+  readonly #parts: ClusterParts;
+  readonly #hasher: KeyHasher;
+
+  constructor(parts: ClusterParts, hasher: KeyHasher) {
+    this.#parts = parts;
+    this.#hasher = hasher;
+  }
+
+  #onHold(request: RequestOf<typeof FLUSH_HOLD>): ReplyOf<typeof FLUSH_HOLD> {
+    const { coordinator, hybridClock, accepted, replica } = this.#parts;
+    requireEpoch(request, coordinator.placement.epoch);
+    coordinator.flushFences.hold(request, coordinator.roundTrips.waitMs(HOLD_MS, HOLD_ROUND_TRIPS));
+    if (!replica.isServing) throw definite('STORAGE_FAILED', 'its storage has failed');
+    return {
+      time: Math.max(1, hybridClock.current(), accepted.time),
+      nonVoting: votelessSlots(this.#parts) as Slot[],
+    };
+  }
+
+  async #onFence(request: FenceStep): Promise<void> {
+    if (request.step === 'begin') return this.#begin(request);
+    if (request.step === 'set') this.#set(request);
+    else this.#parts.coordinator.flushFences.end(request.id);
+    if (request.relays) await this.#relay({ ...request, relays: false });
+  }
+
+  #set(fence: FlushScope & { readonly time: number }): void {
+    requireObserved(this.#parts, fence.time);
+    this.#parts.coordinator.flushFences.set(fence, fence.time);
+  }
+
+  /**
+   * Afterwards, every node that can send this one a write has a clock past the fence: it has confirmed that, or must connect again, and
+   * a handshake carries this node's clock.
+   */
+  async #begin({ epoch, id, database, time }: Extract<FenceStep, { step: 'begin' }>): Promise<void> {
+    const { coordinator, hybridClock, clock } = this.#parts;
+    this.#set({ id, database, time });
+    for (const link of await this.#relay({ step: 'set', id, database, time, relays: false }))
+      link.disconnect('it did not confirm the fence of a flush');
+    while (!hybridClock.isDurablyPast(time) && hybridClock.expectsBound) await pause(clock, BOUND_POLL_MS);
+    requireDurablyPast(this.#parts, time);
+    requireEpoch({ epoch }, coordinator.placement.epoch);
+  }
+
+  /** @returns the links whose peers have not confirmed the step. */
+  async #relay(step: FenceStep): Promise<PeerLink[]> {
+    const unconfirmed: PeerLink[] = [];
+    const relay = (link: PeerLink) =>
+      link.call(FLUSH_FENCE, step, RELAY_MS).catch((error) => {
+        requireKvError(error);
+        unconfirmed.push(link);
+      });
+    await Promise.all([...this.#parts.peers.links()].map(relay));
+    return unconfirmed;
+  }
+
+  /** The tombstones are repairs, like expired forms: a long flush writes them below the GC watermark. */
+  async #onKeys(request: RequestOf<typeof FLUSH_KEYS>): Promise<ReplyOf<typeof FLUSH_KEYS>> {
+    const { coordinator, replica } = this.#parts;
+    const hasher = this.#hasher;
+    const fields = { ...flushVersion(request.time), tombstone: true, expiryMs: 0, value: NO_VALUE };
+    const [key, record, outcomes] = [new KeyRef(), new RecordRef(), new Outcomes(request.keys.length)];
+    await coordinator.work.forEach(request.keys.entries(), ([index, bytes]) => {
+      requireEpoch(request, coordinator.placement.epoch);
+      spend(STEPS_PER_KEY);
+      hasher.hash(bytes);
+      key.set(bytes, 0, bytes.length, hasher.hi, hasher.lo);
+      replica.apply(key, record.setWhole(encodeRecord(fields, key.hashLo)), true, outcomes, index);
+    });
+    return { refused: (await outcomes.all).flatMap((isInLog, index) => (isInLog ? [] : index)) };
+  }
+}

@@ -1,0 +1,43 @@
+/** The peer RPCs of a flush (`src/docs/flush.md`). */
+import { DATABASE_COUNT } from '../../base/databases.js';
+import { KEY_BYTES_MAX } from '../../base/limits.js';
+import { isSystemKey } from '../../base/system-keys.js';
+import { FENCED_FLUSH_LEVEL } from '../../membership/config/feature-level.js';
+import { slotSchema } from '../../replication/slot-schemas.js';
+import { VERSION_TIME_MAX } from '../../version/version.js';
+import { senderEpoch } from '../../wire/epoch.js';
+import { peerRpc } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
+
+export const FLUSHED_KEYS_MAX = 1024;
+
+const id = s.where(s.string, (text) => text.length <= 64);
+const scope = { id, database: s.optional(s.integer(0, DATABASE_COUNT - 1)) };
+const time = s.integer(1, VERSION_TIME_MAX);
+const userKey = s.where(s.bytes, (key) => key.length > 0 && key.length <= KEY_BYTES_MAX && !isSystemKey(key));
+
+export const FLUSH_HOLD = peerRpc('FLUSH_HOLD', 0x88, {
+  level: FENCED_FLUSH_LEVEL,
+  request: s.map({ epoch: senderEpoch, ...scope }),
+  /** `time` is at least that of every version that the member has issued or accepted. */
+  reply: s.map({ time, nonVoting: s.array(slotSchema) }),
+});
+
+export const FLUSH_FENCE = peerRpc('FLUSH_FENCE', 0x89, {
+  level: FENCED_FLUSH_LEVEL,
+  mayWait: true,
+  request: s.steps({
+    begin: { epoch: senderEpoch, ...scope, time },
+    /** With `relays`, the receiver passes the step on to its peers. */
+    set: { ...scope, time, relays: s.boolean },
+    end: { id, relays: s.boolean },
+  }),
+  reply: s.empty,
+});
+
+export const FLUSH_KEYS = peerRpc('FLUSH_KEYS', 0x8a, {
+  level: FENCED_FLUSH_LEVEL,
+  request: s.map({ epoch: senderEpoch, time, keys: s.array(userKey, FLUSHED_KEYS_MAX) }),
+  /** The indexes of the keys whose record is still below the fence. */
+  reply: s.map({ refused: s.array(s.count, FLUSHED_KEYS_MAX) }),
+});

@@ -1,0 +1,252 @@
+/** FLUSHALL and FLUSHDB beside later writes, wrong clocks and faults. */
+import t from 'tap';
+import { definite } from '../../src/base/errors.js';
+import { Grants } from '../../src/service/access/grants.js';
+import { FULL_ACCESS } from '../../src/service/access/rules.js';
+import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
+import { Space } from '../../src/storage/space.js';
+import { Steps } from '../../src/transactions/steps.js';
+import { listerOn, numberedKeys } from '../replication/listing/rig.js';
+import { patch } from '../simulation/planted/planted-bug.js';
+import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import { encodeCommand, RespClient } from '../support/resp-client.js';
+import { leaveCommitted } from '../transactions/readers/rig.js';
+import { add, bytes, get, sessionOn, transfer } from '../transactions/rig.js';
+
+const OLD = numberedKeys('old', 30);
+const LATER = [...numberedKeys('new', 10), ...OLD.slice(0, 5)];
+
+async function filled(options?: ClusterOptions): Promise<Cluster> {
+  const cluster = await Cluster.formed(options);
+  await listerOn(cluster).write(OLD, '1000');
+  return cluster;
+}
+
+/** Starts a flush through `a`, and stalls it before it reads any key. @returns a function that finishes it. */
+async function stalledFlush(cluster: Cluster, command = 'FLUSHALL'): Promise<() => Promise<string>> {
+  let resume: (() => void) | undefined;
+  const undos = (['scan', 'list', 'scanVersions', 'listVersions'] as const).map((name) => {
+    const read = ClusterReads.prototype[name] as (...args: unknown[]) => unknown;
+    return patch(ClusterReads.prototype, {
+      async [name](...args: unknown[]) {
+        await new Promise<void>((resolve) => (resume = resolve));
+        return read.apply(this, args);
+      },
+    });
+  });
+  const client = await RespClient.connect(cluster, 'a');
+  client.send(encodeCommand([command]));
+  await cluster.eventually(() => resume !== undefined);
+  for (const undo of undos) undo();
+  return async () => {
+    resume!();
+    await cluster.eventually(() => client.replies.length > 0);
+    return client.replies[0]!;
+  };
+}
+
+const keysOn = (cluster: Cluster, name = 'a') => listerOn(cluster, sessionOn(cluster, name)).keys();
+const writeLater = (cluster: Cluster, name: string) =>
+  listerOn(cluster, sessionOn(cluster, name)).write(LATER);
+
+const SITUATIONS: Record<string, (cluster: Cluster) => unknown> = {
+  'a healthy cluster': () => {},
+  'a node down': (cluster) => cluster.crash('b'),
+  'a node paused': (cluster) => cluster.pause('b'),
+  'old keys from a fast clock': async (cluster) => {
+    cluster.skew('b', 3_600_000);
+    await listerOn(cluster, sessionOn(cluster, 'b')).write(OLD);
+    cluster.crash('b');
+  },
+  'a writer with a slow clock, which the flush cannot reach': (cluster) => {
+    cluster.skew('c', -3_600_000);
+    cluster.cut('a', 'c');
+  },
+};
+
+for (const command of ['FLUSHALL', 'FLUSHDB'])
+  for (const [name, prepare] of Object.entries(SITUATIONS))
+    t.test(`${command} deletes the old keys and spares later writes, with ${name}`, async (t) => {
+      const cluster = await filled();
+      await prepare(cluster);
+      const finish = await stalledFlush(cluster, command);
+      await writeLater(cluster, 'c');
+      t.equal(await finish(), '+OK');
+      t.strictSame(await keysOn(cluster), LATER);
+    });
+
+t.test('a node that heard nothing of the fence gets no older version acknowledged', async (t) => {
+  const cluster = await filled({ nodes: [...'abcde'] });
+  cluster.skew('e', -3_600_000);
+  for (const name of 'abcd') cluster.network.cutOneWay(name, 'e');
+  await cluster.run(100);
+  const finish = await stalledFlush(cluster);
+  const session = sessionOn(cluster, 'e');
+  const written = LATER.map((key) =>
+    session.write(bytes(key), bytes('v')).then(
+      () => key,
+      () => [],
+    ),
+  );
+  cluster.heal();
+  const acknowledged = (await cluster.until(Promise.all(written))).flat();
+  await cluster.linked();
+  await listerOn(cluster, session).write(['reconnected']);
+  t.equal(await finish(), '+OK');
+  const kept = await keysOn(cluster);
+  t.strictSame(
+    [...acknowledged, 'reconnected'].filter((key) => !kept.includes(key)),
+    [],
+  );
+});
+
+t.test('later atomic operations and transactions start from an absent key', async (t) => {
+  const cluster = await filled();
+  const redis = await RespClient.connect(cluster, 'b');
+  await redis.lines('INCR fast', 'INCR fast', 'RPUSH list old', 'SELECT 1', 'SET other 1000', 'SELECT 0');
+  const release = await leaveCommitted(cluster, { first: 'old', locked: 'old' });
+  const finish = await stalledFlush(cluster, 'FLUSHDB');
+  release();
+  t.strictSame(
+    await redis.lines('INCR fast', 'RPUSH list new', 'EXPIRE old0000 1000', 'SELECT 1', 'INCR other'),
+    [':1', ':1', ':0', '+OK', ':1001'],
+  );
+  const keys = OLD.slice(1, 4);
+  const run = sessionOn(cluster, 'c').transact({
+    keys: keys.map(bytes),
+    run: (view) => [add(view, keys[0]!, 1), add(view, keys[1]!, 1), view.read(bytes(keys[2]!)).value],
+  });
+  t.matchStrict(await cluster.until(run), { result: [1, 1, undefined] });
+  t.equal(await finish(), '+OK');
+  t.strictSame(await keysOn(cluster), ['fast', 'list', 'old0001', 'old0002']);
+});
+
+t.test('a transaction that locked its keys before the fence starts again, and survives whole', async (t) => {
+  const cluster = await filled();
+  const { isLocked } = Steps.prototype;
+  const held: (() => void)[] = [];
+  const undo = patch(Steps.prototype, {
+    async isLocked(...args) {
+      await new Promise<void>((resolve) => held.push(resolve));
+      return isLocked.apply(this, args);
+    },
+  });
+  const transferred = transfer(sessionOn(cluster, 'b'), OLD[0]!, OLD[1]!);
+  await cluster.eventually(() => held.length === 2).finally(undo);
+  const finish = await stalledFlush(cluster);
+  for (const resume of held) resume();
+  t.matchStrict(await cluster.until(transferred), { result: [-1, 1] });
+  t.equal(await finish(), '+OK');
+  t.strictSame(await keysOn(cluster), OLD.slice(0, 2));
+});
+
+t.test('counters that every node increments throughout are reset exactly once', async (t) => {
+  const cluster = await filled();
+  let isOver = false;
+  const counting = cluster.names.map(async (name, i) => {
+    const session = sessionOn(cluster, name);
+    const drops: number[] = [];
+    for (let last = 1000; !isOver; ) {
+      const { result } = await session.execute(bytes(OLD[i]!), { op: 'increment', by: '1' });
+      if (Number(result.value) !== last + 1) drops.push(Number(result.value));
+      last = Number(result.value);
+    }
+    return drops;
+  });
+  await cluster.run(10);
+  t.equal(await (await RespClient.connect(cluster, 'a')).run('FLUSHALL'), '+OK');
+  isOver = true;
+  t.strictSame(await cluster.until(Promise.all(counting)), [[1], [1], [1]]);
+});
+
+t.test('a flush outlasts the tombstone grace period, and its tombstones are collected', async (t) => {
+  const cluster = await filled({ options: { tombstoneGraceMs: 30_000 } });
+  await listerOn(cluster).write(numberedKeys('dead', 2000), null);
+  const finish = await stalledFlush(cluster);
+  await writeLater(cluster, 'c');
+  await cluster.eventually(() => cluster.storedValues('dead0000').join('') === '', 120_000);
+  t.equal(await finish(), '+OK');
+  await cluster.eventually(() => cluster.storedValues(OLD.at(-1)!).join('') === '', 120_000);
+  t.strictSame(await keysOn(cluster), LATER);
+});
+
+t.test('a flush continues while nodes join and restart', async (t) => {
+  const cluster = await filled();
+  const finish = await stalledFlush(cluster);
+  await cluster.restart('c');
+  cluster.add('d');
+  cluster.skew('d', -3_600_000);
+  await cluster.until(cluster.start('d'));
+  await cluster.linked();
+  await writeLater(cluster, 'd');
+  t.equal(await finish(), '+OK');
+  await cluster.settled();
+  t.strictSame(await keysOn(cluster, 'd'), LATER);
+});
+
+for (const resource of ['disk', 'memory'] as const)
+  t.test(`a flush works with a node down and no ${resource} left`, async (t) => {
+    const cluster = await filled();
+    cluster.crash('c');
+    for (const name of 'ab') {
+      const space = cluster.machine(name).node!.space!;
+      space.report = () => {};
+      Space.prototype.report.call(space, resource, 'exhausted');
+    }
+    await cluster.run(1000);
+    t.equal(await (await RespClient.connect(cluster, 'a')).run('FLUSHALL'), '+OK');
+    cluster.crash('a');
+    await cluster.restart('c');
+    t.strictSame(await keysOn(cluster, 'c'), []);
+  });
+
+t.test('a flush deletes records from a clock that is years ahead', async (t) => {
+  const cluster = await filled({ nodes: ['a'] });
+  cluster.skew('a', 1000 * 86_400_000);
+  await cluster.restart('a');
+  await listerOn(cluster).write(['future']);
+  cluster.skew('a', 0);
+  await cluster.restart('a');
+  t.equal(await (await RespClient.connect(cluster, 'a')).run('FLUSHALL'), '+OK');
+  t.strictSame(await keysOn(cluster), []);
+});
+
+t.test('a flush without a quorum fails definitely, and leaves no fence', async (t) => {
+  const cluster = await filled();
+  for (const name of 'bc') cluster.crash(name);
+  const redis = await RespClient.connect(cluster, 'a');
+  t.matchStrict(await redis.run('FLUSHALL'), /^-QUORUM_UNAVAILABLE (?!.*may have happened)/);
+  await cluster.restart('b');
+  await cluster.linked();
+  t.equal(await redis.run('INCR', OLD[0]!), ':1001');
+});
+
+t.test('a flush that is cut short says how many keys are gone, and ends its fence', async (t) => {
+  const cluster = await filled();
+  const { scanVersions } = ClusterReads.prototype;
+  t.teardown(
+    patch(ClusterReads.prototype, {
+      async scanVersions(request, cursor) {
+        if (cursor !== undefined) throw definite('QUORUM_UNAVAILABLE', 'no reply');
+        const { keys } = await scanVersions.call(this, request, cursor);
+        return { keys: keys.slice(0, 2), cursor: new Uint8Array(2) };
+      },
+    }),
+  );
+  t.equal(
+    await (await RespClient.connect(cluster, 'a')).run('FLUSHALL'),
+    '-QUORUM_UNAVAILABLE no reply, after 2 keys were deleted; it may have happened',
+  );
+  const [key] = await keysOn(cluster);
+  t.equal(await (await RespClient.connect(cluster, 'b')).run('INCR', key!), ':1001');
+});
+
+t.test('a flush fails if its user loses access to keys meanwhile', async (t) => {
+  const cluster = await filled();
+  const { allowsAllKeys } = Grants.prototype;
+  const finish = await stalledFlush(cluster);
+  const none = new Grants({ ...FULL_ACCESS, keys: [] });
+  const undo = patch(Grants.prototype, { allowsAllKeys: (access) => allowsAllKeys.call(none, access) });
+  t.matchStrict(await finish().finally(undo), /^-NOPERM this user may no longer/);
+  t.equal(await cluster.until(get(sessionOn(cluster, 'b'), OLD[0]!)), '1000');
+});
