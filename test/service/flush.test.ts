@@ -75,30 +75,38 @@ for (const command of ['FLUSHALL', 'FLUSHDB'])
       t.strictSame(await keysOn(cluster), LATER);
     });
 
-t.test('a node that heard nothing of the fence gets no older version acknowledged', async (t) => {
-  const cluster = await filled({ nodes: [...'abcde'] });
-  cluster.skew('e', -3_600_000);
-  for (const name of 'abcd') cluster.network.cutOneWay(name, 'e');
-  await cluster.run(100);
-  const finish = await stalledFlush(cluster);
-  const session = sessionOn(cluster, 'e');
-  const written = LATER.map((key) =>
-    session.write(bytes(key), bytes('v')).then(
-      () => key,
-      () => [],
-    ),
-  );
-  cluster.heal();
-  const acknowledged = (await cluster.until(Promise.all(written))).flat();
-  await cluster.linked();
-  await listerOn(cluster, session).write(['reconnected']);
-  t.equal(await finish(), '+OK');
-  const kept = await keysOn(cluster);
-  t.strictSame(
-    [...acknowledged, 'reconnected'].filter((key) => !kept.includes(key)),
-    [],
-  );
-});
+t.test(
+  'a node that hears everything seconds late gets no version below the fence acknowledged',
+  async (t) => {
+    const cluster = await filled();
+    cluster.skew('c', -3_600_000);
+    // A sudden delay would look like silence, and the links would go down by themselves.
+    for (let delayMs = 200; delayMs <= 4000; delayMs += 200) {
+      for (const name of 'ab') cluster.network.setDelayOneWay(name, 'c', [delayMs, delayMs]);
+      await cluster.run(500);
+    }
+    const finish = await stalledFlush(cluster);
+    const session = sessionOn(cluster, 'c');
+    session.timeoutMs = 10_000;
+    const written = LATER.map((key) =>
+      session.write(bytes(key), bytes('v')).then(
+        () => key,
+        () => [],
+      ),
+    );
+    const acknowledged = (await cluster.until(Promise.all(written))).flat();
+    for (const name of 'ab') cluster.network.setDelayOneWay(name, 'c', undefined);
+    await cluster.run(5000);
+    await cluster.linked();
+    await listerOn(cluster, session).write(['reconnected']);
+    t.equal(await finish(), '+OK');
+    const kept = await keysOn(cluster);
+    t.strictSame(
+      [...acknowledged, 'reconnected'].filter((key) => !kept.includes(key)),
+      [],
+    );
+  },
+);
 
 t.test('later atomic operations and transactions start from an absent key', async (t) => {
   const cluster = await filled();
@@ -142,6 +150,9 @@ t.test('a transaction that locked its keys before the fence starts again, and su
 
 t.test('counters that every node increments throughout are reset exactly once', async (t) => {
   const cluster = await filled();
+  // With a TTL, each increment takes a new time, and passes the reported ones before the last report arrives.
+  await listerOn(cluster).write(OLD, '1000', Math.floor(cluster.clock.wallMs()) + 60_000);
+  cluster.network.setDelay('a', 'c', [20, 20]);
   let isOver = false;
   const counting = cluster.names.map(async (name, i) => {
     const session = sessionOn(cluster, name);
