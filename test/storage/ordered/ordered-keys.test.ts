@@ -207,6 +207,28 @@ t.test("a queue's deleted head is read only once, and its leaves go with its tom
   t.ok(rig.disk.content.size < 15, `${rig.disk.content.size} entries`);
 });
 
+t.test('a read lists few tombstones on request, and many cost it no further leaf', async (t) => {
+  const rig = await filled(3000, { limits: { leafBytes: 512 } }, (i) => numbered(i));
+  const { leaves } = rig.orderedKeys.index!;
+  const read = (fewTombstones: boolean, isReverse = false) => {
+    const before = leaves.workBytes;
+    const page = rig.orderedKeys.read(EVERYTHING, { ...FORWARD, limit: 2, fewTombstones, isReverse })!;
+    return { ...page, workBytes: leaves.workBytes - before };
+  };
+  for (const i of [0, 2, 9, 2998]) rig.set(numbered(i), TOMBSTONE);
+  t.strictSame(
+    read(true).positions,
+    [0, 1, 2, 3].map((i) => numbered(i)),
+  );
+  t.strictSame(
+    read(true, true).positions,
+    [2999, 2998, 2997].map((i) => numbered(i)),
+  );
+  for (let i = 0; i < 2995; i++) rig.set(numbered(i), TOMBSTONE);
+  rig.list();
+  t.strictSame(read(true), read(false));
+});
+
 t.test('keys of 8 KiB are listed in pages of bounded size, with or without a common prefix', async (t) => {
   for (const pad of ['padStart', 'padEnd'] as const) {
     const positionAt = (i: number) => `\x00${String(1000 + i)[pad](8192, 'x')}`;
