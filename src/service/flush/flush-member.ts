@@ -5,10 +5,8 @@ import type { PeerLink } from '../../links/peer-link.js';
 import { pause } from '../../ports/pause.js';
 import { type FlushScope, flushVersion } from '../../replication/coordinator/flush-fences.js';
 import { Outcomes } from '../../replication/replica/outcomes.js';
-import { votelessSlots } from '../../replication/replica/scan-range.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import type { Slot } from '../../ring/slot.js';
 import { encodeRecord } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { requireEpoch } from '../../wire/epoch.js';
@@ -43,13 +41,13 @@ export class FlushMember {
   }
 
   #onHold(request: RequestOf<typeof FLUSH_HOLD>): ReplyOf<typeof FLUSH_HOLD> {
-    const { coordinator, hybridClock, accepted, replica } = this.#parts;
+    const { coordinator, hybridClock, accepted, replica, votes } = this.#parts;
     requireEpoch(request, coordinator.placement.epoch);
     coordinator.flushFences.hold(request, coordinator.roundTrips.waitMs(HOLD_MS, HOLD_ROUND_TRIPS));
     if (!replica.isServing) throw definite('STORAGE_FAILED', 'its storage has failed');
     return {
       time: Math.max(1, hybridClock.current(), accepted.time),
-      nonVoting: votelessSlots(this.#parts) as Slot[],
+      nonVoting: votes.nonVotingSlots(),
     };
   }
 
