@@ -66,10 +66,10 @@ export class Transcript {
 
 /** Cuts what is written to connections into frames, and names each with its key. */
 export class MessageWatch {
-  readonly #transcript: Transcript;
+  readonly #transcript: Pick<Transcript, 'onMessage'>;
   readonly #rests = new WeakMap<VirtualSocket, Uint8Array>();
 
-  constructor(transcript: Transcript) {
+  constructor(transcript: Pick<Transcript, 'onMessage'>) {
     this.#transcript = transcript;
   }
 

@@ -8,13 +8,14 @@ const KINDS = ['flipped', 'zeroed', 'unreadable', 'cut', 'emptied', 'missing', '
 /**
  * Damages one file of a disk that no program uses; says what it has done.
  * @param copies what some files held earlier.
+ * @param names the files to choose from.
  */
 export function damageFile(
   disk: VirtualFiles,
   random: Random,
   copies: ReadonlyMap<string, Uint8Array> = new Map(),
+  names: readonly string[] = [...disk.files.keys()],
 ): string {
-  const names = [...disk.files.keys()];
   const name = names[random.below(names.length)]!;
   const content = disk.files.get(name)!;
   const at = random.below(Math.max(1, content.bytes.length));

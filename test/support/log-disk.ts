@@ -150,6 +150,25 @@ export class LogDisk extends VirtualDisk {
     damageFile(this.#disk, this.random);
   }
 
+  /** The data files that are closed and indexed; with a key, only those that hold its current record. */
+  oldFiles(key?: Uint8Array): string[] {
+    const { files } = this.#disk;
+    const record = Buffer.from((key && this.get(key)) ?? []);
+    return [...files]
+      .filter(([name]) => name.endsWith('.data') && files.has(name.replace('.data', '.index')))
+      .filter(([, { bytes }]) => Buffer.from(bytes).includes(record))
+      .map(([name]) => name);
+  }
+
+  removeFile(name: string): void {
+    this.#disk.files.delete(name);
+  }
+
+  /** Damages one of these files in any way. @returns what it has done. */
+  damageOneOf(names: readonly string[]): string {
+    return damageFile(this.#disk, this.random, undefined, names);
+  }
+
   override takeOff(problem: string): void {
     this.#isOff = true;
     this.failure = problem;

@@ -15,7 +15,9 @@ import { clockSkewLosesNoUpdate } from './clock-skew-loses-no-update.js';
 import { coldReadsBesideAWrite } from './cold-reads-beside-a-write.js';
 import { concurrentSetsOneWinner } from './concurrent-sets-one-winner.js';
 import { coordinatorDiesAndIsRemoved } from './coordinator-dies-and-is-removed.js';
+import { copyFromBeforeTheJoins } from './copy-from-before-the-joins.js';
 import { corruptRecordIsRewritten } from './corrupt-record-is-rewritten.js';
+import { corruptWipedAndStale } from './corrupt-wiped-and-stale.js';
 import { corruptionRepairNeedsTwoReplicas } from './corruption-repair-needs-two-replicas.js';
 import { corruptionRepairWaitsForRequests } from './corruption-repair-waits-for-requests.js';
 import { crashAfterACleanStop } from './crash-after-a-clean-stop.js';
@@ -51,6 +53,7 @@ import { incrementSentTwiceAtOnce } from './increment-sent-twice-at-once.js';
 import { incrementsInOneRoundTrip } from './increments-in-one-round-trip.js';
 import { joinLosesNoWrite } from './join-loses-no-write.js';
 import { kill9OfAllNodes } from './kill-9-of-all-nodes.js';
+import { killedAfterReportingARollback } from './killed-after-reporting-a-rollback.js';
 import { lateForwardedOperation } from './late-forwarded-operation.js';
 import { lateTombstone } from './late-tombstone.js';
 import { lostDiskBesideADeadCoordinator } from './lost-disk-beside-a-dead-coordinator.js';
@@ -63,6 +66,7 @@ import { membershipSingleFailure } from './membership-single-failure.js';
 import { movesEndByThemselves } from './moves-end-by-themselves.js';
 import { nonReplicaFailed } from './non-replica-failed.js';
 import { oldCopyOfADisk } from './old-copy-of-a-disk.js';
+import { oldFilesLostOnTwoReplicas } from './old-files-lost-on-two-replicas.js';
 import { oldValueOfferedDuringRecovery } from './old-value-offered-during-recovery.js';
 import { oldWriteMeetsACorruptRecord } from './old-write-meets-a-corrupt-record.js';
 import { oneReplicaFailed } from './one-replica-failed.js';
@@ -90,6 +94,10 @@ import { removedNodeLearnsIt } from './removed-node-learns-it.js';
 import { restartNeverReissuesVersions } from './restart-never-reissues-versions.js';
 import { restartedNodeIsSeen } from './restarted-node-is-seen.js';
 import { retryIsNotOutOfOrder } from './retry-is-not-out-of-order.js';
+import { rollbackDeclaredByTheOperator } from './rollback-declared-by-the-operator.js';
+import { rollbackSeenByARestartedPeer } from './rollback-seen-by-a-restarted-peer.js';
+import { rollbackSeenByASlowPeer } from './rollback-seen-by-a-slow-peer.js';
+import { rollbackSeenByItsMachine } from './rollback-seen-by-its-machine.js';
 import { scanOverFailures } from './scan-over-failures.js';
 import { separatorsInValues } from './separators-in-values.js';
 import { slowJoinerBlocksNoWrite } from './slow-joiner-blocks-no-write.js';
@@ -110,6 +118,7 @@ import { updateAllUp } from './update-all-up.js';
 import { versionsOfAnotherYear } from './versions-of-another-year.js';
 import { weightedNodes } from './weighted-nodes.js';
 import { writeByAClockBehind } from './write-by-a-clock-behind.js';
+import { writeOfARollbackFails } from './write-of-a-rollback-fails.js';
 import { writeOfAnOldEpoch } from './write-of-an-old-epoch.js';
 import { writeOutlivesItsTombstone } from './write-outlives-its-tombstone.js';
 
@@ -226,6 +235,15 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     movesEndByThemselves,
     powerLostWhileDataMoves,
     powerLostEverywhere,
+    oldFilesLostOnTwoReplicas,
+    copyFromBeforeTheJoins,
+    rollbackSeenByItsMachine,
+    rollbackDeclaredByTheOperator,
+    rollbackSeenByASlowPeer,
+    rollbackSeenByARestartedPeer,
+    killedAfterReportingARollback,
+    writeOfARollbackFails,
+    corruptWipedAndStale,
     readNeverGoesBack,
   ].map((scenario) => [scenario.name, scenario]),
 );
