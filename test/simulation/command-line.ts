@@ -20,6 +20,7 @@ export const USAGE = `npm run sim -- [options]
   --pages                 like --transactions, on collections with tiny pages
   --queues                with blocking pops and streams, for 30 virtual seconds by default; --pages makes their pages tiny
   --latency 300ms         in three regions, with unequal round trips up to this, and jitter
+  --beyond                losses beyond the tolerated faults, on 1 to 5 nodes; takes only --nodes, --engine and --trace
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
   --explore [--runs 10000] explorations of the order of messages; with --seed 42 that one, with --minutes 10 for so long
   --planted [--name PART] runs the planted bugs, or those with PART in their names, and replaces stale seeds
@@ -35,6 +36,8 @@ export interface CommandLine {
   readonly scenario: string | undefined;
   /** Explorations, instead of runs of the simulator. */
   readonly explore: boolean;
+  /** Runs beyond the tolerated faults (`beyond/`). */
+  readonly beyond: boolean;
   /** Only planted bugs with this in their names; undefined: none are asked for. */
   readonly planted: string | undefined;
   /** Numbers of members to be compared; undefined: that is not asked for. */
@@ -71,6 +74,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       latency: { type: 'string' },
       scenario: { type: 'string' },
       explore: { type: 'boolean', default: false },
+      beyond: { type: 'boolean', default: false },
       runs: { type: 'string' },
       planted: { type: 'boolean', default: false },
       name: { type: 'string' },
@@ -80,7 +84,8 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       messages: { type: 'boolean', default: false },
     },
   });
-  const nodes = numberIn(values.nodes, 'nodes', 3, 7);
+  const { beyond } = values;
+  const nodes = numberIn(values.nodes, 'nodes', beyond ? 1 : 3, beyond ? 5 : 7);
   const clients = numberIn(values.clients, 'clients', 1, 100);
   const virtualSeconds = numberIn(values['virtual-seconds'], 'virtual-seconds', 1, 86_400);
   const given: GivenOptions = {
@@ -100,11 +105,25 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   if (values.runs !== undefined && !explore) throw new Error('--runs is for --explore');
   if (values.queues && (explore || values.watch || values.ordered))
     throw new Error('--queues does not combine with --explore, --watch or --ordered');
+  const hasOthers = Object.keys(given).some((option) => option !== 'nodes' && option !== 'engine');
+  if (beyond && (hasOthers || explore || messages))
+    throw new Error('--beyond takes only --nodes, --engine and --trace');
   if (name !== undefined && !values.planted) throw new Error('--name is for --planted');
   const planted = values.planted ? (name ?? '') : undefined;
   const sizes = values.sizes?.split(',').map((size) => numberIn(size, 'sizes', 3, 200)!);
   const seeds = explore ? explorationsOf(values) : seedsOf(values);
-  return { given, seeds, scenario, explore, planted, sizes, list, trace: values.trace || messages, messages };
+  return {
+    given,
+    seeds,
+    scenario,
+    explore,
+    beyond,
+    planted,
+    sizes,
+    list,
+    trace: values.trace || messages,
+    messages,
+  };
 }
 
 /** The shortest command that repeats a run. */

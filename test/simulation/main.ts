@@ -4,6 +4,7 @@
  */
 import { exploreSeeds } from '../explorer/report.js';
 import { collectGarbage } from '../support/collect-garbage.js';
+import { runBeyondSeeds } from './beyond/report.js';
 import { type CommandLine, commandOf, freshSeed, parseCommandLine, USAGE } from './command-line.js';
 import { recordSeeds } from './planted/known-seeds.js';
 import { failureText, line, listText, Report } from './report.js';
@@ -64,12 +65,13 @@ async function playScenarios(name: string, seed: number): Promise<void> {
 }
 
 async function main(): Promise<void> {
-  const { given, seeds, scenario, explore, planted, sizes, list, trace, messages } = commandLine();
+  const { given, seeds, scenario, explore, beyond, planted, sizes, list, trace, messages } = commandLine();
+  const mode = `${explore ? ' --explore' : ''}${beyond ? ' --beyond' : ''}`;
   process.on('unhandledRejection', (error) => {
     console.error(
       `seed ${running}: unhandled rejection`,
       error,
-      `\nrepeat it with: ${explore ? `${commandOf(running, given)} --explore` : commandOf(running, given)}`,
+      `\nrepeat it with: ${commandOf(running, given)}${mode}`,
     );
     process.exit(1);
   });
@@ -86,6 +88,11 @@ async function main(): Promise<void> {
       },
     });
     process.exitCode = failed === 0 ? 0 : 1;
+    return;
+  }
+  if (beyond) {
+    const { failed } = await runBeyondSeeds(seedsToRun(seeds), (text) => console.log(text), given, trace);
+    process.exitCode = failed.length === 0 ? 0 : 1;
     return;
   }
   if (planted !== undefined) {

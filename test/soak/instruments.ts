@@ -127,6 +127,7 @@ export const INSTRUMENTS: readonly Instrument[] = [
     ...simulator('simulator-regions-transactions', '--transactions', '--watch', ...REGIONS),
     seedFile: 'regions',
   },
+  { ...simulator('simulator-beyond', '--beyond'), seedFile: 'beyond', weight: 8, batch: 10 },
   EXPLORER,
   EXPLORER_TRANSACTIONS,
   EXPLORER_PAGES,

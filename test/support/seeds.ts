@@ -11,6 +11,7 @@ export type SeedFile =
   | 'pages'
   | 'queues'
   | 'regions'
+  | 'beyond'
   | 'explorer'
   | 'explorer-transactions'
   | 'explorer-pages'
