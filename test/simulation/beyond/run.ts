@@ -184,7 +184,7 @@ class Run {
     for (const name of site.running) {
       if (!site.chance(0.4)) continue;
       if (site.chance(0.5)) cluster.crash(name);
-      else await cluster.stop(name);
+      else await cluster.until(cluster.terminate(name));
       site.onFault('witness-restart', name);
     }
     cluster.heal();

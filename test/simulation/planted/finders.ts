@@ -1,6 +1,8 @@
 /** The runs in which planted bugs show. */
 import { explore, type GivenPlan, planOf } from '../../explorer/exploration.js';
 import { runWorkload, type WorkloadOptions } from '../../support/workload.js';
+import { runBeyond } from '../beyond/run.js';
+import type { Shape } from '../beyond/site.js';
 import type { GivenOptions } from '../options.js';
 import { play, type Scenario } from '../scenario.js';
 import { simulate } from '../simulator.js';
@@ -31,6 +33,12 @@ export function workload(profile: Partial<WorkloadOptions>): Finder {
 export function simulated(given: GivenOptions): Finder {
   const problems = async (seed: number) => (await simulate(seed, { backupEveryMs: 0, ...given })).failures;
   return finder('simulator', problems, JSON.stringify(given));
+}
+
+/** A run beyond the tolerated faults. */
+export function beyond(given: Partial<Shape>): Finder {
+  const problems = async (seed: number) => (await runBeyond(seed, given)).violations;
+  return finder('simulator', problems, `beyond ${JSON.stringify(given)}`);
 }
 
 /** A scenario, for a bug that random runs rarely reach. */

@@ -1,0 +1,39 @@
+/** Runs beyond the tolerated faults, with the seeds of `beyond.txt`; the short form has only the first. */
+import t from 'tap';
+import { IS_LONG, inLong } from '../support/long.js';
+import { fixedSeeds } from '../support/seeds.js';
+import { checkedShare, runBeyondSeeds } from './beyond/report.js';
+
+const FAULTS = [
+  'corrupt-record',
+  'damaged-file',
+  'damaged-log',
+  'down',
+  'early-kill',
+  'early-reboot',
+  'failed-writes',
+  'missing-file',
+  'partition',
+  'power',
+  'rollback-declared',
+  'rollback-one-member',
+  'rollback-rebooted',
+  'rollback-running',
+  'rollback-same-boot',
+  'rollback-stopped',
+  'wipe',
+  'witness-restart',
+];
+const CHECKED_SHARE_MIN = 0.75;
+const CHECKED_PER_RUN_MIN = 10;
+
+t.test('fixed seeds return the right value or an error, apart from the stated exceptions', async (t) => {
+  const seeds = fixedSeeds('beyond').slice(0, inLong(undefined, 1));
+  const { failed, reads, faults } = await runBeyondSeeds(seeds, (line) => t.comment(line));
+  t.strictSame(failed, [], 'seeds that failed');
+  t.ok(reads.checked >= CHECKED_PER_RUN_MIN * seeds.length, `${reads.checked} values were checked`);
+  t.ok(checkedShare(reads) >= CHECKED_SHARE_MIN, 'most values were checked rather than excused');
+  if (!IS_LONG) return;
+  t.strictSame([...faults.keys()].sort(), FAULTS, 'every kind of fault strikes');
+  t.ok(reads.stale > 0, 'some losses destroy a write, and the run continues');
+});
