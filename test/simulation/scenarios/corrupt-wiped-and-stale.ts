@@ -10,6 +10,10 @@ export const corruptWipedAndStale: Scenario = {
     for (const held of ['nothing', 'an older value'] as const) {
       await corruptAndWipe(world, held);
       await expectRefusals(world, 'c', `while c has ${held}`);
+      const isLogged = world.cluster.log.some((line) =>
+        /^a error a corrupt record may be the last copy/.test(line),
+      );
+      world.ok(isLogged, 'a logs that the key needs the operator');
       world.equal(isVoting(world.cluster, 'b'), false, 'b votes on all its slots');
       world.equal(await world.set('c', COUNTER, '5000'), 'done', 'an overwrite');
       await expectRecovery(world, 'b', '5001');
