@@ -3,10 +3,10 @@ import { LogDisk } from '../../support/log-disk.js';
 import { pick } from '../fault.js';
 import { setFlags } from '../restarts.js';
 import { pickWeighted } from '../weighted.js';
-import type { Copy, Site } from './site.js';
+import type { Copy, LossKind, Site } from './site.js';
 
 export type Loss =
-  | { readonly kind: 'wipe' | 'damage' | 'corrupt' | 'power' }
+  | { readonly kind: Exclude<LossKind, 'rollback'> }
   | { readonly kind: 'rollback'; readonly copy: Copy; isRebooted: boolean; readonly isDeclared: boolean };
 
 /** Strikes a node that is down. @returns undefined if it does not apply. */
@@ -80,24 +80,30 @@ function rollback(site: Site, name: string): Loss | undefined {
   return { kind: 'rollback', copy, isRebooted, isDeclared };
 }
 
-const STRIKES: readonly { readonly weight: number; readonly strike: Strike }[] = [
-  { weight: 2, strike: wipe },
-  { weight: 3, strike: damage },
-  { weight: 2, strike: corrupt },
-  { weight: 2, strike: power },
-  { weight: 6, strike: rollback },
+const STRIKES: readonly { readonly kind: LossKind; readonly weight: number; readonly strike: Strike }[] = [
+  { weight: 2, kind: 'wipe', strike: wipe },
+  { weight: 3, kind: 'damage', strike: damage },
+  { weight: 2, kind: 'corrupt', strike: corrupt },
+  { weight: 2, kind: 'power', strike: power },
+  { weight: 6, kind: 'rollback', strike: rollback },
 ];
 
 /** Takes some nodes down, and lets each lose something. Damage and corruption aim at `key`. */
 export async function strikeLosses(site: Site, key: string): Promise<Map<string, Loss>> {
   const { cluster, random } = site;
   const { names } = cluster;
-  const victims = site.shuffled(names).slice(0, pick([1, 2, 2, 1 + random.below(names.length)], random));
+  // A node that has missed the last writes has little to lose.
+  const spared = site.chance(0.6) ? site.lagging : undefined;
+  const victims = site
+    .shuffled(names)
+    .filter((name) => name !== spared)
+    .slice(0, pick([1, 2, 2, 1 + random.below(names.length)], random));
   const stopped = victims.filter((name) => cluster.isRunning(name) && site.chance(0.25));
   for (const name of victims) if (!stopped.includes(name)) cluster.crash(name);
   await cluster.until(Promise.all(stopped.map((name) => cluster.terminate(name))));
   const losses = new Map<string, Loss>();
-  let chosen = pickWeighted(STRIKES, random).strike;
+  const preferred = STRIKES.filter(({ kind }) => site.shape.losses?.includes(kind) ?? true);
+  let chosen = pickWeighted(preferred, random).strike;
   for (const name of victims) {
     let loss: Loss | undefined;
     while (loss === undefined) {
@@ -105,8 +111,9 @@ export async function strikeLosses(site: Site, key: string): Promise<Map<string,
       // Empty nodes need a cluster to join.
       const isLastDisk = names.length > 1 && wiped === names.length - 1;
       if (chosen !== wipe || !isLastDisk) loss = chosen(site, name, key);
+      if (loss === undefined) chosen = pickWeighted(STRIKES, random).strike;
       // Losses of one kind often have a common cause.
-      if (loss === undefined || site.chance(0.6)) chosen = pickWeighted(STRIKES, random).strike;
+      else if (site.chance(0.6)) chosen = pickWeighted(preferred, random).strike;
     }
     losses.set(name, loss);
   }

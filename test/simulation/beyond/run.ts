@@ -133,8 +133,10 @@ class Run {
     await this.#beat(1);
     await this.#copySome();
     await this.#beat(0.5);
+    site.lagging = undefined;
     if (cluster.names.length > 2 && site.chance(0.85)) {
       const name = pick(cluster.names, random);
+      site.lagging = name;
       const isDown = site.chance(0.4);
       if (isDown) cluster.crash(name);
       else cluster.isolate(name);
@@ -188,7 +190,11 @@ class Run {
       site.onFault('witness-restart', name);
     }
     cluster.heal();
-    const apart = cluster.names.length > 1 && site.chance(0.75) ? pick(cluster.names, random) : undefined;
+    // The others are most likely to go wrong without an intact node, especially one that has the last writes.
+    const intact = cluster.names.filter((name) => !aftermath.losses.has(name));
+    const current = intact.filter((name) => name !== site.lagging);
+    const best = [current, intact].find((names) => names.length > 0 && site.chance(0.7)) ?? cluster.names;
+    const apart = cluster.names.length > 1 && site.chance(0.8) ? pick(best, random) : undefined;
     const isAbsent = site.chance(0.4);
     if (apart !== undefined) {
       if (isAbsent) cluster.crash(apart);

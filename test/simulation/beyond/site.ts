@@ -6,11 +6,15 @@ import { pick } from '../fault.js';
 import type { SimulatedEngine } from '../options.js';
 import { type LineSink, Transcript } from '../transcript.js';
 
+export type LossKind = 'wipe' | 'damage' | 'corrupt' | 'power' | 'rollback';
+
 export interface Shape {
   readonly nodes: number;
   readonly replicas: number;
   readonly engine: SimulatedEngine;
   readonly fsync: FsyncPolicy;
+  /** Strikes these losses wherever they apply; by default any. */
+  readonly losses?: readonly LossKind[];
 }
 
 /** A copy of a data directory. */
@@ -33,6 +37,8 @@ export class Site {
   readonly faults = new Map<string, number>();
   readonly violations: string[] = [];
   readonly copies = new Map<string, Copy[]>();
+  /** The node that was partitioned or down during the last writes. */
+  lagging: string | undefined;
   /** By node, the times at which it stored new records, at least a second apart. */
   readonly #progress = new Map<string, number[]>();
   /** By `witness>node`, the last progress of the node that the witness has had time to learn. */

@@ -20,6 +20,7 @@ import { LOSS_KEY } from '../../../src/storage/keyspace.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
 import { latin1, VirtualDisk } from '../../support/virtual-disk.js';
 import { VirtualMachine } from '../../support/virtual-machine.js';
+import type { LossKind } from '../beyond/site.js';
 import { copyFromBeforeTheJoins } from '../scenarios/copy-from-before-the-joins.js';
 import { corruptWipedAndStale } from '../scenarios/corrupt-wiped-and-stale.js';
 import { corruptionRepairNeedsTwoReplicas } from '../scenarios/corruption-repair-needs-two-replicas.js';
@@ -216,8 +217,8 @@ const restoredFromWiped: PlantedBug = {
 };
 
 /** The same bug, for the oracle of the runs beyond the tolerated faults. */
-function foundBeyond(bug: PlantedBug): PlantedBug {
-  const run = beyond({ nodes: 3, replicas: 3, fsync: 'always' });
+function foundBeyond(bug: PlantedBug, ...losses: LossKind[]): PlantedBug {
+  const run = beyond({ nodes: 3, replicas: 3, fsync: 'always', losses });
   return { ...bug, name: `beyond the tolerated faults, ${bug.name}`, run, violation: /^lost write: / };
 }
 
@@ -238,5 +239,7 @@ export const FORGETTING_BUGS: readonly PlantedBug[] = [
   failedWriteIgnored,
   soleMemberTrusted,
   restoredFromWiped,
-  ...[damageIsATail, noMachineWitness, restoredFromWiped].map(foundBeyond),
+  foundBeyond(damageIsATail, 'damage'),
+  foundBeyond(noMachineWitness, 'rollback'),
+  foundBeyond(restoredFromWiped, 'corrupt', 'wipe'),
 ];
