@@ -23,7 +23,7 @@ import type { NodeParts } from './node-parts.js';
 import { EMPTY_PLACEMENT, MemberPlacement } from './placement.js';
 import { ownFounder, ownMember } from './startup/bootstrap.js';
 import { duplicateProblem, markDuplicate } from './startup/duplicate-mark.js';
-import { storedLoss } from './startup/loss-marker.js';
+import { pendingLoss } from './startup/loss-marker.js';
 import { requireReachable } from './startup/startup-checks.js';
 
 /** Twice the interval at which members redial a peer. */
@@ -71,7 +71,7 @@ export class OwnMembership {
     const mayHavePeers =
       config === undefined
         ? join.length === 0
-        : config.members.length === 1 && storedLoss(node.ports.engine) !== undefined;
+        : config.members.length === 1 && pendingLoss(node.ports.engine) !== undefined;
     this.#bootstrapWaitMs = mayHavePeers ? founderWaitMs : 0;
     this.clientHold = this.#bootstrapWaitMs > 0 ? new ClientHold() : undefined;
   }

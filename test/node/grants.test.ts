@@ -39,6 +39,22 @@ for (const [name, featureLevelMax, change, state] of CASES) {
   });
 }
 
+t.test('a sole member with a full loss starts only once a seed responds, or without seeds', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const machine = cluster.machine('a');
+  const { options } = machine;
+  await cluster.stop('a');
+  machine.options = { ...options, restored: true };
+  void cluster.start('a');
+  await cluster.run(1000);
+  cluster.crash('a');
+  machine.options = { ...options, join: ['b:7400'] };
+  await t.rejects(cluster.restart('a'), { code: 'JOIN_REFUSED' }, 'also after an interrupted start');
+  machine.options = options;
+  await cluster.restart('a');
+  t.equal((await cluster.status('a')).state, 'serving');
+});
+
 t.test('a restarted node is syncing until a silent peer has had its time, and then votes', async (t) => {
   const cluster = await Cluster.formed();
   cluster.pause('a');

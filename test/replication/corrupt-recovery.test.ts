@@ -95,13 +95,14 @@ t.test('with too few voting replicas all are read, and a failure is retried afte
   clock.advance(REQUEST_TIMEOUT_MS_MAX * 2);
   recovery.onFound(keyRef('k'), BOUND);
   recovery.onError(asked[0]!);
-  t.strictSame(sources, ['enough', 'all']);
   recovery.onError(asked[1]!);
+  t.strictSame(sources, ['enough', 'intact', 'all']);
+  recovery.onError(asked[2]!);
   recovery.onFound(keyRef('k'), BOUND);
-  t.equal(asked.length, 2);
+  t.equal(asked.length, 3);
   clock.advance(1000);
   recovery.onFound(keyRef('k'), BOUND);
-  t.strictSame(sources, ['enough', 'all', 'enough']);
+  t.strictSame(sources, ['enough', 'intact', 'all', 'enough']);
   t.strictSame(restored, []);
 });
 

@@ -7,6 +7,7 @@ import {
 } from '../../membership/config/cluster-config.js';
 import { forkName, forkOf } from '../../membership/config/fork.js';
 import { readState, type StateStorage, writeState } from '../../membership/identity.js';
+import { lossInRecovery } from '../../replication/recovery/recovering-slots.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { mapField } from '../../wire/body.js';
@@ -43,6 +44,7 @@ export async function storeFork(
 
 /** Whether the copy has at most lost recent writes. Corruption, or a recovery that it was in, can affect records of any age. */
 export function hasOldRecords({ engine }: NodePorts): boolean {
-  const recovering = engine.getSync(UNSYNCED_KEY)?.subarray(1) ?? [];
-  return storedLoss(engine)?.loss !== 'everything' && !recovering.some((bits) => bits !== 0);
+  return (
+    storedLoss(engine)?.loss !== 'everything' && lossInRecovery(engine.getSync(UNSYNCED_KEY)) === undefined
+  );
 }

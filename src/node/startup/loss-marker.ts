@@ -7,10 +7,11 @@
  * that for a lost tail in all slots.
  */
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { LostSlots } from '../../replication/recovery/recovery-quorum.js';
+import { lossInRecovery } from '../../replication/recovery/recovering-slots.js';
+import type { Loss, LostSlots } from '../../replication/recovery/recovery-quorum.js';
 import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
 import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.js';
-import { LOSS_KEY } from '../../storage/keyspace.js';
+import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 
 const BITMAP_BYTES = SLOT_COUNT / 8;
 
@@ -38,6 +39,12 @@ export function storedLoss(engine: StorageEngine): LostSlots | undefined {
   const slots = new NonVotingSlots();
   if (!slots.restore(stored.subarray(0, BITMAP_BYTES))) return LOST_EVERYTHING;
   return { loss: stored.length === BITMAP_BYTES ? 'end' : 'everything', slots: slots.slots() };
+}
+
+/** The worst loss that the node has yet to recover from, whether this run or an earlier one found it. */
+export function pendingLoss(engine: StorageEngine): Loss | undefined {
+  const losses = [storedLoss(engine)?.loss, lossInRecovery(engine.getSync(UNSYNCED_KEY))];
+  return losses.includes('everything') ? 'everything' : (losses[0] ?? losses[1]);
 }
 
 /**

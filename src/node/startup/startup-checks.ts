@@ -12,6 +12,7 @@ import { type Body, stringField } from '../../wire/body.js';
 import { RING } from '../../wire/message-type.js';
 import type { NodeOptions } from '../options.js';
 import { clearDuplicateMark, duplicateProblem, markDuplicate, requireUnmarked } from './duplicate-mark.js';
+import { pendingLoss } from './loss-marker.js';
 
 export interface StoredMembership {
   readonly options: NodeOptions;
@@ -32,7 +33,7 @@ export async function checkStoredMembership(
   { options, config, address, engine, committer }: StoredMembership,
   ports: OneShotPorts,
 ): Promise<ClusterConfig | undefined> {
-  const { name, join, reclaimIdentity, restored } = options;
+  const { name, join, reclaimIdentity } = options;
   const { clusterId } = config;
   const ringAt = (at: Address, expected = ''): Promise<Body> =>
     requestOnce(
@@ -60,10 +61,11 @@ export async function checkStoredMembership(
   const known = responses.flatMap((ring) => (ring.clusterId === clusterId ? (parseConfig(ring) ?? []) : []));
   const [latest] = known.sort((a, b) => b.epoch - a.epoch);
   if (latest !== undefined && latest.epoch > config.epoch) return latest;
-  if (restored && seeds.length > 0 && responses.every((ring) => ring.clusterId === undefined))
+  const isUnanswered = seeds.length > 0 && responses.every((ring) => ring.clusterId === undefined);
+  if (isUnanswered && pendingLoss(engine) === 'everything')
     throw definite(
       'JOIN_REFUSED',
-      `the restored data directory lists ${name} as the only member, and no node of --join responds: start one of them, or omit --join to run alone`,
+      `the data directory is damaged or restored, and lists ${name} as the only member, but no member in --join responds: start one of them, or omit --join to run alone`,
     );
   const foreign = seeds.find(
     (_, i) => (stringField(responses[i]!, 'clusterId') ?? config.clusterId) !== config.clusterId,

@@ -356,6 +356,12 @@ export class RecoveringSlots {
   }
 }
 
+/** The loss from which a stored state is recovering; undefined if it lists no slot. */
+export function lossInRecovery(stored: Uint8Array | undefined): Loss | undefined {
+  if (stored === undefined || !stored.subarray(1).some((bits) => bits !== 0)) return undefined;
+  return (stored[0]! & LOST_TAIL) !== 0 ? 'end' : 'everything';
+}
+
 function markRecovered(recovered: Recovered, unsynced: NonVotingSlots, weak: NonVotingSlots): void {
   for (const [slot, decision] of recovered) {
     unsynced.delete(slot);
