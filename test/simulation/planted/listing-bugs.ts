@@ -152,10 +152,25 @@ const recoveringVotes: PlantedBug = {
   plant: () => patch(RunReader.prototype, { nonVotingSlots: () => [] }),
 };
 
+/** `b` has missed the deletes of so many keys that the other replicas list none of their tombstones. */
+const afterMissedDeletes = finder('script', async (seed) => {
+  const cluster = await Cluster.formed({ seed });
+  const keys = Array.from({ length: 40 }, (_, i) => `k${i}`);
+  const client = cluster.client('a');
+  await cluster.until(Promise.all(keys.map((key) => client.set(key, 'v', { quorum: 3 }))));
+  await cluster.stop('b');
+  await cluster.until(Promise.all(keys.map((key) => client.delete(key))));
+  // It holds the hints.
+  cluster.crash('a');
+  await cluster.restart('b');
+  const page = await cluster.until(sessionAt(cluster, 'b').list({ limit: 100, returns: 'keys' }));
+  return page.count > 0 ? [`the listing shows ${page.count} deleted keys`] : [];
+});
+
 const silenceIgnored: PlantedBug = {
   name: 'ordered keys: a key that only some replicas list is returned without a read',
-  run: PARTITIONS,
-  violation: /^listings: .* was absent throughout/,
+  run: afterMissedDeletes,
+  violation: /^the listing shows 40 deleted keys/,
   plant: () => patch(KeyVotes.prototype, { isUnanimous: () => true }),
 };
 

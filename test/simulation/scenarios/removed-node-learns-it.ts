@@ -1,12 +1,14 @@
+import { addressOf } from '../../support/cluster.js';
 import type { Scenario } from '../scenario.js';
 
 /** Members try to reach each other once a second at least. */
 const MEETING_MS = 1500;
 
-/** The affected node. The lower name dials, so a removed c dials d, and a replaced d is only dialled. */
+/** The affected node. A starting node dials all its peers. After that the lower name dials, so a d whose first dials fail is only dialled. */
 const WAYS = [
-  ['d', 'replaced', 'disowned'],
-  ['c', 'removed', 'removed'],
+  ['d', 'replaced', 'disowned', true],
+  ['d', 'replaced', 'disowned', false],
+  ['c', 'removed', 'removed', false],
 ] as const;
 
 export const removedNodeLearnsIt: Scenario = {
@@ -14,7 +16,7 @@ export const removedNodeLearnsIt: Scenario = {
   story:
     'A member is removed, or replaced by a node with a new disk, and later restarts from its old disk. It learns from its first peer contact that it is no longer a member, and refuses requests, even reads with R=1.',
   async run(world) {
-    for (const [name, how, state] of WAYS) {
+    for (const [name, how, state, isCutOff] of WAYS) {
       const cluster = await world.formed({ nodes: ['a', 'b', 'c', 'd'] });
       const key = await world.keyOf(['a', 'b', name]);
       world.equal(await world.set('a', key, 'old', { quorum: 3 }), 'done', 'a write');
@@ -33,7 +35,10 @@ export const removedNodeLearnsIt: Scenario = {
       }
       world.equal(await world.set('a', key, 'new'), 'done', 'another write');
       putBack();
+      const { aliases } = cluster.network;
+      if (isCutOff) for (const peer of ['a', 'b', 'c']) aliases.set(addressOf(peer), addressOf('nowhere'));
       await world.until(cluster.start(name));
+      aliases.clear();
       world.note(`the old ${name} comes back, and has been ${how}`);
       await cluster.run(MEETING_MS);
       world.equal(
