@@ -12,7 +12,8 @@ export const readNeverGoesBack: Scenario = {
     await world.quiet(100);
     world.equal(await world.set('a', 'k', 'new', { quorum: 1 }), 'done', 'a write on node a alone');
     cluster.cut('a', 'c');
-    await world.until(Promise.all([cluster.start('b'), cluster.start('c')]));
+    // Node c waits for the silent a. Meanwhile, b must not get its hint.
+    for (const name of ['c', 'b']) await world.until(cluster.start(name));
     await cluster.eventually(async () => (await world.get('a', 'other')) === 'absent');
     cluster.network.setDelayOneWay('a', 'b', [150, 150]);
     world.equal(await world.get('a', 'k'), 'new', 'a read from a and b');
