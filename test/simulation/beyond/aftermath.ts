@@ -49,6 +49,14 @@ export class Aftermath {
     for (const key of keys) this.#writes.set(key, this.#lastWrite(key));
   }
 
+  /** An empty node may have joined a one-member copy that served alone. The two then have their own history of configurations. */
+  get mayHaveForked(): boolean {
+    const wiped = [...this.losses].filter(([, { kind }]) => kind === 'wipe');
+    return [...this.#unwitnessed].some(
+      (name) => this.#isAlone(name) && wiped.some(([peer]) => this.#met.has(`${name}>${peer}`)),
+    );
+  }
+
   /** Call when a node has opened its disk, before it receives anything. */
   onOpened(name: string): void {
     if (!this.losses.has(name) || this.#opened.has(name)) return;

@@ -2,7 +2,12 @@
  * Decides whether an exception of `cli/docs/guarantees.md` lets a key lose its last write. The inputs come from the injected faults and
  * from the disks, never from a node's log or status.
  */
-export type Exception = 'all copies lost' | 'power outage' | 'unwitnessed rollback' | 'no cluster to join';
+export type Exception =
+  | 'all copies lost'
+  | 'power outage'
+  | 'unwitnessed rollback'
+  | 'no cluster to join'
+  | 'forked cluster';
 
 /** One replica of a key since the last losses. */
 export interface ReplicaFacts {

@@ -48,7 +48,7 @@ export async function runBeyond(
   const run = new Run(site);
   try {
     await run.form();
-    for (let round = 0; round < ROUNDS && site.violations.length === 0; round++) await run.round();
+    for (let round = 0; round < ROUNDS && !run.isOver; round++) await run.round();
   } catch (error) {
     site.onViolation(`the run broke off: ${error instanceof Error ? error.stack : String(error)}`);
   }
@@ -66,6 +66,10 @@ class Run {
   constructor(site: Site) {
     this.#site = site;
     this.requests = new Requests(site);
+  }
+
+  get isOver(): boolean {
+    return this.#site.violations.length > 0 || this.exceptions.includes('forked cluster');
   }
 
   /** The first node stores the keys alone, and then the others join. */
@@ -300,6 +304,7 @@ class Run {
     for (;;) {
       for (const name of site.shuffled(cluster.names))
         if (!cluster.isRunning(name)) await this.#start(name, aftermath);
+      if (aftermath.mayHaveForked) return void this.exceptions.push('forked cluster');
       await cluster.run(3000);
       const waiting = cluster.names.filter((name) => !isVoting(cluster, name));
       const isLate = site.nowMs - startMs > OVERWRITE_AFTER_MS;
