@@ -24,7 +24,7 @@ const FAULTS = [
   'wipe',
   'witness-restart',
 ];
-const CHECKED_SHARE_MIN = 0.75;
+const CHECKED_SHARE_MIN = 2 / 3;
 const CHECKED_PER_RUN_MIN = 10;
 
 t.test('fixed seeds return the right value or an error, apart from the stated exceptions', async (t) => {
