@@ -142,6 +142,8 @@ export class Aftermath {
     if (isDeclared) return true;
     if (copy.isAlone) {
       const hasJoin = site.cluster.machine(name).options.join.length > 0;
+      // It refuses to serve alone if it knows of both its loss and its peers.
+      if (hasJoin && !isRebooted) return true;
       return (hasJoin || !isRebooted) && peers.some((peer) => this.losses.get(peer)?.kind !== 'wipe');
     }
     if (!isRebooted) return true;
