@@ -299,6 +299,9 @@ class Run {
     site.transcript.tell('operator', 'heal the network, and start all nodes');
     cluster.heal();
     aftermath.onConnected();
+    const kept = cluster.names.filter((name) => aftermath.losses.get(name)?.kind !== 'wipe');
+    // The last directory may list one member. Its node then refuses to start with --join, and tells the operator to omit it.
+    if (kept.length === 1) setFlags(cluster, kept[0]!, { join: false });
     const startMs = site.nowMs;
     const isCorrupt = (key: string) => cluster.names.some((name) => !cluster.isSound(name, key));
     for (;;) {
