@@ -206,13 +206,14 @@ export const outcomeUnknown: Plot = scripted((s, world) => {
     // Either replica could tell the outcome, so both must lose the proposal.
     `crash ${third} stored`,
     `release ${coordinator} ${third}`,
+    // It votes only once it has heard from all its peers.
+    `release ${first} ${third}`,
     `start ${third}`,
     'pass 200',
     `crash ${second} stored`,
     `point outcome-unknown running:${s.library}`,
     `release ${coordinator} ${second}`,
     ...s.complete(coordinator),
-    `release ${first} ${third}`,
     `start ${second}`,
   ];
 });
