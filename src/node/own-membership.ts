@@ -57,6 +57,7 @@ export class OwnMembership {
   readonly #formerPeers: string[] = [];
   #forming: Forming | undefined;
   #isWaiting = false;
+  #awaitsLaterConfig = false;
   #isRejoining = false;
 
   constructor({ node, parts, background, stopSignal, onRemoved }: OwnMembershipOptions) {
@@ -100,7 +101,9 @@ export class OwnMembership {
     else if (this.#bootstrapWaitMs > 0 && !this.#stopSignal.isStopped) {
       const message = 'this node may have lost writes: waiting for members that it has forgotten';
       this.#node.ports.log.info(message, { ms: this.#bootstrapWaitMs });
+      this.#awaitsLaterConfig = true;
       await this.#stopSignal.sleep(this.#bootstrapWaitMs);
+      this.#awaitsLaterConfig = false;
     }
   }
 
@@ -160,6 +163,7 @@ export class OwnMembership {
     const { config } = parts.state;
     if (config === undefined || parts.slots?.epoch === config.epoch || this.isDuplicate) return;
     parts.joinWaits = [];
+    if (this.#awaitsLaterConfig && config.members.length > 1) this.#stopSignal.interrupt?.();
     const me = memberNamed(config, options.name);
     if (me?.identity !== parts.state.identity.id) return this.#stepDown(me !== undefined);
     // A replacement starts on an empty disk, but its predecessor had a history.

@@ -55,6 +55,22 @@ t.test('a sole member with a full loss starts only once a seed responds, or with
   t.equal((await cluster.status('a')).state, 'serving');
 });
 
+t.test('a former peer ends the wait of a one-member copy', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  await cluster.stop('a');
+  const putBack = cluster.disk('a').copy();
+  await cluster.restart('a');
+  cluster.add('b');
+  await cluster.restart('b');
+  await cluster.settled();
+  cluster.crash('a');
+  putBack();
+  const machine = cluster.machine('a');
+  machine.options = { ...machine.options, founderWaitMs: 3_600_000 };
+  await cluster.restart('a');
+  t.equal((await cluster.status('a')).state, 'syncing');
+});
+
 t.test('a restarted node is syncing until a silent peer has had its time, and then votes', async (t) => {
   const cluster = await Cluster.formed();
   cluster.pause('a');
