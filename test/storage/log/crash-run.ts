@@ -55,7 +55,9 @@ export async function crashRun(seed: number): Promise<CrashRun> {
     };
     const engine = new LogEngine({ directory: disk.directory(clock), clock, random, ...sizes });
     await engine.open();
-    const hasNewLoss = engine.hasDroppedWrites && !wasDropped && !last.name.startsWith('damage');
+    // A merge leaves a hole for a corrupt entry, which shows as damage if a power loss takes the output's index file.
+    const mayShowDamage = !last.isSound && story.some((name) => name.startsWith('damage'));
+    const hasNewLoss = engine.hasDroppedWrites && !wasDropped && !mayShowDamage;
     const problem = hasNewLoss
       ? 'a loss that is none'
       : await history.check(engine, last.isSound, last.hasCopies);
