@@ -7,6 +7,7 @@ import { Backups } from '../../src/service/cluster/backups.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { BackupClient } from '../support/backup-client.js';
 import { Cluster } from '../support/cluster.js';
+import { writeOnly } from '../support/unfinished-writes.js';
 import { backupsOf, clusterWith, isSame, LARGE, SMALL, viewsOf, writeAll } from './backup-rig.js';
 
 for (const storage of ['level', 'log'] as const)
@@ -28,6 +29,12 @@ for (const storage of ['level', 'log'] as const)
     await cluster.linked();
     t.ok(isSame(await backup.read(), LARGE));
   });
+
+t.test('a backup passes a delete that has reached only one replica', async (t) => {
+  const cluster = await clusterWith(new Map([...SMALL, ['deleted', 'v']]));
+  await writeOnly(cluster, 'a', 'deleted', null);
+  t.ok(isSame(await (await new BackupClient(cluster, 'a').begin()).read(), SMALL));
+});
 
 t.test('a backup fails once a slot has lost its majority of views', async (t) => {
   const cluster = await clusterWith(SMALL);

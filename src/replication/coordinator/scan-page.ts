@@ -99,6 +99,8 @@ export interface ScanContext {
   /** Requests a run from a member, which may be this node. */
   readonly ask: (member: ScanMember, request: ScanRangeRequest) => Promise<ScanRangeResult>;
   readonly resolveIntent: IntentResolver;
+  /** The runs come from a backup's pinned views, in which no read can settle a delete. The newest record counts, as it does for a value. */
+  readonly isPinned?: true;
 }
 
 /** Most record bytes in one run, and in one page. */
@@ -114,7 +116,7 @@ export async function scanPage(request: ScanPageRequest, context: ScanContext): 
   const { undecided, unreadable } = findUndecided(request, context, runs, end);
   const nowMs = context.clock.wallMs();
   const merged = merge(runs, context, end);
-  const dead = merged.filter(([, record]) => !isLive(record, nowMs));
+  const dead = context.isPinned ? [] : merged.filter(([, record]) => !isLive(record, nowMs));
   const disputed = disputedAmong(dead, runs, context);
   // The read needs a majority, which a scan with a low R may lack.
   for (const entry of disputed)

@@ -153,6 +153,7 @@ export class Backups implements BackupMembers {
       ...backup.views,
       members: [...backup.members.values()],
       recordsPerSlot: this.#reads.recordsPerSlot(cursor),
+      isPinned: true,
       resolveIntent: (key, intent) => backup.intents.resolve(key, intent),
     });
     if (!backup.anyType && !page.entries.every(isPlainRecord))
