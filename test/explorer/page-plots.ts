@@ -38,9 +38,9 @@ function onList(
 export const laggingReplica = onList((key, [writer, other, lagging], world, random) => [
   `crash ${lagging} stored`,
   ...running(other, growing(key, world.newValue())),
-  `hold ${other} ${lagging}`,
   `start ${lagging}`,
   `until serves:${lagging}`,
+  `hold ${other} ${lagging}`,
   `hold ${writer} ${other}`,
   `point lagging-replica serves:${lagging}`,
   ...[writer, pick(world.members, random).name].map((at) =>

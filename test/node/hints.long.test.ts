@@ -167,7 +167,7 @@ t.test('the target crashes while it is sent hints: nothing is lost', async (t) =
   cluster.crash('c');
   await cluster.run(20);
   await write(cluster, 'a', keys(1500), 'new');
-  for (const name of ['a', 'b']) cluster.network.setDelay(name, 'c', [20, 20]);
+  for (const name of ['a', 'b']) cluster.network.setDelay(name, 'c', [60, 60]);
   await cluster.restart('c');
   await cluster.eventually(async () => (await hintsOf(cluster, 'a')).replayed > 300);
   cluster.crash('c');
@@ -200,6 +200,9 @@ t.test('the holder stops while it sends: it does not wait for answers', async (t
   await cluster.run(20);
   await write(cluster, 'a', keys(100), 'new');
   await cluster.restart('c');
+  // Let a dial. It would linger briefly for a connection that c has opened.
+  cluster.network.reset('a', 'c');
+  await cluster.run(10);
   await cluster.linked();
   cluster.network.setDelay('a', 'c', [1500, 1500]);
   await cluster.eventually(async () => (await hintsOf(cluster, 'a')).targets[0]?.draining === true);
