@@ -165,7 +165,7 @@ t.test('a cut at any step of a transaction has all of it or none', async (t) => 
   const { cluster, kv } = rig;
   const keys = ['x', 'y'];
   const seen = new Set<string>();
-  for (let delayMs = 0; delayMs < 40 && !seen.has('locked 201'); delayMs += 2) {
+  for (let delayMs = 0; delayMs < 40 && !seen.has('locked 201'); delayMs++) {
     for (const key of keys) await rig.write(key, CONTENT.list);
     const pushed = kv.transaction((tx) => {
       for (const key of keys) void tx.command('RPUSH', key, nameAt(200));
