@@ -128,7 +128,7 @@ export class Aftermath {
     const loss = this.losses.get(name);
     if (loss === undefined) return 'none';
     if (loss.kind === 'power') return site.shape.fsync === 'always' ? 'none' : 'tail';
-    if (loss.kind !== 'rollback') return 'outright';
+    if (loss.kind !== 'rollback') return loss.kind === 'wipe' ? 'outright' : 'partial';
     if (this.#unwitnessed.has(name)) return 'unwitnessed';
     if (loss.isDeclared || !loss.copy.wasRunning) return 'outright';
     return site.shape.fsync === 'never' || site.secondsLacking(name, loss.copy) < TAIL_SECONDS

@@ -15,8 +15,11 @@ export interface ReplicaFacts {
   readonly had: boolean;
   /** What its disk has of that write after them; `unknown` until it is opened. A `corrupt` record is evidence of the write. */
   readonly has: 'record' | 'corrupt' | 'nothing' | 'unknown';
-  /** `tail`: it looks like a power loss. `unwitnessed`: it was rolled back, and started with no evidence of that in reach. */
-  readonly loss: 'none' | 'tail' | 'outright' | 'unwitnessed';
+  /**
+   * `tail`: it looks like a power loss. `partial`: it may have hit only bytes that the node never reads for this key.
+   * `unwitnessed`: it was rolled back, and started with no evidence of that in reach.
+   */
+  readonly loss: 'none' | 'tail' | 'partial' | 'outright' | 'unwitnessed';
   /** Each other replica has been reachable from it at some time. */
   readonly hasMetAll: boolean;
 }
@@ -33,7 +36,11 @@ export function exceptionFor({ replicas, isUnsynced, isCollected }: KeyFacts): E
   const lacking = replicas.filter(({ has }) => has === 'nothing');
   const isOutage = isUnsynced && replicas.filter(({ loss }) => loss === 'tail').length >= 2;
   const trusted = lacking.filter(
-    ({ loss }) => loss === 'none' || loss === 'unwitnessed' || (loss === 'tail' && isOutage),
+    ({ loss, had }) =>
+      loss === 'none' ||
+      loss === 'unwitnessed' ||
+      (loss === 'tail' && isOutage) ||
+      (loss === 'partial' && !had),
   );
   // That many intersect every majority, so a read or a recovery may rely on them alone.
   const isOutvoted = trusted.length >= Math.ceil(replicas.length / 2);

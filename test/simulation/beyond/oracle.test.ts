@@ -5,7 +5,7 @@ import { Register } from './register.js';
 
 const INTACT: ReplicaFacts = { had: true, has: 'record', loss: 'none', hasMetAll: true };
 const STALE: ReplicaFacts = { ...INTACT, had: false, has: 'nothing' };
-const CORRUPT: ReplicaFacts = { ...INTACT, has: 'corrupt', loss: 'outright' };
+const CORRUPT: ReplicaFacts = { ...INTACT, has: 'corrupt', loss: 'partial' };
 const WIPED: ReplicaFacts = { ...INTACT, has: 'nothing', loss: 'outright' };
 const APART: ReplicaFacts = { ...WIPED, hasMetAll: false };
 const TAIL: ReplicaFacts = { ...APART, loss: 'tail' };
@@ -29,6 +29,12 @@ const TABLE: readonly Row[] = [
   ['one tail beside a stale replica', [TAIL, INTACT, STALE], undefined, { isUnsynced: true }],
   ['a tail beside an outright loss', [TAIL, APART, INTACT], undefined, { isUnsynced: true }],
   ['an unwitnessed rollback beside a stale replica', [UNWITNESSED, INTACT, STALE], 'unwitnessed rollback'],
+  [
+    'the same if the stale replica has damage elsewhere',
+    [UNWITNESSED, INTACT, { ...STALE, loss: 'partial' }],
+    'unwitnessed rollback',
+  ],
+  ['the same if damage has taken the write', [UNWITNESSED, INTACT, { ...APART, loss: 'partial' }], undefined],
   ['an unwitnessed rollback beside two intact copies', [UNWITNESSED, INTACT, INTACT], undefined],
   [
     'the same after a collected delete',
