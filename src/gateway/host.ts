@@ -1,5 +1,5 @@
 /** The node services that every gateway depends on. */
-import type { Clock } from '../ports/clock.js';
+import type { ClusterClock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import type { Usage } from '../ports/usage.js';
 import type { KeyHasher } from '../ring/hash.js';
@@ -8,7 +8,7 @@ import type { ConnectionLimit } from './connection-limit.js';
 
 export interface GatewayHost {
   readonly service: Service;
-  readonly clock: Clock;
+  readonly clock: ClusterClock;
   readonly log: Log;
   readonly hasher: KeyHasher;
   readonly connectionLimit: ConnectionLimit;

@@ -16,9 +16,9 @@ import { FROM_REDIS } from '../base/origin.js';
 import type { Connection, ConnectionHandler } from '../ports/network.js';
 import type { CallerAccess } from '../service/access/caller-access.js';
 import { FaultBoundary } from '../service/fault-boundary.js';
-import type { Frame } from '../wire/frame.js';
+import { type Frame, TYPE_OFFSET } from '../wire/frame.js';
 import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.js';
-import { PEER_CHALLENGE, PEER_PROOF } from '../wire/message-type.js';
+import { isClientOnly, PEER_CHALLENGE, PEER_PROOF } from '../wire/message-type.js';
 import type { Flusher } from '../wire/outbox.js';
 import { opensLink } from '../wire/peer-login-messages.js';
 import type { ClientScheduler } from './client-scheduler.js';
@@ -153,7 +153,8 @@ export class InboundConnection implements ConnectionHandler {
     }
     if (first <= FRAME_FIRST_BYTE_MAX) {
       this.#frames = this.#startNativeProtocol();
-      return this.#dispatch(bytes);
+      // A client may send a request without a HELLO.
+      return isClientOnly(bytes[TYPE_OFFSET] ?? 0) ? this.onData(bytes) : this.#dispatch(bytes);
     }
     if (first >= DELETE || (first < SPACE && !WHITESPACE.has(first))) return this.#refuse(UNKNOWN_PROTOCOL);
     if (this.#admission !== 'all') {

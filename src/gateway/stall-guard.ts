@@ -1,7 +1,7 @@
 /**
  * Holds back client requests after the node has stalled, for example on a suspended VM, until its peer links are back.
  * Peers drop their links during a long stall, so requests would otherwise fail for lack of a quorum that is available a
- * moment later.
+ * moment later. It also holds them while the node is learning the cluster time, because a TTL is fixed when its request is read.
  */
 import type { Clock } from '../ports/clock.js';
 
@@ -18,8 +18,10 @@ const STALL_MS = 2500;
 const RECONNECT_TIMEOUT_MS = 2000;
 const CHECK_INTERVAL_MS = 20;
 
+export type WatchedClock = Clock & { readonly isSettling: boolean };
+
 export class StallGuard {
-  readonly #clock: Clock;
+  readonly #clock: WatchedClock;
   readonly #links: () => Iterable<WatchedLink>;
   /** The links that were up at the last tick. */
   #live: readonly WatchedLink[] = [];
@@ -30,7 +32,7 @@ export class StallGuard {
   #wereBack = false;
   #waiting: (() => void)[] = [];
 
-  constructor(clock: Clock, links: () => Iterable<WatchedLink>) {
+  constructor(clock: WatchedClock, links: () => Iterable<WatchedLink>) {
     this.#clock = clock;
     this.#links = links;
     this.#tickedMs = clock.monotonicMs();
@@ -38,7 +40,7 @@ export class StallGuard {
 
   /** Whether clients must wait. Called for all client input. */
   get mustWait(): boolean {
-    if (!this.#isReconnecting) this.#detectStall(this.#clock.monotonicMs());
+    if (!this.#isReconnecting) this.#detectStall(this.#clock.monotonicMs(), this.#clock.isSettling);
     return this.#isReconnecting;
   }
 
@@ -60,8 +62,10 @@ export class StallGuard {
     this.#waiting.push(proceed);
   }
 
-  #detectStall(nowMs: number): void {
-    if (nowMs - this.#tickedMs < STALL_MS) return;
+  #detectStall(nowMs: number, isSettling = false): void {
+    const hasStalled = nowMs - this.#tickedMs >= STALL_MS;
+    if (!hasStalled && !isSettling) return;
+    if (!hasStalled) this.#live = [];
     this.#isReconnecting = true;
     this.#resumedMs = nowMs;
     this.#wereBack = false;
@@ -75,7 +79,7 @@ export class StallGuard {
   #checkLinks(): void {
     const isBack = ({ isLive, heardAtMs }: WatchedLink): boolean => isLive && heardAtMs >= this.#resumedMs;
     const hasTimedOut = this.#clock.monotonicMs() - this.#resumedMs >= RECONNECT_TIMEOUT_MS;
-    const areBack = this.#live.every(isBack);
+    const areBack = this.#live.every(isBack) && !this.#clock.isSettling;
     // Require two checks in a row: the first data received may be old, with the connection's close queued behind it.
     const areConfirmed = areBack && this.#wereBack;
     this.#wereBack = areBack;

@@ -1,7 +1,10 @@
-/** The state of a node's storage, and its reach, as the flags of its PING and PONG. Older versions ignore the flags that they do not know. */
+/** The state of a node's storage and clock, and its reach, as the flags of its PING and PONG. Older versions ignore the flags that they do not know. */
 import { FULL_REACH, MAJORITY_REACH, NO_REACH, type Reach } from '../membership/reach.js';
+import type { ClockVerdict } from '../membership/time/cluster-time.js';
 import type { Resource } from '../storage/space.js';
 import {
+  FLAG_CLOCK_RIGHT,
+  FLAG_CLOCK_WRONG,
   FLAG_FULL_REACH,
   FLAG_MAJORITY_REACH,
   FLAG_NO_DISK,
@@ -11,11 +14,18 @@ import {
 import type { LinkContext } from './link-context.js';
 
 const REACH_FLAGS = { [NO_REACH]: 0, [MAJORITY_REACH]: FLAG_MAJORITY_REACH, [FULL_REACH]: FLAG_FULL_REACH };
+const CLOCK_FLAGS = { right: FLAG_CLOCK_RIGHT, wrong: FLAG_CLOCK_WRONG, unknown: 0 };
 
-export function heartbeatFlags({ replica, offeredReach }: LinkContext): number {
+export function heartbeatFlags({ replica, offeredReach, clock }: LinkContext): number {
   const { shortage } = replica.space;
   const space = shortage === undefined ? 0 : shortage === 'disk' ? FLAG_NO_DISK : FLAG_NO_MEMORY;
-  return (replica.isServing ? 0 : FLAG_NOT_SERVING) | space | REACH_FLAGS[offeredReach()];
+  const serving = replica.isServing ? 0 : FLAG_NOT_SERVING;
+  return serving | space | REACH_FLAGS[offeredReach()] | CLOCK_FLAGS[clock.verdict() ?? 'unknown'];
+}
+
+export function clockVerdictIn(flags: number): ClockVerdict | undefined {
+  if ((flags & FLAG_CLOCK_RIGHT) !== 0) return 'right';
+  return (flags & FLAG_CLOCK_WRONG) !== 0 ? 'wrong' : undefined;
 }
 
 export function shortageIn(flags: number): Resource | undefined {

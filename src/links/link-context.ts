@@ -1,8 +1,8 @@
 /** The node state and callbacks that all peer links share. */
 
-import type { CheckedClock } from '../membership/checked-clock.js';
 import type { Member } from '../membership/config/cluster-config.js';
 import type { Reach } from '../membership/reach.js';
+import type { CheckedClock } from '../membership/time/checked-clock.js';
 import type { Log } from '../ports/log.js';
 import type { Network } from '../ports/network.js';
 import type { Random } from '../ports/random.js';

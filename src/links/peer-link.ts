@@ -20,6 +20,8 @@ import {
   SILENCE_SUSPECT_MS,
 } from '../membership/heartbeat.js';
 import { NO_REACH, type Reach } from '../membership/reach.js';
+import type { ClockReading } from '../membership/time/cluster-time.js';
+import { PeerClock } from '../membership/time/peer-clock.js';
 import type { Timer } from '../ports/clock.js';
 import { type Connection, LOOKUP_MS_MAX } from '../ports/network.js';
 import type { ReplicaPeer } from '../replication/peer.js';
@@ -30,13 +32,13 @@ import { readError } from '../wire/error-message.js';
 import type { Frame } from '../wire/frame.js';
 import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.js';
 import { FRAMES_AHEAD } from '../wire/frame-decoder.js';
-import { ERROR, FLAG_NOT_SERVING, FLAG_UNANSWERED, HELLO, WELCOME } from '../wire/message-type.js';
+import { ERROR, FLAG_NOT_SERVING, FLAG_UNANSWERED, HELLO, PONG, WELCOME } from '../wire/message-type.js';
 import type { Outbox } from '../wire/outbox.js';
 import type { PeerRpc } from '../wire/peer-rpc.js';
 import { readHashesAhead, readPingWallField, writePing } from '../wire/replica-messages.js';
 import { DiallerLogin } from './dialler-login.js';
 import { COMPARES, READS_REPLACED } from './features.js';
-import { heartbeatFlags, reachIn, shortageIn } from './heartbeat-flags.js';
+import { clockVerdictIn, heartbeatFlags, reachIn, shortageIn } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import { dispatchPeerFrame } from './peer-frames.js';
 import { notConnected, PendingRpcs } from './pending-rpcs.js';
@@ -119,8 +121,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   /** The round-trip time of the last acknowledged heartbeat; −1 until known. */
   rttMs = -1;
   readonly #roundTrip = new RoundTripEstimate();
-  /** The peer's wall time minus the local monotonic time, as of the last heartbeat. */
-  #wallBaseMs: number | undefined;
+  #peerClock = new PeerClock();
   /** Why the last attempt failed. */
   #lastProblem = '';
 
@@ -181,14 +182,9 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     return this.#channel!.outbox;
   }
 
-  /** The peer's estimated wall time; undefined until known. */
-  get wallMs(): number | undefined {
-    return this.#wallBaseMs === undefined ? undefined : this.#wallBaseMs + this.#context.clock.monotonicMs();
-  }
-
-  get clockOffsetMs(): number {
-    const { wallMs } = this;
-    return wallMs === undefined ? 0 : Math.round(wallMs - this.#context.clock.wallMs());
+  /** The peer's wall time; undefined until its first heartbeat on this connection. */
+  get clockReading(): ClockReading | undefined {
+    return this.#peerClock.read(this.#context.clock.monotonicMs());
   }
 
   /** Whether this side dials first. A node whose address has changed always does, because the peer cannot find it. */
@@ -331,8 +327,9 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
 
   /** Records the peer's clock and storage state from a PING or PONG. */
   onPing(frame: Frame): void {
-    if (this.rttMs >= 0)
-      this.#wallBaseMs = readPingWallField(frame) + this.rttMs / 2 - this.#context.clock.monotonicMs();
+    const { clock } = this.#context;
+    const [wallMs, verdict] = [readPingWallField(frame), clockVerdictIn(frame.flags)];
+    if (this.#peerClock.onHeartbeat(wallMs, verdict, frame.type === PONG, clock.monotonicMs())) clock.check();
     this.shortage = shortageIn(frame.flags);
     this.offeredReach = reachIn(frame.flags);
     this.onServing((frame.flags & FLAG_NOT_SERVING) === 0);
@@ -455,6 +452,13 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     if (this.#isEstablished) this.#sendPing(this.#context.clock.monotonicMs());
   }
 
+  /** Measures the peer's clock anew. */
+  measureClock(): void {
+    this.#peerClock.dropUpperBound();
+    // Deferred, because the caller may be reading the time in the middle of writing a frame.
+    this.#context.clock.defer(() => this.#isClosed || this.#measureRoundTrip());
+  }
+
   #measureRoundTrip(): void {
     this.#pings = 0;
     this.announce();
@@ -465,6 +469,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     if (expectsPong) {
       this.#pingSentAtMs = nowMs;
       this.#roundTrip.onPing();
+      this.#peerClock.onAsked(nowMs);
     }
     const { hybridClock, clock } = this.#context;
     const flags = heartbeatFlags(this.#context) | (expectsPong ? 0 : FLAG_UNANSWERED);
@@ -497,7 +502,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.client = undefined;
     this.#waitingSinceMs = this.#context.clock.monotonicMs();
     this.rttMs = -1;
-    this.#wallBaseMs = undefined;
+    this.#peerClock = new PeerClock();
     this.generation++;
     if (wasUp || this.#lastProblem !== problem) {
       this.#context.log.info('peer is not connected', { peer: this.name, problem });

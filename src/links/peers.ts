@@ -2,6 +2,7 @@
 import type { MemberRpc } from '../membership/agreement.js';
 import type { ClusterConfig } from '../membership/config/cluster-config.js';
 import type { LevelSupport } from '../membership/config/feature-level.js';
+import type { ClockReading } from '../membership/time/cluster-time.js';
 import type { PeerRpc } from '../wire/peer-rpc.js';
 import type { LinkContext } from './link-context.js';
 import { PeerLink } from './peer-link.js';
@@ -28,9 +29,18 @@ export class Peers implements MemberRpc {
     return [...this.#links.values()].filter((link) => link.isAccepted).length;
   }
 
-  /** The estimated wall times of the connected peers. */
-  wallClocks(): number[] {
-    return [...this.#links.values()].flatMap(({ wallMs }) => wallMs ?? []);
+  /** The wall times of the connected peers. */
+  clockReadings(): ClockReading[] {
+    return [...this.#links.values()].flatMap(({ clockReading }) => clockReading ?? []);
+  }
+
+  /** Whether a link is about to have its first round trip. */
+  get isMeasuringClocks(): boolean {
+    return [...this.#links.values()].some((link) => link.isConnecting || (link.isLive && link.rttMs < 0));
+  }
+
+  measureClocks(): void {
+    for (const link of this.#links.values()) link.measureClock();
   }
 
   /**

@@ -22,7 +22,7 @@ export interface Warning {
 /** The local health score at which to warn. A brief burst of work is enough to reach 2. */
 const HEALTH_WARNING = 3;
 
-/** The clock offset at which keys expire noticeably early or late. */
+/** The offset from the cluster time at which a member's clock needs attention. */
 const CLOCK_OFFSET_WARNING_MS = 1000;
 
 export function warningsOf(status: ReportedStatus): Warning[] {
@@ -115,7 +115,8 @@ function clusterWarnings(status: ReportedStatus): Warning[] {
       warnings.push({ text: memberProblem(state, member), subject: `${state} ${text(member.name)}` });
     }
   }
-  for (const { name, clockOffsetMs } of members) {
+  // If this node's clock is the wrong one, every member has an offset from it.
+  for (const { name, clockOffsetMs } of numberOf(status.clock?.aheadMs) === 0 ? members : []) {
     if (!isNumber(clockOffsetMs) || Math.abs(clockOffsetMs) < CLOCK_OFFSET_WARNING_MS) continue;
     const side = clockOffsetMs > 0 ? 'ahead' : 'behind';
     const line = `the clock of ${text(name)} is ${duration(Math.abs(clockOffsetMs))} ${side}`;

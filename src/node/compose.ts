@@ -10,7 +10,6 @@ import { statusAt } from '../links/request-once.js';
 import { SelfPeer } from '../links/self-peer.js';
 import { Agreement } from '../membership/agreement.js';
 import { Admission } from '../membership/changes/admission.js';
-import type { CheckedClock } from '../membership/checked-clock.js';
 import { ClusterState } from '../membership/cluster-state.js';
 import { featureLevelOf, ownSupport } from '../membership/config/feature-level.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
@@ -42,10 +41,9 @@ import { MemoryMonitor } from '../storage/memory-monitor.js';
 import { Space } from '../storage/space.js';
 import { Transactions } from '../transactions/transactions.js';
 import { versionNode } from '../version/version.js';
-import type { Flusher } from '../wire/outbox.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
 import { composePageCopies } from './compose-pages.js';
-import type { NodeParts, NodePorts } from './node-parts.js';
+import type { NodeParts, RunningPorts } from './node-parts.js';
 import { openStorage } from './node-storage.js';
 import type { NodeOptions } from './options.js';
 import { EMPTY_PLACEMENT } from './placement.js';
@@ -53,7 +51,7 @@ import { EMPTY_PLACEMENT } from './placement.js';
 /** What the parts need from the node that owns them. */
 export interface NodeContext {
   readonly options: NodeOptions;
-  readonly ports: NodePorts & { readonly clock: CheckedClock; readonly flusher: Flusher };
+  readonly ports: RunningPorts;
   /** The advertised address. With port 0 it is known only once the node listens. */
   readonly address: () => string;
   /** The background tasks, which are built from the parts; undefined until then. */

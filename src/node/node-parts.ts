@@ -4,7 +4,7 @@ import type { LegacyRetries } from '../legacy-retries/legacy-retries.js';
 import type { Handshake } from '../links/handshake.js';
 import type { LinkContext } from '../links/link-context.js';
 import type { Agreement } from '../membership/agreement.js';
-import type { CheckedClock } from '../membership/checked-clock.js';
+import type { CheckedClock } from '../membership/time/checked-clock.js';
 import type { CommitCounters } from '../ports/commit-counters.js';
 import type { Credentials } from '../ports/credentials.js';
 import type { Crypto } from '../ports/crypto.js';
@@ -22,6 +22,7 @@ import type { HeldVersions } from '../replication/replica/held-versions.js';
 import type { ClusterParts, ClusterPorts } from '../service/cluster/parts.js';
 import type { DiskWatch } from '../storage/disk-watch.js';
 import type { MemoryMonitor } from '../storage/memory-monitor.js';
+import type { Flusher } from '../wire/outbox.js';
 import type { PageCopyParts } from './compose-pages.js';
 
 /** The environment of a node: real in `kvd`, virtual in the simulator. */
@@ -44,6 +45,9 @@ export interface NodePorts extends ClusterPorts {
   readonly commitCounters?: CommitCounters | undefined;
   readonly positionNote?: PositionNote | undefined;
 }
+
+/** The ports as a node passes them to its parts. */
+export type RunningPorts = NodePorts & { readonly clock: CheckedClock; readonly flusher: Flusher };
 
 /** The parts of a started node. */
 export interface NodeParts extends ClusterParts, PageCopyParts {

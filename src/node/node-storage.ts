@@ -3,8 +3,8 @@
  */
 
 import { encodeU64 } from '../base/bytes.js';
-import type { CheckedClock } from '../membership/checked-clock.js';
 import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.js';
+import type { CheckedClock } from '../membership/time/checked-clock.js';
 import { randomId } from '../ports/random-id.js';
 import type { LogHistory } from '../replication/recovery/log-history.js';
 import { AcceptedBound } from '../replication/replica/accepted-bound.js';
@@ -93,8 +93,8 @@ export async function openStorage(
   });
   gcWatermarks.drop(damaged);
   const hybridClock = new HybridClock({
-    clock,
-    agreedMs: () => checkedClock.agreedMs(),
+    clock: { wallMs: () => checkedClock.plausibleMs(), monotonicMs: () => clock.monotonicMs() },
+    agreedMs: () => checkedClock.majorityMs(),
     storedBound: readBound(engine.getSync(CLOCK_KEY)),
     persist: (bound, done) => committer.putDurable(CLOCK_KEY, encodeU64(bound), done),
   });

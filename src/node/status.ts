@@ -9,6 +9,7 @@ import {
   memberNamed,
 } from '../membership/config/cluster-config.js';
 import { acceptorsOf, criticalZones } from '../membership/config/config-acceptors.js';
+import { estimateOf } from '../membership/time/cluster-time.js';
 import { clockStatus } from '../monitoring/clock-status.js';
 import { securityStatus } from '../monitoring/security-status.js';
 import type { Repairs } from '../service/cluster/repairs.js';
@@ -67,7 +68,7 @@ export function statusOf(input: StatusInput): NodeStatus {
     uptimeMs: Math.round(ports.clock.monotonicMs() - input.startedMs),
     state: stateOf(parts),
     health: background.detection.health,
-    clock: clockStatus(parts.clock.aheadMs, parts.hybridClock),
+    clock: clockStatus(parts.clock, parts.hybridClock),
     security: securityStatus(
       options,
       ports.credentials,
@@ -137,14 +138,16 @@ function memberStatus({ parts, background }: StatusInput, member: Member, index:
     const unmeasured = { rttMs: null, clockOffsetMs: null };
     return { ...known, state: 'self', incarnation, sinceMs: null, ...unmeasured };
   }
-  const isKnown = link.rttMs >= 0;
+  const { rttMs, clockReading } = link;
+  const isKnown = rttMs >= 0;
+  const offsetMs = clockReading && Math.round(estimateOf(clockReading) - parts.clock.plausibleMs());
   return {
     ...known,
     state: view.state === 'alive' && !link.isLive ? 'unreachable' : view.state,
     incarnation: view.incarnation,
     sinceMs: view.sinceMs,
-    rttMs: isKnown ? link.rttMs : null,
-    clockOffsetMs: isKnown ? link.clockOffsetMs : null,
+    rttMs: isKnown ? rttMs : null,
+    clockOffsetMs: isKnown ? (offsetMs ?? null) : null,
     problem: link.problem,
     reachable: link.isLive,
   };

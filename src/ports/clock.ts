@@ -14,3 +14,14 @@ export interface Clock {
   /** Calls `callback` at the end of this event-loop turn, after pending input has been handled. */
   defer(callback: () => void): void;
 }
+
+/** A clock whose `wallMs` is the earliest that the cluster time can be, so that it judges no expiry early. */
+export interface ClusterClock extends Clock {
+  /** How much later the time may be, as of the last `wallMs`. It is 0 unless the members' clocks disagree without a majority. */
+  readonly doubtMs: number;
+}
+
+/** The time from which a new TTL counts: the latest that the cluster time can be. */
+export function ttlStartMs(clock: ClusterClock): number {
+  return clock.wallMs() + clock.doubtMs;
+}

@@ -42,8 +42,6 @@ export interface ReplicaPeer {
 
 /** A replica on another node, which also accepts peer RPCs. */
 export interface RemotePeer extends ReplicaPeer, RpcPeer {
-  /** How far its wall clock is ahead of ours, in milliseconds; 0 until known. */
-  readonly clockOffsetMs: number;
   /** Whether the RPC's link feature and feature level allow sending it to this peer. */
   supports(rpc: PeerRpc): boolean;
 }

@@ -11,7 +11,7 @@ import { PagesMissing } from '../collections/tree/page-source.js';
 import { evaluate } from '../ops/evaluate.js';
 import type { FoundKey, KeyState } from '../ops/key-view.js';
 import type { Operation, ResultOf } from '../ops/table.js';
-import type { Clock } from '../ports/clock.js';
+import type { ClusterClock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import type { AtomicOperation } from '../replication/atomic/operation.js';
 import type { RequestMeter } from '../replication/coordinator/request-meter.js';
@@ -75,7 +75,7 @@ export class RequestRedirected extends KvError {
 }
 
 export class Executor {
-  readonly clock: Clock;
+  readonly clock: ClusterClock;
   readonly coordinator: Coordinator;
   readonly reads: PacedReads;
   readonly #hasher: KeyHasher;
@@ -83,7 +83,7 @@ export class Executor {
   readonly #key = new KeyRef();
   readonly #readGroups: ReadGroups;
 
-  constructor(clock: Clock, hasher: KeyHasher, coordinator: Coordinator, log?: Log) {
+  constructor(clock: ClusterClock, hasher: KeyHasher, coordinator: Coordinator, log?: Log) {
     this.#log = log;
     this.clock = clock;
     this.coordinator = coordinator;

@@ -43,7 +43,7 @@ export interface ClockReading {
 }
 
 export interface HybridClockOptions {
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   /**
    * The wall time that a majority agrees on, if any. Consulted only when the local wall clock jumps more than a day
    * ahead.
@@ -56,7 +56,7 @@ export interface HybridClockOptions {
 }
 
 export class HybridClock {
-  readonly #clock: Clock;
+  readonly #clock: HybridClockOptions['clock'];
   readonly #agreedMs: HybridClockOptions['agreedMs'];
   readonly #persist: HybridClockOptions['persist'];
   #time: number;
@@ -157,7 +157,12 @@ export class HybridClock {
    * jump.
    */
   get aheadMs(): number {
-    return timeToWallMs(this.current()) - Math.floor(this.#clock.wallMs());
+    return this.leadMs(this.current());
+  }
+
+  /** How far a time is ahead of the wall clock, in milliseconds. */
+  leadMs(time: number): number {
+    return timeToWallMs(time) - Math.floor(this.#clock.wallMs());
   }
 
   /** The number of peer times that {@link observe} has ignored. */

@@ -41,6 +41,11 @@ export const PARTS = 0x35;
 export const BLOCK = 0x36;
 export const UNBLOCK = 0x37;
 
+/** Whether this is a client request that nodes do not also send to each other. */
+export function isClientOnly(type: number): boolean {
+  return (type >> 4 === GET >> 4 || type >> 4 === COMMAND >> 4) && type !== STATUS && type !== RING;
+}
+
 // Replies to clients. RESULT is also the reply to a peer RPC.
 export const VALUE = 0x20;
 export const ABSENT = 0x21;
@@ -121,6 +126,9 @@ export const FLAG_NO_MEMORY = 8;
 /** PING, PONG: the sender takes Sentinel clients, and reaches a majority of the members, or a quorum of every slot. */
 export const FLAG_MAJORITY_REACH = 16;
 export const FLAG_FULL_REACH = 32;
+/** PING and PONG: the sender knows the cluster time, and its wall clock agrees with it, or does not. */
+export const FLAG_CLOCK_RIGHT = 64;
+export const FLAG_CLOCK_WRONG = 128;
 
 const NAMES: Record<number, string> = {
   [HELLO]: 'HELLO',

@@ -15,6 +15,8 @@ export class NodeClock implements Clock {
   #isPaused = false;
   /** By how much every timer comes late. */
   lagMs = 0;
+  /** The time that the monotonic clock has missed while the machine was suspended. */
+  missedMs = 0;
 
   /** @param skewMs how far this node's wall clock is ahead. */
   constructor(clock: Clock, skewMs: () => number) {
@@ -51,7 +53,7 @@ export class NodeClock implements Clock {
   }
 
   monotonicMs(): number {
-    return this.#clock.monotonicMs();
+    return this.#clock.monotonicMs() - this.missedMs;
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {

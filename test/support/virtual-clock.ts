@@ -6,7 +6,7 @@
  * It refuses to run away: a timer or deferred call that keeps making new ones for ever fails the test.
  */
 import { assert } from '../../src/base/errors.js';
-import type { Clock, Timer } from '../../src/ports/clock.js';
+import type { ClusterClock, Timer } from '../../src/ports/clock.js';
 
 /** Where a virtual wall clock starts: 2026-01-01T00:00:00Z. */
 export const VIRTUAL_START_MS = 1767225600000;
@@ -22,7 +22,8 @@ interface PendingTimer {
   readonly callback: () => void;
 }
 
-export class VirtualClock implements Clock {
+export class VirtualClock implements ClusterClock {
+  readonly doubtMs = 0;
   #wallOffsetMs: number;
   #monotonicMs = 0;
   #nextTimer = 1;

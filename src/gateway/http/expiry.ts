@@ -2,7 +2,7 @@
 import { durationMs } from '../../base/duration.js';
 import { definite } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, TIMESTAMP_MS_MIN } from '../../base/limits.js';
-import type { Clock } from '../../ports/clock.js';
+import { type ClusterClock, ttlStartMs } from '../../ports/clock.js';
 
 /** Parses seconds, or a duration such as `10m`; undefined if invalid. */
 export function parseTtlMs(text: string): number | undefined {
@@ -19,8 +19,8 @@ export function parseTimestampMs(text: string): number | undefined {
  * Converts a TTL or an absolute time to an expiry in ms since 1970; 0 for no expiry.
  * @throws KvError `BAD_REQUEST` if it is too far in the future.
  */
-export function expiryMsOf(clock: Clock, ttlMs: number, expiresAtMs: number): number {
-  const expiryMs = ttlMs === 0 ? expiresAtMs : clock.wallMs() + ttlMs;
+export function expiryMsOf(clock: ClusterClock, ttlMs: number, expiresAtMs: number): number {
+  const expiryMs = ttlMs === 0 ? expiresAtMs : ttlStartMs(clock) + ttlMs;
   if (expiryMs <= EXPIRY_MS_MAX) return expiryMs;
   throw definite(
     'BAD_REQUEST',

@@ -2,6 +2,7 @@
 
 import { isLeaseOperation } from '../../ops/leases.js';
 import { type Operation, parseOperation, unknownOperation } from '../../ops/table.js';
+import { ttlStartMs } from '../../ports/clock.js';
 import type { Body } from '../../wire/body.js';
 import type { GatewayHost } from '../host.js';
 import { commandOperation } from './command.js';
@@ -13,10 +14,10 @@ import { commandOperation } from './command.js';
 const BETWEEN_NODES: ReadonlySet<unknown> = new Set(['sequence', 'readCollection', 'changeCollection']);
 
 /** @throws KvError */
-export function operationFrom(host: GatewayHost, body: Body, nowMs: number): Operation {
+export function operationFrom(host: GatewayHost, body: Body, startMs = ttlStartMs(host.clock)): Operation {
   if (BETWEEN_NODES.has(body.op)) throw unknownOperation(body);
-  if (body.op === 'command') return commandOperation(host, body, nowMs);
+  if (body.op === 'command') return commandOperation(host, body, startMs);
   if (isLeaseOperation(body)) host.service.requireLeases();
-  const operation = parseOperation(body, nowMs);
+  const operation = parseOperation(body, startMs);
   return operation.op === 'setCollection' ? host.service.collections.setOperation(operation) : operation;
 }

@@ -136,7 +136,7 @@ async function status({ store, frame }: NativeRequest): Promise<Body> {
 async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise<Body> {
   const [key, body] = [frame.key(), bodyOf(frame)];
   if (!CHANGE_OPERATIONS.has(body.op)) throw unknownOperation(body);
-  const operation = operationFrom(host, body, host.clock.wallMs());
+  const operation = operationFrom(host, body);
   const requestedTimeoutMs = integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0;
   const legacy =
     body.id === undefined ? undefined : host.parseLegacyId(body, key, arrivedMs, requestedTimeoutMs);

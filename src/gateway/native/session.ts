@@ -11,6 +11,7 @@ import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
 import { VALUE_TYPES } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
+import { ttlStartMs } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
@@ -433,7 +434,7 @@ export class NativeSession implements FrameConsumer, Responder {
   #expiryOf(frame: Frame): number {
     const expiry = readExpiryField(frame);
     const isAbsolute = (frame.flags & FLAG_EXPIRY_ABSOLUTE) !== 0;
-    return expiry === 0 || isAbsolute ? expiry : this.#host.clock.wallMs() + expiry;
+    return expiry === 0 || isAbsolute ? expiry : ttlStartMs(this.#host.clock) + expiry;
   }
 
   #parseKey(frame: Frame, bodyBytes: number, orMore: boolean): boolean {

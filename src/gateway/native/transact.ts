@@ -1,4 +1,5 @@
 /** The handler of TRANSACT, which runs a conditional transaction, previews its steps, or reserves its keys. */
+
 import { definite } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX, requireKey } from '../../base/limits.js';
 import { requireInteger } from '../../ops/fields.js';
@@ -6,6 +7,7 @@ import { conditionField } from '../../ops/keys.js';
 import { isLeaseOperation } from '../../ops/leases.js';
 import { areMaps } from '../../ops/sequence.js';
 import { unknownOperation } from '../../ops/table.js';
+import { ttlStartMs } from '../../ports/clock.js';
 import { WRITE } from '../../service/access/key-access.js';
 import type { ClientClaims } from '../../service/client-claims.js';
 import { type KeyCondition, runConditional } from '../../service/conditional-transaction.js';
@@ -30,10 +32,12 @@ export async function transact(
   return host.service.reservations.use(reservation, () => {
     const [conditions, operations] = [stepsIn(body, 'conditions'), stepsIn(body, 'operations')];
     requireStepCount(conditions.length + operations.length);
-    const nowMs = host.clock.wallMs();
+    const startMs = ttlStartMs(host.clock);
     const transaction = {
       conditions: conditions.map((step, i) => inStep('conditions', i, () => conditionOf(step))),
-      operations: operations.map((step, i) => inStep('operations', i, () => operationOf(host, step, nowMs))),
+      operations: operations.map((step, i) =>
+        inStep('operations', i, () => operationOf(host, step, startMs)),
+      ),
       hasClaim: body.claimed === true,
     };
     return runConditional(store, transaction, timeoutOf(body));
@@ -43,8 +47,8 @@ export async function transact(
 async function preview(host: GatewayHost, store: ServiceSession, body: Body): Promise<Body> {
   const given = stepsIn(body, 'preview');
   requireStepCount(given.length);
-  const nowMs = host.clock.wallMs();
-  const steps = given.map((step) => operationOf(host, step, nowMs));
+  const startMs = ttlStartMs(host.clock);
+  const steps = given.map((step) => operationOf(host, step, startMs));
   return PREVIEW_REPLY.write(await runPreview(store, steps, timeoutOf(body))) as Body;
 }
 
@@ -86,13 +90,13 @@ function conditionOf(step: Body): KeyCondition {
   throw definite('BAD_REQUEST', 'a condition needs either "if", or "value" as bytes');
 }
 
-function operationOf(host: GatewayHost, step: Body, nowMs: number): TransactionStep {
+function operationOf(host: GatewayHost, step: Body, startMs: number): TransactionStep {
   if (isLeaseOperation(step)) throw unknownOperation(step);
   const replyCrc = step.replyCrc === undefined ? undefined : requireInteger(step, 'replyCrc', 0);
   const fields = { isQuiet: step.quiet === true, replyCrc };
   if (step.op === 'command' && step.key === undefined)
     return { command: commandTransaction(host, step), ...fields };
-  const operation = operationFrom(host, step, nowMs);
+  const operation = operationFrom(host, step, startMs);
   return { key: keyOf(step.key), operation, ...fields };
 }
 

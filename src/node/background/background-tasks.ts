@@ -22,7 +22,7 @@ import { keyOfEngineKey } from '../../storage/keyspace.js';
 import { IndexTask } from '../../storage/ordered/index-task.js';
 import { PageListing } from '../../storage/pages/page-listing.js';
 import { PageSweeper } from '../../storage/pages/page-sweeper.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
+import type { NodeParts, RunningPorts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { storedLoss } from '../startup/loss-marker.js';
 import { isIndirect } from '../startup/startup-checks.js';
@@ -69,7 +69,7 @@ export interface BackgroundTasks {
  */
 export function createBackgroundTasks(
   parts: NodeParts,
-  ports: NodePorts,
+  ports: RunningPorts,
   options: NodeOptions,
   address: () => string,
   onDuplicate: (address: string) => void,

@@ -16,7 +16,7 @@ import { pause } from '../../ports/pause.js';
 import { randomId } from '../../ports/random-id.js';
 import type { Service } from '../../service/service.js';
 import type { Flusher } from '../../wire/outbox.js';
-import type { NodePorts } from '../node-parts.js';
+import type { RunningPorts } from '../node-parts.js';
 import { MembershipFrames, type MembershipFramesOptions } from './membership-frames.js';
 
 /** The length of Redis's run id, in hex digits. */
@@ -27,7 +27,7 @@ const DRAIN_POLL_MS = 5;
 const MOVE_MS = 500;
 
 export interface InboundOptions extends MembershipFramesOptions {
-  readonly ports: NodePorts;
+  readonly ports: RunningPorts;
   readonly startedMs: number;
   readonly scripts: Scripts;
   readonly flusher: Flusher;
@@ -89,6 +89,12 @@ export class Inbound {
     });
     this.#connections.add(inbound);
     return inbound;
+  }
+
+  /** Defined while clients must wait; resolves when their requests may run. */
+  get clientsReleased(): Promise<void> | undefined {
+    const guard = this.#stallGuard;
+    return guard.mustWait ? new Promise((resolve) => guard.wait(resolve)) : undefined;
   }
 
   onTick(nowMs: number): void {

@@ -2,7 +2,7 @@
  * Waits at startup until the hybrid clock can issue versions, based on the majority's time if the peers are reachable.
  */
 
-import type { CheckedClock } from '../../membership/checked-clock.js';
+import type { CheckedClock } from '../../membership/time/checked-clock.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import { CLOCK_LEAP_MS } from '../../version/version.js';
 

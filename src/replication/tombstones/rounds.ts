@@ -27,15 +27,21 @@ export async function expiryRound(
   round: Round,
   local: SlotExpiry,
   slots: readonly Slot[],
-  untilMs: (slot: Slot) => number,
+  untilMs: number,
 ): Promise<number> {
   const { epoch } = round.placement;
   const calls = slotsByPeer(round, slots)
     .filter(([peer]) => peer.isLive && peer.supports(EXPIRE_SLOTS))
     .map(([peer, shared]) =>
-      peer.call(EXPIRE_SLOTS, { epoch, slots: shared, untilMs: shared.map(untilMs) }, RPC_TIMEOUT_MS),
+      peer.call(EXPIRE_SLOTS, { epoch, slots: shared, untilMs: shared.map(() => untilMs) }, RPC_TIMEOUT_MS),
     );
-  return afterAll(local.expire(slots, slots.map(untilMs)), calls);
+  return afterAll(
+    local.expire(
+      slots,
+      slots.map(() => untilMs),
+    ),
+    calls,
+  );
 }
 
 /** @returns the number of tombstones that the local replica removed. */

@@ -20,6 +20,7 @@ import { definite, messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { majority } from '../../membership/config/cluster-config.js';
+import type { CheckedClock } from '../../membership/time/checked-clock.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
@@ -36,6 +37,7 @@ import { SlotCollection, type SlotCollectionOptions } from './slot-collection.js
 import { SlotExpiry } from './slot-expiry.js';
 
 export interface TombstoneCollectorOptions extends Omit<SlotCollectionOptions, 'work'> {
+  readonly clock: CheckedClock;
   readonly state: ClusterState;
   readonly coordinator: Coordinator;
   readonly hybridClock: HybridClock;
@@ -136,8 +138,7 @@ export class TombstoneCollector {
     while (toExpire.length + toCollect.length > 0 && isCurrent()) {
       const expiring = takeRound(toExpire).filter((slot) => hasLiveMajority(placement.owners(slot)));
       if (expiring.length > 0) {
-        const untilMs = (slot: Slot): number => this.#expiredUntilMs(placement.owners(slot));
-        const count = await expiryRound(round, this.#expiry, expiring, untilMs);
+        const count = await expiryRound(round, this.#expiry, expiring, this.#expiredUntilMs());
         this.#expired += count;
       }
       const slots = takeRound(toCollect).filter((slot) =>
@@ -158,6 +159,7 @@ export class TombstoneCollector {
     const { coordinator, trees, dueIndex } = this.#options;
     const { placement } = coordinator;
     const horizon = this.horizon.current();
+    const untilMs = this.#expiredUntilMs();
     const toExpire: DueSlot[] = [];
     const toCollect: DueSlot[] = [];
     let hasOldPeer = false;
@@ -167,7 +169,7 @@ export class TombstoneCollector {
       const owners = placement.owners(slot);
       if (owners.find(({ isLive }) => isLive)?.isSelf !== true) continue;
       const records = trees.recordsIn(slot);
-      const expired = dueIndex.expiring.countDue(slot, this.#expiredUntilMs(owners)) ?? records;
+      const expired = dueIndex.expiring.countDue(slot, untilMs) ?? records;
       const mayCollect = horizon > 0 && nowMs >= this.#backoffUntilMs[slot]!;
       const old = mayCollect ? (dueIndex.tombstones.countDue(slot, horizon) ?? records) : 0;
       // A new owner may hold an old value of a deleted key.
@@ -184,18 +186,15 @@ export class TombstoneCollector {
     return { toExpire, toCollect: hasOldPeer ? toCollect.slice(0, SLOTS_PER_OLD_PASS) : toCollect };
   }
 
-  /** Goes by the earliest wall time among the replicas, so that a fast clock does not expire records early. */
-  #expiredUntilMs(owners: readonly ReplicaPeer[]): number {
-    const { clock, peer } = this.#options;
-    let offsetMs = 0;
-    for (const { name } of owners) offsetMs = Math.min(offsetMs, peer(name)?.clockOffsetMs ?? 0);
-    return Math.max(0, Math.floor(clock.wallMs() + offsetMs) - EXPIRY_MARGIN_MS);
+  /** Nothing expires in the background while the time is unknown. */
+  #expiredUntilMs(): number {
+    return Math.max(0, Math.floor(this.#options.clock.passedMs() ?? 0) - EXPIRY_MARGIN_MS);
   }
 
   async onExpire(request: RequestOf<typeof EXPIRE_SLOTS>): Promise<ReplyOf<typeof EXPIRE_SLOTS>> {
     const { slots, untilMs } = request;
     this.#requireStableOwners(request);
-    const ownMs = this.#options.clock.wallMs();
+    const ownMs = this.#options.clock.passedMs() ?? 0;
     const limits = untilMs.map((ms) => Math.min(ms, ownMs));
     return { count: await this.#expiry.expire(slots, limits) };
   }

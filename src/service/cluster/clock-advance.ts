@@ -4,12 +4,12 @@
  */
 import { definite, KvError } from '../../base/errors.js';
 import type { PeerLink } from '../../links/peer-link.js';
-import { CLOCK_LEAP_MS, timeToWallMs } from '../../version/version.js';
+import { CLOCK_LEAP_MS } from '../../version/version.js';
 import { handle, peerRpc, type RpcHandler } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import type { ClusterParts } from './parts.js';
 
-type Clocks = Pick<ClusterParts, 'clock' | 'hybridClock'>;
+type Clocks = Pick<ClusterParts, 'hybridClock'>;
 
 const HOUR_MS = 3_600_000;
 /** Members ignore times that are more than a day ahead of their wall clocks. The margin is for members that lag. */
@@ -34,7 +34,7 @@ export async function advanceClocks(
   const live = links.filter(({ isLive }) => isLive);
   const unreached = links.filter(({ isLive }) => !isLive).map(({ name }) => name);
   if (!isObservable(parts, time) && !parts.hybridClock.isDurablyPast(time)) {
-    const aheadMs = timeToWallMs(time) - parts.clock.wallMs();
+    const aheadMs = parts.hybridClock.leadMs(time);
     const cause = `the version time is ${Math.floor(aheadMs / HOUR_MS)} hours ahead of this cluster's clock`;
     throw definite('TOO_LARGE', `${cause}, and the limit is ${AHEAD_MS_MAX / HOUR_MS} hours`);
   }
@@ -52,8 +52,8 @@ export function clockAdvanceHandler(parts: Clocks): RpcHandler {
 }
 
 /** Whether the members' clocks would follow this version time. */
-export function isObservable({ clock }: Clocks, time: number): boolean {
-  return timeToWallMs(time) - clock.wallMs() <= AHEAD_MS_MAX;
+export function isObservable({ hybridClock }: Clocks, time: number): boolean {
+  return hybridClock.leadMs(time) <= AHEAD_MS_MAX;
 }
 
 function advanceOwn(parts: Clocks, time: number): void {

@@ -1,4 +1,5 @@
 /** The steps of a PARTS request (`wire/CLIENTS.md`). Each checks the caller's access again, because it may have been revoked. */
+
 import { databaseOf, storedLengthProblem } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { COLLECTION_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
@@ -11,6 +12,7 @@ import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { pairOf, SET } from '../../ops/keys.js';
 import type { Operation } from '../../ops/table.js';
+import { ttlStartMs } from '../../ports/clock.js';
 import type { Responder } from '../../replication/peer.js';
 import { PromiseResponder } from '../../replication/promise-responder.js';
 import type { KeyRef } from '../../ring/key-ref.js';
@@ -144,7 +146,7 @@ export class TransferSteps {
   }
 
   async #install({ key, restore }: Transfer, root: Uint8Array, options: Body): Promise<Version | null> {
-    const args = SET.parse({ ...options, value: root }, this.#backend.executor.clock.wallMs());
+    const args = SET.parse({ ...options, value: root }, ttlStartMs(this.#backend.executor.clock));
     if (restore !== undefined) return this.#restores.install(key.key(), args, restore);
     const execution = { wantsVersion: true, timeoutMs: COMMIT_MS };
     const { result, version } = await this.#session.execute(

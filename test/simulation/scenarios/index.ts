@@ -121,6 +121,7 @@ import { writeByAClockBehind } from './write-by-a-clock-behind.js';
 import { writeOfARollbackFails } from './write-of-a-rollback-fails.js';
 import { writeOfAnOldEpoch } from './write-of-an-old-epoch.js';
 import { writeOutlivesItsTombstone } from './write-outlives-its-tombstone.js';
+import { wrongClocksExpireNothing } from './wrong-clocks-expire-nothing.js';
 
 export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
   [
@@ -132,6 +133,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     appendToAnUncommittedWrite,
     twoPhaseWriteRacesAnAppend,
     clockOfAnotherYear,
+    wrongClocksExpireNothing,
     clockSkewLosesNoUpdate,
     coldReadsBesideAWrite,
     concurrentSetsOneWinner,

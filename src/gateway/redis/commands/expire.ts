@@ -68,7 +68,7 @@ function expiryMsOf(
 ): number | undefined {
   const given = number * unitMs;
   if (!isInt64(given)) return undefined;
-  const expiryMs = Number(given) + (isAbsolute ? 0 : context.nowMs);
+  const expiryMs = Number(given) + (isAbsolute ? 0 : context.ttlStartMs);
   return expiryMs > EXPIRY_MS_MAX ? undefined : Math.max(1, expiryMs);
 }
 

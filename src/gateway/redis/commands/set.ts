@@ -209,7 +209,7 @@ function expiryMsOf(
   { ms, isAbsolute }: ExpiryUnit,
 ): number | string {
   if (number === undefined) return NOT_AN_INTEGER;
-  const expiryMs = (isAbsolute ? 0 : context.nowMs) + number * ms;
+  const expiryMs = (isAbsolute ? 0 : context.ttlStartMs) + number * ms;
   return number > 0 && expiryMs <= EXPIRY_MS_MAX ? expiryMs : invalidExpiry(context);
 }
 

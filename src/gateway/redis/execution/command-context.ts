@@ -93,8 +93,10 @@ export interface CommandContext extends KeyActions {
   readonly session: Session;
   readonly host: RedisHost;
   readonly command: RunnableCommand;
-  /** The wall time from which the command computes expiries. */
+  /** The cluster time. */
   readonly nowMs: number;
+  /** The time from which a new TTL counts. It is later than {@link nowMs} while the cluster time is in doubt. */
+  readonly ttlStartMs: number;
   /** The RESP version of the reply. */
   readonly protocol: 2 | 3;
   readonly database: number;

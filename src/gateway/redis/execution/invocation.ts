@@ -76,6 +76,10 @@ export class Invocation implements CommandContext {
     return this.#runner.nowMs;
   }
 
+  get ttlStartMs(): number {
+    return this.nowMs + this.host.clock.doubtMs;
+  }
+
   get database(): number {
     return this.#runner.scope.database;
   }
