@@ -15,6 +15,7 @@ import type { KeyHasher } from '../../src/ring/hash.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import { UNSYNCED_KEY } from '../../src/storage/keyspace.js';
 import { LogDisk } from '../support/log-disk.js';
+import { believeOwnClock } from '../support/own-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
 import { VirtualMemory } from '../support/virtual-memory.js';
 import { ExploredClock, type SharedTime } from './explored-clock.js';
@@ -104,6 +105,7 @@ export class Site {
       },
     );
     this.node = node;
+    believeOwnClock(node);
     node.start().then(
       () => {
         if (this.node === node) this.isServing = true;

@@ -114,6 +114,7 @@ t.test('a write under a version that is too low is sent again', async (t) => {
 t.test('a key that one client saw expired is never read again', async (t) => {
   for (let seed = 0; seed < 20; seed++) {
     const cluster = await Cluster.formed({ seed });
+    cluster.believeOwnClocks();
     cluster.skew('a', 400);
     cluster.skew('b', -400);
     const clients = cluster.names.map((name) => cluster.client(name));
@@ -140,6 +141,7 @@ t.test(
     const [a, b] = [cluster.client('a'), cluster.client('b')];
     await cluster.until(a.set('k', 'before'));
     await cluster.run(50);
+    cluster.believeOwnClocks();
     cluster.skew('b', 2000);
     const expiryMs = Math.round(VIRTUAL_START_MS + cluster.clock.monotonicMs()) + 1000;
     // It reaches b late and c later still; b, whose clock is ahead, reads it from a.

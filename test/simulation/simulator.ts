@@ -170,6 +170,7 @@ class Simulation {
     const regions = options.latencyMs === undefined ? undefined : new Regions(seed, options.latencyMs);
     for (const [i, weight] of options.weights.slice(0, options.nodes).entries())
       this.#cluster.add(String.fromCharCode(97 + i), { weight, ...(regions && { zone: regions.zoneOf(i) }) });
+    if (seed % 5 < 2) this.#cluster.believeOwnClocks();
     this.#transcript = new Transcript(this.#cluster.clock, hooks.onLine);
     const { network } = this.#cluster;
     network.distanceMs = regions && distancesOf(regions, this.#cluster.names, seed);

@@ -18,6 +18,7 @@ import { type DecodedRecord, decodeRecord } from './decoded-record.js';
 import { brief, FrameClient } from './frame-client.js';
 import { LogDisk } from './log-disk.js';
 import { Losses } from './losses.js';
+import { believeOwnClock } from './own-clock.js';
 import { remembering } from './remembering-hasher.js';
 import { VirtualClock } from './virtual-clock.js';
 import { VirtualDisk } from './virtual-disk.js';
@@ -266,6 +267,14 @@ export class Cluster {
   /** Sets how far a node's wall clock is ahead of the true time. */
   skew(name: string, skewMs: number): void {
     this.machine(name).skew(skewMs);
+  }
+
+  /** From now on, these nodes go by their own wall clocks instead of the cluster time. */
+  believeOwnClocks(): void {
+    for (const machine of this.#machines.values()) {
+      machine.believesOwnClock = true;
+      if (machine.node !== undefined) believeOwnClock(machine.node);
+    }
   }
 
   /** From now on a node's wall clock runs faster than the true time by this rate, or slower. */

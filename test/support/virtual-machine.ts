@@ -9,6 +9,7 @@ import type { Log } from '../../src/ports/log.js';
 import type { Network } from '../../src/ports/network.js';
 import type { KeyHasher } from '../../src/ring/hash.js';
 import { NodeClock } from './node-clock.js';
+import { believeOwnClock } from './own-clock.js';
 import type { VirtualClock } from './virtual-clock.js';
 import { virtualCrypto } from './virtual-crypto.js';
 import type { VirtualDisk } from './virtual-disk.js';
@@ -43,6 +44,8 @@ export class VirtualMachine {
   positionNote: Uint8Array | undefined;
   /** Another program listens on the node's port. */
   isPortTaken = false;
+  /** See `own-clock.ts`. Read at each start. */
+  believesOwnClock = false;
   readonly #name: string;
   readonly #environment: MachineEnvironment;
   #driftRate = 0;
@@ -89,6 +92,7 @@ export class VirtualMachine {
       },
     });
     this.node = node;
+    if (this.believesOwnClock) believeOwnClock(node);
     try {
       await node.start();
     } catch (error) {

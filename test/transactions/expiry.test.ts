@@ -74,6 +74,7 @@ t.test('a lease that expires between two locks', async (t) => {
   });
 
   await t.test('stays expired for a node with a slow clock, even if the run fails', async (t) => {
+    cluster.believeOwnClocks();
     cluster.skew('b', -60_000);
     const session = sessionOn(cluster, 'a');
     const failing = () =>

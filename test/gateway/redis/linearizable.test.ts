@@ -131,6 +131,7 @@ class Run {
 t.test('pipelines of Redis clients through all nodes are linearizable per key under failures', async (t) => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const cluster = await Cluster.formed({ seed, delayMs: [0.1, 15] });
+    if (seed % 2 === 1) cluster.believeOwnClocks();
     const run = new Run(cluster, seed);
     const endMs = run.nowMs + DURATION_MS;
     const clients = Array.from({ length: 5 }, (_, number) => run.client(number, endMs));

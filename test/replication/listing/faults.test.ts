@@ -66,6 +66,7 @@ t.test('a replica that missed writes and deletes does not change the result', as
 t.test('a listing commits the expiries that it sees, and passes many in few pages', async (t) => {
   const { cluster, write, pages } = await filled();
   await write(numberedKeys('e', 300), 'value', Math.floor(cluster.clock.wallMs()) + 20_000);
+  cluster.believeOwnClocks();
   cluster.skew('a', 30_000);
   t.strictSame(
     (await pages({ keysMax: 1 })).map(({ count }) => count),

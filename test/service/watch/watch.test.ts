@@ -308,6 +308,7 @@ t.test('a further watcher of a prefix does not list a key that expired in a cloc
   const { cluster, watch, set } = await rig();
   await set('k', 'v', 400);
   await watch('k*', 'a', false);
+  cluster.believeOwnClocks();
   cluster.skew('a', 400);
   t.strictSame((await watch('k*', 'a', false)).take(), ['reset', 'synced']);
 });

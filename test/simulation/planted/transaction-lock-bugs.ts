@@ -126,6 +126,7 @@ const expiryNotCommitted = bug(
   'a transaction does not commit an expiry that it has seen',
   NOT_SERIALIZABLE,
   (run) => {
+    run.cluster.believeOwnClocks();
     run.cluster.skew('c', -60_000);
     return expiryBetweenLocks(run);
   },

@@ -8,6 +8,7 @@ export const exchangeRevivesNothing: Scenario = {
     'Node c, whose clock is an hour behind, is down while some keys expire and are read as absent, and others are deleted. When it returns, anti-entropy copies the tombstones to it and does not spread its old values (in Riak, anti-entropy resurrected expired data). No later read returns those values.',
   async run(world) {
     const cluster = world.machines();
+    cluster.believeOwnClocks();
     cluster.skew('c', -HOUR_MS);
     for (const name of cluster.names) await cluster.until(cluster.start(name));
     await cluster.linked();

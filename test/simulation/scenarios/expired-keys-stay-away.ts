@@ -8,6 +8,7 @@ export const expiredKeysStayAway: Scenario = {
     'Keys expire on nodes whose clocks are hours apart, while node b is down (in Riak, anti-entropy resurrected expired keys). Once a read has found a key expired, no later read returns it, even through a node whose clock is before the expiry, or through node b after it returns.',
   async run(world) {
     const cluster = world.machines();
+    cluster.believeOwnClocks();
     cluster.skew('a', 2 * HOUR_MS);
     cluster.skew('b', -2 * HOUR_MS);
     for (const name of cluster.names) await cluster.until(cluster.start(name));

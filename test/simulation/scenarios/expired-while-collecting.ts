@@ -24,6 +24,7 @@ export const expiredWhileCollecting: Scenario = {
     await world.until(written(cluster.network, leader!, far!, COLLECT_PROMISE.type));
     await world.quiet();
     world.note('two replicas have said what they hold, and the third one is still to be asked');
+    cluster.believeOwnClocks();
     cluster.skew(near!, 2 * HOUR_MS);
     cluster.cut(near!, far!);
     world.equal(await world.get(near!, 'brief'), 'absent', 'a read by a clock that is ahead');

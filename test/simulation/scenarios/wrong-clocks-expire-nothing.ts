@@ -26,7 +26,7 @@ export const wrongClocksExpireNothing: Scenario = {
       cluster.skew(name, 0);
     }
     await run.heal();
-    await run.read(unread);
+    await run.read([...unread, ...run.keys]);
     world.ok(run.seen.present > 50 && run.seen.absent > 10, `reads: ${JSON.stringify(run.seen)}`);
   },
 };
@@ -40,11 +40,12 @@ interface Written {
 
 class Run {
   readonly seen = { present: 0, absent: 0 };
+  /** The most recently written. */
+  keys: Written[] = [];
   readonly #world: World;
   readonly #cluster: Cluster;
   /** The minority whose clocks go wrong. */
   readonly #suspects: readonly string[];
-  #keys: Written[] = [];
   #count = 0;
   /** No node that runs has heard a majority agree. */
   #isInDoubt = false;
@@ -143,14 +144,14 @@ class Run {
     for (let step = 0; step < 30; step++) {
       const node = () => (step < 15 && first.length > 0 ? pick(first, random) : this.#someNode());
       const writing = this.#set(node(), pick([1500, 4000, SESSION_MS], random));
-      requests.push(writing.then((written) => this.#keys.push(...written)));
-      for (let i = 0; i < 2 && this.#keys.length > 0; i++)
-        requests.push(this.#get(node(), pick(this.#keys, random)).catch((error) => error));
+      requests.push(writing.then((written) => this.keys.push(...written)));
+      for (let i = 0; i < 2 && this.keys.length > 0; i++)
+        requests.push(this.#get(node(), pick(this.keys, random)).catch((error) => error));
       await cluster.run(step < 15 ? step * 2 : 400);
     }
     const failure = (await cluster.until(Promise.all(requests))).find((result) => result instanceof Error);
     if (failure !== undefined) throw failure;
-    this.#keys = this.#keys.slice(-40);
+    this.keys = this.keys.slice(-40);
   }
 
   /** @returns the key if the write was acknowledged. */
