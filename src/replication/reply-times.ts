@@ -3,9 +3,11 @@
  * timed, so the others cost one comparison in each direction. Replies that arrive after the quorum is complete count
  * too, so a slow replica is visible.
  *
- * A replica that owes a reply and sends nothing at all is *stalled*. This is detected long before heartbeats report it.
+ * A replica that owes a reply and answers no request is *stalled*. This is detected long before heartbeats report it. Its other frames
+ * prove nothing, because a link can be silent in one direction.
  */
 import { Histogram } from '../base/histogram.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
 import { RoundTrips } from './round-trips.js';
 
@@ -25,6 +27,8 @@ export class ReplyTimes {
   #sentSince = 0;
   /** When the first request after the replica's last frame was sent (monotonic). */
   #askedMs = Number.POSITIVE_INFINITY;
+  /** When the first request after its last answer was sent (monotonic). */
+  #requestedMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, roundTrips = new RoundTrips()) {
     this.#roundTrips = roundTrips;
@@ -33,7 +37,17 @@ export class ReplyTimes {
 
   /** Requests avoid depending on a stalled replica. Safety never rests on this. */
   get isStalled(): boolean {
-    return this.silentMs > this.#roundTrips.waitMs(STALLED_MS, STALLED_ROUND_TRIPS);
+    const limitMs = this.#roundTrips.waitMs(STALLED_MS, STALLED_ROUND_TRIPS);
+    return this.silentMs > limitMs || this.unansweredMs > limitMs;
+  }
+
+  /** How long it has owed a reply without answering any request. */
+  get unansweredMs(): number {
+    const ms = Math.max(0, this.#clock.monotonicMs() - this.#requestedMs);
+    // Some requests get no reply, such as a prepare request that was released while it waited.
+    if (ms <= REQUEST_TIMEOUT_MS_MAX) return ms;
+    this.onAnswer();
+    return 0;
   }
 
   /** How long it has owed a reply without sending anything. */
@@ -41,9 +55,19 @@ export class ReplyTimes {
     return Math.max(0, this.#clock.monotonicMs() - this.#askedMs);
   }
 
-  /** The replica owes a reply, which is not timed. */
+  /** The replica owes a reply, which is not timed. Any frame counts as one. */
   onAsked(): void {
     if (this.#askedMs === Number.POSITIVE_INFINITY) this.#askedMs = this.#clock.monotonicMs();
+  }
+
+  /** The same for a request whose reply is reported with {@link onAnswer} or {@link onReply}. */
+  onRequest(): void {
+    if (this.#requestedMs === Number.POSITIVE_INFINITY) this.#requestedMs = this.#clock.monotonicMs();
+    this.onAsked();
+  }
+
+  onAnswer(): void {
+    this.#requestedMs = Number.POSITIVE_INFINITY;
   }
 
   /** Any frame has arrived from the replica. */
@@ -53,7 +77,7 @@ export class ReplyTimes {
 
   /** @param id 0 if no reply is expected. */
   onSent(id: number): void {
-    if (id !== 0) this.onAsked();
+    if (id !== 0) this.onRequest();
     if (this.#id !== 0 && ++this.#sentSince < REQUESTS_MAX) return;
     this.#id = id;
     this.#sentSince = 0;
@@ -61,6 +85,7 @@ export class ReplyTimes {
   }
 
   onReply(id: number): void {
+    this.onAnswer();
     if (id !== this.#id || id === 0) return;
     this.#id = 0;
     this.times.record(this.#clock.monotonicMs() - this.#sentMs);
@@ -68,6 +93,7 @@ export class ReplyTimes {
 
   /** The outstanding replies will never arrive. */
   onLost(): void {
+    this.onAnswer();
     this.#id = 0;
   }
 }

@@ -20,6 +20,22 @@ t.test('only the reply to the sampled request is timed', async (t) => {
   t.equal(replies.times.count, 1, 'what has no id has no reply');
 });
 
+t.test('a replica that sends heartbeats but answers nothing is stalled', async (t) => {
+  const clock = new VirtualClock();
+  const replies = new ReplyTimes(clock);
+  replies.onSent(1);
+  replies.onSent(2);
+  clock.advance(300);
+  replies.onFrame();
+  t.equal(replies.isStalled, true);
+  replies.onReply(2);
+  t.equal(replies.isStalled, false, 'any reply ends it');
+  replies.onRequest();
+  clock.advance(10_001);
+  replies.onFrame();
+  t.equal(replies.isStalled, false, 'a request without a reply is forgotten');
+});
+
 t.test('a missing reply does not block further samples', async (t) => {
   const clock = new VirtualClock();
   const replies = new ReplyTimes(clock);

@@ -275,7 +275,7 @@ export class PrepareRound {
       if (promisedBytes !== undefined) this.#onSize(promisedBytes);
     } else {
       const prefix = request.messagePrefix();
-      peer.replyTimes.onAsked();
+      peer.replyTimes.onRequest();
       writeReplicaPromise(peer.outbox, id, prefix, key.bytes, key.length, sentBase, ballot, base);
     }
   }
