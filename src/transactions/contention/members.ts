@@ -1,5 +1,6 @@
 /** The other members, as the advisory messages of `contention/` see them. No failure here affects safety. */
 
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
@@ -12,6 +13,9 @@ export const POLL_MS = 150;
 /** A member that has not answered within this time counts as dead. */
 const PATIENCE_MS = 700;
 const PATIENCE_ROUND_TRIPS = 4;
+/** Even a member that counts as dead gets this long. */
+const WAIT_MS_MIN = 20;
+const WAIT_ROUND_TRIPS = 2;
 /** No turn has this name, so the request only shows that the member answers. */
 const PROBE = { step: 'release', id: '' } as const;
 
@@ -53,11 +57,30 @@ export class Members {
     return best;
   }
 
-  /** @returns undefined if the member did not answer in time. */
+  /**
+   * The patience runs from the member's first unanswered request, so a series of calls does not wait for it again and again.
+   * @returns undefined if the member did not answer in time.
+   */
   async call<Q, R>(peer: RemotePeer, rpc: PeerRpc<Q, R>, request: NoInfer<Q>): Promise<R | undefined> {
+    if (!peer.supports(rpc)) return undefined;
+    const { clock, roundTrips } = this.#options;
     const { patienceMs } = this;
-    const reply = peer.call(rpc, request, patienceMs).catch(() => undefined);
-    return (await endsWithin(this.#options.clock, patienceMs, reply)) ? reply : undefined;
+    const { replyTimes } = peer;
+    if (rpc.mayWait !== true && peer.isLive) replyTimes.onRequest();
+    const reply = peer.call(rpc, request, REQUEST_TIMEOUT_MS_MAX).then(
+      (body) => {
+        replyTimes.onAnswer();
+        return body;
+      },
+      () => undefined,
+    );
+    const firstMs = Math.max(
+      patienceMs - replyTimes.unansweredMs,
+      roundTrips.waitMs(WAIT_MS_MIN, WAIT_ROUND_TRIPS),
+    );
+    if (await endsWithin(clock, firstMs, reply)) return reply;
+    if (replyTimes.unansweredMs >= patienceMs) return undefined;
+    return (await endsWithin(clock, patienceMs - firstMs, reply)) ? reply : undefined;
   }
 
   ask(peer: RemotePeer, request: RequestOf<typeof CONTEND>): Promise<ReplyOf<typeof CONTEND> | undefined> {
@@ -68,7 +91,7 @@ export class Members {
     peer.call(CONTEND, request, this.patienceMs).catch(() => {});
   }
 
-  /** Concurrent callers share one request. */
+  /** Concurrent callers share one request. While it is unanswered, the member becomes stalled. */
   isAnswering(peer: RemotePeer): Promise<boolean> {
     let probe = this.#probes.get(peer);
     if (probe === undefined) {
