@@ -195,9 +195,11 @@ export class Acceptor {
 
   /** The held record, if it has this version and can be the base of the fast path. Valid until the next lookup; it may still be queued. */
   heldAt(key: KeyRef, { time, node }: Version): RecordBytes | undefined {
-    const { gcWatermarks, store } = this.#parts;
+    const { gcWatermarks, promises, store } = this.#parts;
     const records = this.#records;
     if (!records.canVote(key) || records.findWhole(key) === CORRUPT) return undefined;
+    // If this replica blocked the proposal, only all the others together could decide it.
+    if (promises.blockerOf(key.hashHi, key.hashLo, time, node) !== undefined) return undefined;
     return records.compareToHeld(time, node) === 0 && time > gcWatermarks.proposed(slotOf(key.hashHi))
       ? store
       : undefined;
