@@ -55,7 +55,7 @@ export function composeService(context: ServiceContext) {
   const executor = new Executor(clock, hasher, coordinator, log);
   const forwarding = new Forwarding(
     executor,
-    new ReceiptForwarder(executor, random),
+    new ReceiptForwarder(executor, random, transactions.inquiries),
     parts.legacy.forwarder(executor, random),
   );
   const repairs = new Repairs(parts, background.antiEntropy, name, clock);

@@ -5,6 +5,7 @@ import { FROM_NODE } from '../base/origin.js';
 import { areMaps } from '../ops/sequence.js';
 import { hasSelf, isResponsive, type RemotePeer } from '../replication/peer.js';
 import { slotOf } from '../ring/slot.js';
+import { ticketSchema } from '../transactions/forwarding/rpcs.js';
 import type { Body } from '../wire/body.js';
 import { peerRpc, type RequestOf } from '../wire/peer-rpc.js';
 import { requestIdSchema } from '../wire/request-id.js';
@@ -25,6 +26,7 @@ export const CHANGES = peerRpc('CHANGES', 0x6e, {
     changes: s.matching((wire): wire is readonly Body[] => Array.isArray(wire) && areMaps(wire)),
     wantsVersion: s.flag,
     request: s.optional(requestIdSchema),
+    ticket: s.optional(ticketSchema),
     /** Instead of `request` at feature level 1; read by `legacy-retries/legacy-forwarder.ts`. */
     id: s.opaque,
     stamp: s.opaque,
@@ -52,7 +54,7 @@ export interface Forwarder {
    */
   forward(batch: Batch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined>;
   /** Executes a batch that a peer has forwarded. */
-  onChanges(body: RequestOf<typeof CHANGES>): Promise<Body>;
+  onChanges(body: RequestOf<typeof CHANGES>, sender: string): Promise<Body>;
 }
 
 /** The node that operations on this key should be forwarded to, if any. */

@@ -47,7 +47,7 @@ const SWEEP_MS = 50;
 const OVERDUE = 'the forwarded atomic operation timed out';
 
 export class Forwarding {
-  readonly handlers = [handle(CHANGES, (request) => this.onChanges(request))];
+  readonly handlers = [handle(CHANGES, (request, { name }) => this.onChanges(request, name))];
   readonly #executor: Executor;
   readonly #forwarder: Forwarder;
   readonly #legacyForwarder: Forwarder;
@@ -87,8 +87,8 @@ export class Forwarding {
   }
 
   /** CHANGES from a peer. Its kind of id decides, not the feature level, so all attempts meet the same mechanism while the level rises. */
-  onChanges(body: RequestOf<typeof CHANGES>): Promise<Body> {
-    return (body.id === undefined ? this.#forwarder : this.#legacyForwarder).onChanges(body);
+  onChanges(body: RequestOf<typeof CHANGES>, sender: string): Promise<Body> {
+    return (body.id === undefined ? this.#forwarder : this.#legacyForwarder).onChanges(body, sender);
   }
 
   #featureLevel(): number {

@@ -2,7 +2,9 @@
 
 import { indefinite, KvError } from '../base/errors.js';
 import type { Random } from '../ports/random.js';
+import { isResponsive, type RemotePeer } from '../replication/peer.js';
 import { endsWithin } from '../transactions/deadline.js';
+import type { Inquiries, SentRequest } from '../transactions/forwarding/inquiries.js';
 import type { Body } from '../wire/body.js';
 import type { RequestOf } from '../wire/peer-rpc.js';
 import type { RequestId } from '../wire/request-id.js';
@@ -22,62 +24,92 @@ import {
 
 /** Room for the map around the answers. */
 const ENVELOPE_BYTES = 32;
+/** How often the target is checked within the timeout. The first check sends a probe, and a later one finds it unanswered. */
+const CHECKS = 4;
 
 export class ReceiptForwarder implements Forwarder {
   readonly #executor: Executor;
   readonly #issuer: RequestIssuer;
+  readonly #inquiries: Inquiries;
 
-  constructor(executor: Executor, random: Random) {
+  constructor(executor: Executor, random: Random, inquiries: Inquiries) {
     this.#executor = executor;
     this.#issuer = new RequestIssuer(executor.clock, random);
+    this.#inquiries = inquiries;
   }
 
   async forward(batch: Batch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined> {
+    const { key, changes, wantsVersion } = batch;
+    const executor = this.#executor;
     for (let refusals = 0; refusals <= REFUSALS_MAX; refusals++) {
-      const clock = refusals < REFUSALS_MAX ? this.#executor.coordinator.stampClock() : undefined;
-      const request = clock && this.#issuer.open(batch.key, stampAbove(clock));
+      const target = forwardingTarget(executor, key) ?? treeTarget(executor, key);
+      if (target === undefined) return undefined;
+      const opening = this.#inquiries.open(target);
+      if (opening !== undefined && !(await endsWithin(executor.clock, timeoutMs / 2, opening)))
+        return undefined;
+      const clock = refusals < REFUSALS_MAX ? executor.coordinator.stampClock() : undefined;
+      const request = clock && this.#issuer.open(key, stampAbove(clock));
+      const body = { key, changes, wantsVersion, request: request && this.#issuer.attempt(request, false) };
+      const sent = this.#inquiries.send(target, CHANGES, body, this.#replyTimeoutMs(timeoutMs, deadlineMs));
       let reply: Body | undefined;
       try {
-        reply = await this.#send(batch, request, timeoutMs, deadlineMs);
-        if (reply?.refused !== true) return reply;
+        reply = await this.#whileResponsive(sent.reply, target, timeoutMs / CHECKS, deadlineMs);
+        if (reply.refused !== true) return reply;
       } catch (error) {
-        if (error instanceof KvError && error.definite) return undefined;
-        if (request === undefined) throw error;
-        return await retryBatch(
-          this.#executor,
-          bounded(batch),
-          identityOf(this.#issuer.attempt(request, true)),
-          deadlineMs,
-        );
+        if (isDefinite(error)) return undefined;
+        if (request === undefined) return await inquire(sent, error);
+        return await this.#retry(batch, request, sent, deadlineMs);
       } finally {
+        sent.close();
         if (request !== undefined) this.#issuer.close(request, reply);
       }
     }
     return undefined;
   }
 
-  /** Undefined if the key no longer has a forwarding target. */
-  #send(
-    { key, changes, wantsVersion }: Batch,
-    open: OpenRequest | undefined,
-    timeoutMs: number,
-    deadlineMs: number,
-  ): Promise<Body> | undefined {
-    const request = open && this.#issuer.attempt(open, false);
+  /** A distant target can be slow without having failed. A retry would compete with it. */
+  #replyTimeoutMs(timeoutMs: number, deadlineMs: number): number {
     const { clock, coordinator } = this.#executor;
-    const target = forwardingTarget(this.#executor, key) ?? treeTarget(this.#executor, key);
-    const body = { key, changes, wantsVersion, request };
-    if (target === undefined || coordinator.roundTrips.farthestMs === 0)
-      return target?.call(CHANGES, body, timeoutMs);
-    // A distant target can be slow without having failed. A retry would compete with it, and may find no receipt.
-    const reply = target.call(CHANGES, body, Math.max(timeoutMs, deadlineMs - clock.monotonicMs()));
-    return endsWithin(clock, timeoutMs, reply).then((hasEnded) => {
-      if (hasEnded || !(target.isSuspect || target.replyTimes.isStalled)) return reply;
-      throw indefinite('TIMEOUT', `${target.name} did not respond in time`);
-    });
+    const isDistant = coordinator.roundTrips.farthestMs > 0;
+    return isDistant ? Math.max(timeoutMs, deadlineMs - clock.monotonicMs()) : timeoutMs;
   }
 
-  async onChanges(body: RequestOf<typeof CHANGES>): Promise<Body> {
+  /** @throws KvError as soon as the target stops answering. */
+  async #whileResponsive(
+    reply: Promise<Body>,
+    target: RemotePeer,
+    intervalMs: number,
+    deadlineMs: number,
+  ): Promise<Body> {
+    const { clock } = this.#executor;
+    while (clock.monotonicMs() + intervalMs < deadlineMs && !(await endsWithin(clock, intervalMs, reply))) {
+      if (!isResponsive(target)) throw indefinite('TIMEOUT', `${target.name} did not respond in time`);
+      void this.#inquiries.members.isAnswering(target);
+    }
+    return reply;
+  }
+
+  async #retry(
+    batch: Batch,
+    request: OpenRequest,
+    sent: SentRequest<Body>,
+    deadlineMs: number,
+  ): Promise<Body | undefined> {
+    const identity = identityOf(this.#issuer.attempt(request, true));
+    try {
+      return await retryBatch(this.#executor, bounded(batch), identity, deadlineMs);
+    } catch (error) {
+      // The first attempt's outcome is the batch's only if the retry has had no effect.
+      if (error instanceof KvError && isDefinite(error.cause)) return inquire(sent, error);
+      throw error;
+    }
+  }
+
+  onChanges(body: RequestOf<typeof CHANGES>, sender: string): Promise<Body> {
+    return this.#inquiries.serve(sender, CHANGES, body.ticket, () => this.#execute(body));
+  }
+
+  async #execute(body: RequestOf<typeof CHANGES>): Promise<Body> {
     const { request } = body;
     try {
       const batch = bounded(batchOf(body));
@@ -88,6 +120,17 @@ export class ReceiptForwarder implements Forwarder {
       return this.#executor.refusalOf(error);
     }
   }
+}
+
+/** @returns undefined if the batch has not run, and never will. @throws `doubt` if the target cannot tell. */
+async function inquire(sent: SentRequest<Body>, doubt: unknown): Promise<Body | undefined> {
+  const reply = await sent.inquire();
+  if (reply === 'unknown') throw doubt;
+  return reply === 'never' || reply.refused === true ? undefined : reply;
+}
+
+function isDefinite(error: unknown): boolean {
+  return error instanceof KvError && error.definite;
 }
 
 function bounded(batch: Batch): Batch {

@@ -26,6 +26,7 @@ import { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import { Deadline, endsWithin } from './deadline.js';
 import { Forwarder } from './forwarding/forwarder.js';
+import { Inquiries } from './forwarding/inquiries.js';
 import { Receiver } from './forwarding/receiver.js';
 import { decodeIntent } from './intent.js';
 import { Job, type JobCaller, type Run, WATCH_CHANGED } from './job.js';
@@ -69,6 +70,8 @@ const LOCK_AFTER_LOADS = 2;
 export class Transactions {
   readonly counters = newCounters(TRANSACTION_COUNTERS);
   readonly claims: Claims;
+  /** Also for forwarded atomic operations. */
+  readonly inquiries: Inquiries;
   /** Set when the node is composed. */
   programHost: ProgramHost | undefined;
   readonly #clock: Clock;
@@ -108,8 +111,9 @@ export class Transactions {
     this.#lanes = lanes;
     this.#settled = new SettledUpdates({ clock, random, coordinator, registers });
     const parts = { clock, random, roundTrips, steps, lanes, resolver, contention, counters };
-    this.#forwarder = new Forwarder(parts);
-    this.#receiver = new Receiver(contention.members, () => this.programHost);
+    this.inquiries = new Inquiries(clock, random, contention.members);
+    this.#forwarder = new Forwarder({ ...parts, inquiries: this.inquiries });
+    this.#receiver = new Receiver(this.inquiries, () => this.programHost);
     const speculator = new Speculator(new LocalStates(options.records, registers));
     this.#writer = new Writer({ ...parts, speculator, forwarder: this.#forwarder });
   }
@@ -193,7 +197,9 @@ export class Transactions {
   }
 
   get handlers(): readonly RpcHandler[] {
-    return [this.#parts.contention, this.#forwarder, this.#receiver].flatMap(({ handlers }) => handlers);
+    return [this.#parts.contention, this.#forwarder, this.#receiver, this.inquiries].flatMap(
+      ({ handlers }) => handlers,
+    );
   }
 
   /** For shutdown: lets the running attempts release their keys, and deletes this node's transaction records. */

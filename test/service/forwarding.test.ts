@@ -14,6 +14,7 @@ import type { AtomicOperation } from '../../src/replication/atomic/operation.js'
 import { RequestMeter } from '../../src/replication/coordinator/request-meter.js';
 import type { Coordinator } from '../../src/replication/coordinator.js';
 import type { RemotePeer } from '../../src/replication/peer.js';
+import { ReplyTimes } from '../../src/replication/reply-times.js';
 import { RoundTrips } from '../../src/replication/round-trips.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { KeyRef } from '../../src/ring/key-ref.js';
@@ -21,6 +22,8 @@ import { type Execution, Executor } from '../../src/service/executor.js';
 import { CHANGES } from '../../src/service/forwarded-batch.js';
 import { Forwarding } from '../../src/service/forwarding.js';
 import { ReceiptForwarder } from '../../src/service/receipt-forwarder.js';
+import { Members } from '../../src/transactions/contention/members.js';
+import { Inquiries } from '../../src/transactions/forwarding/inquiries.js';
 import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
 import { parseRequestId } from '../../src/wire/request-id.js';
 import { callOver, serveRpc } from '../support/peer-rpcs.js';
@@ -50,7 +53,12 @@ async function node(
   const clock = new VirtualClock();
   const operations: AtomicOperation[] = [];
   let held: KeyState = { value: undefined, expiryMs: 0 };
-  const place = { call: callOver((_type, body) => better!(body)) } as unknown as RemotePeer;
+  const place = {
+    call: callOver((_type, body) => better!(body)),
+    supports: () => false,
+    isLive: true,
+    replyTimes: new ReplyTimes(clock),
+  } as unknown as RemotePeer;
   const coordinator = {
     noteContention() {},
     hasContendedKeys: better !== undefined,
@@ -69,7 +77,9 @@ async function node(
   const executor = new Executor(clock, await loadKeyHasher(), coordinator);
   const random = new SeededRandom(1);
   const legacy = new LegacyRetries(clock, false, () => 'never').forwarder(executor, random);
-  const forwarding = new Forwarding(executor, new ReceiptForwarder(executor, random), legacy);
+  const members = new Members({ name: 'b', clock, roundTrips: coordinator.roundTrips, peers: () => [] });
+  const forwarder = new ReceiptForwarder(executor, random, new Inquiries(clock, random, members));
+  const forwarding = new Forwarding(executor, forwarder, legacy);
   const write: Node['write'] = async (operation = COUNT, execution = {}) =>
     (await forwarding.write(KEY, operation, { origin: FROM_REDIS, timeoutMs: 0, ...execution })).result;
   return {
@@ -292,7 +302,7 @@ t.test('each write times out at its own deadline, even if the target never repli
   };
   ask('first', 5000);
   ask('second', 300);
-  t.equal(silent.clock.pendingTimers, 1);
+  t.equal(silent.clock.pendingTimers, 2, 'one sweep, and one check of the target');
   await silent.clock.advanceAsync(290);
   t.strictSame(said, []);
   await silent.clock.advanceAsync(200);

@@ -53,7 +53,7 @@ import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
 import { SCRIPTS } from '../../src/service/scripts/shared-scripts.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
 import { CONTEND } from '../../src/transactions/contention/rpcs.js';
-import { FORWARD, OFFER } from '../../src/transactions/forwarding/rpcs.js';
+import { FORWARD, INQUIRE, OFFER, OPEN_SESSION } from '../../src/transactions/forwarding/rpcs.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { NO_VERSION, packTime } from '../../src/version/version.js';
@@ -287,6 +287,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   CONTEND: map(CONTEND.type, { step: 'release', id: '9' }),
   FORWARD: map(FORWARD.type, { call: '7', program: Buffer.of(1), keys: [], watched: [], timeoutMs: 50 }),
   OFFER: map(OFFER.type, { call: '7', id: Buffer.alloc(20), round: 1, result: Buffer.of(1) }),
+  OPEN_SESSION: map(OPEN_SESSION.type, {}),
+  INQUIRE: map(INQUIRE.type, { sender: 'b', target: 'a', session: '7', number: 1 }),
   WATCH_TARGETS: map(WATCH_TARGETS.type, {
     subscription: 1,
     isFirst: true,

@@ -108,6 +108,8 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   CONTEND: 0x75,
   FORWARD: 0x7e,
   OFFER: 0x7f,
+  OPEN_SESSION: 0x98,
+  INQUIRE: 0x99,
   SCRIPTS: 0x76,
   WATCH_TARGETS: 0x77,
   WATCH_POLL: 0x78,

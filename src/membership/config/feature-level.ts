@@ -33,6 +33,8 @@ export const FENCED_FLUSH_LEVEL = 8;
 export const WITNESS_LEVEL = 8;
 /** Members discard a forwarded MULTI whose scripts exceed their common limit. An older release would commit a part of it. */
 export const WHOLE_LIMITS_LEVEL = 8;
+/** The sender of a forwarded request can ask for its outcome through a third member. */
+export const INQUIRIES_LEVEL = 8;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = WITNESS_LEVEL;
 /** The highest number that is valid as a level, in any version. */

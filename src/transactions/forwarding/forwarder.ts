@@ -16,6 +16,7 @@ import { endsWithin } from '../deadline.js';
 import { type Job, NOTHING_WRITTEN, type Run, WATCH_CHANGED } from '../job.js';
 import { PROGRAM_BYTES_MAX, type Program } from '../program.js';
 import type { Steps } from '../steps.js';
+import type { Inquiries, SentRequest } from './inquiries.js';
 import { FORWARD, OFFER } from './rpcs.js';
 
 export interface ForwarderParts {
@@ -23,19 +24,23 @@ export interface ForwarderParts {
   readonly random: Random;
   readonly steps: Steps;
   readonly contention: Contention;
+  readonly inquiries: Inquiries;
   readonly counters: TransactionCounters;
 }
 
 export type Offer = RequestOf<typeof OFFER>;
 type Reply = ReplyOf<typeof FORWARD>;
+type KnownReply = Exclude<Reply, { step: 'unknown' }>;
 
 interface Call {
   readonly job: Job<unknown>;
   /** The last one that this node has accepted. The earlier ones can no longer commit. */
   offer: Offer | undefined;
+  sent?: SentRequest<Reply>;
 }
 
 const NO_REPLY: Reply = { step: 'unknown' };
+const RETURNED: KnownReply = { step: 'returned' };
 /** Further transactions run on this node, so that a slow link queues no more than this. */
 const BYTES_IN_FLIGHT_MAX = 4 * 1024 * 1024;
 
@@ -71,12 +76,15 @@ export class Forwarder {
     job.program = undefined;
     job.deadline.check();
     const call: Call = { job, offer: undefined };
-    const reply = await this.#send(call, program.encode(), target);
-    if (reply.step === 'returned') return undefined;
-    if (reply.step === 'unknown') {
-      const { offer } = call;
-      return offer !== undefined && (await this.settle(offer)) ? runOf(program, offer.result) : undefined;
+    const opening = this.#parts.inquiries.open(target);
+    if (opening !== undefined) {
+      const opened = opening.then(() => RETURNED);
+      if ((await this.#await(opened, call, target)) === NO_REPLY) return undefined;
     }
+    const reply = await this.#send(call, program.encode(), target)
+      .then((reply) => (reply.step === 'unknown' ? this.#withoutReply(call) : reply))
+      .finally(() => call.sent?.close());
+    if (reply.step === 'returned') return undefined;
     if (reply.contended === true) this.#parts.contention.prolong(hashes);
     if (reply.step === 'changed') return WATCH_CHANGED;
     // The offer has covered the result of a run that wrote.
@@ -106,9 +114,21 @@ export class Forwarder {
     return record.state === 'committed' && record.round === round;
   }
 
+  /** @throws KvError, indeterminate. */
+  async #withoutReply({ offer, sent }: Call): Promise<KnownReply> {
+    if (offer === undefined) return RETURNED;
+    try {
+      return (await this.settle(offer)) ? { step: 'done', result: offer.result } : RETURNED;
+    } catch (error) {
+      const reply = await sent!.inquire();
+      if (typeof reply === 'string' || reply.step === 'unknown') throw error;
+      return reply;
+    }
+  }
+
   /** This node accepts offers only until it returns. */
   async #send(call: Call, program: Uint8Array | undefined, target: RemotePeer): Promise<Reply> {
-    const { clock, random, counters } = this.#parts;
+    const { clock, random, counters, inquiries } = this.#parts;
     const { job } = call;
     const keys = [...job.keys.values()];
     const bytes = keys.reduce((sum, key) => sum + key.length, program?.length ?? 0);
@@ -116,7 +136,7 @@ export class Forwarder {
       program === undefined ||
       bytes > Math.min(PROGRAM_BYTES_MAX, BYTES_IN_FLIGHT_MAX - this.#bytesInFlight)
     )
-      return { step: 'returned' };
+      return RETURNED;
     this.#prefix ??= [Math.floor(clock.wallMs()), random.u32(), random.u32()]
       .map((n) => n.toString(36))
       .join('.');
@@ -132,9 +152,9 @@ export class Forwarder {
     this.#calls.set(request.call, call);
     this.#bytesInFlight += bytes;
     try {
-      const reply = target.call(FORWARD, request, request.timeoutMs + REQUEST_TIMEOUT_MS_MAX);
+      call.sent = inquiries.send(target, FORWARD, request, request.timeoutMs + REQUEST_TIMEOUT_MS_MAX);
       return await this.#await(
-        reply.catch(() => NO_REPLY),
+        call.sent.reply.catch(() => NO_REPLY),
         call,
         target,
       );

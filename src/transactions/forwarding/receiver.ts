@@ -6,17 +6,24 @@ import type { Members } from '../contention/members.js';
 import type { TransactionId } from '../intent.js';
 import { PROGRAM_BYTES_MAX, type ProgramHost } from '../program.js';
 import type { Sender, TransactionOutcome } from '../request.js';
+import type { Inquiries } from './inquiries.js';
 import { FORWARD, OFFER } from './rpcs.js';
 
 export class Receiver {
-  readonly handlers = [handle(FORWARD, (request, { name }) => this.onForward(name, request))];
+  readonly handlers = [
+    handle(FORWARD, (request, { name }) =>
+      this.#inquiries.serve(name, FORWARD, request.ticket, () => this.onForward(name, request)),
+    ),
+  ];
   readonly members: Members;
   /** The node is shutting down, so forwarded transactions return to their senders. */
   isClosed = false;
+  readonly #inquiries: Inquiries;
   readonly #host: () => ProgramHost | undefined;
 
-  constructor(members: Members, host: () => ProgramHost | undefined) {
-    this.members = members;
+  constructor(inquiries: Inquiries, host: () => ProgramHost | undefined) {
+    this.members = inquiries.members;
+    this.#inquiries = inquiries;
     this.#host = host;
   }
 

@@ -1,13 +1,17 @@
-/** The peer RPCs that take a contended transaction to the arbiter, and its result back. */
+/** The peer RPCs that take a contended transaction to the arbiter, and its result back, and those of `inquiries.ts`. */
 import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
-import { FORWARDED_TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
+import { FORWARDED_TRANSACTIONS_LEVEL, INQUIRIES_LEVEL } from '../../membership/config/feature-level.js';
+import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import { ID_BYTES } from '../intent.js';
 import { PROGRAM_BYTES_MAX } from '../program.js';
 
 const bounded = s.where(s.bytes, ({ length }) => length <= PROGRAM_BYTES_MAX);
 const watch = s.map({ if: s.tuple(s.count, s.count), absentSince: s.optional(s.number) });
+
+/** A forwarded request's session and number, and the lowest number that its sender may still ask about. */
+export const ticketSchema = s.tuple(s.string, s.integer(1), s.integer(1));
+export type Ticket = s.Infer<typeof ticketSchema>;
 
 export const FORWARD = peerRpc('FORWARD', 0x7e, {
   level: FORWARDED_TRANSACTIONS_LEVEL,
@@ -19,6 +23,7 @@ export const FORWARD = peerRpc('FORWARD', 0x7e, {
     watched: s.array(s.tuple(s.bytes, watch), TRANSACTION_KEYS_MAX),
     returnsVersions: s.flag,
     timeoutMs: s.integer(1),
+    ticket: s.optional(ticketSchema),
   }),
   reply: s.steps({
     done: { result: bounded, contended: s.flag },
@@ -38,3 +43,18 @@ export const OFFER = peerRpc('OFFER', 0x7f, {
   }),
   reply: s.map({ accepted: s.boolean }),
 });
+
+export const OPEN_SESSION = peerRpc('OPEN_SESSION', 0x98, {
+  level: INQUIRIES_LEVEL,
+  request: s.empty,
+  reply: s.map({ session: s.string }),
+});
+
+export const INQUIRE = peerRpc('INQUIRE', 0x99, {
+  level: INQUIRIES_LEVEL,
+  mayWait: true,
+  request: s.map({ sender: s.string, target: s.string, session: s.string, number: s.integer(1) }),
+  reply: s.steps({ replied: { reply: s.bytes }, never: {}, unknown: {} }),
+});
+
+export type Outcome = ReplyOf<typeof INQUIRE>;
