@@ -30,6 +30,7 @@ import { deletedKeysStayAway } from './deleted-keys-stay-away.js';
 import { deletedWhileAwayForLong } from './deleted-while-away-for-long.js';
 import { equalKeysAreNotRepaired } from './equal-keys-are-not-repaired.js';
 import { equalTimestampsCommute } from './equal-timestamps-commute.js';
+import { erasedReceiptOnASilentLink } from './erased-receipt-on-a-silent-link.js';
 import { errorsAreHonest } from './errors-are-honest.js';
 import { exchangeRevivesNothing } from './exchange-revives-nothing.js';
 import { expiredKeysStayAway } from './expired-keys-stay-away.js';
@@ -175,6 +176,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     joinLosesNoWrite,
     kill9OfAllNodes,
     lateForwardedOperation,
+    erasedReceiptOnASilentLink,
     lateTombstone,
     lostDiskBesideADeadCoordinator,
     lostDiskKeptName,
