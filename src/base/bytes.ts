@@ -104,6 +104,28 @@ export function copyRange(
   }
 }
 
+/** Above this, the runtime compares a key or copies a string faster than a loop does, despite the views that it needs. */
+export const KEY_LOOP_BYTES_MAX = 96;
+
+/** For ranges above {@link KEY_LOOP_BYTES_MAX}. Callers keep their own loop for short ones, which then sees only their kind of array. */
+export function equalLongRanges(
+  a: Uint8Array,
+  at: number,
+  b: Uint8Array,
+  from: number,
+  length: number,
+): boolean {
+  return Buffer.compare(a.subarray(at, at + length), b.subarray(from, from + length)) === 0;
+}
+
+/** Writes one byte per character of `text` to `target` at `at`. */
+export function writeLatin1(target: Uint8Array, at: number, text: string): void {
+  const { length } = text;
+  if (length > KEY_LOOP_BYTES_MAX)
+    Buffer.from(target.buffer, target.byteOffset + at, length).write(text, 'latin1');
+  else for (let i = 0; i < length; i++) target[at + i] = text.charCodeAt(i);
+}
+
 /** The runtime copies longer ranges faster, even though it needs a view of each side. */
 const LOOP_BYTES_MAX = 256;
 

@@ -5,6 +5,7 @@
  * Its size is bounded. When the keys outgrow the bound, it keeps the half that is due first, and takes no key that is
  * due at or after its {@link DueTable.cutoff}.
  */
+import { equalLongRanges, KEY_LOOP_BYTES_MAX } from '../base/bytes.js';
 import { KeyRef } from '../ring/key-ref.js';
 import type { MovableTable, TableMemory } from './table-memory.js';
 
@@ -195,9 +196,7 @@ export class DueTable implements MovableTable {
       if (words[index * ENTRY_WORDS + KEY_AT] === 0) return -1;
       const keyAt = this.#keyAt(index);
       if (words[index * ENTRY_WORDS + HASH_LO] !== hashLo >>> 0 || lengthAt(held, keyAt) !== length) continue;
-      let same = 0;
-      while (same < length && held[keyAt + LENGTH_BYTES + same] === bytes[start + same]) same++;
-      if (same === length) return index;
+      if (isKeyAt(held, keyAt + LENGTH_BYTES, bytes, start, length)) return index;
     }
   }
 
@@ -302,6 +301,12 @@ export class DueTable implements MovableTable {
 function copyKey(to: Uint8Array, at: number, from: Uint8Array, start: number, length: number): void {
   if (length > LOOP_BYTES_MAX) to.set(from.subarray(start, start + length), at);
   else for (let i = 0; i < length; i++) to[at + i] = from[start + i]!;
+}
+
+function isKeyAt(held: Uint8Array, at: number, key: Uint8Array, start: number, length: number): boolean {
+  if (length > KEY_LOOP_BYTES_MAX) return equalLongRanges(held, at, key, start, length);
+  for (let i = 0; i < length; i++) if (held[at + i] !== key[start + i]) return false;
+  return true;
 }
 
 function lengthAt(bytes: Uint8Array, at: number): number {

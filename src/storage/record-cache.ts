@@ -19,7 +19,13 @@
  *     record
  */
 
-import { type ByteSlice, copyBetween, copyRange } from '../base/bytes.js';
+import {
+  type ByteSlice,
+  copyBetween,
+  copyRange,
+  equalLongRanges,
+  KEY_LOOP_BYTES_MAX,
+} from '../base/bytes.js';
 import { discardBuffer, returnableBuffer } from '../base/returnable-memory.js';
 import { RECORD_PREFIX_BYTES, recordNode, recordTime } from '../version/record.js';
 import { HashIndex } from './hash-index.js';
@@ -337,6 +343,7 @@ export class RecordCache {
       return false;
     const bytes = this.bytes;
     const start = handle + HEADER_BYTES;
+    if (keyLength > KEY_LOOP_BYTES_MAX) return equalLongRanges(bytes, start, key, keyStart, keyLength);
     for (let i = 0; i < keyLength; i++) if (bytes[start + i] !== key[keyStart + i]) return false;
     return true;
   }

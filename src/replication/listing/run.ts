@@ -5,7 +5,15 @@
  *
  * An empty record stands for a corrupt one. The run has its own CRC, because that of a record cannot be checked without the value.
  */
-import { type ByteSlice, copyRange, latin1, latin1Bytes, setU32At, u32At } from '../../base/bytes.js';
+import {
+  type ByteSlice,
+  copyRange,
+  latin1,
+  latin1Bytes,
+  setU32At,
+  u32At,
+  writeLatin1,
+} from '../../base/bytes.js';
 import { crc32 } from '../../base/crc32.js';
 import { DATABASE_COUNT, DATABASE_PREFIX_BYTES } from '../../base/databases.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
@@ -62,7 +70,7 @@ export class RunWriter {
     const bytes = this.#bytes;
     setU32At(bytes, at, (slot << 16) | position.length);
     setU32At(bytes, at + 4, end - start);
-    for (let i = 0; i < position.length; i++) bytes[at + ENTRY_HEADER_BYTES + i] = position.charCodeAt(i);
+    writeLatin1(bytes, at + ENTRY_HEADER_BYTES, position);
     this.#length = end;
     if (record === undefined) return true;
     if (this.#hasValues) copyRange(bytes, start, record.bytes, record.start, record.length);

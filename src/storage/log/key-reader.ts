@@ -2,7 +2,7 @@
  * Finds one key in the index, and reads its value on the main thread. The reader holds the entry that it last found, and
  * reads small entries into one reused buffer, because allocating a buffer and its views costs as much as the read.
  */
-import type { ByteSlice } from '../../base/bytes.js';
+import { type ByteSlice, copyRange } from '../../base/bytes.js';
 import { RecordRef } from '../../version/record-ref.js';
 import type { DataFile } from './data-file.js';
 import { type IndexEntry, indexEntryAt } from './entry-reader.js';
@@ -45,7 +45,7 @@ export class KeyReader {
     }
     if (length > 0) this.#key[(length - 1) >>> 2] = 0;
     const bytes = this.#keyBytes;
-    for (let i = 0; i < length; i++) bytes[i] = key[i]!;
+    copyRange(bytes, 0, key, 0, length);
     this.#keyLength = length;
     const { hash, index } = this.#state;
     hash.of(this.#key, 0, length);
