@@ -2,7 +2,7 @@
  * Key order, and ranges in it. A *position* is a database's number and then a user key, one character per byte, so that positions
  * compare as strings. Unlike a stored prefix, a range within one database can match neither another database nor a system key.
  */
-import { latin1, latin1Bytes } from './bytes.js';
+import { latin1, latin1Bytes, writeLatin1 } from './bytes.js';
 import { DATABASE_PREFIX_BYTES, databaseOf, storedKey } from './databases.js';
 
 /** Includes `from`, and excludes `to`. It is empty unless `from < to`. */
@@ -21,6 +21,21 @@ export function positionOf(bytes: Uint8Array, start = 0, length = bytes.length -
 /** The inverse of {@link positionOf}. */
 export function storedKeyAt(position: string): Uint8Array {
   return storedKey(position.charCodeAt(0), latin1Bytes(position.slice(1)));
+}
+
+/** Like {@link storedKeyAt}, but faster: the keys of database 0 share one buffer, so any of them keeps all in memory. */
+export function storedKeysAt(positions: readonly string[]): Uint8Array[] {
+  const { buffer, byteOffset, length } = Buffer.allocUnsafe(
+    positions.reduce((sum, each) => sum + each.length, 0),
+  );
+  const bytes = new Uint8Array(buffer, byteOffset, length);
+  let end = 0;
+  return positions.map((position) => {
+    const at = end;
+    end += position.length;
+    writeLatin1(bytes, at, position);
+    return storedKey(bytes[at]!, new Uint8Array(buffer, byteOffset + at + 1, position.length - 1));
+  });
 }
 
 /** The positions that start with this one. */

@@ -1,6 +1,6 @@
 /** The coordinator's side of a listing: one attempt at a page of the cluster's keys, in key order (`src/docs/ordered-keys.md`). */
 import { definite, requireKvError } from '../../base/errors.js';
-import { boundaryPast, type KeyRange, rangesPast, storedKeyAt } from '../../base/key-range.js';
+import { boundaryPast, type KeyRange, rangesPast, storedKeyAt, storedKeysAt } from '../../base/key-range.js';
 import { featureProblem, requireMembership } from '../../membership/availability.js';
 import { ORDERED_KEYS_LEVEL } from '../../membership/config/feature-level.js';
 import type { FoundKey } from '../../ops/key-view.js';
@@ -91,8 +91,9 @@ export class Listings {
       tombstones: true,
       acceptsMajority: true,
     });
-    const keys = merged.keys.map(({ position, newest, isCorrupt }) => ({
-      key: storedKeyAt(position),
+    const stored = storedKeysAt(merged.keys.map(({ position }) => position));
+    const keys = merged.keys.map(({ newest, isCorrupt }, i) => ({
+      key: stored[i]!,
       version: isCorrupt ? undefined : recordVersion(newest!.bytes, newest!.start),
     }));
     return { keys, boundary: merged.boundary };

@@ -3,7 +3,7 @@
  * and to load cache misses off the main thread. A run is therefore no snapshot.
  */
 import { definite, type KvError } from '../../base/errors.js';
-import { boundaryPast, storedKeyAt } from '../../base/key-range.js';
+import { boundaryPast, storedKeysAt } from '../../base/key-range.js';
 import { SCANNED_BYTES_PER_STEP, spend, spendOnScan } from '../../base/work-meter.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -39,6 +39,7 @@ export class RunReader {
   readonly #chunkSize = new ChunkSize();
   readonly #commits: Promise<boolean>[] = [];
   #positions: readonly string[] = [];
+  #keys: readonly StoredKey[] = [];
   #boundary: string | undefined;
   #hasTombstones = false;
   #incompleteSlots: readonly Slot[] = [];
@@ -95,6 +96,7 @@ export class RunReader {
     if (found === undefined) throw definite('SYNCING', 'its key index is being built; try again later');
     spendOnScan(leafBytes() - bytesBefore);
     this.#positions = found.positions;
+    this.#keys = storedKeysAt(found.positions).map((key) => this.#hashed(key));
     this.#boundary = found.boundary;
     this.#hasTombstones = found.hasTombstones === true;
     this.#incompleteSlots = orderedKeys.incompleteSlots();
@@ -108,7 +110,7 @@ export class RunReader {
       if (this.#parts.committer.isFailed) throw storageFailed();
       const position = this.#positions[this.#next]!;
       spend(STEPS_PER_KEY + position.length / SCANNED_BYTES_PER_STEP);
-      const key = this.#keyAt(position);
+      const key = this.#keys[this.#next]!;
       let state = this.#find(key, !this.#request.values);
       if (state !== COLD && this.#isCutShort(state)) state = this.#find(key, false);
       if (state === COLD && this.#loadedBytes < EXAMINED_BYTES_MAX) return;
@@ -164,7 +166,7 @@ export class RunReader {
     let expectedBytes = 0;
     this.#loadedEnd = this.#next;
     while (this.#loadedEnd < end && expectedBytes < LISTED_BYTES_MAX) {
-      const stored = this.#keyAt(this.#positions[this.#loadedEnd++]!);
+      const stored = this.#keys[this.#loadedEnd++]!;
       const { key, hashHi, hashLo } = stored;
       const state = store.findInMemory(hashHi, hashLo, key, 0, key.length, !this.#request.values);
       if (state !== COLD && !this.#isCutShort(state)) continue;
@@ -176,8 +178,7 @@ export class RunReader {
     this.#loadedBytes += bytes;
   }
 
-  #keyAt(position: string): StoredKey {
-    const key = storedKeyAt(position);
+  #hashed(key: Uint8Array): StoredKey {
     this.#hasher.hash(key);
     return { key, hashHi: this.#hasher.hi, hashLo: this.#hasher.lo };
   }
