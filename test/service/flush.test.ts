@@ -1,9 +1,12 @@
 /** FLUSHALL and FLUSHDB beside later writes, wrong clocks and faults. */
 import t from 'tap';
 import { definite } from '../../src/base/errors.js';
+import { boundaryPast, positionOf } from '../../src/base/key-range.js';
+import { pause } from '../../src/ports/pause.js';
 import { Grants } from '../../src/service/access/grants.js';
 import { FULL_ACCESS } from '../../src/service/access/rules.js';
 import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
+import { LeafStore } from '../../src/storage/ordered/leaf-store.js';
 import { Space } from '../../src/storage/space.js';
 import { Steps } from '../../src/transactions/steps.js';
 import { listerOn, numberedKeys } from '../replication/listing/rig.js';
@@ -181,6 +184,48 @@ t.test('a flush outlasts the tombstone grace period, and its tombstones are coll
   t.strictSame(await keysOn(cluster), LATER);
 });
 
+t.test('FLUSHALL reads each leaf of the ordered index only a few times', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const keys = numberedKeys('key', 2000).map((key) => key.padEnd(4000, 'k'));
+  await listerOn(cluster).write(keys);
+  await cluster.run(1000);
+  let leafBytes = 0;
+  const { read } = LeafStore.prototype;
+  t.teardown(
+    patch(LeafStore.prototype, {
+      read(leaf) {
+        const content = read.call(this, leaf);
+        leafBytes += content.length;
+        return content;
+      },
+    }),
+  );
+  t.equal(await (await RespClient.connect(cluster, 'a')).run('FLUSHALL'), '+OK');
+  const times = leafBytes / keys.join('').length;
+  t.ok(times < 8, `${times} times`);
+  t.strictSame(await keysOn(cluster), []);
+});
+
+t.test('tombstone GC leaves the slots alone while a flush adds tombstones to them', async (t) => {
+  const cluster = await filled({ nodes: ['a'], options: { tombstoneGraceMs: 15_000 } });
+  const { listVersions } = ClusterReads.prototype;
+  t.teardown(
+    patch(ClusterReads.prototype, {
+      async listVersions(ranges) {
+        await pause(cluster.clock, 1000);
+        const keys = (await listVersions.call(this, ranges)).keys.slice(0, 1);
+        return { keys, boundary: keys[0] && boundaryPast(positionOf(keys[0].key), false) };
+      },
+    }),
+  );
+  const redis = await RespClient.connect(cluster, 'a');
+  redis.send(encodeCommand(['FLUSHALL']));
+  await cluster.eventually(() => redis.replies.length > 0, 60_000);
+  t.matchStrict((await cluster.status('a')).tombstones, { waiting: OLD.length, collected: 0 });
+  await cluster.run(10_000);
+  t.matchStrict((await cluster.status('a')).tombstones, { waiting: 0, collected: OLD.length });
+});
+
 t.test('a flush continues while nodes join and restart', async (t) => {
   const cluster = await filled();
   const finish = await stalledFlush(cluster);
@@ -237,6 +282,7 @@ t.test('a flush that is cut short says how many keys are gone, and ends its fenc
   const { scanVersions } = ClusterReads.prototype;
   t.teardown(
     patch(ClusterReads.prototype, {
+      listVersions: () => Promise.reject(definite('SYNCING', 'no index')),
       async scanVersions(request, cursor) {
         if (cursor !== undefined) throw definite('QUORUM_UNAVAILABLE', 'no reply');
         const { keys } = await scanVersions.call(this, request, cursor);

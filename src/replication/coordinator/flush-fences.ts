@@ -10,6 +10,8 @@ import type { Version } from '../../version/version.js';
 
 /** A fence ends by itself if it is not renewed for this long. */
 const LEASE_MS = 10_000;
+/** A flush counts as deleting for this long after it has sent keys. */
+const DELETING_MS = 3000;
 /** The highest node field that is no expired form. */
 const TOMBSTONE_NODE = 0xffff_fffe;
 
@@ -47,6 +49,8 @@ export class FlushFences {
   readonly #running = new Map<string, Entry>();
   /** When to forget each ended flush, oldest first. A relayed renewal can arrive after the end. */
   readonly #ended = new Map<string, number>();
+  /** The fence's time of the flush that has last deleted keys here. */
+  #deleting = { time: 0, untilMs: 0 };
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -81,6 +85,15 @@ export class FlushFences {
   between(key: KeyRef, from: number, to = Number.POSITIVE_INFINITY): number | undefined {
     if (this.#running.size === 0) return undefined;
     return this.#covering(key).find(({ time }) => time !== undefined && from <= time && time < to)?.time;
+  }
+
+  onDelete(time: number): void {
+    this.#deleting = { time, untilMs: this.#clock.monotonicMs() + DELETING_MS };
+  }
+
+  /** Whether a flush is adding tombstones at or below this version time. */
+  isDeletingUpTo(time: number): boolean {
+    return this.#deleting.time <= time && this.#clock.monotonicMs() < this.#deleting.untilMs;
   }
 
   #put(entry: Entry): void {

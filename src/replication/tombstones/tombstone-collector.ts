@@ -158,7 +158,9 @@ export class TombstoneCollector {
   #dueSlots(nowMs: number): { readonly toExpire: DueSlot[]; readonly toCollect: DueSlot[] } {
     const { coordinator, trees, dueIndex } = this.#options;
     const { placement } = coordinator;
-    const horizon = this.horizon.current();
+    const current = this.horizon.current();
+    // A flush adds a few tombstones to every slot at a time, so each pass would read the whole store again.
+    const horizon = coordinator.flushFences.isDeletingUpTo(current) ? 0 : current;
     const untilMs = this.#expiredUntilMs();
     const toExpire: DueSlot[] = [];
     const toCollect: DueSlot[] = [];

@@ -7,7 +7,7 @@ import { type FlushScope, flushVersion } from '../../replication/coordinator/flu
 import { Outcomes } from '../../replication/replica/outcomes.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { encodeRecord } from '../../version/record.js';
+import { encodeRecord, sealRecord } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { requireEpoch } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
@@ -30,7 +30,7 @@ export class FlushMember {
   readonly handlers = [
     handle(FLUSH_HOLD, (request) => this.#onHold(request)),
     handle(FLUSH_FENCE, (request) => this.#onFence(request).then(() => ({}))),
-    handle(FLUSH_KEYS, (request) => this.#onKeys(request)),
+    handle(FLUSH_KEYS, (request) => this.#parts.memory.pace(this.#onKeys(request))),
   ];
   readonly #parts: ClusterParts;
   readonly #hasher: KeyHasher;
@@ -94,13 +94,16 @@ export class FlushMember {
     const { coordinator, replica } = this.#parts;
     const hasher = this.#hasher;
     const fields = { ...flushVersion(request.time), tombstone: true, expiryMs: 0, value: NO_VALUE };
-    const [key, record, outcomes] = [new KeyRef(), new RecordRef(), new Outcomes(request.keys.length)];
+    const record = new RecordRef().setWhole(encodeRecord(fields, 0));
+    const [key, outcomes] = [new KeyRef(), new Outcomes(request.keys.length)];
+    coordinator.flushFences.onDelete(request.time);
     await coordinator.work.forEach(request.keys.entries(), ([index, bytes]) => {
       requireEpoch(request, coordinator.placement.epoch);
       spend(STEPS_PER_KEY);
       hasher.hash(bytes);
       key.set(bytes, 0, bytes.length, hasher.hi, hasher.lo);
-      replica.apply(key, record.setWhole(encodeRecord(fields, key.hashLo)), true, outcomes, index);
+      sealRecord(record.bytes, key.hashLo);
+      replica.apply(key, record, true, outcomes, index);
     });
     return { refused: (await outcomes.all).flatMap((isInLog, index) => (isInLog ? [] : index)) };
   }

@@ -1,16 +1,17 @@
 /** Finds the keys that a flush must delete: all but those with a committed tombstone. A key may be found twice. */
-import { storedKey } from '../../base/databases.js';
+import { DATABASE_COUNT, storedKey } from '../../base/databases.js';
 import { requireKvError } from '../../base/errors.js';
-import { prefixRange, rangesPast } from '../../base/key-range.js';
+import { rangesPast } from '../../base/key-range.js';
 import { isFlushed } from '../../replication/coordinator/flush-fences.js';
 import type { VersionPage } from '../../replication/coordinator/scan-page.js';
 import { exceedsDefaultQuorum, type ScanPlacement } from '../../replication/coordinator/scan-plan.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { ClusterReads } from '../cluster/cluster-reads.js';
 
-/** In key order, a flush could follow a writer of ascending keys forever. It gets enough pages of this size for the present store. */
-const PAGE_KEYS_MIN = 256;
-const PAGES_MIN = 100;
+/** In key order, a flush could follow a writer of ascending keys forever. It lists this many, and twice the present store. */
+const LISTED_KEYS_MIN = 25_000;
+/** The least that a page counts, because it omits committed tombstones. */
+const PAGE_KEYS_MIN = 64;
 
 export interface FlushedKeysOptions {
   readonly reads: Pick<ClusterReads, 'scanVersions' | 'listVersions' | 'recordsPerSlot'>;
@@ -23,11 +24,14 @@ export interface FlushedKeysOptions {
 
 type Keys = VersionPage['keys'];
 
-/** Yields pages of stored keys. One database is read in key order if possible, so that the others cost nothing. @throws KvError */
+/**
+ * Yields pages of stored keys, in key order if possible. Other databases then cost nothing, and the deletes rewrite each leaf of the
+ * ordered index once. In slot order, they would rewrite a leaf for nearly every long key.
+ * @throws KvError
+ */
 export async function* flushedKeys(options: FlushedKeysOptions): AsyncGenerator<Keys> {
   const { reads, placement, database, r } = options;
-  if (database !== undefined && !exceedsDefaultQuorum(placement, r) && (yield* inKeyOrder(reads, database)))
-    return;
+  if (!exceedsDefaultQuorum(placement, r) && (yield* inKeyOrder(reads, database))) return;
   const request = { prefix: storedKey(database ?? 0, new Uint8Array(0)), r, finishesSlot: true };
   let cursor: Uint8Array | undefined;
   do {
@@ -40,14 +44,16 @@ export async function* flushedKeys(options: FlushedKeysOptions): AsyncGenerator<
 /** @returns whether it has reached the end. */
 async function* inKeyOrder(
   reads: FlushedKeysOptions['reads'],
-  database: number,
+  database: number | undefined,
 ): AsyncGenerator<Keys, boolean> {
-  let ranges = [prefixRange(String.fromCharCode(database))];
-  const pagesMax = PAGES_MIN + (SLOT_COUNT * reads.recordsPerSlot(undefined)) / PAGE_KEYS_MIN;
-  for (let pages = 0; ranges.length > 0; pages++) {
-    if (pages >= pagesMax) return false;
+  const [first, end] = database === undefined ? [0, DATABASE_COUNT] : [database, database + 1];
+  let ranges = [{ from: String.fromCharCode(first), to: String.fromCharCode(end) }];
+  let keysLeft = LISTED_KEYS_MIN + 2 * SLOT_COUNT * reads.recordsPerSlot(undefined);
+  while (ranges.length > 0) {
+    if (keysLeft <= 0) return false;
     const page = await reads.listVersions(ranges).catch((error) => void requireKvError(error));
     if (page === undefined) return false;
+    keysLeft -= Math.max(page.keys.length, PAGE_KEYS_MIN);
     yield page.keys;
     ranges = page.boundary === undefined ? [] : rangesPast(ranges, page.boundary, false);
   }
