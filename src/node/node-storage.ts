@@ -63,6 +63,7 @@ export async function openStorage(
   const { committer, orderedKeys } = indexedCommitter({
     engine,
     clock,
+    random,
     fsync,
     log,
     onStateChange,

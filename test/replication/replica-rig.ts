@@ -144,7 +144,7 @@ export async function replicaRig(
     trees,
     dueIndex,
     promises,
-    orderedKeys: new OrderedKeys({ clock, engine, committer, log }),
+    orderedKeys: new OrderedKeys({ random: new SeededRandom(1), clock, engine, committer, log }),
     legacyTable: new TransferableAttemptTable(clock, false),
     onCorrupt,
     onAbandoned: (key) => void abandonedKeys.push(new TextDecoder().decode(key.key())),

@@ -11,6 +11,8 @@ export const LIVE = 0;
 export const TOMBSTONE = 1;
 export const REMOVED = 2;
 export type KeyState = typeof LIVE | typeof TOMBSTONE | typeof REMOVED;
+/** In place of the state, in memory only: a removal in the form of `removals.ts`. */
+export const SHORT_FORM = 3;
 
 export const CHANGE_HEADER_BYTES = 2;
 export const POSITION_BYTES_MAX = 1 + KEY_BYTES_MAX;
@@ -31,6 +33,10 @@ export function encodeChange(key: Uint8Array, start: number, length: number, sta
 
 export function stateAt(changes: Uint8Array, at: number): KeyState {
   return (changes[at]! >>> 6) as KeyState;
+}
+
+export function isShortFormAt(changes: Uint8Array, at: number): boolean {
+  return changes[at]! >>> 6 === SHORT_FORM;
 }
 
 export function positionLengthAt(changes: Uint8Array, at: number): number {
@@ -57,6 +63,7 @@ export class Changes {
   length = 0;
   count = 0;
   liveCount = 0;
+  shortCount = 0;
 
   add(source: Uint8Array, at: number): void {
     const size = changeBytesAt(source, at);
@@ -65,13 +72,15 @@ export class Changes {
     this.length += size;
     this.count++;
     if (stateAt(source, at) === LIVE) this.liveCount++;
+    else if (isShortFormAt(source, at)) this.shortCount++;
   }
 
-  /** The offset of each key's last change, in key order. */
+  /** The offset of each key's last change, in key order. It omits the short forms. */
   sorted(): number[] {
     const { bytes } = this;
     const offsets: number[] = [];
-    for (let at = 0; at < this.length; at += changeBytesAt(bytes, at)) offsets.push(at);
+    for (let at = 0; at < this.length; at += changeBytesAt(bytes, at))
+      if (!isShortFormAt(bytes, at)) offsets.push(at);
     offsets.sort((a, b) => compareChanges(bytes, a, b));
     return offsets.filter(
       (at, i) => i + 1 === offsets.length || compareChanges(bytes, at, offsets[i + 1]!) !== 0,

@@ -23,7 +23,7 @@ const RETRY_MS = 5000;
 const PASS_STEPS_PER_TURN = 8;
 const PASS_BYTES_PER_TURN = 256 * 1024;
 
-export interface IndexTaskOptions extends IndexStorage {
+export interface IndexTaskOptions extends Omit<IndexStorage, 'random'> {
   readonly orderedKeys: OrderedKeys;
   readonly scheduler: Scheduler;
   readonly space: Pick<Space, 'shortage'>;

@@ -3,7 +3,7 @@ import { GroupCommitter, type GroupCommitterOptions } from '../group-committer.j
 import { OrderedKeys } from './ordered-keys.js';
 import type { IndexStorage } from './stored-values.js';
 
-export function indexedCommitter(options: GroupCommitterOptions & Pick<IndexStorage, 'limits'>): {
+export function indexedCommitter(options: GroupCommitterOptions & Pick<IndexStorage, 'limits' | 'random'>): {
   committer: GroupCommitter;
   orderedKeys: OrderedKeys;
 } {

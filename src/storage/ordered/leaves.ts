@@ -7,11 +7,19 @@
 import { latin1 } from '../../base/bytes.js';
 import { crc32 } from '../../base/crc32.js';
 import type { GroupCommitter } from '../group-committer.js';
-import { CHANGE_HEADER_BYTES, Changes, positionLengthAt } from './changes.js';
+import {
+  CHANGE_HEADER_BYTES,
+  Changes,
+  changeBytesAt,
+  positionLengthAt,
+  REMOVED,
+  stateAt,
+} from './changes.js';
 import type { Journal } from './journal.js';
 import { joinContents, type LeafContent, LeafWriter, splitContent } from './leaf-content.js';
 import { type Leaf, LeafStore } from './leaf-store.js';
 import { MergedEntries } from './merged-entries.js';
+import { Removals } from './removals.js';
 import type { IndexStorage } from './stored-values.js';
 
 const LEAF_BYTES = 16 * 1024;
@@ -21,6 +29,10 @@ const LEAF_BYTES = 16 * 1024;
  */
 const ENTRY_BYTES_MIN = 8;
 const ENTRY_BYTES_MAX = 512;
+/** The removal of a longer position waits in its short form. */
+const WHOLE_REMOVAL_BYTES_MAX = 32;
+/** Each read of the leaf then hashes its keys of that length, which may add up to this many leaves. Shared prefixes can make it more. */
+const HASHED_LEAVES_MAX = 4;
 /** About what the objects of a leaf, and those of its pending changes, take on the heap. */
 const LEAF_OBJECT_BYTES = 120;
 const PENDING_OBJECT_BYTES = 250;
@@ -42,6 +54,9 @@ export class Leaves {
   memoryBytes = 0;
   /** The size of all contents read or written so far, by which callers bound their steps. */
   workBytes = 0;
+  /** By how much the short forms of all removals so far were smaller than their changes in the journal. */
+  savedBytes = 0;
+  readonly #removals: Removals;
   readonly #committer: GroupCommitter;
   readonly #store: LeafStore;
   readonly #journal: Journal;
@@ -51,6 +66,7 @@ export class Leaves {
     this.#committer = storage.committer;
     this.#store = new LeafStore(storage);
     this.#journal = journal;
+    this.#removals = new Removals(storage.random);
   }
 
   create(): void {
@@ -93,7 +109,7 @@ export class Leaves {
   entriesOf(leaf: Leaf): MergedEntries {
     const content = this.#store.read(leaf);
     this.workBytes += Math.max(content.length, leaf.count * ENTRY_BYTES_MIN) + (leaf.pending?.length ?? 0);
-    return entries.open(content, leaf.pending);
+    return entries.open(content, this.#removals, leaf.pending);
   }
 
   /** Whether a leaf has pending changes, or is nearly empty, as after a join of two empty ones. */
@@ -119,9 +135,19 @@ export class Leaves {
   #addPending(leaf: Leaf, changes: Uint8Array, at: number): Changes {
     const before = pendingMemoryOf(leaf);
     leaf.pending ??= new Changes();
-    leaf.pending.add(changes, at);
+    if (this.#takesShortForm(leaf, changes, at)) {
+      const shortForm = this.#removals.shorten(changes, at);
+      this.savedBytes += changeBytesAt(changes, at) - shortForm.length;
+      leaf.pending.add(shortForm, 0);
+    } else leaf.pending.add(changes, at);
     this.memoryBytes += pendingMemoryOf(leaf) - before;
     return leaf.pending;
+  }
+
+  #takesShortForm({ count }: Leaf, changes: Uint8Array, at: number): boolean {
+    const length = positionLengthAt(changes, at);
+    if (stateAt(changes, at) !== REMOVED || length <= WHOLE_REMOVAL_BYTES_MAX) return false;
+    return count * length <= HASHED_LEAVES_MAX * this.leafBytes;
   }
 
   #contentOf(index: number): LeafContent {

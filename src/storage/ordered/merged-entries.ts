@@ -4,11 +4,13 @@ import {
   Changes,
   type KeyState,
   LIVE,
+  POSITION_BYTES_MAX,
   positionLengthAt,
   REMOVED,
   stateAt,
 } from './changes.js';
 import { type Entry, LeafReader } from './leaf-content.js';
+import type { Removals } from './removals.js';
 
 const NO_CHANGES = new Changes();
 
@@ -52,8 +54,10 @@ export class MergedEntries implements Entry {
   #offsets: number[] = [];
   #nextChange = 0;
   readonly #bound = new Bound();
+  #removals: Removals | undefined;
 
-  open(content: Uint8Array, changes = NO_CHANGES): this {
+  open(content: Uint8Array, removals: Removals, changes = NO_CHANGES): this {
+    this.#removals = removals.open(changes);
     this.#stored.open(content);
     this.#hasStored = this.#stored.next();
     this.#isAtStored = false;
@@ -64,6 +68,16 @@ export class MergedEntries implements Entry {
   }
 
   next(): boolean {
+    const removals = this.#removals;
+    if (removals === undefined) return this.#advance();
+    for (let shared = POSITION_BYTES_MAX; this.#advance(); ) {
+      this.shared = shared = Math.min(shared, this.shared);
+      if (!removals.removes(this, this.#isAtStored ? -1 : this.start - CHANGE_HEADER_BYTES)) return true;
+    }
+    return false;
+  }
+
+  #advance(): boolean {
     const stored = this.#stored;
     if (this.#isAtStored) this.#hasStored = stored.next();
     while (this.#nextChange < this.#offsets.length) {

@@ -15,6 +15,8 @@ import { CRC_BYTES, type IndexStorage, isCorrupt, UnreadableIndex, withChecksum 
 /** The journal's limit. It trades memory for the number of times that a leaf is rewritten. */
 const JOURNAL_BYTES_PER_KEY = 6;
 const JOURNAL_BYTES_MIN = 256 * 1024;
+/** Up to this much, the journal may exceed its limit by what short forms keep out of memory. A start reads all of it. */
+const SAVED_BYTES_PER_KEY = 256;
 /** From this multiple of the limit, writes advance the pass themselves, so that they cannot outrun it. */
 const OVERDUE = 1.25;
 /** They take one step for each such share of a leaf's size that they journal, but only a few for one long key. */
@@ -33,6 +35,8 @@ interface Pass {
   /** The journal's `next` and `totalBytes` at the start. */
   readonly journalEnd: number;
   readonly journalBytes: number;
+  /** The leaves' `savedBytes` at the start. */
+  readonly savedBytes: number;
 }
 
 export class StoredIndex {
@@ -41,8 +45,9 @@ export class StoredIndex {
   readonly #storage: IndexStorage;
   #isComplete = false;
   #pass: Pass | undefined;
-  /** The part of the journal's `totalBytes` that passes have deleted. */
+  /** The parts of the journal's `totalBytes` and the leaves' `savedBytes` that passes have deleted. */
   #deletedBytes = 0;
+  #deletedSavedBytes = 0;
   /** What {@link fill} has added since the last pass began. */
   #filledBytes = 0;
   #owedSteps = 0;
@@ -102,7 +107,12 @@ export class StoredIndex {
   /** Replaces a running pass. @returns whether the new one is still running. */
   beginPass(): () => boolean {
     const { next, totalBytes } = this.journal;
-    this.#pass = { position: '', journalEnd: next, journalBytes: totalBytes };
+    this.#pass = {
+      position: '',
+      journalEnd: next,
+      journalBytes: totalBytes,
+      savedBytes: this.leaves.savedBytes,
+    };
     this.#filledBytes = 0;
     return this.currentPass();
   }
@@ -131,7 +141,7 @@ export class StoredIndex {
     return next;
   }
 
-  #trimJournal({ journalEnd, journalBytes }: Pass): void {
+  #trimJournal({ journalEnd, journalBytes, savedBytes }: Pass): void {
     const { journal } = this;
     if (journal.first < journalEnd)
       this.#storage.committer.together(() => {
@@ -140,6 +150,7 @@ export class StoredIndex {
       });
     if (journal.first < journalEnd) return;
     this.#deletedBytes = journalBytes;
+    this.#deletedSavedBytes = savedBytes;
     this.#pass = undefined;
   }
 
@@ -150,7 +161,9 @@ export class StoredIndex {
   }
 
   #journalBytes(): number {
-    return this.journal.totalBytes - this.#deletedBytes;
+    const { savedBytes, entryCount } = this.leaves;
+    const exemptBytes = Math.min(savedBytes - this.#deletedSavedBytes, entryCount * SAVED_BYTES_PER_KEY);
+    return this.journal.totalBytes - this.#deletedBytes - exemptBytes;
   }
 
   #journalLimit(): number {

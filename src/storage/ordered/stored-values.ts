@@ -2,6 +2,7 @@
 import { setU32At, u32At } from '../../base/bytes.js';
 import { crc32 } from '../../base/crc32.js';
 import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
 import type { EngineRange, StorageEngine } from '../../ports/storage-engine.js';
 import { ChunkSize } from '../chunk-size.js';
 import type { GroupCommitter } from '../group-committer.js';
@@ -15,6 +16,7 @@ export interface OrderedLimits {
 
 export interface IndexStorage {
   readonly clock: Clock;
+  readonly random: Random;
   readonly engine: StorageEngine;
   readonly committer: GroupCommitter;
   readonly limits?: OrderedLimits | undefined;

@@ -107,7 +107,7 @@ export class Side implements ExchangePeer {
     const votes = new Votes(committer, promises);
     votes.confirm();
     this.replica = new Replica({
-      orderedKeys: new OrderedKeys({ clock, engine, committer, log }),
+      orderedKeys: new OrderedKeys({ random: new SeededRandom(1), clock, engine, committer, log }),
       space: new Space('a', { monotonicMs: () => 0 }, log),
       incomplete: new IncompleteKeys(),
       hasMajorityWithRoom: () => true,

@@ -207,6 +207,24 @@ t.test("a queue's deleted head is read only once, and its leaves go with its tom
   t.ok(rig.disk.content.size < 15, `${rig.disk.content.size} entries`);
 });
 
+t.test('long keys that are removed in any order share the rewrites of their leaves', async (t) => {
+  const [count, keyBytes] = [3000, 900];
+  const positionAt = (i: number) => numbered(i).padEnd(keyBytes, 'k');
+  // The default for a large store.
+  const rig = await filled(count, { limits: { journalBytes: 6 * count } }, positionAt);
+  const { leaves } = rig.orderedKeys.index!;
+  const before = leaves.workBytes;
+  for (let i = 0; i < count / 2; i++) {
+    rig.set(positionAt((i * 7919) % count), REMOVED);
+    if (i % 10 === 0) await rig.run(10);
+  }
+  const bytesPerKey = (leaves.workBytes - before) / (count / 2);
+  t.ok(bytesPerKey < 8 * keyBytes, `${bytesPerKey} bytes of leaves read and written`);
+  rig.set(positionAt(0));
+  await rig.run();
+  t.equal(await assertIndexed(rig.disk.content), count / 2 + 1);
+});
+
 t.test('a read lists few tombstones on request, and many cost it no further leaf', async (t) => {
   const rig = await filled(3000, { limits: { leafBytes: 512 } }, (i) => numbered(i));
   const { leaves } = rig.orderedKeys.index!;

@@ -43,7 +43,15 @@ export async function openRig({ content = new Map(), ...options }: RigOptions = 
   for (const [key, value] of content) disk.content.set(key, value);
   const engine = disk.engine(clock);
   await engine.open();
-  const { committer, orderedKeys } = indexedCommitter({ ...options, engine, clock, log, fsync: 'never' });
+  const random = new SeededRandom(2);
+  const { committer, orderedKeys } = indexedCommitter({
+    ...options,
+    engine,
+    clock,
+    random,
+    log,
+    fsync: 'never',
+  });
   const parts = { clock, engine, committer, orderedKeys, log, space: new Space('a', clock, log) };
   const scheduler = new Scheduler(clock, () => 0);
   const task = new IndexTask({
