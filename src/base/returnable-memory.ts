@@ -11,9 +11,19 @@ const MAPPED_BYTES_MIN = 32 * 1024 * 1024;
 /** Up to this size, it does not matter if malloc keeps the block. */
 const SMALL_BYTES_MAX = 2 * 1024 * 1024;
 
+let mapped: WeakRef<ArrayBuffer>[] = [];
+
 /** A zeroed buffer of at least `bytes` bytes. Only the pages that are written become resident. */
 export function returnableBuffer(bytes: number): ArrayBuffer {
-  return new ArrayBuffer(bytes <= SMALL_BYTES_MAX ? bytes : Math.max(bytes, MAPPED_BYTES_MIN));
+  if (bytes <= SMALL_BYTES_MAX) return new ArrayBuffer(bytes);
+  const buffer = new ArrayBuffer(Math.max(bytes, MAPPED_BYTES_MIN));
+  mapped = [...mapped.filter((each) => each.deref() !== undefined), new WeakRef(buffer)];
+  return buffer;
+}
+
+/** The size of the buffers with a mapping of their own that have not been collected. Much of it is not resident. */
+export function mappedBytes(): number {
+  return mapped.reduce((sum, each) => sum + (each.deref()?.byteLength ?? 0), 0);
 }
 
 /** `count` zeroed words in a {@link returnableBuffer}. */

@@ -2,6 +2,7 @@
 
 import { Session } from 'node:inspector';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { mappedBytes } from '../base/returnable-memory.js';
 import { dropSpareMemory } from '../base/spare-memory.js';
 import type { ProcessMemory } from '../ports/usage.js';
 import { readText } from './text-file.js';
@@ -10,6 +11,7 @@ const MIB = 1024 * 1024;
 
 let session: Session | undefined;
 let isYoungCapped = false;
+let lastBufferBytes = 0;
 
 export function processMemory(): ProcessMemory {
   // V8's own figure includes the young generation, which can be larger than a small old generation.
@@ -18,6 +20,7 @@ export function processMemory(): ProcessMemory {
   const heapLimitBytes = oldSpaceMib > 0 ? oldSpaceMib * MIB : getHeapStatistics().heap_size_limit;
   return {
     read: () => ({ usedBytes: usedBytes(), heapBytes: getHeapStatistics().used_heap_size, heapLimitBytes }),
+    bufferBytes,
     shrinkHeap,
     capYoungGeneration,
   };
@@ -25,13 +28,22 @@ export function processMemory(): ProcessMemory {
 
 /** For a process that belongs to another program: measures it, but leaves its garbage collector alone. */
 export function observedMemory(): ProcessMemory {
-  return { read: processMemory().read, shrinkHeap: () => Promise.resolve(), capYoungGeneration: () => {} };
+  return { ...processMemory(), shrinkHeap: () => Promise.resolve(), capYoungGeneration: () => {} };
 }
 
 /** The resident size also counts the executable, and the table files that LevelDB maps, which can be gigabytes. */
 function usedBytes(): number {
   const [, kib] = /^RssAnon:\s+(\d+) kB/m.exec(readText('/proc/self/status') ?? '') ?? [];
   return kib === undefined ? process.memoryUsage.rss() : Number(kib) * 1024;
+}
+
+function bufferBytes(): number {
+  try {
+    lastBufferBytes = process.memoryUsage().arrayBuffers - mappedBytes();
+  } catch {
+    // The call opens a file, so it fails while the process has no descriptor left.
+  }
+  return lastBufferBytes;
 }
 
 /**

@@ -26,6 +26,8 @@ export interface MemoryUse {
 
 export interface ProcessMemory {
   read(): MemoryUse;
+  /** The size of all buffers that come from malloc, including garbage. Unlike the resident size, it falls with each collection. */
+  bufferBytes(): number;
   /** Collects all garbage and shrinks the heap, which pauses the process. Never rejects. */
   shrinkHeap(): Promise<void>;
   /** Keeps the heap's young generation from growing past about this size. Must be called regularly. */

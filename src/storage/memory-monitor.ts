@@ -48,6 +48,11 @@ const COLLECT_PAUSE_MS = 2000;
 const COLLECT_PAUSE_FACTOR = 30;
 /** The pause ends early once the use has grown by this share of the room between a shortage and the limit. */
 const COLLECT_GROWTH = 1 / 4;
+/**
+ * It also ends once buffers have grown by this share. Their garbage first fills the memory that malloc has kept, which the use does not
+ * show. Each pause would otherwise add to that memory, until an empty node is above its limit.
+ */
+const COLLECT_BUFFER_GROWTH = 1 / 2;
 /** Garbage makes the use cross the warning threshold back and forth. */
 const WARN_PAUSE_MS = 600_000;
 
@@ -76,8 +81,9 @@ export class MemoryMonitor {
   #hasCollected = false;
   #collecting: Promise<void> | undefined;
   #collectAtMs = 0;
-  /** The lowest use since the last collection. */
+  /** The lowest use, and the lowest size of the buffers, since the last collection. */
   #lowestBytes = 0;
+  #lowestBufferBytes = 0;
   /** Since when the cache could have been larger, and the most that everything else has used in that time. */
   #room: { readonly sinceMs: number; otherBytes: number } | undefined;
 
@@ -111,7 +117,7 @@ export class MemoryMonitor {
   }
 
   /**
-   * Delays a page of a scan or backup until any garbage collection that is due has run. These reads make enough garbage
+   * Delays a page of a scan, backup or flush until any garbage collection that is due has run. Such pages make enough garbage
    * between two ticks to take a full node past its limit.
    */
   pace<T>(page: Promise<T>): Promise<T> {
@@ -134,8 +140,13 @@ export class MemoryMonitor {
   /** Whether garbage could take the node past its limit before the next regular collection. */
   #hasGrown(otherBytes: number): boolean {
     this.#lowestBytes = this.#hasCollected ? otherBytes : Math.min(this.#lowestBytes, otherBytes);
+    const bufferBytes = this.#options.memory.bufferBytes();
+    this.#lowestBufferBytes = Math.min(this.#lowestBufferBytes, bufferBytes);
     const roomBytes = RESERVE_BYTES + this.#budgetBytes * (1 - MEMORY.short);
-    return otherBytes - this.#lowestBytes >= roomBytes * COLLECT_GROWTH;
+    return (
+      otherBytes - this.#lowestBytes >= roomBytes * COLLECT_GROWTH ||
+      bufferBytes - this.#lowestBufferBytes >= roomBytes * COLLECT_BUFFER_GROWTH
+    );
   }
 
   #chooseShares(isShort: boolean, otherBytes: number): void {
@@ -216,6 +227,7 @@ export class MemoryMonitor {
     const startMs = clock.monotonicMs();
     await memory.shrinkHeap();
     this.#collecting = undefined;
+    this.#lowestBufferBytes = memory.bufferBytes();
     const now = clock.monotonicMs();
     this.#collectAtMs = now + Math.max(COLLECT_PAUSE_MS, (now - startMs) * COLLECT_PAUSE_FACTOR);
   }

@@ -124,6 +124,26 @@ t.test('fast-growing garbage is collected before it reaches the limit', async (t
   t.ok(peakBytes < 116 * MIB, `${peakBytes} bytes`);
 });
 
+for (const limitMib of [128, 256, 1024])
+  t.test(`the garbage of deletes leaves an emptied node below a limit of ${limitMib} MiB`, async (t) => {
+    const { cluster, redis, memory, use } = await limitedNode(limitMib);
+    await redis.run('SET', 'k', 'v');
+    const fullMib = 0.9 * (limitMib - 16);
+    t.equal(await use(fullMib), 'full, cache 2');
+    memory.isGarbageKept = true;
+    await redis.run('FLUSHALL');
+    let peakBytes = 0;
+    for (let i = 0; i < 100; i++) {
+      // Two seconds of it exceed the room that is left.
+      memory.garbageBytes += ((limitMib - fullMib) / 18) * MIB;
+      peakBytes = Math.max(peakBytes, memory.read().usedBytes);
+      await cluster.run(100);
+    }
+    t.ok(peakBytes < limitMib * MIB, `${peakBytes} bytes`);
+    await use(0.6 * fullMib);
+    t.equal(await redis.run('SET', 'new', 'v'), '+OK');
+  });
+
 t.test('a store that exceeds the limit at startup serves reads and refuses new keys', async (t) => {
   const { cluster, redis, memory } = await limitedNode();
   await redis.run('SET', 'one', '1');
