@@ -1,5 +1,6 @@
 /** A real node is loaded past `--max-memory`: it refuses new keys, stays near the limit, and resumes after deletes. */
 import { readFileSync } from 'node:fs';
+import { Redis } from 'ioredis';
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
 import { RealCluster } from '../support/real-cluster.js';
@@ -14,6 +15,11 @@ const TTL = { ttlMs: 3_600_000 };
 /** A key with a TTL is held in memory, so long ones reach the limit quickly. */
 const keysOf = (batch: number) => Array.from({ length: BATCH }, (_, i) => `${batch}:${i}:`.padEnd(1000, 'k'));
 
+function usedBytesOf(cluster: RealCluster): number {
+  const status = readFileSync(`/proc/${cluster.node('n1').program.pid}/status`, 'latin1');
+  return Number(/^RssAnon:\s+(\d+)/m.exec(status)![1]) * 1024;
+}
+
 t.test('a node that is loaded past its memory limit', { timeout: 600_000 }, async (t) => {
   if (process.platform !== 'linux') return skip(t, 'other systems also count the pages of files');
   const options = ['--max-memory', '128MiB', '--replicas', '1', '--tombstone-grace', '15'];
@@ -22,8 +28,7 @@ t.test('a node that is loaded past its memory limit', { timeout: 600_000 }, asyn
   let peakBytes = 0;
   // The status would miss a peak while the node is busy.
   const sampler = setInterval(() => {
-    const status = readFileSync(`/proc/${cluster.node('n1').program.pid}/status`, 'latin1');
-    peakBytes = Math.max(peakBytes, Number(/^RssAnon:\s+(\d+)/m.exec(status)![1]) * 1024);
+    peakBytes = Math.max(peakBytes, usedBytesOf(cluster));
   }, 10);
   t.teardown(() => clearInterval(sampler));
   const memory = async () =>
@@ -51,4 +56,21 @@ t.test('a node that is loaded past its memory limit', { timeout: 600_000 }, asyn
   await until('the shortage ends', async () => (await memory()).state !== 'full', 120_000);
   t.ok(peakBytes < LIMIT_BYTES, `used at most ${peakBytes} bytes while deleting and collecting`);
   t.strictSame(await load(0), [], 'new keys are stored again');
+});
+
+t.test('a full node with the lowest limit accepts keys after FLUSHALL', { timeout: 300_000 }, async (t) => {
+  if (process.platform !== 'linux') return skip(t, 'other systems also count the pages of files');
+  const cluster = await RealCluster.start(t, 1, ['--max-memory', '128MiB', '--replicas', '1']);
+  const redis = new Redis(`redis://${cluster.node('n1').address}`);
+  t.teardown(() => redis.disconnect());
+  const isRefused = async (batch: number): Promise<boolean> => {
+    const results = await redis.pipeline(keysOf(batch).map((key) => ['set', key, 'v', 'EX', 3600])).exec();
+    return results!.some(([error]) => error?.message.startsWith('OOM'));
+  };
+  let batches = 0;
+  while (batches < BATCHES_MAX && !(await isRefused(batches))) batches++;
+  t.ok(batches < BATCHES_MAX, 'the node is full');
+  t.equal(await redis.flushall(), 'OK');
+  await until('new keys are stored again', async () => !(await isRefused(batches)), 30_000);
+  t.ok(usedBytesOf(cluster) < LIMIT_BYTES, `uses ${usedBytesOf(cluster)} bytes`);
 });
