@@ -25,6 +25,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   queue: 'queue',
   watch: 'watch',
   heavy: 'heavy',
+  full: 'full',
   scale: 'scale --minutes 5',
 };
 

@@ -6,6 +6,7 @@ import { collectionsSuite } from './collections/suite.js';
 import { COMPARISONS, compare } from './compare/command.js';
 import { failoverSuite } from './failover/suite.js';
 import { faultsSuite } from './faults/suite.js';
+import { fullSuite } from './full.js';
 import { healingSuite } from './healing/suite.js';
 import { heavySuite } from './heavy/suite.js';
 import { httpSuite } from './http.js';
@@ -34,6 +35,7 @@ const SUITES = [
   collectionsSuite,
   queueSuite,
   heavySuite,
+  fullSuite,
   watchSuite,
 ];
 
