@@ -153,8 +153,9 @@ export class InboundConnection implements ConnectionHandler {
     }
     if (first <= FRAME_FIRST_BYTE_MAX) {
       this.#frames = this.#startNativeProtocol();
-      // A client may send a request without a HELLO.
-      return isClientOnly(bytes[TYPE_OFFSET] ?? 0) ? this.onData(bytes) : this.#dispatch(bytes);
+      // A client may send a request with a TTL before any HELLO.
+      const mustWait = isClientOnly(bytes[TYPE_OFFSET] ?? 0) && this.#options.stallGuard.awaitsTime;
+      return mustWait ? this.onData(bytes) : this.#dispatch(bytes);
     }
     if (first >= DELETE || (first < SPACE && !WHITESPACE.has(first))) return this.#refuse(UNKNOWN_PROTOCOL);
     if (this.#admission !== 'all') {

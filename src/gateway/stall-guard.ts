@@ -40,8 +40,12 @@ export class StallGuard {
 
   /** Whether clients must wait. Called for all client input. */
   get mustWait(): boolean {
-    if (!this.#isReconnecting) this.#detectStall(this.#clock.monotonicMs(), this.#clock.isSettling);
+    if (!this.#isReconnecting) this.#detectStall(this.#clock.monotonicMs(), this.awaitsTime);
     return this.#isReconnecting;
+  }
+
+  get awaitsTime(): boolean {
+    return this.#clock.isSettling;
   }
 
   /** The earliest time (monotonic) at which input that arrives now can have been sent. Older input has been read. */
@@ -79,7 +83,7 @@ export class StallGuard {
   #checkLinks(): void {
     const isBack = ({ isLive, heardAtMs }: WatchedLink): boolean => isLive && heardAtMs >= this.#resumedMs;
     const hasTimedOut = this.#clock.monotonicMs() - this.#resumedMs >= RECONNECT_TIMEOUT_MS;
-    const areBack = this.#live.every(isBack) && !this.#clock.isSettling;
+    const areBack = this.#live.every(isBack) && !this.awaitsTime;
     // Require two checks in a row: the first data received may be old, with the connection's close queued behind it.
     const areConfirmed = areBack && this.#wereBack;
     this.#wereBack = areBack;
