@@ -93,7 +93,7 @@ class Run {
     const { names } = this.#cluster;
     const absent = names.find((name) => !this.#suspects.includes(name))!;
     for (const name of names) this.#cluster.crash(name);
-    const suspect = this.#breakClock();
+    const suspect = this.#breakClock([this.#world.seed % 4 < 2 ? -2 * HOUR_MS : 2 * HOUR_MS]);
     this.#isInDoubt = true;
     await this.#restart(names.filter((name) => name !== absent));
     await this.#load([suspect]);
@@ -115,10 +115,10 @@ class Run {
     return this.#cluster.until(Promise.all(keys.map((key) => this.#get(this.#someNode(), key))));
   }
 
-  #breakClock(): string {
+  #breakClock(errorsMs = ERRORS_MS): string {
     const cluster = this.#cluster;
     const name = pick(this.#suspects, cluster.random);
-    const [errorMs, rate] = [pick(ERRORS_MS, cluster.random), pick([0, 0, 0.5, -0.5], cluster.random)];
+    const [errorMs, rate] = [pick(errorsMs, cluster.random), pick([0, 0, 0.5, -0.5], cluster.random)];
     cluster.skew(name, errorMs);
     cluster.drift(name, rate);
     this.#world.note(`the clock of ${name} is ${errorMs} ms off, and runs ${1 + rate} times as fast`);
