@@ -92,7 +92,7 @@ export class StallGuard {
     this.#tickedMs = this.#clock.monotonicMs();
     // Held input can be the rest of a peer's HELLO, after which a measurement is on its way again.
     for (const proceed of this.#waiting.splice(0)) {
-      if (this.awaitsTime && this.mustWait) this.wait(proceed);
+      if (!hasTimedOut && this.awaitsTime && this.mustWait) this.wait(proceed);
       else proceed();
     }
   }
