@@ -315,7 +315,9 @@ export class Dispatcher implements NodeListener {
     request.sentAtMs = nowMs;
     const hasId = request.type === CHANGE && this.#settings.retries > 0;
     let idFields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
-    if (hasId && this.#pool.routesByDistance(request)) idFields = { ...idFields, redirect: true };
+    // Nodes would count the field as content of a request with a legacy id, which must not differ between attempts.
+    if (request.requestId !== undefined && this.#pool.routesByDistance(request))
+      idFields = { ...idFields, redirect: true };
     connection.inFlight++;
     if (request.type === BLOCK) request.deadlineMs = Number.POSITIVE_INFINITY;
     writeRequest(connection.outbox, request, request.deadlineMs - nowMs, idFields);

@@ -115,6 +115,26 @@ t.test('after an indeterminate error, a retry keeps its request id', async (t) =
   }
 });
 
+t.test('attempts with a legacy id have the same content when the routing changes between them', async (t) => {
+  const cluster = new ScriptedCluster();
+  const { members } = cluster.config;
+  cluster.config = { ...cluster.config, members: members.map((each) => ({ ...each, zone: each.name })) };
+  const kv = await cluster.connect({ zone: 'n1' });
+  await cluster.warm(kv);
+  for (const node of cluster.nodes) node.script = () => true;
+  const sum = kv.increment('k');
+  await cluster.pass(2);
+  // The new ring has no member in the client's zone.
+  cluster.reconfigure(cluster.nodes);
+  await cluster.run(kv.ring());
+  cluster.received[0]!.node.drop();
+  await cluster.pass(100);
+  cluster.received[1]!.result({ value: '5' });
+  t.equal(await cluster.run(sum), 5);
+  const [first, retry] = cluster.received.map(bodyOf).map(({ age: _age, budget: _budget, ...rest }) => rest);
+  t.strictSame(retry, first, 'nodes compare a checksum of the content');
+});
+
 t.test('which attempts with a legacy id a node with receipts must refuse', async (t) => {
   const lost = (request: Received) => request.node.drop();
   const failed = (request: Received) => request.error('CLOCK_NOT_READY', true);
