@@ -59,6 +59,8 @@ export class InboundConnection implements ConnectionHandler {
   #handshake: FrameConsumer | undefined;
   #handshakeChecks = 0;
   #isRefused = false;
+  /** The type of the first frame, once that byte has arrived. */
+  #firstType: number | undefined;
   /** Input received while the client is queued. */
   #held: Uint8Array[] = [];
   readonly #admission: Admission;
@@ -154,7 +156,7 @@ export class InboundConnection implements ConnectionHandler {
     if (first <= FRAME_FIRST_BYTE_MAX) {
       this.#frames = this.#startNativeProtocol();
       // A client may send a request with a TTL before any HELLO.
-      const mustWait = isClientOnly(bytes[TYPE_OFFSET] ?? 0) && this.#options.stallGuard.awaitsTime;
+      const mustWait = !this.#mayBePeer(bytes) && this.#options.stallGuard.awaitsTime;
       return mustWait ? this.onData(bytes) : this.#dispatch(bytes);
     }
     if (first >= DELETE || (first < SPACE && !WHITESPACE.has(first))) return this.#refuse(UNKNOWN_PROTOCOL);
@@ -168,9 +170,16 @@ export class InboundConnection implements ConnectionHandler {
     this.onData(bytes);
   }
 
-  /** False before the first frame, which may be a peer's handshake. Peers are never queued. */
+  /** False before the first byte, and once a link or its handshake has taken the connection over. */
   #isClient(): boolean {
     return this.#frames === undefined ? this.#redis !== undefined : this.#frames.consumer === this.#client;
+  }
+
+  /** Whether `bytes` begin or continue a first frame that may be a peer's handshake. Clients may be waiting for that link. */
+  #mayBePeer(bytes: Uint8Array): boolean {
+    if (this.#frames === undefined || this.#frames.hasFrame) return false;
+    this.#firstType ??= bytes[TYPE_OFFSET - this.#frames.pendingBytes];
+    return this.#firstType === undefined || !isClientOnly(this.#firstType);
   }
 
   /** Queues the input if clients must wait. It is copied, because the read buffer is reused. */
@@ -178,7 +187,8 @@ export class InboundConnection implements ConnectionHandler {
     const { stallGuard, scheduler } = this.#options;
     const { account } = (this.#redis ?? this.#client!).memory;
     const isWaiting = this.#held.length > 0;
-    if (!isWaiting && !stallGuard.mustWait && !scheduler.mustWait && account.mayReceive) return false;
+    const hasTurn = !isWaiting && (this.#mayBePeer(bytes) || (!stallGuard.mustWait && !scheduler.mustWait));
+    if (hasTurn && account.mayReceive) return false;
     this.#held.push(copyBytes(bytes));
     this.#connection.pause();
     if (isWaiting) return true;

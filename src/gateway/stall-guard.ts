@@ -90,10 +90,6 @@ export class StallGuard {
     if (!hasTimedOut && !areConfirmed) return this.#scheduleCheck();
     this.#isReconnecting = false;
     this.#tickedMs = this.#clock.monotonicMs();
-    // Held input can be the rest of a peer's HELLO, after which a measurement is on its way again.
-    for (const proceed of this.#waiting.splice(0)) {
-      if (!hasTimedOut && this.awaitsTime && this.mustWait) this.wait(proceed);
-      else proceed();
-    }
+    for (const proceed of this.#waiting.splice(0)) proceed();
   }
 }

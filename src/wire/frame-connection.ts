@@ -51,6 +51,11 @@ export class FrameConnection implements ConnectionHandler, FrameHandler {
     return this.#decoder.pendingBytes;
   }
 
+  /** Whether a whole frame has arrived. */
+  get hasFrame(): boolean {
+    return this.#received > this.#decoder.pendingBytes;
+  }
+
   onDrain(): void {
     this.consumer.onDrain?.();
   }

@@ -1,7 +1,10 @@
 /** What a node answers that has stalled, as a suspended machine does: its links look dead to it, and often are. */
 import t from 'tap';
+import { encodeBody } from '../../src/wire/body.js';
+import { HELLO } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { encodeCommand, RespClient } from '../support/resp-client.js';
+import { rawFrame } from '../support/wire.js';
 
 for (const pauseMs of [1500, 4000, 7000, 10_000, 10_300, 13_000, 60_000]) {
   t.test(`a request that has waited for ${pauseMs} ms is answered`, async (t) => {
@@ -30,4 +33,27 @@ t.test('a request that is sent after a long stall is not mistaken for an old one
   await cluster.until(held);
   const answer = await cluster.until(client.append('k', '+', { id: new Uint8Array(16) }));
   t.matchStrict(answer, { kind: 'value', value: 'v' });
+});
+
+t.test('a handshake that arrives in pieces does not wait with the clients', async (t) => {
+  const body = encodeBody({ protocol: 1, role: 'peer', name: 'x' });
+  const hello = rawFrame({ type: HELLO, flags: 0, id: 1, key: new Uint8Array(0), body });
+  for (const cut of [2, 5, hello.length - 1]) {
+    const cluster = await Cluster.formed();
+    const [peer, client] = [cluster.client('b'), await RespClient.connect(cluster, 'b')];
+    await cluster.until(peer.sendRaw(hello.subarray(0, cut)));
+    await cluster.run(1000);
+    cluster.isolate('b');
+    cluster.pause('b');
+    await cluster.run(3000);
+    cluster.resume('b');
+    let isAnswered = false;
+    cluster.network.onWrite = ({ host, peerHost }) => {
+      isAnswered ||= host === 'b' && !cluster.names.includes(peerHost);
+    };
+    client.send(encodeCommand(['PING']));
+    await cluster.until(peer.sendRaw(hello.subarray(cut)));
+    await cluster.run(100);
+    t.strictSame([isAnswered, client.replies], [true, []], `cut after ${cut} bytes`);
+  }
 });
