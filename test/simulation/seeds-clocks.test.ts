@@ -1,12 +1,11 @@
 /** Expiry against the true time, while a minority of the clocks is wrong. */
 import t from 'tap';
 import { sampleOf } from '../support/long.js';
+import { fixedSeeds } from '../support/seeds.js';
 import { play } from './scenario.js';
 import { wrongClocksExpireNothing } from './scenarios/wrong-clocks-expire-nothing.js';
 
-const SEEDS = Array.from({ length: 12 }, (_, i) => i + 2);
-
-for (const seed of sampleOf(SEEDS, 12)) {
+for (const seed of sampleOf(fixedSeeds('clocks'), 12)) {
   t.test(`seed ${seed}`, async (t) => {
     const { failure, lines } = await play(wrongClocksExpireNothing, seed);
     t.equal(failure, undefined, lines.at(-1)!);

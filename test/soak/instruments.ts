@@ -66,6 +66,14 @@ const EXPLORER_PAGES: Instrument = {
   command: (first, last) => ({ args: [SIM, '--explore', '--pages', ...seedOptions(first, last)] }),
 };
 
+const CLOCKS: Instrument = {
+  name: 'clocks',
+  seedFile: 'clocks',
+  weight: 1,
+  batch: 1,
+  command: (seed) => ({ args: [SIM, '--scenario', 'wrong-clocks-expire-nothing', '--seed', `${seed}`] }),
+};
+
 const DIFFERENTIAL: Instrument = {
   name: 'differential',
   seedFile: 'differential',
@@ -128,6 +136,7 @@ export const INSTRUMENTS: readonly Instrument[] = [
     seedFile: 'regions',
   },
   { ...simulator('simulator-beyond', '--beyond'), seedFile: 'beyond', weight: 8, batch: 10 },
+  CLOCKS,
   EXPLORER,
   EXPLORER_TRANSACTIONS,
   EXPLORER_PAGES,

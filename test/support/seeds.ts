@@ -12,6 +12,7 @@ export type SeedFile =
   | 'queues'
   | 'regions'
   | 'beyond'
+  | 'clocks'
   | 'explorer'
   | 'explorer-transactions'
   | 'explorer-pages'
