@@ -80,6 +80,13 @@ t.test('promises settled by a step run before the next one', async (t) => {
   await finished;
 });
 
+t.test('time never goes back when several tasks let it pass', async (t) => {
+  const clock = new VirtualClock();
+  clock.setTimer(1000, () => {});
+  await Promise.all([clock.runUntil(2000, () => false), clock.advanceAsync(50)]);
+  t.equal(clock.monotonicMs(), 1000);
+});
+
 t.test('an endless run fails', async (t) => {
   const clock = new VirtualClock();
   const again = () => clock.defer(again);

@@ -112,7 +112,8 @@ export class VirtualClock implements ClusterClock {
   async advanceAsync(ms: number): Promise<void> {
     const untilMs = this.#monotonicMs + ms;
     await this.runUntil(untilMs, () => false);
-    this.#monotonicMs = untilMs;
+    // Another task may have let more time pass meanwhile.
+    this.#monotonicMs = Math.max(this.#monotonicMs, untilMs);
   }
 
   /**

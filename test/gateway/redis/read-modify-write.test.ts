@@ -166,8 +166,7 @@ for (const [name, cases] of Object.entries(TABLES)) {
 }
 
 t.test('concurrent read-modify-write commands each take effect once', async (t) => {
-  // Under about one seed in 200, seed 1 among them, one of the racing DELs ends as indeterminate.
-  const cluster = await Cluster.formed({ seed: 2 });
+  const cluster = await Cluster.formed();
   const clients = await Promise.all(cluster.names.map((node) => RespClient.connect(cluster, node)));
   const sums = await cluster.until(
     Promise.all(clients.map((client) => client.lines(...Array.from({ length: 50 }, () => 'INCR n')))),
