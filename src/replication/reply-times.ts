@@ -6,6 +6,7 @@
  * A replica that owes a reply and answers no request is *stalled*. This is detected long before heartbeats report it. Its other frames
  * prove nothing, because a link can be silent in one direction.
  */
+import { FLOAT_ZERO } from '../base/float-zero.js';
 import { Histogram } from '../base/histogram.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
@@ -19,6 +20,8 @@ const STALLED_ROUND_TRIPS = 4;
 
 export class ReplyTimes {
   readonly times = new Histogram();
+  /** The latest of {@link times}; 0 if there is none since the link was lost. */
+  latestMs = FLOAT_ZERO;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #roundTrips: RoundTrips;
   /** The id of the timed request; 0 for none. */
@@ -88,12 +91,14 @@ export class ReplyTimes {
     this.onAnswer();
     if (id !== this.#id || id === 0) return;
     this.#id = 0;
-    this.times.record(this.#clock.monotonicMs() - this.#sentMs);
+    this.latestMs = this.#clock.monotonicMs() - this.#sentMs;
+    this.times.record(this.latestMs);
   }
 
   /** The outstanding replies will never arrive. */
   onLost(): void {
     this.onAnswer();
     this.#id = 0;
+    this.latestMs = 0;
   }
 }

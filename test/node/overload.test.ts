@@ -1,12 +1,16 @@
 /** What a node answers that is asked for more than the cluster can do in time. */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { Cluster } from '../support/cluster.js';
 import type { Answer } from '../support/frame-client.js';
 import { brief } from '../support/frame-client.js';
 
-t.test('an overloaded node refuses requests that would time out, and soon recovers', async (t) => {
-  // Under about one seed in four, seed 1 among them, a later batch still times out instead of being refused.
-  const cluster = await Cluster.formed({ seed: 4 });
+for (const seed of [1, 2, 7])
+  t.test(`an overloaded node refuses requests that would time out, and soon recovers (seed ${seed})`, (t) =>
+    overload(t, seed),
+  );
+
+async function overload(t: Test, seed: number): Promise<void> {
+  const cluster = await Cluster.formed({ seed });
   const client = cluster.client('a');
   /** 200 sets every 100 ms, whatever becomes of those before. */
   const ask = async (durationMs: number): Promise<string[]> => {
@@ -23,12 +27,10 @@ t.test('an overloaded node refuses requests that would time out, and soon recove
   t.strictSame(new Set(await ask(1000)), new Set(['done']));
   delay([500, 600]);
   const outcomes = await ask(5000);
-  // The first slow reply takes up to 1.2 s. Shortly before it, the peers can look stalled, and a write then needs two round trips.
-  t.strictSame(new Set(outcomes.slice(0, 8 * 200)), new Set(['done']));
-  for (const outcome of new Set(outcomes.slice(8 * 200, 12 * 200)))
-    t.matchStrict(outcome, /^(done|BUSY!|QUORUM_TIMEOUT\?)$/);
-  t.strictSame(new Set(outcomes.slice(12 * 200)), new Set(['done', 'BUSY!']));
+  // Nothing is refused before the first slow reply. Each peer looks stalled at times, but a second round trip would miss the deadline.
+  t.strictSame(new Set(outcomes.slice(0, 10 * 200)), new Set(['done']));
+  t.strictSame(new Set(outcomes.slice(10 * 200)), new Set(['done', 'BUSY!']));
   delay(undefined);
   await cluster.run(2000);
   t.strictSame(new Set(await ask(1000)), new Set(['done']));
-});
+}

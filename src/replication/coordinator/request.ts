@@ -77,6 +77,8 @@ const NO_OWNERS: readonly ReplicaPeer[] = [];
 export const POOL_MAX = 4096;
 
 const RESEND_MS_MAX = 200;
+/** The time that two rounds need, with room for jitter. */
+const TWO_ROUNDS_REPLY_TIMES = 3;
 
 const CLOCK_AHEAD =
   'the version clock of this node is ahead of its persisted bound; try again, or use another node';
@@ -249,15 +251,26 @@ export abstract class Request implements InFlight {
    */
   protected maySkipFirstRound(): boolean {
     const { owners } = this;
-    let stalled = 0;
+    let hasStalled = false;
     for (let i = 0; i < owners.length; i++) {
       const peer = owners[i]!;
       if (!peer.isLive || peer.shortage !== undefined || peer.unsureUntilMs > this.startMs) return false;
-      if (peer.replyTimes.isStalled) stalled++;
+      if (peer.replyTimes.isStalled) hasStalled = true;
     }
-    // Without a responsive majority, another round would only double the wait.
-    if (stalled > 0 && owners.length - stalled >= majority(owners.length)) return false;
+    if (hasStalled && this.#hasTimeForTwoRounds()) return false;
     return !this.context.overwritten.has(this.key);
+  }
+
+  /**
+   * Whether a majority can answer twice before the deadline. When all links are slow, a replica that has just answered is not stalled,
+   * yet no faster than one that is.
+   */
+  #hasTimeForTwoRounds(): boolean {
+    const replyMsMax = (this.deadlineMs - this.context.clock.monotonicMs()) / TWO_ROUNDS_REPLY_TIMES;
+    let fast = 0;
+    for (const { replyTimes } of this.owners)
+      if (!replyTimes.isStalled && replyTimes.latestMs <= replyMsMax) fast++;
+    return fast >= majority(this.owners.length);
   }
 
   /** Whether to wait instead of failing, because this node is still making its first connection to a replica. */
