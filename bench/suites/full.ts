@@ -1,5 +1,4 @@
 /** `npm run bench -- full`: fills one node with expiring keys up to its memory limit, and flushes it. Linux only. */
-import { readFileSync } from 'node:fs';
 import { messageOf } from '../../src/base/errors.js';
 import { pause } from '../../src/ports/pause.js';
 import { integer, integers, toggle, unsaved } from '../harness/options.js';
@@ -9,6 +8,7 @@ import { defineSuite } from '../harness/suite.js';
 import { grouped, table } from '../harness/table.js';
 import type { Cluster } from '../servers/cluster.js';
 import { processCpuUs } from '../servers/process-cpu.js';
+import { processMib } from '../servers/process-memory.js';
 import { Clients } from './heavy/clients.js';
 
 const CONNECTIONS = 4;
@@ -82,7 +82,8 @@ async function measure(load: Load, cluster: Cluster, { clock }: Shell) {
   };
   let [keys, peakMib, refusedSeconds, isOver] = [0, 0, 0, false];
   const sample = async (): Promise<void> => {
-    for (; !isOver; await pause(clock, PROBE_PAUSE_MS / 10)) peakMib = Math.max(peakMib, usedMibOf(pid));
+    for (; !isOver; await pause(clock, PROBE_PAUSE_MS / 10))
+      peakMib = Math.max(peakMib, processMib(pid, 'RssAnon'));
   };
   const write = async (): Promise<void> => {
     const set = () => ['SET', keyOf(keys++, load), 'v', 'EX', '86400'];
@@ -126,14 +127,5 @@ async function outcomeOf(writing: Promise<void>): Promise<'OK' | 'OOM' | 'BUSY'>
     if (code === 'OOM') return code;
     if (code === 'BUSY' || code === 'QUORUM_TIMEOUT') return 'BUSY';
     throw error;
-  }
-}
-
-/** What `--max-memory` limits. */
-function usedMibOf(pid: number): number {
-  try {
-    return Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1] ?? 0) / 1024;
-  } catch {
-    return 0; // The node has ended, which its clients report.
   }
 }

@@ -1,7 +1,7 @@
 /** A real node is loaded past `--max-memory`: it refuses new keys, stays near the limit, and resumes after deletes. */
-import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import t from 'tap';
+import { processBytes } from '../../bench/servers/process-memory.js';
 import type { KvError } from '../../src/base/errors.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { skip } from '../support/skip.js';
@@ -15,10 +15,7 @@ const TTL = { ttlMs: 3_600_000 };
 /** A key with a TTL is held in memory, so long ones reach the limit quickly. */
 const keysOf = (batch: number) => Array.from({ length: BATCH }, (_, i) => `${batch}:${i}:`.padEnd(1000, 'k'));
 
-function usedBytesOf(cluster: RealCluster): number {
-  const status = readFileSync(`/proc/${cluster.node('n1').program.pid}/status`, 'latin1');
-  return Number(/^RssAnon:\s+(\d+)/m.exec(status)![1]) * 1024;
-}
+const usedBytesOf = (cluster: RealCluster) => processBytes(cluster.node('n1').program.pid!, 'RssAnon')!;
 
 t.test('a node that is loaded past its memory limit', { timeout: 600_000 }, async (t) => {
   if (process.platform !== 'linux') return skip(t, 'other systems also count the pages of files');

@@ -1,5 +1,5 @@
 /** `npm run bench -- heavy`: a node's memory, and the delay of another client's GET, under each of `loads.ts`. Linux only. */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { messageOf } from '../../../src/base/errors.js';
 import { pause } from '../../../src/ports/pause.js';
 import { optionalText, unsaved, usageError } from '../../harness/options.js';
@@ -10,6 +10,7 @@ import { grouped, table } from '../../harness/table.js';
 import type { Cluster } from '../../servers/cluster.js';
 import { freeAddress } from '../../servers/free-ports.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
+import { processMib } from '../../servers/process-memory.js';
 import { Clients } from './clients.js';
 import { HEAVY_LOADS, type HeavyLoad } from './loads.js';
 
@@ -84,7 +85,7 @@ async function measure(load: HeavyLoad, cluster: Cluster, { clock }: Shell) {
       delayCpuMs = Math.max(delayCpuMs, ((preciseGroupCpuUs(loaded) ?? 0) - beforeUs) / 1000);
     }
     return {
-      peakMib: Math.max(0, ...cluster.pids.map(peakMibOf)),
+      peakMib: Math.max(0, ...cluster.pids.map((pid) => processMib(pid, 'VmHWM'))),
       delayCpuMs,
       elapsedMs: clock.monotonicMs() - startMs,
       receivedMb: (clients.receivedBytes - startBytes) / 1e6,
@@ -94,8 +95,4 @@ async function measure(load: HeavyLoad, cluster: Cluster, { clock }: Shell) {
     clients.close();
     other.close();
   }
-}
-
-function peakMibOf(pid: number): number {
-  return Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1] ?? 0) / 1024;
 }

@@ -1,7 +1,8 @@
 // @ownProcess because it measures resident memory.
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
 import t from 'tap';
+import { processBytes } from '../../../bench/servers/process-memory.js';
 import { KeyIndex } from '../../../src/storage/log/key-index.js';
 import { Scratch } from '../../../src/storage/log/scratch.js';
 import { collectGarbage } from '../../support/collect-garbage.js';
@@ -10,14 +11,10 @@ import { skip } from '../../support/skip.js';
 const MIB = 1024 * 1024;
 const STATUS = '/proc/self/status';
 
-function processBytes(field: 'VmSize' | 'VmRSS'): number {
-  return Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(readFileSync(STATUS, 'utf8'))![1]) * 1024;
-}
-
 /** Leaves out V8's heap, which grows by tens of megabytes whenever V8 decides to. */
 function residentOutsideHeap(): number {
   collectGarbage();
-  return processBytes('VmRSS') - getHeapStatistics().total_physical_size;
+  return processBytes(process.pid, 'VmRSS')! - getHeapStatistics().total_physical_size;
 }
 
 t.test('the index reserves little address space, and returns memory after deletions', async (t) => {
@@ -25,12 +22,12 @@ t.test('the index reserves little address space, and returns memory after deleti
   const keys = 1_000_000;
   const hashOf = (key: number) => Math.imul(key, 0x9e3779b1);
   const index = new KeyIndex();
-  const before = processBytes('VmSize');
+  const before = processBytes(process.pid, 'VmSize')!;
   for (let key = 0; key < keys; key++) {
     index.tableToFill(key % 4096).put(hashOf(key), key, 1, 1);
     if (key % 1000 === 0) index.compact();
   }
-  const reserved = processBytes('VmSize') - before;
+  const reserved = processBytes(process.pid, 'VmSize')! - before;
   t.ok(reserved < 1024 * MIB, `${reserved} bytes reserved for an index of ${index.bytes}`);
 
   const full = { index: index.bytes, resident: residentOutsideHeap() };
@@ -45,7 +42,7 @@ t.test('the index reserves little address space, and returns memory after deleti
 t.test('merge buffers reserve little address space', async (t) => {
   if (!existsSync(STATUS)) return skip(t, `needs ${STATUS}`);
   const scratch = new Scratch();
-  const before = processBytes('VmSize');
+  const before = processBytes(process.pid, 'VmSize')!;
   for (const words of [10, MIB, 4 * MIB]) t.equal(scratch.take(`${words}`, words).length, words);
-  t.ok(processBytes('VmSize') - before < 1024 * MIB);
+  t.ok(processBytes(process.pid, 'VmSize')! - before < 1024 * MIB);
 });
