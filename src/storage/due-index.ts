@@ -66,6 +66,15 @@ export class DueQueue {
     return this.#covers(slot, limit) ? (this.#tables[slot]?.listDue(limit) ?? []) : undefined;
   }
 
+  /** Whether keys due by `limit` were left out while the tables stay small. A refill would then gain only a few keys. */
+  lacksRoomFor(slot: number, limit: number): boolean {
+    return this.#isOverBudget && this.#isFilled[slot] === 1 && limit >= this.#table(slot).cutoff;
+  }
+
+  get #isOverBudget(): boolean {
+    return this.#memory.bytes >= this.budgetBytes;
+  }
+
   #covers(slot: number, limit: number): boolean {
     if (!this.#trees.isBuilt(slot)) return this.#isFilled[slot] === 1 && limit < this.#table(slot).cutoff;
     const count = this.#countIn(slot);
@@ -118,7 +127,7 @@ export class DueQueue {
   }
 
   #bytesMax(slot: number): number {
-    if (this.#memory.bytes >= this.budgetBytes) return TABLE_BYTES_SHORT;
+    if (this.#isOverBudget) return TABLE_BYTES_SHORT;
     return Math.max(TABLE_BYTES_MIN, TABLE_BYTES_PER_RECORD * this.#trees.recordsIn(slot));
   }
 }

@@ -113,7 +113,7 @@ export class SlotTrees {
     return this.#builtCount;
   }
 
-  /** Memory used: at most 3.5 MB and the counts of {@link databases}, regardless of the number of keys. */
+  /** Memory used: at most 3.9 MB and the counts of {@link databases}, regardless of the number of keys. */
   get bytes(): number {
     const pages = this.#pages.reduce((sum, page) => sum + (page?.byteLength ?? 0), 0);
     return (
@@ -205,6 +205,12 @@ export class SlotTrees {
     if (young === undefined) return undefined;
     this.#mix(1, ~1, slot, this.rootHi(slot) ^ young[0], this.rootLo(slot) ^ young[1]);
     return hashBytes(this.#hashA, this.#hashB);
+  }
+
+  /** The number of the slot's tombstones up to this version time. Known whenever {@link digestUpTo} is. */
+  tombstonesUpTo(slot: number, time: number): number | undefined {
+    const young = this.isBuilt(slot) ? this.#young?.above(slot, time) : undefined;
+    return young && this.tombstonesIn(slot) - young[2];
   }
 
   /** Single {@link counts} without the allocation, for callers that sum over thousands of slots. */
@@ -348,13 +354,13 @@ export class SlotTrees {
     const keyA = mixLaneA(mixLaneA(SEED_A, hashHi | 0), hashLo | 0);
     const keyB = mixLaneB(mixLaneB(SEED_B, hashHi | 0), hashLo | 0);
     if (oldStart >= 0) {
-      this.#toggleRecord(slot, keyA, keyB, oldBytes, oldStart);
+      this.#toggleRecord(slot, keyA, keyB, oldBytes, oldStart, -1);
       a = this.#hashA;
       b = this.#hashB;
       if (!hasSameCounts) this.#count(slot, oldBytes, oldStart, database, -1);
     }
     if (newStart >= 0) {
-      this.#toggleRecord(slot, keyA, keyB, newBytes, newStart);
+      this.#toggleRecord(slot, keyA, keyB, newBytes, newStart, 1);
       a ^= this.#hashA;
       b ^= this.#hashB;
       if (!hasSameCounts) this.#count(slot, newBytes, newStart, database, 1);
@@ -430,8 +436,15 @@ export class SlotTrees {
     if (expiryMs < this.#lowestExpiryMs[slot]!) this.#lowestExpiryMs[slot] = expiryMs;
   }
 
-  /** Hashes a record that enters or leaves the slot, and updates the young hashes. */
-  #toggleRecord(slot: number, keyA: number, keyB: number, bytes: Uint8Array, start: number): void {
+  /** Hashes a record that enters the slot (1) or leaves it (−1), and updates the young hashes. */
+  #toggleRecord(
+    slot: number,
+    keyA: number,
+    keyB: number,
+    bytes: Uint8Array,
+    start: number,
+    change: 1 | -1,
+  ): void {
     const w2 = recordTimeHigh(bytes, start);
     const w3 = recordTimeLow(bytes, start);
     const w4 = recordNode(bytes, start) | 0;
@@ -439,7 +452,8 @@ export class SlotTrees {
       mixLaneA(mixLaneA(mixLaneA(keyA, w2), w3), w4),
       mixLaneB(mixLaneB(mixLaneB(keyB, w2), w3), w4),
     );
-    this.#young?.toggle(slot, w2 * 2 ** 32 + (w3 >>> 0), this.#hashA, this.#hashB);
+    const tombstones = isTombstone(bytes, start) ? change : 0;
+    this.#young?.toggle(slot, w2 * 2 ** 32 + (w3 >>> 0), this.#hashA, this.#hashB, tombstones);
   }
 
   #bufferWrite(

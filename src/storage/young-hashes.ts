@@ -1,11 +1,11 @@
 /**
  * The part of each slot's Merkle root that comes from recent versions, split by interval of version time. Tombstone GC
  * needs a hash of a slot's records up to a time. That is the root with all later intervals XORed out, so no record has
- * to be read. This file does no I/O.
+ * to be read. The tombstones up to that time are counted in the same way. This file does no I/O.
  */
 import { SLOT_COUNT } from '../ring/slot.js';
 
-/** Intervals kept, at 38 KiB each. */
+/** Intervals kept, at 54 KiB each. */
 const INTERVALS_MAX = 24;
 /** A pending update: the slot, and the two words to XOR into it. */
 const CHANGE_WORDS = 3;
@@ -13,6 +13,8 @@ const CHANGES_MAX = 512;
 
 /** Two words per slot. Updates are applied in batches, which share their cache misses. */
 class Interval {
+  /** Per slot. */
+  readonly tombstones = new Int32Array(SLOT_COUNT);
   readonly #words = new Int32Array(SLOT_COUNT * 2);
   readonly #changes = new Int32Array(CHANGES_MAX * CHANGE_WORDS);
   #changesEnd = 0;
@@ -56,11 +58,14 @@ export class YoungHashes {
   }
 
   get bytes(): number {
-    return this.#intervals.size * (SLOT_COUNT * 8 + CHANGES_MAX * CHANGE_WORDS * 4);
+    return this.#intervals.size * (SLOT_COUNT * 12 + CHANGES_MAX * CHANGE_WORDS * 4);
   }
 
-  /** Adds a record's hash, or takes it out again. */
-  toggle(slot: number, time: number, a: number, b: number): void {
+  /**
+   * Adds a record's hash, or takes it out again.
+   * @param tombstones the change in their number: 1, 0 or −1.
+   */
+  toggle(slot: number, time: number, a: number, b: number, tombstones: number): void {
     if (time <= this.#completeAbove) return;
     const number = Math.ceil(time / this.#length);
     if (number !== this.#lastNumber) {
@@ -68,23 +73,31 @@ export class YoungHashes {
       this.#lastNumber = number;
     }
     this.#last!.toggle(slot, a, b);
+    if (tombstones !== 0) this.#last!.tombstones[slot]! += tombstones;
   }
 
   clear(slot: number): void {
-    for (const interval of this.#intervals.values()) interval.words().fill(0, slot * 2, slot * 2 + 2);
+    for (const interval of this.#intervals.values()) {
+      interval.words().fill(0, slot * 2, slot * 2 + 2);
+      interval.tombstones[slot] = 0;
+    }
   }
 
-  /** The XOR of the slot's records above `time`; undefined unless an interval ends there, and all later ones are kept. */
-  above(slot: number, time: number): readonly [number, number] | undefined {
+  /**
+   * The XOR of the slot's records above `time`, and the number of tombstones among them. Undefined unless an interval ends
+   * there, and all later ones are kept.
+   */
+  above(slot: number, time: number): readonly [a: number, b: number, tombstones: number] | undefined {
     if (time < this.#completeAbove || time % this.#length !== 0) return undefined;
-    let [a, b] = [0, 0];
+    let [a, b, tombstones] = [0, 0, 0];
     for (const [number, interval] of this.#intervals) {
       if (number * this.#length <= time) continue;
       const words = interval.words();
       a ^= words[slot * 2]!;
       b ^= words[slot * 2 + 1]!;
+      tombstones += interval.tombstones[slot]!;
     }
-    return [a, b];
+    return [a, b, tombstones];
   }
 
   #open(number: number): Interval {

@@ -207,33 +207,38 @@ t.test('beyond the memory bound, refills read a fixed number of records per key 
   }
 });
 
-t.test('the digest up to a time is that of a tree with only those records, or is unknown', async (t) => {
-  const answers = { known: 0, unknown: 0 };
-  const change = fc.tuple(fc.nat(20), fc.option(fc.integer({ min: 1, max: 40 * STEP })));
-  const run = (changes: [number, number | null][], storedUpTo: number) => {
-    const { trees, records, put } = slot(storedUpTo);
-    for (const [number, time] of changes) put(number, time === null ? undefined : recordOf(time));
-    for (let horizon = STEP / 2; horizon <= 40 * STEP; horizon += STEP / 2) {
-      const digest = trees.digestUpTo(0, horizon);
-      answers[digest === undefined ? 'unknown' : 'known']++;
-      if (digest === undefined) continue;
-      const older = new SlotTrees();
-      older.declareBuilt(0);
-      for (const [number, record] of records)
-        if (recordTime(record) <= horizon) older.replace(0, keyOf(number).hashLo, NONE, -1, record, 0);
-      if (digest.join() !== older.digest([0]).join()) return false;
-    }
-    return true;
-  };
-  fc.assert(fc.property(fc.array(change, { maxLength: 120, size: 'max' }), fc.nat(100), run), {
-    numRuns: 40,
-  });
-  t.ok(answers.known > 500 && answers.unknown > 500, JSON.stringify(answers));
-});
+t.test(
+  'the digest and the tombstones up to a time are those of a tree with only those records, or are unknown',
+  async (t) => {
+    const answers = { known: 0, unknown: 0 };
+    const change = fc.tuple(fc.nat(20), fc.option(fc.integer({ min: 1, max: 40 * STEP })), fc.boolean());
+    const run = (changes: [number, number | null, boolean][], storedUpTo: number) => {
+      const { trees, records, put } = slot(storedUpTo);
+      for (const [number, time, tombstone] of changes)
+        put(number, time === null ? undefined : recordOf(time, { tombstone }));
+      for (let horizon = STEP / 2; horizon <= 40 * STEP; horizon += STEP / 2) {
+        const digest = trees.digestUpTo(0, horizon);
+        answers[digest === undefined ? 'unknown' : 'known']++;
+        if (digest === undefined) continue;
+        const older = new SlotTrees();
+        older.declareBuilt(0);
+        for (const [number, record] of records)
+          if (recordTime(record) <= horizon) older.replace(0, keyOf(number).hashLo, NONE, -1, record, 0);
+        if (digest.join() !== older.digest([0]).join()) return false;
+        if (trees.tombstonesUpTo(0, horizon) !== older.tombstonesIn(0)) return false;
+      }
+      return true;
+    };
+    fc.assert(fc.property(fc.array(change, { maxLength: 120, size: 'max' }), fc.nat(100), run), {
+      numRuns: 40,
+    });
+    t.ok(answers.known > 500 && answers.unknown > 500, JSON.stringify(answers));
+  },
+);
 
 t.test('rebuilding a tree does not count its young records twice', async (t) => {
   const { trees, put } = slot();
-  const young = recordOf(STEP + 1);
+  const young = recordOf(STEP + 1, { tombstone: true });
   put(1, young);
   const digest = trees.digestUpTo(0, STEP);
   trees.beginBuilding(0);
@@ -242,6 +247,7 @@ t.test('rebuilding a tree does not count its young records twice', async (t) => 
   trees.finishBuilding(0);
   t.ok(digest);
   t.strictSame(trees.digestUpTo(0, STEP), digest);
+  t.equal(trees.tombstonesUpTo(0, STEP), 0);
 });
 
 t.test('a rebuilt tree is right, whenever writes arrive during the build', async (t) => {

@@ -17,6 +17,7 @@ import type { Slot } from '../../ring/slot.js';
 import type { DueKey } from '../../storage/due-table.js';
 import { SlotTrees } from '../../storage/slot-trees.js';
 import { isTombstone, recordTime } from '../../version/record.js';
+import { COUNTER_LIMIT } from '../../version/version.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { DueWork, DueWorkParts } from './due-work.js';
 import { READS_PER_REQUEST, type SurveyParts, surveySlot } from './slot-survey.js';
@@ -41,6 +42,10 @@ interface Promised extends Summary {
 
 /** A summary is discarded if no COLLECT has come for this long. */
 const PROMISED_MS = 30_000;
+/** While the due index lacks room, a slot is read once that costs at most this many records per tombstone removed. */
+const READS_PER_TOMBSTONE_MAX = 16;
+/** Fewer tombstones wait this long per record of the slot. Over all slots, that reads about 2,000 records a second. */
+const WAIT_PER_RECORD_MS = 2000;
 
 export class SlotCollection {
   readonly #options: SlotCollectionOptions;
@@ -56,9 +61,22 @@ export class SlotCollection {
   }
 
   /**
+   * Whether the slot would have to be read for too few tombstones. Reading it at every step of the horizon would make the
+   * cost of a delete grow with the store. The wait counts from the collected time, so all replicas end it together.
+   */
+  isDeferred(slot: Slot, horizon: number): boolean {
+    const { trees, dueIndex, gcWatermarks } = this.#options;
+    if (!dueIndex.tombstones.lacksRoomFor(slot, horizon)) return false;
+    const records = trees.recordsIn(slot);
+    const due = trees.tombstonesUpTo(slot, horizon) ?? trees.tombstonesIn(slot);
+    const waitedMs = (horizon - gcWatermarks.collected(slot)) / COUNTER_LIMIT;
+    return records > due * READS_PER_TOMBSTONE_MAX && waitedMs < records * WAIT_PER_RECORD_MS;
+  }
+
+  /**
    * Phase 1: rejects writes with versions up to `horizon` in these slots from now on.
    * @returns per slot, the digest of the records up to the horizon; undefined if the slot is recovering or has a
-   *   corrupt record, or if reading it would take too long.
+   *   corrupt record, or if reading it would take too long or {@link isDeferred}.
    * @throws KvError `STORAGE_FAILED`.
    */
   async promise(slots: readonly Slot[], horizon: number): Promise<(Uint8Array | undefined)[]> {
@@ -116,7 +134,7 @@ export class SlotCollection {
     horizon: number,
     survey: { tree: SlotTrees; reads: number },
   ): Promise<Summary | undefined> {
-    if (survey.reads >= READS_PER_REQUEST) return undefined;
+    if (survey.reads >= READS_PER_REQUEST || this.isDeferred(slot, horizon)) return undefined;
     const { tree } = survey;
     tree.beginBuilding(slot);
     const tombstones = await surveySlot(this.#options, slot, (key, record) => {

@@ -172,7 +172,8 @@ export class TombstoneCollector {
       if (owners.find(({ isLive }) => isLive)?.isSelf !== true) continue;
       const records = trees.recordsIn(slot);
       const expired = dueIndex.expiring.countDue(slot, untilMs) ?? records;
-      const mayCollect = horizon > 0 && nowMs >= this.#backoffUntilMs[slot]!;
+      const mayCollect =
+        horizon > 0 && nowMs >= this.#backoffUntilMs[slot]! && !this.#collection.isDeferred(slot, horizon);
       const old = mayCollect ? (dueIndex.tombstones.countDue(slot, horizon) ?? records) : 0;
       // A new owner may hold an old value of a deleted key.
       if (expired + old === 0 || isMoving(placement, slot)) continue;
