@@ -21,6 +21,8 @@ const ENTRY_FLOATS = ENTRY_WORDS / 2;
 const LENGTH_BYTES = 2;
 const CAPACITY_MIN = 8;
 const KEY_BYTES_MIN = 128;
+/** A table moves once this share of its block would do. Deletes drain all tables alike, so until then they free nothing. */
+const SHRINK_AT = 2 / 3;
 /** Up to this length, a loop is faster than `set` with the view that it needs. */
 const LOOP_BYTES_MAX = 48;
 
@@ -119,11 +121,7 @@ export class DueTable implements MovableTable {
       hole = at;
     }
     words[hole * ENTRY_WORDS + KEY_AT] = 0;
-    const hasFewEntries = capacity > 4 * CAPACITY_MIN && this.size < capacity / 8;
-    // A few long keys make a large table too.
-    const keyRoom = this.#blockBytes - capacity * ENTRY_BYTES;
-    if (this.size === 0 || hasFewEntries || (keyRoom > 8 * KEY_BYTES_MIN && this.#keyBytes < keyRoom / 4))
-      this.#rebuild(0);
+    if (blockBytesFor(this.size, this.#keyBytes) <= this.#blockBytes * SHRINK_AT) this.#rebuild(0);
   }
 
   /** The number of keys due at or before `limit`. */
@@ -240,12 +238,12 @@ export class DueTable implements MovableTable {
     const blockBytes = this.#blockBytes;
     const kept = this.#indexesWhere((due) => due < this.cutoff);
     const keyBytes = spareBytes + kept.length * LENGTH_BYTES + this.#keyBytesOf(kept);
-    this.#capacity = keyBytes === 0 ? 0 : CAPACITY_MIN + 2 * kept.length;
+    this.#capacity = keyBytes === 0 ? 0 : capacityFor(kept.length);
     this.#keysEnd = this.#capacity * ENTRY_BYTES;
     this.#keyBytes = 0;
     this.#earliest = Infinity;
     this.size = 0;
-    this.#allocate(keyBytes === 0 ? 0 : this.#keysEnd + KEY_BYTES_MIN + 1.5 * keyBytes);
+    this.#allocate(blockBytesFor(kept.length, keyBytes));
     for (const index of kept) {
       const at = index * ENTRY_WORDS;
       const keyAt = blockStart + words[at + KEY_AT]!;
@@ -295,6 +293,15 @@ export class DueTable implements MovableTable {
     this.#views.entries[index * ENTRY_WORDS + NODE] = node;
     if (due < this.#earliest) this.#earliest = due;
   }
+}
+
+function capacityFor(size: number): number {
+  return CAPACITY_MIN + 2 * size;
+}
+
+/** The size of a new block, which has room for half as many keys again. */
+function blockBytesFor(size: number, keyBytes: number): number {
+  return keyBytes === 0 ? 0 : capacityFor(size) * ENTRY_BYTES + KEY_BYTES_MIN + 1.5 * keyBytes;
 }
 
 /** Separate from `copyRange`, which would get slower for all callers once it has seen a view of a resizable buffer. */

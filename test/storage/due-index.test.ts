@@ -77,6 +77,14 @@ t.test('a table of a few long keys shrinks as they are deleted, to nothing', asy
   t.equal(table.bytes, 0);
 });
 
+t.test('a table gives up memory in step with its keys', async (t) => {
+  const table = new DueTable(new TableMemory(), () => {});
+  for (let i = 0; i < 200; i++) table.set(longKeyOf(i, 0, 50), i, 0, 16_384);
+  const full = table.bytes;
+  for (let i = 0; i < 110; i++) table.delete(longKeyOf(i, 0, 50));
+  t.ok(table.bytes <= full * 0.7, `${table.bytes} of ${full} bytes for 90 of 200 keys`);
+});
+
 t.test('deletes release slabs, and keep both the other keys and earlier lists intact', async (t) => {
   const queue = new DueQueue(
     new SlotTrees(),
