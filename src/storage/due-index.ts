@@ -203,7 +203,7 @@ export class DueIndex {
     this.expiring.finishFilling(slot);
   }
 
-  /** Call it when queued writes may have been lost. */
+  /** Call it when queued writes may have been lost, or to free the tables. */
   forgetAll(): void {
     this.#fills.fill(0);
     this.tombstones.forgetAll();
