@@ -29,8 +29,11 @@ const YOUNG_SHARE = 1 / 8;
 const TOMBSTONES_SHARE = 1 / 16;
 
 type Threshold = 'low' | 'resume' | 'short' | 'exhausted';
-/** Shares of the budget, counting the cache at its minimum. */
-const MEMORY: Readonly<Record<Threshold, number>> = { low: 0.75, resume: 0.8, short: 0.9, exhausted: 0.96 };
+/**
+ * Shares of the budget, counting the cache at its minimum. A merge or a burst of requests can cause a brief shortage. A node whose
+ * idle use lies above `resume` would then refuse keys until some are deleted, so that mark is close to `short`.
+ */
+const MEMORY: Readonly<Record<Threshold, number>> = { low: 0.75, resume: 0.87, short: 0.9, exhausted: 0.96 };
 /**
  * The shares that apply after deletes have freed memory that stays resident, as malloc's does. The node would otherwise
  * refuse keys forever. The reserve stays free, because new keys may not be able to reuse that memory.

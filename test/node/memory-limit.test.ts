@@ -47,7 +47,8 @@ t.test('the cache shrinks first, then new keys are refused, and both recover wit
     '+OK',
     /1/,
   ]);
-  t.equal(await use(80), 'full, cache 2');
+  t.equal(await use(86), 'full, cache 2');
+  t.equal(await use(84), 'low, cache 2', 'the end of a brief shortage needs no deletes');
 
   t.equal(await use(70), 'ok, cache 2');
   t.equal(await redis.run('SET', 'new', 'v'), '+OK');
