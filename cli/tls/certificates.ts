@@ -22,7 +22,11 @@ const DAY_MS = 86_400_000;
 export const TRIAL_DAYS = 365;
 
 /** Loading takes a quarter of a second, so it waits until a certificate is needed. */
-const library = () => import('@peculiar/x509');
+export async function loadX509(): Promise<typeof import('@peculiar/x509')> {
+  // The library requires this polyfill, and leaves it to its users.
+  await import('reflect-metadata');
+  return import('@peculiar/x509');
+}
 
 /** A new authority, and one certificate for all `hosts`. The authority's key is discarded, so it can sign nothing else. */
 export async function makeTrialCertificates(hosts: readonly string[]): Promise<TrialCertificates> {
@@ -37,7 +41,7 @@ export function validFor(days: number): Validity {
 }
 
 export async function makeAuthority(validity: Validity): Promise<Issued> {
-  const x509 = await library();
+  const x509 = await loadX509();
   const keys = await newKeys();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned(
     {
@@ -65,7 +69,7 @@ export async function issueCertificate(
   validity: Validity,
   usages: readonly ('serverAuth' | 'clientAuth')[] = ['serverAuth', 'clientAuth'],
 ): Promise<Issued> {
-  const x509 = await library();
+  const x509 = await loadX509();
   const keys = await newKeys();
   const issuer = new x509.X509Certificate(authority.cert);
   const issuerKey = createPrivateKey(authority.key).export({ type: 'pkcs8', format: 'der' });

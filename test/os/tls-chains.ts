@@ -1,8 +1,8 @@
 /** Authorities that sign other authorities, which `kvcli tls init` never creates. */
 import { KeyObject, webcrypto } from 'node:crypto';
-import * as x509 from '@peculiar/x509';
-import { type Issued, validFor } from '../../cli/tls/certificates.js';
+import { type Issued, loadX509, validFor } from '../../cli/tls/certificates.js';
 
+const x509 = await loadX509();
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
 export interface Authority extends Issued {
