@@ -40,6 +40,10 @@ export async function runPrompt(options: PromptOptions): Promise<void> {
     if (isSecretLine(recent[0] ?? '')) recent.shift();
   });
   lines.on('SIGINT', () => runner.interrupt() || clearLine(lines, output));
+  let isClosed = false;
+  lines.once('close', () => {
+    isClosed = true;
+  });
   lines.prompt();
   let isLeaving = false;
   for await (const line of lines) {
@@ -47,7 +51,8 @@ export async function runPrompt(options: PromptOptions): Promise<void> {
     isLeaving = await runner.onLine(line);
     if (isLeaving) break;
     lines.setPrompt(await label());
-    lines.prompt();
+    // Ctrl-D can be typed while a command runs. From Node.js 24 on, a closed editor throws.
+    if (!isClosed) lines.prompt();
   }
   lines.close();
   // Ctrl-D leaves the cursor on the prompt's line.
