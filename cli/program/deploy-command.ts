@@ -53,7 +53,7 @@ export function addDeployCommand(program: Command, action: ActionMaker): void {
     .description('a Dockerfile that builds the image from a clone')
     .addOption(image())
     .addOption(
-      option('--base <name>', 'an official Node.js image to build on', parseImage).default('node:24-slim'),
+      option('--base <name>', 'an official Node.js image to build on', parseImage).default('node:26-slim'),
     )
     .action(action('reads', printFile('Dockerfile', dockerfile)));
   deploy
