@@ -88,7 +88,14 @@ t.test('the library works as a separate package', async (t) => {
     await kv.set('seconds', 'v', { expiresAtMs: 1_900_000_000 });`,
   );
   t.equal(compile('using.ts', { lib: ['ES2022', 'DOM', 'ESNext.Disposable'], noEmit: false }), '');
-  const ran = spawnSync(process.execPath, ['using.js'], { cwd: folder, encoding: 'utf8', timeout: 60_000 });
+  // On recent versions of Node.js, tap adds --no-warnings to this variable.
+  const env = { ...process.env, NODE_OPTIONS: '' };
+  const ran = spawnSync(process.execPath, ['using.js'], {
+    cwd: folder,
+    env,
+    encoding: 'utf8',
+    timeout: 60_000,
+  });
   t.strictSame([ran.status, ran.stdout], [0, 'true\nfalse\n']);
   t.matchStrict(ran.stderr, /QuoralWarning: expiresAtMs is 1900000000/);
 
