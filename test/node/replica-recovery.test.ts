@@ -161,6 +161,17 @@ t.test('when all machines lost their power two of three are enough to go on', as
   t.strictSame(await readAll(cluster, 'b'), ['w']);
 });
 
+t.test('a possible loss is logged when its slots vote, while others are still recovering', async (t) => {
+  const cluster = await Cluster.formed({ options: { replicas: 2 } });
+  for (const name of cluster.names) cluster.crash(name);
+  for (const machine of [cluster.machine('a'), cluster.machine('c')])
+    machine.options = { ...machine.options, restored: true };
+  await cluster.until(Promise.all([cluster.start('a'), cluster.start('c')]));
+  await cluster.run(20_000);
+  t.ok((await slotsLeft(cluster, 'a')) > 0, 'the slots that a shares with b');
+  t.ok(cluster.log.some((line) => /^[ac] error .*several replicas lost data together/.test(line)));
+});
+
 t.test('a single-node cluster logs the possible loss and serves at once', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });
   await setAll(cluster, 'a', 'v');

@@ -65,8 +65,6 @@ export class RecoveringSlots {
   #storing: Recovered | undefined;
   /** The last write of the state has failed. */
   #isUnstored = false;
-  /** Slots recovered although several replicas had lost data. The caller resets it. */
-  doubtful = 0;
   /** The worst loss among the recovering slots. */
   loss: Loss = 'everything';
   /** The loss may include configurations under which this node has voted. Stored with the slots. */
@@ -203,9 +201,10 @@ export class RecoveringSlots {
 
   /**
    * Stores the slots that have enough reports as recovered, and then lets them vote. Calls must not overlap.
+   * @returns how many were recovered although several replicas had lost data.
    * @throws if the write fails; the slots stay non-voting, and the next call tries again.
    */
-  async commitRecovered(): Promise<void> {
+  async commitRecovered(): Promise<number> {
     assert(this.#storing === undefined, 'one recovery is written at a time');
     const { unsynced, coordinator } = this.#options;
     const hasDropped = this.#dropMoved();
@@ -213,20 +212,22 @@ export class RecoveringSlots {
     // for that.
     if (coordinator.placement.epoch > 0) this.dropUnreplicated();
     const recovered = this.#recovered();
-    if (recovered.size === 0 && !hasDropped) return;
+    if (recovered.size === 0 && !hasDropped) return 0;
     this.#storing = recovered;
     const error = await this.#store();
-    if (this.#storing !== recovered) return;
+    if (this.#storing !== recovered) return 0;
     this.#storing = undefined;
     if (error !== undefined) throw error;
     markRecovered(recovered, unsynced, this.#weak);
+    let doubtful = 0;
     for (const [slot, decision] of recovered) {
       if (decision !== 'sure') continue;
       const { placement } = coordinator;
       const situation = this.#situation(placement.previousOwners(slot) ?? placement.owners(slot));
-      if (situation !== undefined && this.#quorums.get(slot)?.mayHaveLostWrites(situation)) this.doubtful++;
+      if (situation !== undefined && this.#quorums.get(slot)?.mayHaveLostWrites(situation)) doubtful++;
       this.#quorums.delete(slot);
     }
+    return doubtful;
   }
 
   #recovered(): Recovered {

@@ -308,14 +308,13 @@ export class ReplicaRecovery {
   async #commitRecovered(): Promise<void> {
     const { unsynced, log } = this.#options;
     const before = unsynced.count;
-    await this.#slots.commitRecovered();
+    const doubtful = await this.#slots.commitRecovered();
+    // These slots vote from now on. The others may wait for another peer, until after a restart.
+    const message = 'writes may be permanently lost in slots of which several replicas lost data together';
+    if (doubtful > 0) log.error(message, { slots: doubtful });
     if (unsynced.count >= before) return;
     this.#lastProblem = '';
     if (unsynced.count > 0) return;
-    const { doubtful } = this.#slots;
-    this.#slots.doubtful = 0;
-    const message = 'writes may be permanently lost in slots of which several replicas lost data together';
-    if (doubtful > 0) log.error(message, { slots: doubtful });
     log.info('recovery complete: this node votes again', { slots: this.#total });
   }
 
