@@ -3,6 +3,7 @@
  * crashed and come back with their disks, cut off, and given wall clocks of their own; what each of them has stored can
  * be looked at. Everything follows from the seed.
  */
+import { KvError } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { defaultOptions } from '../../src/options/table.js';
@@ -379,11 +380,16 @@ export class Cluster {
     this.disk(name).content.set(Buffer.from(this.engineKey(key)).toString('latin1'), record);
   }
 
-  /** Whether what a node has stored for a key, if anything, passes its checksum. */
+  /** Whether what a node has stored for a key, if anything, is readable and passes its checksum. */
   isSound(name: string, key: string): boolean {
-    const bytes = this.storedBytes(name, key);
-    keyHasher.hash(new TextEncoder().encode(key));
-    return bytes === undefined || checkRecord(bytes, keyHasher.lo);
+    try {
+      const bytes = this.storedBytes(name, key);
+      keyHasher.hash(new TextEncoder().encode(key));
+      return bytes === undefined || checkRecord(bytes, keyHasher.lo);
+    } catch (error) {
+      if (error instanceof KvError && error.code === 'STORAGE_FAILED') return false;
+      throw error;
+    }
   }
 
   /** The record that a node has stored for a key; undefined: none. */
