@@ -3,9 +3,11 @@
  * an fsync. Every batch stores its own number, and the node writes the same number to a counter outside the volume
  * before it acknowledges the batch. A store whose number is below the counter has lost the tail of its log.
  */
+
 import { readU64, viewOf, wholeOf, writeU64 } from '../base/bytes.js';
 import type { EngineBatch, StorageEngine } from '../ports/storage-engine.js';
 import { COMMIT_KEY } from './keyspace.js';
+import { readMetadata } from './read-metadata.js';
 
 const BYTES = 8;
 const value = wholeOf(new Uint8Array(BYTES));
@@ -18,10 +20,6 @@ export function stampBatch(batch: EngineBatch, seq: number): void {
 
 /** The number of the last stamped batch in the store; 0 when there is none, or it cannot be read. */
 export function lastStamp(engine: StorageEngine): number {
-  try {
-    const stored = engine.getSync(COMMIT_KEY);
-    return stored?.length === BYTES ? readU64(viewOf(stored), 0) : 0;
-  } catch {
-    return 0;
-  }
+  const stored = readMetadata(engine, COMMIT_KEY);
+  return stored?.length === BYTES ? readU64(viewOf(stored), 0) : 0;
 }

@@ -14,6 +14,7 @@ import { decodeCountTables } from './database-counts.js';
 import type { GroupCommitter } from './group-committer.js';
 import { TREES_KEY, treePageKey } from './keyspace.js';
 import type { ProvisionalIndex } from './provisional-index.js';
+import { readMetadata } from './read-metadata.js';
 import type { RecordStore } from './record-store.js';
 import { PAGE_COUNT, PAGE_SLOTS, PAGE_WORDS, SlotTrees } from './slot-trees.js';
 import type { YoungHashes } from './young-hashes.js';
@@ -87,7 +88,7 @@ export async function loadCheckpoint(
   engine: StorageEngine,
   committer: GroupCommitter,
 ): Promise<boolean> {
-  const marker = engine.getSync(TREES_KEY);
+  const marker = readMetadata(engine, TREES_KEY);
   if (marker === undefined) return false;
   await new Promise<void>((resolve, reject) => {
     committer.deleteDurable(TREES_KEY, (error) => (error === undefined ? resolve() : reject(error)));

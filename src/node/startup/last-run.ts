@@ -14,6 +14,7 @@
  * - Damage. The engine reports when it had to drop part of the log.
  * - A rollback to an earlier copy. The machine's position note, the commit counter of an fsynced run or the operator reveals it.
  */
+
 import type { CommitCounters } from '../../ports/commit-counters.js';
 import type { Log } from '../../ports/log.js';
 import type { PositionNote } from '../../ports/position-note.js';
@@ -31,6 +32,7 @@ import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { lastStamp } from '../../storage/commit-stamp.js';
 import type { FsyncPolicy, GroupCommitter } from '../../storage/group-committer.js';
 import { HISTORY_KEY, IDENTITY_KEY, LOSS_KEY, RUN_KEY } from '../../storage/keyspace.js';
+import { readMetadata } from '../../storage/read-metadata.js';
 import { type Body, decodeBody, encodeBody, stringField } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
 import {
@@ -97,7 +99,8 @@ export async function beginRun(options: RunOptions): Promise<LogHistory> {
 /** Checks the stored history against the machine's note, and queues any further loss before the history that hides it. */
 function resumeHistory(options: RunOptions): LogHistory {
   const { engine, committer, log, identity, runId, damaged } = options;
-  const history = new LogHistory(engine.getSync(HISTORY_KEY), runId, unsyncedSteps(options));
+  // To any witness, an unreadable history looks like a rollback, so the node recovers.
+  const history = new LogHistory(readMetadata(engine, HISTORY_KEY), runId, unsyncedSteps(options));
   const known = storedLoss(engine);
   // A recovery of everything also covers whatever a witness remembers.
   if (known?.loss === 'everything' && known.slots.length === SLOT_COUNT)

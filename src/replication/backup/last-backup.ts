@@ -1,8 +1,10 @@
 /** The time of the last completed backup, which each member stores for monitoring. */
+
 import { u64At, viewOf, writeU64 } from '../../base/bytes.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import { LAST_BACKUP_KEY } from '../../storage/keyspace.js';
+import { readMetadata } from '../../storage/read-metadata.js';
 
 export class LastBackup {
   /** Milliseconds since 1970, by the clock of that backup's initiator. */
@@ -11,12 +13,9 @@ export class LastBackup {
 
   constructor(engine: StorageEngine, committer: GroupCommitter) {
     this.#committer = committer;
-    try {
-      const stored = engine.getSync(LAST_BACKUP_KEY);
-      this.takenAtMs = stored?.length === 8 ? u64At(stored, 0) : undefined;
-    } catch {
-      // A corrupt value is replaced by the next backup.
-    }
+    // A corrupt value is replaced by the next backup.
+    const stored = readMetadata(engine, LAST_BACKUP_KEY);
+    this.takenAtMs = stored?.length === 8 ? u64At(stored, 0) : undefined;
   }
 
   async store(takenAtMs: number): Promise<void> {

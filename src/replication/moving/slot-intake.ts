@@ -20,6 +20,7 @@
  * A force-removed member that returns before its removal completes votes on nothing: it may own slots that it never
  * copied.
  */
+
 import { isFarther, nearestFirst } from '../../base/distance.js';
 import { assert, messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
@@ -34,6 +35,7 @@ import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { StopSignal } from '../../scheduling/stop-signal.js';
 import { VOTES_KEY } from '../../storage/keyspace.js';
+import { readMetadata } from '../../storage/read-metadata.js';
 import type { Space } from '../../storage/space.js';
 import { countsField, decodeBody, encodeBody } from '../../wire/body.js';
 import type { Coordinator } from '../coordinator.js';
@@ -127,7 +129,8 @@ export class SlotIntake {
     this.#backoff = new ShortageBackoff(options.clock, () => options.space.shortage !== undefined);
     this.pace = new CopyPace(options.clock);
     this.#copyRate = new CopyRate(options.clock, () => options.state.config?.copyRate);
-    const stored = options.engine.getSync(VOTES_KEY);
+    // Without this record, the node repeats any catch-up.
+    const stored = readMetadata(options.engine, VOTES_KEY);
     const votes = stored === undefined ? undefined : countsField(decodeBody(stored) ?? {}, 'since');
     this.#votes = votes?.length === PARTS ? votes : new Array<number>(PARTS).fill(0);
   }

@@ -2,10 +2,12 @@
  * The last log position that each peer has reported: the evidence with which a handshake exposes a peer whose data directory is
  * an old copy (`log-history.ts`). It is stored, so that it outlasts a restart of this node.
  */
+
 import type { ClusterState } from '../../membership/cluster-state.js';
 import type { Member } from '../../membership/config/cluster-config.js';
 import { featureLevelOf, WITNESS_LEVEL } from '../../membership/config/feature-level.js';
 import { WITNESSED_KEY } from '../../storage/keyspace.js';
+import { readMetadata } from '../../storage/read-metadata.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import { handle } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
@@ -63,12 +65,8 @@ export class WitnessedPositions {
   }
 
   #read() {
-    try {
-      const stored = this.#options.engine.getSync(WITNESSED_KEY);
-      return stored && s.parse(storedSchema, decodeBody(stored));
-    } catch {
-      // Corrupt. Each peer reports its position again after its handshake.
-      return undefined;
-    }
+    // If it is corrupt, each peer reports its position again after its handshake.
+    const stored = readMetadata(this.#options.engine, WITNESSED_KEY);
+    return stored && s.parse(storedSchema, decodeBody(stored));
   }
 }
