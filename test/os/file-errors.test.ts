@@ -16,7 +16,7 @@ import { skip } from '../support/skip.js';
 
 type Callback = (error: Error | null, count?: number) => void;
 
-const NO_LOCK = () => ({ open: async () => {}, close: async () => {} });
+const NO_LOCK = async () => ({ close: async () => {} });
 /** Large enough for the thread pool. */
 const LARGE_BYTES = 100_000;
 const real = { ...fs, promises: { ...fs.promises } };

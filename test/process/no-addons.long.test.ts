@@ -1,0 +1,34 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import t from 'tap';
+import { projectRoot } from '../support/project-root.js';
+
+/** Starts the bundled server in a process that cannot load native modules. */
+async function startWithoutAddons(options: object): Promise<string> {
+  const program = `
+    import { startNode } from '${pathToFileURL(join(projectRoot(), 'dist/cli/embed.js'))}';
+    try {
+      await (await startNode(${JSON.stringify(options)})).close();
+      console.log('served');
+    } catch (error) {
+      console.log(error.code, error.message);
+    }
+  `;
+  const args = ['--no-addons', '--input-type=module', '-e', program];
+  return (await promisify(execFile)(process.execPath, args)).stdout.trim();
+}
+
+t.test('the default engine needs no native module', async (t) => {
+  const data = join(t.testdir(), 'data');
+  t.equal(await startWithoutAddons({ data }), 'served');
+  t.equal(await startWithoutAddons({ data }), 'served', 'nor does its restart');
+});
+
+t.test('LevelDB names the module that it cannot load', async (t) => {
+  t.matchStrict(
+    await startWithoutAddons({ data: join(t.testdir(), 'data'), storage: 'level' }),
+    /^STORAGE_FAILED cannot open .*: it needs the package classic-level, which does not load \(.+\)/,
+  );
+});
