@@ -1,6 +1,8 @@
 /** Pipelined commands on one key, on simulated nodes: how many atomic operations they take, and that each behaves as it would alone. */
 
 import t from 'tap';
+import { HeldCommands } from '../../../src/gateway/redis/pipeline/held-commands.js';
+import { KeyBatches } from '../../../src/gateway/redis/pipeline/key-batches.js';
 import {
   BASE_LEVEL,
   FEATURE_LEVEL_MAX,
@@ -8,6 +10,7 @@ import {
 } from '../../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
 import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
+import { Service } from '../../../src/service/service.js';
 import { mapField } from '../../../src/wire/body.js';
 import { Cluster } from '../../support/cluster.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
@@ -243,6 +246,20 @@ t.test('held commands do not run once their connection is killed', async (t) => 
   for (const name of ['b', 'c']) cluster.resume(name);
   await cluster.run(200);
   t.equal(await admin.run('GET', 'k'), '"1"');
+});
+
+t.test('under overload, a batch waits for the commands that its connection has running', async (t) => {
+  const { cluster, client, take } = await formed();
+  const commits = t.capture(KeyBatches.prototype, 'commit', KeyBatches.prototype.commit);
+  // The overload begins once the parser has delivered the pipeline, and lasts.
+  const holds = t.capture(HeldCommands.prototype, 'hold', HeldCommands.prototype.hold);
+  t.intercept(Service.prototype, 'isOverloaded', { get: () => holds.calls.length === 2 });
+  for (const name of ['b', 'c']) cluster.pause(name);
+  send(client, ['SET other 1', 'INCR k', 'INCR k']);
+  await cluster.run(20);
+  t.strictSame([holds.calls.length, commits.calls.length], [2, 0]);
+  for (const name of ['b', 'c']) cluster.resume(name);
+  t.strictSame([await take(3), commits.calls.length], [['+OK', ':1', ':2'], 1]);
 });
 
 t.test('a client that half-closes gets every reply, also after an indeterminate outcome', async (t) => {

@@ -1,7 +1,7 @@
 /** Batched pipelines through all nodes while nodes stall, checked with the torture test's model of pipeline order. */
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { PipelineBatches } from '../../../src/gateway/redis/pipeline/pipeline-batches.js';
+import { HeldCommands } from '../../../src/gateway/redis/pipeline/held-commands.js';
 import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
 import type { Reply } from '../../clients/resp-reply.js';
 import { numberOf, textOf } from '../../simulation/redis-port.js';
@@ -88,7 +88,7 @@ for (const mode of PIPELINE_MODES)
   });
 
 t.test('the check catches held commands that run behind an indeterminate outcome', async (t) => {
-  t.capture(PipelineBatches.prototype, 'abortBehind');
+  t.capture(HeldCommands.prototype, 'abortBehind');
   let problems: string[] = [];
   for (let seed = 1; seed <= 10 && problems.length === 0; seed++)
     ({ problems } = await simulate('fenced', seed));

@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap';
 import { definite, indefinite, type KvError } from '../../../src/base/errors.js';
 import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
+import { Service } from '../../../src/service/service.js';
 import { ServiceSession } from '../../../src/service/session.js';
 import type { TransactionRequest } from '../../../src/transactions/request.js';
 import { Speculator } from '../../../src/transactions/sharing/speculation.js';
@@ -182,6 +183,28 @@ t.test(
     t.strictSame(await run([script(), script()]), upTo(2));
   },
 );
+
+for (const state of ['isFull', 'isOverloaded'] as const)
+  t.test(`${state}: scripts wait for the connection's running command, and for nothing else`, async (t) => {
+    const seen = record(t, after(200));
+    admin.replies.length = 0;
+    for (let i = 0; i < 3; i++) {
+      send(admin, [script()]);
+      await cluster.run(10);
+    }
+    t.intercept(Service.prototype, state, { value: true });
+    send(admin, [script(), script()]);
+    await cluster.run(100);
+    t.strictSame([admin.replies, seen.keyCounts.length], [[], 1]);
+    await cluster.eventually(() => admin.replies.length === 5);
+    t.strictSame(admin.replies, upTo(5));
+    t.equal(
+      seen.keyCounts.length,
+      4,
+      'the two held scripts share a transaction, and no later one joins them',
+    );
+    t.equal(seen.runningMax, 1);
+  });
 
 for (const line of ['ACL SETUSER app -eval', 'CLIENT KILL USER app'])
   t.test(`held scripts do not run after ${line}`, async (t) => {

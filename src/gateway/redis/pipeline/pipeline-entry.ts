@@ -21,9 +21,23 @@ const SLOW_LOG_KEY_BYTES_MAX = 64;
 export interface BatchMember {
   readonly entry: PipelineEntry;
   readonly args: RequestArguments;
+  readonly rule: BatchRule;
   isHeld: boolean;
   /** The most commands in a batch that begins with this one. */
   window: number;
+  /** Set once the user may no longer run it, or the connection has closed. */
+  refusal: string | undefined;
+}
+
+/** How one kind of held command lines up and commits. */
+export interface BatchRule {
+  isFirst(entry: PipelineEntry): boolean;
+  /** The command behind this one in its line. */
+  next(entry: PipelineEntry): PipelineEntry | undefined;
+  /** The leading commands that begin now. If there are none, the rule offers the first again later. */
+  select(held: readonly BatchMember[]): readonly BatchMember[];
+  /** Runs two or more commands together. Each of them ends, or is held again. */
+  commit(batch: readonly BatchMember[]): Promise<void>;
 }
 
 export interface EntryOwner {

@@ -11,7 +11,7 @@
  * - A message joins the messages in flight, because every receiver gets them in the order in which they started.
  *
  * A command that need only follow commands on its key may also be admitted to the end of that key's *chain*, where it does not block later
- * requests. It counts as in flight, and `pipeline-batches.ts` begins it in its turn. `script-batches.ts` does the same for a script behind other scripts.
+ * requests. It counts as in flight, and `held-commands.ts` begins it in its turn. The same holds for a script behind other scripts.
  */
 
 import type { PipelineMode } from '../../../options/redis-modes.js';

@@ -12,7 +12,8 @@ import type { CommandContext, RunnableCommand, Session } from '../execution/comm
 import { KeylessWork } from '../execution/keyless-work.js';
 import { BlockedCommand, type BlockedInput } from './blocked-command.js';
 import { recordCommand } from './command-timing.js';
-import { PipelineBatches } from './pipeline-batches.js';
+import { HeldCommands } from './held-commands.js';
+import { KeyBatches } from './key-batches.js';
 import { type EntryOwner, PipelineEntry } from './pipeline-entry.js';
 import { type Decision, type LookAhead, PipelineOrder } from './pipeline-order.js';
 import { roleOf } from './pipeline-rule.js';
@@ -44,7 +45,8 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   readonly strictReads: StrictReads;
   readonly #session: PipelineSession;
   readonly #input: PipelineInput;
-  readonly #batches: PipelineBatches;
+  readonly #held: HeldCommands;
+  readonly #batches: KeyBatches;
   readonly #scripts: ScriptBatches;
   readonly #keyless: KeylessWork;
   readonly #reply = new ReplyWriter();
@@ -66,20 +68,21 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     this.#input = input;
     this.replies = new ReplyOrder(session.outbox, session.memory.account);
     this.order = new PipelineOrder(host.pipelineMode, this);
-    this.#batches = new PipelineBatches(session, input.parser, this.replies);
-    this.#scripts = new ScriptBatches(session, input.parser, this.order);
+    this.#held = new HeldCommands(session, input.parser, this.replies);
+    this.#batches = new KeyBatches(session, this.#held);
+    this.#scripts = new ScriptBatches(session, this.#held, this.order);
     this.#keyless = new KeylessWork(host.service.work, () => faults.run(() => session.resumeRequests()));
     this.strictReads = new StrictReads(session.store, host.clock);
   }
 
   /** Bytes of the requests that were admitted for a batch. */
   get batchedBytes(): number {
-    return this.#batches.bytes + this.#scripts.bytes;
+    return this.#held.bytes;
   }
 
   /** No request can start, so the next need not be examined. */
   get isExclusive(): boolean {
-    return this.order.isExclusive && this.#scripts.entries.length === 0;
+    return this.order.isExclusive && this.#scripts.line.length === 0;
   }
 
   /** The connection has used up its share of the work budget. */
@@ -105,7 +108,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     if (requestBytes > UNRESERVED_BYTES_MAX) this.#beginLargeRequest(entry, requestBytes);
     if (command.batching === 'script' && decision !== 'abort') this.#scripts.add(entry, args, decision);
     else if (decision === 'follow' || (decision === 'start' && this.#batches.shouldLead(entry, args)))
-      this.#batches.hold(entry, args);
+      this.#held.hold(entry, args, this.#batches);
     else if (decision !== 'abort' && !command.usesData) this.#beginKeyless(entry, args);
     else if (decision !== 'abort') entry.invocation.begin(args);
     else if (command.abort === undefined) entry.invocation.fail(ABORTED);
@@ -114,7 +117,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   }
 
   #admit(entry: PipelineEntry): Decision {
-    return this.#scripts.entries.length === 0 ? this.order.admit(entry) : this.#scripts.admit(entry);
+    return this.#scripts.line.length === 0 ? this.order.admit(entry) : this.#scripts.admit(entry);
   }
 
   #beginKeyless(entry: PipelineEntry, args: RequestArguments): void {
@@ -208,7 +211,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
       recordCommand(this.#session, entry, failed);
       const next = entry.laterOnKey;
       this.order.onEnd(entry);
-      this.#batches.onEnd(entry, next);
+      this.#held.onEnd(entry, next);
       if (entry.command.batching === 'script') this.#scripts.onEnd(entry);
     }
     if (entry.requestBytes > 0) this.#endLargeRequest(entry);
@@ -231,8 +234,8 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   onUnknownOutcome(entry: PipelineEntry, sendError: () => void): void {
     entry.unknownOutcome = this.order.onUnknownOutcome(entry);
     this.#input.beginBacklog();
-    this.#batches.abortBehind(entry);
-    this.#scripts.abortWaiting();
+    this.#held.abortBehind(entry, this.#batches);
+    this.#scripts.onUnknownOutcome(entry);
     this.#input.receiveBacklog(sendError);
   }
 }

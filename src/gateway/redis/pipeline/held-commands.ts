@@ -1,0 +1,164 @@
+/**
+ * The commands of one connection that wait for a batch. A *held* command is in flight, but has not begun, and does not block the parser.
+ *
+ * A rule (`key-batches.ts` or `script-batches.ts`) admits commands, puts them in a line, and commits their batches. A held command begins only
+ * when it is the first of its line, or together with the first, so nothing in a line overtakes anything else. A command that a batch has
+ * definitely not run is held again, and later begins anew from its arguments.
+ */
+import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.js';
+import { refusalOf } from '../catalog/authorization.js';
+import { ABORTED, CLOSED } from '../errors.js';
+import type { Session } from '../execution/command-context.js';
+import type { Runner } from '../execution/runner.js';
+import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.js';
+import { PIPELINE_DEPTH_MAX } from './pipeline-rule.js';
+import type { ReplyOrder } from './reply-order.js';
+
+/** The most request bytes that one connection keeps for batches, and so the most in one batch. Further commands stay in the parser. */
+const REQUEST_BYTES_MAX = 1024 * 1024;
+
+export class HeldCommands {
+  readonly #session: Session;
+  readonly #parser: RequestParser;
+  readonly #replies: ReplyOrder;
+  /** Held commands that are the first of their lines. */
+  readonly #ready = new Set<BatchMember>();
+  #heldCount = 0;
+  #isScheduled = false;
+  /** The request being delivered and the place of its key, while the next request is compared with it. */
+  #current: RequestArguments | undefined;
+  #keyAt = 0;
+  readonly #hasCurrentKey = (next: RequestArguments): boolean => isSameAt(this.#keyAt, this.#current!, next);
+  /** A closure in {@link offer} would make every command allocate a scope. */
+  readonly #onMicrotask = (): void => this.#startReady();
+  /** The size of all members' requests. */
+  bytes = 0;
+
+  constructor(session: Session, parser: RequestParser, replies: ReplyOrder) {
+    this.#session = session;
+    this.#parser = parser;
+    this.#replies = replies;
+  }
+
+  hasRoomFor(entry: PipelineEntry): boolean {
+    return this.bytes + requestBytesOf(entry) <= REQUEST_BYTES_MAX;
+  }
+
+  /** Whether the next request has arrived and has the same argument at `keyAt`. That is only a hint that it is on the same key. */
+  isFollowedOnKey(args: RequestArguments, keyAt: number): boolean {
+    this.#current = args;
+    this.#keyAt = keyAt;
+    return this.#parser.isFollowedBy(1, this.#hasCurrentKey);
+  }
+
+  /** Takes over an admitted command in place of `begin`. It must be the last of its line. */
+  hold(entry: PipelineEntry, args: RequestArguments, rule: BatchRule): void {
+    entry.retainKey();
+    const window = PIPELINE_DEPTH_MAX;
+    entry.member = { entry, args: args.clone(), rule, isHeld: false, window, refusal: undefined };
+    this.bytes += requestBytesOf(entry);
+    this.#setHeld(entry.member, true);
+    this.offer(entry);
+  }
+
+  /** Takes back the end of a batch, which has definitely not run. */
+  holdAgain(members: readonly BatchMember[]): void {
+    for (const member of members) this.#setHeld(member, true);
+    this.offer(members[0]?.entry);
+  }
+
+  /** Call for every command, once it has left its chain. @param next its successor there. */
+  onEnd(entry: PipelineEntry, next: PipelineEntry | undefined): void {
+    if (entry.member !== undefined) {
+      this.bytes -= requestBytesOf(entry);
+      entry.member = undefined;
+    }
+    this.offer(next);
+  }
+
+  /** The command may have become the first of its line. Batches start in a microtask, so that the requests that have arrived join them first. */
+  offer(entry: PipelineEntry | undefined): void {
+    if (entry?.member?.isHeld === true && entry.member.rule.isFirst(entry)) this.#ready.add(entry.member);
+    if (this.#isScheduled || this.#ready.size === 0) return;
+    this.#isScheduled = true;
+    Promise.resolve().then(this.#onMicrotask).catch(this.#session.faults.onFault);
+  }
+
+  /** The command can still take effect at any time, so those held behind it in the rule's line must never run. */
+  abortBehind(entry: PipelineEntry, rule: BatchRule): void {
+    const held: BatchMember[] = [];
+    for (let each = rule.next(entry); each !== undefined; each = rule.next(each))
+      if (each.member?.isHeld === true) held.push(each.member);
+    for (const member of held) this.#setHeld(member, false);
+    for (const member of held) member.entry.invocation.fail(ABORTED);
+  }
+
+  /** As for a request in the parser, the user's present rules apply, and nothing begins on a closed connection. */
+  isRefused(member: BatchMember): boolean {
+    const { store, outbox } = this.#session;
+    const { entry, args } = member;
+    member.refusal ??= outbox.isOpen ? refusalOf(store.access, entry.command!, args, store.database) : CLOSED;
+    return member.refusal !== undefined;
+  }
+
+  /** @param runner undefined runs the command exactly as if it had never been held. */
+  begin(member: BatchMember, runner: Runner | undefined): void {
+    if (this.isRefused(member)) member.entry.invocation.fail(member.refusal!);
+    else member.entry.invocation.begin(member.args, runner);
+  }
+
+  #setHeld(member: BatchMember, isHeld: boolean): void {
+    member.isHeld = isHeld;
+    this.#heldCount += isHeld ? 1 : -1;
+    if (!isHeld) this.#ready.delete(member);
+  }
+
+  #startReady(): void {
+    const { service } = this.#session.host;
+    for (const first of this.#ready) {
+      // Like a request in the parser, a batch waits for the connection's running commands rather than be refused.
+      if (this.#replies.running > this.#heldCount && (service.isFull || service.isOverloaded)) break;
+      this.#ready.delete(first);
+      this.#start(first);
+    }
+    this.#isScheduled = false;
+  }
+
+  #start(first: BatchMember): void {
+    const { host, faults } = this.#session;
+    const batch = first.rule.select(heldFrom(first));
+    for (const member of batch) {
+      this.#setHeld(member, false);
+      member.entry.startMs = host.clock.monotonicMs();
+    }
+    if (batch.length === 1) this.begin(first, undefined);
+    else if (batch.length > 1) first.rule.commit(batch).catch(faults.onFault);
+  }
+}
+
+/** The window after a batch in which only `count` commands succeeded. Beginning all the others again each time would take quadratic time. */
+export function windowAfter(count: number): number {
+  return Math.max(1, 2 * count);
+}
+
+export function requestBytesOf({ startOffset, endOffset }: PipelineEntry): number {
+  return endOffset - startOffset;
+}
+
+function heldFrom(first: BatchMember): BatchMember[] {
+  const members: BatchMember[] = [];
+  let next: BatchMember | undefined = first;
+  for (; next?.isHeld === true && members.length < first.window; next = first.rule.next(next.entry)?.member)
+    members.push(next);
+  return members;
+}
+
+function isSameAt(index: number, a: RequestArguments, b: RequestArguments): boolean {
+  const length = a.length(index);
+  if (b.count <= index || b.length(index) !== length) return false;
+  const aStart = a.start(index);
+  const bStart = b.start(index);
+  // Keys tend to differ at their ends.
+  for (let i = length - 1; i >= 0; i--) if (a.bytes[aStart + i] !== b.bytes[bStart + i]) return false;
+  return true;
+}
