@@ -8,6 +8,7 @@
 import { messageOf } from '../base/errors.js';
 import type { ReportedStatus } from '../base/node-status.js';
 import type { Clock } from '../ports/clock.js';
+import { within } from '../ports/pause.js';
 
 const REQUESTS_PER_SECOND = 10;
 /** After a pause of this length between calls, the statuses are too old to show. */
@@ -72,14 +73,7 @@ export class StatusPoller {
     due.sort(([, a], [, b]) => a.askedMs - b.askedMs);
     for (const [name, entry] of due.slice(0, Math.round((elapsedMs / 1000) * REQUESTS_PER_SECOND)))
       void this.#ask(name, entry, epoch);
-    if (firstReplies.length === 0) return;
-    await new Promise<void>((resolve) => {
-      const timer = this.#clock.setTimer(FIRST_REPLY_MS, resolve);
-      void Promise.all(firstReplies).then(() => {
-        this.#clock.clearTimer(timer);
-        resolve();
-      });
-    });
+    if (firstReplies.length > 0) await within(this.#clock, FIRST_REPLY_MS, Promise.all(firstReplies));
   }
 
   async #ask(name: string, entry: Entry, epoch: number): Promise<void> {

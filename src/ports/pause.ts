@@ -7,10 +7,11 @@ export function pause(clock: Clock, milliseconds: number): Promise<void> {
   });
 }
 
-/** Resolves with the promise's result, or with undefined after `milliseconds`. The underlying work is not cancelled. */
+/** Settles like the promise, or resolves with undefined after `milliseconds`. The underlying work is not cancelled. */
 export function within<T>(clock: Clock, milliseconds: number, promise: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
-    const timer = clock.setTimer(milliseconds, () => resolve(undefined));
+    // After a stall of this node, the reply may be waiting in a socket.
+    const timer = clock.setTimer(Math.max(0, milliseconds), () => clock.defer(() => resolve(undefined)));
     promise.then(resolve, reject).finally(() => clock.clearTimer(timer));
   });
 }

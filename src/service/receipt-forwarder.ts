@@ -1,9 +1,9 @@
 /** Both ends of CHANGES from feature level 2 on. The sender acts as a client: it gives each batch a request id, and follows the same rules. */
 
 import { indefinite, KvError } from '../base/errors.js';
+import { within } from '../ports/pause.js';
 import type { Random } from '../ports/random.js';
 import { isResponsive, type RemotePeer } from '../replication/peer.js';
-import { endsWithin } from '../transactions/deadline.js';
 import type { Inquiries, SentRequest } from '../transactions/forwarding/inquiries.js';
 import type { Body } from '../wire/body.js';
 import type { RequestOf } from '../wire/peer-rpc.js';
@@ -44,9 +44,8 @@ export class ReceiptForwarder implements Forwarder {
     for (let refusals = 0; refusals <= REFUSALS_MAX; refusals++) {
       const target = forwardingTarget(executor, key) ?? treeTarget(executor, key);
       if (target === undefined) return undefined;
-      const opening = this.#inquiries.open(target);
-      if (opening !== undefined && !(await endsWithin(executor.clock, timeoutMs / 2, opening)))
-        return undefined;
+      const opening = this.#inquiries.open(target)?.then(() => true);
+      if (opening !== undefined && !(await within(executor.clock, timeoutMs / 2, opening))) return undefined;
       const clock = refusals < REFUSALS_MAX ? executor.coordinator.stampClock() : undefined;
       const request = clock && this.#issuer.open(key, stampAbove(clock));
       const body = { key, changes, wantsVersion, request: request && this.#issuer.attempt(request, false) };
@@ -82,7 +81,7 @@ export class ReceiptForwarder implements Forwarder {
     deadlineMs: number,
   ): Promise<Body> {
     const { clock } = this.#executor;
-    while (clock.monotonicMs() + intervalMs < deadlineMs && !(await endsWithin(clock, intervalMs, reply))) {
+    while (clock.monotonicMs() + intervalMs < deadlineMs && !(await within(clock, intervalMs, reply))) {
       if (!isResponsive(target)) throw indefinite('TIMEOUT', `${target.name} did not respond in time`);
       void this.#inquiries.members.isAnswering(target);
     }

@@ -8,9 +8,9 @@
  */
 import { definite } from '../base/errors.js';
 import type { Clock, Timer } from '../ports/clock.js';
+import { within } from '../ports/pause.js';
 import { RoundTrips } from '../replication/round-trips.js';
 import { type Turn, TurnTable } from '../transactions/contention/turn-table.js';
-import { endsWithin } from '../transactions/deadline.js';
 import type { ClientClaim, ClientClaims } from './client-claims.js';
 
 /** A waiter is then told to ask again. The client library suspects a node that is silent for twice as long. */
@@ -67,14 +67,13 @@ export class Reservations {
     const startMs = clock.monotonicMs();
     const turn = this.#table.request(keys.map(this.#hashOf), false, startMs - ageMs);
     this.#keys += turn.hashes.size;
-    if (turn.hasWaited) await endsWithin(clock, WAIT_MS_MAX, turn.granted);
+    if (turn.hasWaited) await within(clock, WAIT_MS_MAX, turn.granted);
     if (turn.state !== 'granted') {
       this.#release(turn);
       return { waited: true };
     }
     const claim = claims?.claim(keys);
-    if (claim !== undefined)
-      await endsWithin(clock, startMs + WAIT_MS_MAX - clock.monotonicMs(), claim.inForce);
+    if (claim !== undefined) await within(clock, startMs + WAIT_MS_MAX - clock.monotonicMs(), claim.inForce);
     const id = ++this.#lastId;
     const leaseMs = this.#roundTrips.waitMs(LEASE_MS, LEASE_ROUND_TRIPS);
     const timer = clock.setTimer(leaseMs, () => this.#end(this.#takeLease(id)));

@@ -1,7 +1,7 @@
 /** The time that a transaction, or a request that waits for one, has left. */
 import { definite, type KvError } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
-import { pause } from '../ports/pause.js';
+import { pause, within } from '../ports/pause.js';
 import type { RoundTrips } from '../replication/round-trips.js';
 
 export class Deadline {
@@ -41,7 +41,8 @@ export class Deadline {
 
   /** Waits for a promise. @throws {@link error} if the deadline comes first. */
   async wait(pending: Promise<unknown>): Promise<void> {
-    if (!(await endsWithin(this.#clock, this.remainingMs, pending))) throw this.error;
+    const ended = pending.then(() => true);
+    if (!(await within(this.#clock, this.remainingMs, ended))) throw this.error;
   }
 
   /** @throws {@link error} if the deadline has passed afterwards. */
@@ -49,13 +50,4 @@ export class Deadline {
     await pause(this.#clock, ms);
     this.check();
   }
-}
-
-/** Whether the promise is fulfilled within this time. Its rejection within that time is passed on. */
-export function endsWithin(clock: Clock, ms: number, pending: Promise<unknown>): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    // After a stall of this node, the reply may be waiting in a socket.
-    const timer = clock.setTimer(Math.max(0, ms), () => clock.defer(() => resolve(false)));
-    pending.then(() => resolve(true), reject).finally(() => clock.clearTimer(timer));
-  });
 }

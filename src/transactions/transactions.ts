@@ -13,6 +13,7 @@ import { LASTING_MARKS_LEVEL, TRANSACTIONS_LEVEL } from '../membership/config/fe
 import type { FoundKey } from '../ops/key-view.js';
 import { isUnchanged } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';
+import { within } from '../ports/pause.js';
 import type { Random } from '../ports/random.js';
 import type { IntentWait } from '../replication/coordinator/blocked-requests.js';
 import type { Coordinator } from '../replication/coordinator.js';
@@ -24,7 +25,7 @@ import type { RpcHandler } from '../wire/peer-rpc.js';
 import type { Claims } from './contention/claims.js';
 import { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
-import { Deadline, endsWithin } from './deadline.js';
+import { Deadline } from './deadline.js';
 import { Forwarder } from './forwarding/forwarder.js';
 import { Inquiries } from './forwarding/inquiries.js';
 import { Receiver } from './forwarding/receiver.js';
@@ -207,7 +208,7 @@ export class Transactions {
     this.#receiver.isClosed = true;
     this.#lanes.close();
     const { allEnded } = this.#parts.contention.running;
-    if (allEnded !== undefined) await endsWithin(this.#clock, timeoutMs, allEnded);
+    if (allEnded !== undefined) await within(this.#clock, timeoutMs, allEnded);
   }
 
   get #isEnabled(): boolean {

@@ -4,7 +4,7 @@
  */
 import { definite } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import { endsWithin } from '../deadline.js';
+import { within } from '../../ports/pause.js';
 
 /** A claim ends by itself this long after its last renewal, in case its transaction has died. */
 const CLAIM_MS = 1000;
@@ -46,7 +46,7 @@ export class Claims {
   async released(hashLo: number, bytes: number, timeoutMs: number): Promise<void> {
     const ended = Promise.all([...(this.#byHash.get(hashLo >>> 0) ?? [])].map((claim) => claim.ended));
     this.#heldBytes += bytes + WRITE_OVERHEAD_BYTES;
-    const hasEnded = await endsWithin(this.#clock, timeoutMs, ended);
+    const hasEnded = (await within(this.#clock, timeoutMs, ended)) !== undefined;
     this.#heldBytes -= bytes + WRITE_OVERHEAD_BYTES;
     if (!hasEnded)
       throw definite('QUORUM_TIMEOUT', 'timed out waiting for a transaction that has claimed the key');

@@ -2,10 +2,10 @@
 
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
+import { within } from '../../ports/pause.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import type { PeerRpc, ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
-import { endsWithin } from '../deadline.js';
 import { CONTEND } from './rpcs.js';
 
 /** A request that waits for an event is answered after this long anyway, and is then repeated. */
@@ -78,9 +78,9 @@ export class Members {
       patienceMs - replyTimes.unansweredMs,
       roundTrips.waitMs(WAIT_MS_MIN, WAIT_ROUND_TRIPS),
     );
-    if (await endsWithin(clock, firstMs, reply)) return reply;
-    if (replyTimes.unansweredMs >= patienceMs) return undefined;
-    return (await endsWithin(clock, patienceMs - firstMs, reply)) ? reply : undefined;
+    const early = await within(clock, firstMs, reply);
+    if (early !== undefined || replyTimes.unansweredMs >= patienceMs) return early;
+    return within(clock, patienceMs - firstMs, reply);
   }
 
   ask(peer: RemotePeer, request: RequestOf<typeof CONTEND>): Promise<ReplyOf<typeof CONTEND> | undefined> {

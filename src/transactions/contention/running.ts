@@ -1,8 +1,8 @@
 /** The attempts that this node coordinates, and the wait for an attempt's end on any member. */
 import { latin1 } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
+import { within } from '../../ports/pause.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
-import { endsWithin } from '../deadline.js';
 import type { TransactionId } from '../intent.js';
 import type { Holder } from '../steps.js';
 import { type Members, POLL_MS } from './members.js';
@@ -59,9 +59,9 @@ export class Running {
   }
 
   async onAwait(id: TransactionId): Promise<ReplyOf<typeof CONTEND>> {
-    const ended = this.#own.get(latin1(id));
+    const ended = this.#own.get(latin1(id))?.then(() => true);
     if (ended === undefined) return { state: this.#isReserved(id) ? 'running' : 'unknown' };
-    return { state: (await endsWithin(this.#clock, POLL_MS, ended)) ? 'ended' : 'running' };
+    return { state: (await within(this.#clock, POLL_MS, ended)) ? 'ended' : 'running' };
   }
 
   async #poll(id: TransactionId, coordinator: string): Promise<boolean> {

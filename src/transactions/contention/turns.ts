@@ -1,8 +1,9 @@
 /** Takes turns from this node's table or from the cluster's arbiter, and serves as the arbiter for other members. */
 import type { Clock, Timer } from '../../ports/clock.js';
+import { within } from '../../ports/pause.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
-import { type Deadline, endsWithin } from '../deadline.js';
+import type { Deadline } from '../deadline.js';
 import { type Members, POLL_MS } from './members.js';
 import type { CONTEND } from './rpcs.js';
 import { type Turn, TurnTable } from './turn-table.js';
@@ -65,7 +66,7 @@ export class Turns {
     // A dead member blocks no one for longer than this.
     const leaseMs = POLL_MS + this.#members.patienceMs;
     this.#leases.set(name, { turn, timer: this.#clock.setTimer(leaseMs, () => this.onRelease(member, id)) });
-    if (turn.state === 'waiting') await endsWithin(this.#clock, POLL_MS, turn.granted);
+    if (turn.state === 'waiting') await within(this.#clock, POLL_MS, turn.granted);
     return { granted: turn.state === 'granted', waited: turn.hasWaited };
   }
 

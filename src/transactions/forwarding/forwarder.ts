@@ -7,12 +7,12 @@ import type { TransactionCounters } from '../../base/counters.js';
 import { indefinite } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
+import { within } from '../../ports/pause.js';
 import type { Random } from '../../ports/random.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { Contention } from '../contention/contention.js';
 import { POLL_MS } from '../contention/members.js';
-import { endsWithin } from '../deadline.js';
 import { type Job, NOTHING_WRITTEN, type Run, WATCH_CHANGED } from '../job.js';
 import { PROGRAM_BYTES_MAX, type Program } from '../program.js';
 import type { Steps } from '../steps.js';
@@ -169,7 +169,7 @@ export class Forwarder {
     const { clock, contention } = this.#parts;
     const remainingMs = () => (call.offer === undefined ? call.job.deadline.remainingMs : Infinity);
     let ending = reply;
-    while (!(await endsWithin(clock, Math.min(POLL_MS, remainingMs()), ending))) {
+    while ((await within(clock, Math.min(POLL_MS, remainingMs()), ending)) === undefined) {
       if (remainingMs() <= 0) return NO_REPLY;
       const probe = contention.members.isAnswering(target);
       ending = Promise.race([ending, probe.then((isAnswering) => (isAnswering ? reply : NO_REPLY))]);

@@ -1,9 +1,9 @@
 /** Runs one batch: takes its turn and a lane, makes the attempt, and gives both back after the cleanup. */
 import type { TransactionCounters } from '../../base/counters.js';
 import { asKvError } from '../../base/errors.js';
+import { within } from '../../ports/pause.js';
 import type { Contention } from '../contention/contention.js';
 import { Precedence } from '../contention/precedence.js';
-import { endsWithin } from '../deadline.js';
 import type { TransactionId } from '../intent.js';
 import type { Lanes } from '../lanes.js';
 import { Attempt, type AttemptParts } from './attempt.js';
@@ -57,7 +57,7 @@ export class BatchRunner {
     const decision = await attempt.decide();
     // The releases start before the replies, so that they are ahead of each client's next request.
     const released = attempt.cleanUp().then((isLaneFree) => isLaneFree && lanes.free(id));
-    const cleanUp = endsWithin(clock, roundTrips.waitMs(CLEANUP_MS_MAX, CLEANUP_ROUND_TRIPS), released);
+    const cleanUp = within(clock, roundTrips.waitMs(CLEANUP_MS_MAX, CLEANUP_ROUND_TRIPS), released);
     this.cleanUps.add(cleanUp);
     attempt.announce(decision);
     await cleanUp;

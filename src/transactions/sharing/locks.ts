@@ -6,8 +6,8 @@ import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../ops/sequence.js';
 import type { Clock } from '../../ports/clock.js';
+import { within } from '../../ports/pause.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
-import { endsWithin } from '../deadline.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
 import { heldBytesOf } from '../pages/sizes.js';
@@ -66,7 +66,8 @@ export class Locks {
     const locking = this.#forEach([...wanted.keys()], (name) => this.#lock(name, wanted.get(name)!));
     if (!this.batch.isShared) return locking;
     const { clock, roundTrips } = this.#parts;
-    while (!(await endsWithin(clock, roundTrips.waitMs(STRAGGLER_MS, STRAGGLER_ROUND_TRIPS), locking))) {
+    const locked = locking.then(() => true);
+    while (!(await within(clock, roundTrips.waitMs(STRAGGLER_MS, STRAGGLER_ROUND_TRIPS), locked))) {
       if (!this.batch.participants().some(({ job }) => this.covers(job))) continue;
       for (const name of wanted.keys()) if (!this.states.has(name)) this.#lose(name, ALONE);
       return;
