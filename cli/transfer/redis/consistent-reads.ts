@@ -1,7 +1,8 @@
 /** Reads the contents and the TTL that a key had at one instant, with whichever commands the source permits. */
+
+import { Semaphore } from '../../../src/base/semaphore.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { ByteBudget } from './byte-budget.js';
 import { accepted, KeyChanged } from './key-replies.js';
 import { type Command, errorOf, integerIn, itemsIn } from './pipeline.js';
 import type { RedisSource, SourceKey } from './source.js';
@@ -17,7 +18,7 @@ export class ConsistentReads {
   readonly #source: RedisSource;
   readonly #clock: Clock;
   /** Any EXEC ends the connection's WATCH, so a watched read excludes all other transactions. */
-  readonly #transactions = new ByteBudget(EXCLUSIVE);
+  readonly #transactions = new Semaphore(EXCLUSIVE);
 
   constructor(source: RedisSource, clock: Clock) {
     this.#source = source;
@@ -27,7 +28,7 @@ export class ConsistentReads {
   /** Reads the contents with one command, whose reply has about `bytes`. @throws KeyChanged or KeyProblem */
   async whole(key: SourceKey, command: Command, bytes: number): Promise<KeyState> {
     if (!this.#source.survey.hasTransactions) return this.#betweenTtls(key, command, bytes);
-    const results = await this.#transactions.spend(1, () => this.#transact(key, [command], bytes));
+    const results = await this.#transactions.run(1, () => this.#transact(key, [command], bytes));
     return results === undefined
       ? this.#betweenTtls(key, command, bytes)
       : [results[0]!, integerIn(results[1])];
@@ -43,7 +44,7 @@ export class ConsistentReads {
     { allowsChanges = false } = {},
   ): Promise<number | Obstacle> {
     if (!this.#source.survey.hasTransactions) return 'denied';
-    return this.#transactions.spend(EXCLUSIVE, async () => {
+    return this.#transactions.run(EXCLUSIVE, async () => {
       const [watch] = await this.#source.send(key.database, [['WATCH', key.name]]);
       if (watch?.type === 'error') return 'denied';
       // EXEC must end the WATCH after a failed read too.

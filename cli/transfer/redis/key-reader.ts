@@ -5,12 +5,12 @@
  */
 import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
 import { formatBytes, formatCount, plural } from '../../../src/base/quantity.js';
+import { Semaphore } from '../../../src/base/semaphore.js';
 import { type CollectionType, VALUE_TYPES, type ValueType } from '../../../src/collections/collection.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { nextTurn, type Session } from '../../session.js';
 import { CollectionSorter } from '../large/collection-sorter.js';
 import { type AnyValue, closeValue } from '../large/spooled-collection.js';
-import { ByteBudget } from './byte-budget.js';
 import { ConsistentReads, type Obstacle } from './consistent-reads.js';
 import { requireNoFieldTtl } from './field-ttls.js';
 import { KeyProblem } from './findings.js';
@@ -63,7 +63,7 @@ export class KeyReader {
   readonly #session: Session;
   readonly #isDryRun: boolean;
   readonly #collectionBytesMax: number;
-  readonly #budget = new ByteBudget(BYTES_IN_FLIGHT_MAX);
+  readonly #budget = new Semaphore(BYTES_IN_FLIGHT_MAX);
   readonly #reads: ConsistentReads;
   #hasMemoryUsage = true;
 
@@ -87,7 +87,7 @@ export class KeyReader {
         if (type === undefined) return false;
         const size = type === 'string' ? await this.#measureString(key) : await this.#measure(key, type);
         if (!fitsOneReply(size)) attemptsMax = LARGE_ATTEMPTS_MAX;
-        return await this.#budget.spend(memoryOf(size), async () => {
+        return await this.#budget.run(memoryOf(size), async () => {
           const found = await this.#fetch(key, size, attempt);
           if (found === undefined) return false;
           try {
@@ -133,7 +133,7 @@ export class KeyReader {
       if (bytes <= PIECE_BYTES) return { type, count, items: count, bytes };
       if (bytes > ALLOCATION_FACTOR * this.#collectionBytesMax + overhead) throw this.#tooLarge(type, count);
     }
-    return this.#budget.spend(2 * PIECE_BYTES, async () => {
+    return this.#budget.run(2 * PIECE_BYTES, async () => {
       const total = { type, count, items: count, bytes: 0 };
       for await (const piece of this.#pieces(key, { type, count, bytes })) {
         total.bytes += piece.bytesMin;

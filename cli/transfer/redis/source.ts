@@ -1,9 +1,9 @@
 /** A running Redis or Valkey whose keys are read. Nothing in this folder sends it a command that writes. */
 import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
+import { Semaphore } from '../../../src/base/semaphore.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
-import { ByteBudget } from './byte-budget.js';
 import { checkRole, infoIn, SourceCondition } from './condition.js';
 import { type Command, errorOf, itemsIn, Pipeline, type PipelineOptions, stringIn } from './pipeline.js';
 import { type Login, logIn, type Survey, type SurveyOptions, survey } from './server.js';
@@ -29,7 +29,7 @@ export class RedisSource {
   readonly condition: SourceCondition;
   readonly #pipeline: Pipeline;
   readonly #clock: Clock;
-  readonly #window: ByteBudget;
+  readonly #window: Semaphore;
   #checkedAtMs: number;
   /** The database that the commands sent so far leave selected. */
   #selected = 0;
@@ -39,7 +39,7 @@ export class RedisSource {
     this.#clock = clock;
     this.survey = found.survey;
     this.condition = found.condition;
-    this.#window = new ByteBudget(found.condition.windowBytes);
+    this.#window = new Semaphore(found.condition.windowBytes);
     this.#checkedAtMs = clock.monotonicMs();
   }
 
@@ -79,7 +79,7 @@ export class RedisSource {
   send(database: number, commands: readonly Command[], replyBytes = 0): Promise<Reply[]> {
     let bytes = replyBytes;
     for (const command of commands) for (const word of command) bytes += word.length + WORD_BYTES;
-    return this.#window.spend(bytes, () => {
+    return this.#window.run(bytes, () => {
       if (database !== this.#selected) this.#pipeline.require(['SELECT', String(database)]);
       this.#selected = database;
       return this.#pipeline.send(commands);

@@ -41,28 +41,3 @@ export async function inLanes<T>(
   await Promise.all(Array.from({ length }, () => lane().catch((error) => errors.push(error))));
   if (errors.length > 0) throw errors[0];
 }
-
-/** Limits the bytes that concurrent steps hold. They start in order, and the last one may overdraw the limit. */
-export class ByteWindow {
-  readonly #waiting: { readonly bytes: number; readonly start: () => void }[] = [];
-  #freeBytes: number;
-
-  constructor(bytes: number) {
-    this.#freeBytes = bytes;
-  }
-
-  async run<T>(bytes: number, step: () => Promise<T>): Promise<T> {
-    if (this.#freeBytes > 0) this.#freeBytes -= bytes;
-    else await new Promise<void>((start) => this.#waiting.push({ bytes, start }));
-    try {
-      return await step();
-    } finally {
-      this.#freeBytes += bytes;
-      while (this.#freeBytes > 0 && this.#waiting.length > 0) {
-        const next = this.#waiting.shift()!;
-        this.#freeBytes -= next.bytes;
-        next.start();
-      }
-    }
-  }
-}

@@ -2,12 +2,13 @@
 import { latin1 } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { RecencyMap } from '../../base/recency-map.js';
+import { Semaphore } from '../../base/semaphore.js';
 import { rootRefs } from '../../collections/tree/refs.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { ReplicaPeer } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
-import { ByteWindow, bytesOfPages } from './batches.js';
+import { bytesOfPages } from './batches.js';
 import { PAGES_FETCH, PAGES_PIN, PIN_MS } from './rpcs.js';
 
 const LOADING_BYTES_MAX = 8 * 1024 * 1024;
@@ -27,7 +28,7 @@ export class PageServer {
     handle(PAGES_PIN, (request) => this.#onPin(request)),
   ];
   readonly #options: PageServerOptions;
-  readonly #window = new ByteWindow(LOADING_BYTES_MAX);
+  readonly #window = new Semaphore(LOADING_BYTES_MAX);
   readonly #pins = new RecencyMap<string, { readonly release: () => void; readonly untilMs: number }>();
   #fetches = 0;
 

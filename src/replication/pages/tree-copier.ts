@@ -4,6 +4,7 @@
  * only the references to inner pages are in memory together.
  */
 import { definite, requireKvError } from '../../base/errors.js';
+import { Semaphore } from '../../base/semaphore.js';
 import type { PageRef } from '../../collections/tree/page-source.js';
 import { childRefs } from '../../collections/tree/refs.js';
 import type { KeyRef } from '../../ring/key-ref.js';
@@ -11,7 +12,7 @@ import type { TaskName } from '../../scheduling/scheduler.js';
 import type { ReplicaPeer } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { differenceAt, Frontier, SPARE_BASE_PAGES } from '../replica/tree-difference.js';
-import { ByteWindow, batchesOf, bytesOfPages, inLanes } from './batches.js';
+import { batchesOf, bytesOfPages, inLanes } from './batches.js';
 import type { PageFetcher } from './fetcher.js';
 
 const LANES = 4;
@@ -56,7 +57,7 @@ export class PageLost {
 
 export class TreeCopier {
   readonly #options: TreeCopierOptions;
-  readonly #window = new ByteWindow(WINDOW_BYTES);
+  readonly #window = new Semaphore(WINDOW_BYTES);
   /** The work since each task's last turn. */
   readonly #unpaid = new Map<TaskName, { read: number; written: number; bytes: number }>();
 

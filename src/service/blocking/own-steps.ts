@@ -1,6 +1,7 @@
 /** The steps on one stored key that the node takes for no single client, and so without access checks. */
 import { COLLECTION_BYTES_MAX } from '../../base/limits.js';
 import { FROM_NODE } from '../../base/origin.js';
+import { Semaphore } from '../../base/semaphore.js';
 import type { Source, Undo } from '../../ops/collections/wait.js';
 import { Workspace } from '../../ops/collections/workspace.js';
 import type { FoundKey } from '../../ops/key-view.js';
@@ -18,8 +19,7 @@ const READS_MAX = 128;
 export class OwnSteps {
   readonly #transactions: Pick<Transactions, 'run'>;
   readonly #account: MemoryAccount;
-  readonly #queuedReads = new Set<() => void>();
-  #reads = 0;
+  readonly #reads = new Semaphore(READS_MAX);
 
   constructor(transactions: Pick<Transactions, 'run'>, account: MemoryAccount) {
     this.#transactions = transactions;
@@ -27,22 +27,17 @@ export class OwnSteps {
   }
 
   /** One read of at least a majority. @throws KvError, also the source's. */
-  async readSupply(key: Uint8Array, source: Source): Promise<{ supply: number; version: Version }> {
-    if (this.#reads++ >= READS_MAX) await new Promise<void>((start) => this.#queuedReads.add(start));
-    try {
-      return await this.#transact({
+  readSupply(key: Uint8Array, source: Source): Promise<{ supply: number; version: Version }> {
+    return this.#reads.run(1, () =>
+      this.#transact({
         keys: [key],
         isReadOnly: true,
         run(view) {
           const found = view.read(key);
           return { supply: source.supply(workspaceOf(found, view.nowMs)), version: found.version };
         },
-      });
-    } finally {
-      this.#reads--;
-      const [start] = this.#queuedReads;
-      if (start !== undefined && this.#queuedReads.delete(start)) start();
-    }
+      }),
+    );
   }
 
   /** @param expiryMs that of the key before the pop, which may have deleted it. @throws KvError */

@@ -1,6 +1,5 @@
 /** Dry runs without a cluster, against sources that behave as the installed Redis cannot be made to. */
 import t from 'tap';
-import { ByteBudget } from '../../../cli/transfer/redis/byte-budget.js';
 import { definite } from '../../../src/base/errors.js';
 import { FakeRedis } from '../fake-redis.js';
 import { kvcli as onVirtualClock } from '../kvcli-run.js';
@@ -133,20 +132,6 @@ t.test('a silent source and misplaced options are refused', async (t) => {
     });
     t.matchStrict(`${exitCode} ${output.notes}`, new RegExp(`^2 .*${message.source}`));
   }
-});
-
-t.test('the byte budget runs tasks in order, and one that exceeds it alone', async (t) => {
-  const budget = new ByteBudget(10);
-  const totals: number[] = [];
-  let total = 0;
-  const task = async (bytes: number) => {
-    total += bytes;
-    totals.push(total);
-    await new Promise(setImmediate);
-    total -= bytes;
-  };
-  await Promise.all([4, 6, 25, 1, 2].map((bytes) => budget.spend(bytes, () => task(bytes))));
-  t.strictSame(totals, [4, 10, 25, 1, 3]);
 });
 
 t.test('a stream of Redis 6 has no counters, and one that vanishes is no failure', async (t) => {
