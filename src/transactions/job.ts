@@ -13,8 +13,7 @@ import { POSTPONED, Ticket, type WorkBudget } from '../scheduling/work-budget.js
 import type { Deadline } from './deadline.js';
 import { RunPages } from './pages/run-pages.js';
 import { heldBytesOf } from './pages/sizes.js';
-import type { Program } from './program.js';
-import type { Sender, TransactionOutcome, TransactionRequest } from './request.js';
+import type { Program, Sender, TransactionOutcome, TransactionRequest } from './request.js';
 import { RunClock } from './run-clock.js';
 import { TransactionView, type ViewAccess, type ViewStates, type ViewWrites } from './view.js';
 

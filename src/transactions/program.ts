@@ -1,15 +1,8 @@
-/** A transaction's function as data, so that another node can run it. Only the layers above know the encoding. */
+/** How a node runs the program of a forwarded transaction. Only the layers above know the encoding. */
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 
 /** A transaction with a larger program or result runs on its own node. */
 export const PROGRAM_BYTES_MAX = 256 * 1024;
-
-export interface Program<R> {
-  /** Includes the caller's identity. Undefined if the function cannot run elsewhere. */
-  encode(): Uint8Array | undefined;
-  /** Takes the place of the last run, once that is known to count. */
-  decodeResult(bytes: Uint8Array): R;
-}
 
 /** All of a forwarded request but its function. The keys are stored keys. */
 export type Envelope = Omit<TransactionRequest<Uint8Array>, 'run' | 'program'>;

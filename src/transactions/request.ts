@@ -3,7 +3,6 @@
 import { assert } from '../base/errors.js';
 import type { Watch } from '../ops/sequence.js';
 import type { TransactionId } from './intent.js';
-import type { Program } from './program.js';
 import type { TransactionView } from './view.js';
 
 export interface TransactionRequest<R> {
@@ -41,6 +40,14 @@ export type TransactionOutcome<R> =
 export function resultOf<R>(outcome: TransactionOutcome<R>): R {
   assert(outcome.isCommitted, 'a transaction without watched keys commits or throws');
   return outcome.result;
+}
+
+/** A transaction's function as data, so that another node can run it. */
+export interface Program<R> {
+  /** Includes the caller's identity. Undefined if the function cannot run elsewhere. */
+  encode(): Uint8Array | undefined;
+  /** Takes the place of the last run, once that is known to count. */
+  decodeResult(bytes: Uint8Array): R;
 }
 
 /** The member that has forwarded a transaction. */

@@ -2,7 +2,8 @@
 
 import { WHOLE_LIMITS_LEVEL } from '../../../membership/config/feature-level.js';
 import { DATABASE, malformedResult, programOf, RESP_VERSION } from '../../../service/programs/encoding.js';
-import { PROGRAM_BYTES_MAX, type Program } from '../../../transactions/program.js';
+import { PROGRAM_BYTES_MAX } from '../../../transactions/program.js';
+import type { Program } from '../../../transactions/request.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import * as s from '../../../wire/schema.js';
 import type { Reply } from '../replies.js';
