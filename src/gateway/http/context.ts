@@ -18,7 +18,6 @@ import type { ConsoleAssets } from './console-assets.js';
 import { unescapeBytes } from './escapes.js';
 import { DB, KEY_BASE64, type Parameter, TIMEOUT } from './parameter.js';
 import { RequestMemory } from './request-memory.js';
-import type { Match } from './router.js';
 
 /** Maximum bytes of an invalid value quoted in an error. */
 const SHOWN_MAX = 64;
@@ -42,6 +41,13 @@ export interface HttpNode {
   readonly responses: ReadonlyMap<number, number>;
 }
 
+/** The arguments in a request's URL, still percent-encoded, and the parameters that its route takes. */
+export interface RouteArguments {
+  readonly parameters: readonly Parameter<unknown>[];
+  readonly captures: readonly string[];
+  readonly query: ReadonlyMap<string, string>;
+}
+
 export function startingError(): KvError {
   return definite('BUSY', 'this node is starting; retry, or try another node');
 }
@@ -51,18 +57,18 @@ export class HttpContext {
   readonly node: HttpNode;
   readonly caller: Caller;
   readonly faults: FaultBoundary;
+  /** The path parameters, still percent-encoded. */
+  readonly captures: readonly string[];
   /** The key of a request on one key, for the slow log. Set once the route has read it. */
   requestKey: Uint8Array | undefined;
   #memory: RequestMemory | undefined;
   #service: Service | undefined;
-  readonly #match: Match;
   readonly #query: ReadonlyMap<string, string>;
 
   /** @throws KvError `BAD_REQUEST` for an unknown query parameter, so that a typo is not silently ignored. */
   constructor(
     request: HttpRequest,
-    match: Match,
-    query: ReadonlyMap<string, string>,
+    { parameters, captures, query }: RouteArguments,
     node: HttpNode,
     caller: Caller,
     faults: FaultBoundary,
@@ -71,9 +77,8 @@ export class HttpContext {
     this.request = request;
     this.caller = caller;
     this.node = node;
-    this.#match = match;
+    this.captures = captures;
     this.#query = query;
-    const { parameters } = match.route;
     for (const name of query.keys()) {
       if (parameters.some((known) => known.in === 'query' && known.name === name)) continue;
       const known = parameters.filter((each) => each.in === 'query').map((each) => each.name);
@@ -141,11 +146,6 @@ export class HttpContext {
     if (replicas === undefined) return quorum;
     const message = `${parameter.name} is ${quorum}, but keys have ${replicas} replicas in this cluster`;
     throw definite('BAD_REQUEST', message);
-  }
-
-  /** The path parameters, still percent-encoded. */
-  get captures(): readonly string[] {
-    return this.#match.captures;
   }
 
   /** The decoded bytes of one path parameter. */

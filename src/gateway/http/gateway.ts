@@ -92,7 +92,8 @@ export class HttpGateway implements HttpHandler, HttpNode {
       const { host } = this;
       const caller = await this.#callerOf(request, match.route, query);
       const startMs = host?.clock.monotonicMs() ?? 0;
-      const context = new HttpContext(request, match, query, this, caller, faults);
+      const args = { parameters: match.route.parameters, captures: match.captures, query };
+      const context = new HttpContext(request, args, this, caller, faults);
       try {
         const response = await faults.wait(Promise.resolve(match.route.run(context)));
         const body = this.host === undefined ? response.body : context.memory.counted(response.body);
