@@ -11,12 +11,12 @@ import {
   FLAG_NO_MEMORY,
   FLAG_NOT_SERVING,
 } from '../wire/message-type.js';
-import type { LinkContext } from './link-context.js';
+import type { LinkNode } from './link-context.js';
 
 const REACH_FLAGS = { [NO_REACH]: 0, [MAJORITY_REACH]: FLAG_MAJORITY_REACH, [FULL_REACH]: FLAG_FULL_REACH };
 const CLOCK_FLAGS = { right: FLAG_CLOCK_RIGHT, wrong: FLAG_CLOCK_WRONG, unknown: 0 };
 
-export function heartbeatFlags({ replica, offeredReach, clock }: LinkContext): number {
+export function heartbeatFlags({ replica, offeredReach, clock }: LinkNode): number {
   const { shortage } = replica.space;
   const space = shortage === undefined ? 0 : shortage === 'disk' ? FLAG_NO_DISK : FLAG_NO_MEMORY;
   const serving = replica.isServing ? 0 : FLAG_NOT_SERVING;

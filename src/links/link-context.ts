@@ -16,9 +16,8 @@ import type { Body } from '../wire/body.js';
 import type { Flusher } from '../wire/outbox.js';
 import type { RpcHandler } from '../wire/peer-rpc.js';
 import type { PeerAuth } from './peer-auth.js';
-import type { PeerLink } from './peer-link.js';
 
-export interface LinkContext {
+export interface LinkNode {
   /** This node's name. */
   readonly name: string;
   readonly clock: CheckedClock;
@@ -44,19 +43,23 @@ export interface LinkContext {
   welcomeProblem(member: Member, body: Body | undefined): string | undefined;
   /** Called with a member's HELLO or WELCOME, before any other traffic on the link. */
   onHandshake(member: Member, body: Body): void;
-  onLinkUp(link: PeerLink): void;
-  /** Called only for a link that was up. */
-  onLinkDown(link: PeerLink): void;
-  /** The peer's address has refused a connection, or cannot be reached. */
-  onDialFailed(link: PeerLink): void;
-  /** A peer has sent an epoch that differs from this node's. */
-  onPeerEpoch(link: PeerLink, epoch: number): void;
-  /** A peer disagrees about the owners of a slot. */
-  onOwnersMismatch(link: PeerLink): void;
-  /** A peer has rejected this node as a non-member. */
-  onNotAMember(link: PeerLink): void;
   /** An unknown node at this address has announced a newer configuration. */
   onNewerConfig(address: string, name: string): void;
+}
+
+/** Adds the callbacks that receive the link itself. */
+export interface LinkContext<Link> extends LinkNode {
+  onLinkUp(link: Link): void;
+  /** Called only for a link that was up. */
+  onLinkDown(link: Link): void;
+  /** The peer's address has refused a connection, or cannot be reached. */
+  onDialFailed(link: Link): void;
+  /** A peer has sent an epoch that differs from this node's. */
+  onPeerEpoch(link: Link, epoch: number): void;
+  /** A peer disagrees about the owners of a slot. */
+  onOwnersMismatch(link: Link): void;
+  /** A peer has rejected this node as a non-member. */
+  onNotAMember(link: Link): void;
   /** The handler of a peer RPC; undefined for an unknown type. */
-  handlerOf(type: number): RpcHandler<PeerLink> | undefined;
+  handlerOf(type: number): RpcHandler<Link> | undefined;
 }

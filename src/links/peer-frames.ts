@@ -7,6 +7,7 @@ import { asKvError, definite, type KvError } from '../base/errors.js';
 import { KEY_BYTES_MAX } from '../base/limits.js';
 import { checkPage } from '../collections/tree/refs.js';
 import { crashOnAssertion } from '../ports/fatal-assertion.js';
+import type { ReplicaPeer } from '../replication/peer.js';
 import { Reply } from '../replication/reply.js';
 import { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
@@ -58,12 +59,22 @@ import {
   writePing,
 } from '../wire/replica-messages.js';
 import { heartbeatFlags } from './heartbeat-flags.js';
-import type { LinkContext } from './link-context.js';
-import type { PeerLink } from './peer-link.js';
-import { readReply } from './reply-frames.js';
+import type { LinkContext, LinkNode } from './link-context.js';
+import type { PendingRpcs } from './pending-rpcs.js';
+import { type LinkClient, readReply } from './reply-frames.js';
 
 /** A peer's reads are rejected while more than this many response bytes are queued for it. */
 const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The link on which a frame has arrived. */
+export interface FrameLink extends ReplicaPeer {
+  readonly isUp: boolean;
+  readonly generation: number;
+  readonly rpcs: PendingRpcs;
+  readonly client: LinkClient | undefined;
+  onPing(frame: Frame): void;
+  onPong(frame: Frame): void;
+}
 
 // Reused for every frame. Callees must copy anything that they keep.
 const keyRef = new KeyRef();
@@ -71,7 +82,7 @@ const recordRef = new RecordRef();
 const reply = new Reply();
 const named = new VersionList();
 
-export function dispatchPeerFrame(link: PeerLink, context: LinkContext, frame: Frame): void {
+export function dispatchPeerFrame<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): void {
   switch (frame.type) {
     case REPLICA_READ:
       return onReplicaRead(link, context, frame);
@@ -107,7 +118,7 @@ export function dispatchPeerFrame(link: PeerLink, context: LinkContext, frame: F
   }
 }
 
-function onReplicaRead(link: PeerLink, context: LinkContext, frame: Frame): void {
+function onReplicaRead<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): void {
   if (frame.bodyLength !== REPLICA_READ_BYTES) return refuseMalformed(link, frame);
   if (!admitRequest(link, context, frame)) return;
   if (link.outbox.isCongested && link.outbox.pendingBytes > UNREAD_BYTES_MAX) {
@@ -120,7 +131,7 @@ function onReplicaRead(link: PeerLink, context: LinkContext, frame: Frame): void
 }
 
 /** If the configurations differ, no version is confirmed, and the coordinator falls back to individual reads. */
-function onReplicaCompare(link: PeerLink, context: LinkContext, frame: Frame): void {
+function onReplicaCompare(link: FrameLink, context: LinkNode, frame: Frame): void {
   const epoch = readReplicaCompare(frame, named);
   if (epoch < 0) return refuseMalformed(link, frame);
   const { hybridClock, coordinator, heldVersions } = context;
@@ -133,13 +144,13 @@ function onReplicaCompare(link: PeerLink, context: LinkContext, frame: Frame): v
     if (heldVersions.findVersion(hashHi[i]!, hashLo[i]!, time[i]!, node[i]!)) markSame(link.outbox, bits, i);
 }
 
-function onCompared(link: PeerLink, context: LinkContext, frame: Frame): void {
+function onCompared(link: FrameLink, context: LinkNode, frame: Frame): void {
   if (frame.bodyLength < REPLY_PREFIX_BYTES) return;
   context.hybridClock.observe(readClockField(frame));
   context.coordinator.onCompared(link, frame);
 }
 
-function onReplicaApply(link: PeerLink, context: LinkContext, frame: Frame): void {
+function onReplicaApply<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): void {
   const start = frame.bodyStart + REPLICA_PREFIX_BYTES;
   const length = frame.bodyLength - REPLICA_PREFIX_BYTES;
   if (!isRecordShape(frame.bytes, start, length)) return refuseMalformed(link, frame);
@@ -159,7 +170,7 @@ function onReplicaApply(link: PeerLink, context: LinkContext, frame: Frame): voi
 }
 
 /** A page that was corrupted in transit is dropped. The replica fetches it when its record arrives. */
-function onReplicaPages(link: PeerLink, { hasher, replica, coordinator }: LinkContext, frame: Frame): void {
+function onReplicaPages(link: FrameLink, { hasher, replica, coordinator }: LinkNode, frame: Frame): void {
   const pages = readReplicaPages(frame);
   if (pages === undefined || frame.keyLength === 0 || frame.keyLength > KEY_BYTES_MAX)
     return refuseMalformed(link, frame);
@@ -170,7 +181,7 @@ function onReplicaPages(link: PeerLink, { hasher, replica, coordinator }: LinkCo
   replica.storePages(keyRef, intact);
 }
 
-function onReplicaPromise(link: PeerLink, context: LinkContext, frame: Frame): void {
+function onReplicaPromise<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): void {
   const start = frame.bodyStart + REPLICA_PROMISE_BYTES;
   const length = frame.bodyLength - REPLICA_PROMISE_BYTES;
   const hasBase = length > 0;
@@ -199,14 +210,14 @@ function onReplicaPromise(link: PeerLink, context: LinkContext, frame: Frame): v
 }
 
 /** Checks the key hash and the record checksum. Once stored, a record is trusted and replicated further. */
-function isIntact({ hasher }: LinkContext, frame: Frame, start: number, length: number): boolean {
+function isIntact({ hasher }: LinkNode, frame: Frame, start: number, length: number): boolean {
   hasher.hashRange(frame.bytes, frame.keyStart, frame.keyLength);
   if (hasher.hi !== keyRef.hashHi || hasher.lo !== keyRef.hashLo) return false;
   return checkRecord(frame.bytes, keyRef.hashLo, start, length);
 }
 
 /** Checks key and epoch, advances the clock, and fills in {@link keyRef}. */
-function admitRequest(link: PeerLink, context: LinkContext, frame: Frame): boolean {
+function admitRequest<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): boolean {
   if (frame.keyLength === 0 || frame.keyLength > KEY_BYTES_MAX) {
     refuseMalformed(link, frame);
     return false;
@@ -224,13 +235,13 @@ function admitRequest(link: PeerLink, context: LinkContext, frame: Frame): boole
   return true;
 }
 
-function onReply(link: PeerLink, context: LinkContext, frame: Frame): void {
+function onReply(link: FrameLink, context: LinkNode, frame: Frame): void {
   if (!readReply(frame, reply)) return;
   context.hybridClock.observe(readClockField(frame));
   context.coordinator.onReply(link, frame.id, reply);
 }
 
-function onPing(link: PeerLink, context: LinkContext, frame: Frame): void {
+function onPing<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): void {
   if (frame.bodyLength !== PING_BYTES) return refuseMalformed(link, frame);
   const { hybridClock, clock } = context;
   hybridClock.observe(readClockField(frame));
@@ -243,7 +254,7 @@ function onPing(link: PeerLink, context: LinkContext, frame: Frame): void {
   writePing(link.outbox, frame.id, hybridClock.current(), context.epoch(), clock.ownWallMs(), true, flags);
 }
 
-function onError(link: PeerLink, context: LinkContext, frame: Frame): void {
+function onError(link: FrameLink, context: LinkNode, frame: Frame): void {
   if (link.rpcs.owns(frame.id)) link.rpcs.onError(frame.id, readError(frame));
   else {
     const error = readRefusal(frame);
@@ -252,11 +263,11 @@ function onError(link: PeerLink, context: LinkContext, frame: Frame): void {
   }
 }
 
-async function onRpc(
-  link: PeerLink,
-  { clock }: LinkContext,
+async function onRpc<L extends FrameLink>(
+  link: L,
+  { clock }: LinkNode,
   frame: Frame,
-  { rpc, run }: RpcHandler<PeerLink>,
+  { rpc, run }: RpcHandler<L>,
 ): Promise<void> {
   const { id } = frame;
   const { generation } = link;
@@ -275,10 +286,10 @@ async function onRpc(
   if (id !== 0 && link.isUp && link.generation === generation) respond();
 }
 
-function refuseMalformed(link: PeerLink, frame: Frame): void {
+function refuseMalformed(link: FrameLink, frame: Frame): void {
   refuse(link, frame, definite('BAD_REQUEST', `malformed ${typeName(frame.type)}`));
 }
 
-function refuse(link: PeerLink, frame: Frame, error: KvError): void {
+function refuse(link: FrameLink, frame: Frame, error: KvError): void {
   writeError(link.outbox, frame.id, error.code, error.message, error.definite);
 }

@@ -71,7 +71,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   readonly isSelf = false;
   readonly rpcs: PendingRpcs;
   readonly replyTimes: ReplyTimes;
-  readonly #context: LinkContext;
+  readonly #context: LinkContext<PeerLink>;
   #channel: FrameConnection | undefined;
   /** The login on the current connection, if this node dialled it. */
   #login: DiallerLogin | undefined;
@@ -125,7 +125,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   /** Why the last attempt failed. */
   #lastProblem = '';
 
-  constructor(member: Member, context: LinkContext) {
+  constructor(member: Member, context: LinkContext<PeerLink>) {
     this.member = member;
     this.#context = context;
     this.replyTimes = new ReplyTimes(context.clock, context.coordinator.roundTrips);

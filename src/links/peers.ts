@@ -47,7 +47,7 @@ export class Peers implements MemberRpc {
    * Opens links to new members. Closes those to members that were removed, or whose identity or address changed,
    * unless the link already leads to the new address.
    */
-  update(config: ClusterConfig, ownName: string, context: LinkContext): void {
+  update(config: ClusterConfig, ownName: string, context: LinkContext<PeerLink>): void {
     if (this.#isClosed) return;
     for (const link of [...this.#links.values()]) {
       const member = config.members.find(({ name }) => name === link.name);

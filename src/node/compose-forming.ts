@@ -1,6 +1,7 @@
 /** Connects the protocol of `--bootstrap-expect` (`membership/startup/forming.ts`) to a node's network and stop signal. */
 import { definite } from '../base/errors.js';
 import type { LinkContext } from '../links/link-context.js';
+import type { PeerLink } from '../links/peer-link.js';
 import { requestOnce } from '../links/request-once.js';
 import type { Member } from '../membership/config/cluster-config.js';
 import { ownSupport } from '../membership/config/feature-level.js';
@@ -17,7 +18,7 @@ import { ownFounder } from './startup/bootstrap.js';
 export interface FormingContext extends Pick<FormingOptions, 'formerPeers' | 'onWaiting'> {
   readonly node: NodeContext;
   readonly member: Member;
-  readonly links: LinkContext;
+  readonly links: LinkContext<PeerLink>;
   readonly stopSignal: StopSignal;
 }
 

@@ -5,6 +5,7 @@ import { ConfigExchange } from '../links/config-exchange.js';
 import { Handshake } from '../links/handshake.js';
 import type { LinkContext } from '../links/link-context.js';
 import { PeerAuth } from '../links/peer-auth.js';
+import type { PeerLink } from '../links/peer-link.js';
 import { Peers } from '../links/peers.js';
 import { statusAt } from '../links/request-once.js';
 import { SelfPeer } from '../links/self-peer.js';
@@ -56,8 +57,8 @@ export interface NodeContext {
   readonly address: () => string;
   /** The background tasks, which are built from the parts; undefined until then. */
   readonly background: () => BackgroundTasks | undefined;
-  readonly handlerOf: LinkContext['handlerOf'];
-  readonly offeredReach: LinkContext['offeredReach'];
+  readonly handlerOf: LinkContext<PeerLink>['handlerOf'];
+  readonly offeredReach: LinkContext<PeerLink>['offeredReach'];
   readonly onStorageState: (state: 'open' | 'failed') => void;
   readonly onConfigChange: () => void;
 }
@@ -231,7 +232,7 @@ function linkContext(
   >,
   handshake: Handshake,
   auth: PeerAuth,
-): LinkContext {
+): LinkContext<PeerLink> {
   const { options, ports } = node;
   const { clock, random, network, log, hasher, flusher } = ports;
   const { hybridClock, coordinator, replica, heldVersions, hints, state, admission } = parts;

@@ -3,6 +3,7 @@
 import type { LegacyRetries } from '../legacy-retries/legacy-retries.js';
 import type { Handshake } from '../links/handshake.js';
 import type { LinkContext } from '../links/link-context.js';
+import type { PeerLink } from '../links/peer-link.js';
 import type { Agreement } from '../membership/agreement.js';
 import type { CheckedClock } from '../membership/time/checked-clock.js';
 import type { CommitCounters } from '../ports/commit-counters.js';
@@ -63,5 +64,5 @@ export interface NodeParts extends ClusterParts, PageCopyParts {
   readonly hints: Hints;
   readonly agreement: Agreement;
   readonly handshake: Handshake;
-  readonly links: LinkContext;
+  readonly links: LinkContext<PeerLink>;
 }
