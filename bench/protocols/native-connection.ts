@@ -6,7 +6,7 @@
  */
 import { readU64 } from '../../src/base/bytes.js';
 import { indefinite, type KvError } from '../../src/base/errors.js';
-import { parseError } from '../../src/client/transport/errors.js';
+import { parseError } from '../../src/client/transport/connection-errors.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Address, Connection } from '../../src/ports/network.js';
 import { frameBody, stringField, writeBody } from '../../src/wire/body.js';

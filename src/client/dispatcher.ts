@@ -20,7 +20,7 @@ import { BLOCK, CHANGE, DONE, ERROR, RESULT, typeName, UNBLOCK } from '../wire/m
 import { enterDatabase } from './requests/database.js';
 import { AbortWatch } from './timing/abort-watch.js';
 import { Alarm } from './timing/alarm.js';
-import type { ClientNode, NodeListener } from './transport/client-node.js';
+import type { ClientConnection, ClientNode, NodeListener } from './transport/client-node.js';
 import {
   abortedError,
   closedError,
@@ -35,7 +35,7 @@ import {
   unreachableError,
   withEarlierDoubt,
 } from './transport/errors.js';
-import type { NodeConnection, Welcome } from './transport/node-connection.js';
+import type { Welcome } from './transport/node-connection.js';
 import type { NodePool } from './transport/node-pool.js';
 import type { Request } from './transport/request.js';
 import { lastAttemptMs, RequestIds } from './transport/request-ids.js';
@@ -198,7 +198,7 @@ export class Dispatcher implements NodeListener {
     });
   }
 
-  onReply(connection: NodeConnection, frame: Frame): void {
+  onReply(connection: ClientConnection, frame: Frame): void {
     const request = this.#table.find(frame.id);
     // Ignore replies to abandoned attempts.
     if (request === undefined || request.connection !== connection) return;
@@ -214,7 +214,7 @@ export class Dispatcher implements NodeListener {
     this.#succeed(request, result);
   }
 
-  #onAtomicReply(request: Request, connection: NodeConnection, reply: Body): void {
+  #onAtomicReply(request: Request, connection: ClientConnection, reply: Body): void {
     if (reply.refused === true && request.isRepeatable) return this.#onRefused(request, connection, reply);
     if (reply.redirected === true) return this.#onRedirected(request);
     const result = request.parseResult!(reply);
@@ -227,7 +227,7 @@ export class Dispatcher implements NodeListener {
    * The attempt did not run. Unless an earlier attempt is in doubt, restart at once on the same connection, whose clock
    * is now known.
    */
-  #onRefused(request: Request, connection: NodeConnection, reply: Body): void {
+  #onRefused(request: Request, connection: ClientConnection, reply: Body): void {
     this.#ids.onReply(request, connection, reply);
     if (request.isInDoubt) return this.#fail(request, noReceiptError(request, connection.label));
     request.refusals++;
@@ -246,7 +246,7 @@ export class Dispatcher implements NodeListener {
     this.#dispatch(request, nowMs);
   }
 
-  onConnectionLost(_node: ClientNode, connection: NodeConnection, error: KvError): void {
+  onConnectionLost(_node: ClientNode, connection: ClientConnection, error: KvError): void {
     const nowMs = this.#clock.monotonicMs();
     this.#table.forEach((request) => {
       if (request.connection !== connection) return;
@@ -267,7 +267,7 @@ export class Dispatcher implements NodeListener {
     this.#ring.onRingStale(nowMs, this.#unfinished > 0);
   }
 
-  #onErrorReply(request: Request, connection: NodeConnection, frame: Frame): void {
+  #onErrorReply(request: Request, connection: ClientConnection, frame: Frame): void {
     const error = replyError(frameBody(frame), request, connection.label);
     if (error === undefined) {
       this.#onMalformed(request, connection, frame.type);
@@ -280,7 +280,7 @@ export class Dispatcher implements NodeListener {
     if (suggestsStaleRing(error)) this.#ring.onRingStale(nowMs, this.#unfinished > 0);
   }
 
-  #onMalformed(request: Request, connection: NodeConnection, type: number): void {
+  #onMalformed(request: Request, connection: ClientConnection, type: number): void {
     const message = `${connection.label} replied to ${showRequest(request)} with a malformed or unexpected ${typeName(type)}`;
     connection.fail(definite('PROTOCOL', message));
   }
@@ -309,7 +309,7 @@ export class Dispatcher implements NodeListener {
     else this.#send(request, connection, nowMs);
   }
 
-  #send(request: Request, connection: NodeConnection, nowMs: number): void {
+  #send(request: Request, connection: ClientConnection, nowMs: number): void {
     this.#setState(request, 'sent');
     request.connection = connection;
     request.sentAtMs = nowMs;
@@ -430,7 +430,7 @@ export class Dispatcher implements NodeListener {
   }
 
   /** Resends a request to another node, and abandons the current attempt. */
-  #failOver(request: Request, from: NodeConnection, nowMs: number): void {
+  #failOver(request: Request, from: ClientConnection, nowMs: number): void {
     request.failures++;
     if (!request.isRead) request.attemptsInDoubt++;
     request.lastError = definite(

@@ -6,9 +6,9 @@ import { definite, type KvError } from '../../base/errors.js';
 import type { Address } from '../../ports/network.js';
 import type { Random } from '../../ports/random.js';
 import type { Frame } from '../../wire/frame.js';
-import { noClusterError } from './errors.js';
+import { noClusterError } from './connection-errors.js';
 import { isLoginRefusal } from './login.js';
-import { type ConnectionIo, NodeConnection, type Welcome } from './node-connection.js';
+import { type ConnectionIo, type ConnectionOwner, NodeConnection, type Welcome } from './node-connection.js';
 import { RELOGIN_DELAY_MS_MAX, reconnectDelayMs } from './retry.js';
 import type { NodeHealth, RouteNode } from './routing.js';
 
@@ -19,6 +19,8 @@ const SAMPLES_MAX = 30;
 /** The first samples are taken in a row, because a program that has just started is slow. */
 const SAMPLES_MIN = 3;
 
+export type ClientConnection = NodeConnection<ClientNode>;
+
 /** Receives the connection events of all nodes. */
 export interface NodeListener {
   /** Validates a node's WELCOME. Returning an error rejects the connection. */
@@ -27,10 +29,10 @@ export interface NodeListener {
   isOutsider?(welcome: Welcome): boolean;
   /** A connection to the node has completed its handshake. */
   onNodeUp(node: ClientNode, welcome: Welcome): void;
-  onReply(connection: NodeConnection, frame: Frame): void;
+  onReply(connection: ClientConnection, frame: Frame): void;
   onRoundTrip?(node: ClientNode): void;
   /** An established connection has closed, possibly with requests in flight. */
-  onConnectionLost(node: ClientNode, connection: NodeConnection, error: KvError): void;
+  onConnectionLost(node: ClientNode, connection: ClientConnection, error: KvError): void;
   onConnectFailed(node: ClientNode, error: KvError): void;
 }
 
@@ -40,7 +42,7 @@ export interface NodeSettings {
   readonly connectionsPerNode: number;
 }
 
-export class ClientNode implements RouteNode {
+export class ClientNode implements RouteNode, ConnectionOwner {
   readonly address: Address;
   /** From the last WELCOME or the cluster configuration; empty until either is known. */
   name = '';
@@ -58,12 +60,12 @@ export class ClientNode implements RouteNode {
   refusal: KvError | undefined;
   readonly #settings: NodeSettings;
   readonly #listener: NodeListener;
-  readonly #up: NodeConnection[] = [];
-  readonly #opening: NodeConnection[] = [];
+  readonly #up: ClientConnection[] = [];
+  readonly #opening: ClientConnection[] = [];
   /** Connections that take no more requests, until their last reply arrives. */
-  readonly #revoked: NodeConnection[] = [];
+  readonly #revoked: ClientConnection[] = [];
   /** A connection from when the node had no cluster. It is never routed to, and the next connection replaces it. */
-  #outsider: NodeConnection | undefined;
+  #outsider: ClientConnection | undefined;
   readonly #samplesMs: number[] = [];
   #next = 0;
   #failures = 0;
@@ -122,7 +124,7 @@ export class ClientNode implements RouteNode {
   }
 
   /** Picks an established connection round-robin, preferring those that are not suspect. */
-  connection(): NodeConnection | undefined {
+  connection(): ClientConnection | undefined {
     const count = this.#up.length;
     if (count <= 1) return this.#up[0];
     for (let i = 0; i < count; i++) {
@@ -133,12 +135,12 @@ export class ClientNode implements RouteNode {
   }
 
   /** Whether the connection responds, and still takes new requests. */
-  isReadyOn(connection: NodeConnection): boolean {
+  isReadyOn(connection: ClientConnection): boolean {
     return !connection.isSuspect && this.#up.includes(connection);
   }
 
   /** For a request that names this node, such as for its status while it joins. */
-  pinnedConnection(): NodeConnection | undefined {
+  pinnedConnection(): ClientConnection | undefined {
     return this.connection() ?? this.#outsider;
   }
 
@@ -155,7 +157,7 @@ export class ClientNode implements RouteNode {
    * The connection's user was deleted or disabled. The connection is closed once it is idle, so that writes in flight get
    * definite errors. The user may come back, but only for a new login.
    */
-  onLoginRevoked(connection: NodeConnection): void {
+  onLoginRevoked(connection: ClientConnection): void {
     if (connection === this.#outsider) this.#revokeOutsider();
     else if (removeItem(this.#up, connection)) this.#revoked.push(connection);
   }
@@ -168,7 +170,7 @@ export class ClientNode implements RouteNode {
     if (connection.inFlight === 0) this.onConnectionIdle(connection);
   }
 
-  onConnectionIdle(connection: NodeConnection): void {
+  onConnectionIdle(connection: ClientConnection): void {
     if (this.#isRetired && connection.isUp) connection.fail(retired(this.address));
     else if (this.#revoked.length > 0 && this.#revoked.includes(connection))
       connection.fail(definite('CONNECTION_LOST', `the login at ${this.address} was revoked`));
@@ -186,7 +188,7 @@ export class ClientNode implements RouteNode {
   }
 
   /** The connection has completed its handshake. */
-  onWelcome(connection: NodeConnection, welcome: Welcome): void {
+  onWelcome(connection: ClientConnection, welcome: Welcome): void {
     removeItem(this.#opening, connection);
     this.#revokeOutsider();
     if (this.#listener.isOutsider?.(welcome) === true) {
@@ -201,7 +203,7 @@ export class ClientNode implements RouteNode {
   }
 
   /** `frame` is valid only during this call. */
-  onReply(connection: NodeConnection, frame: Frame): void {
+  onReply(connection: ClientConnection, frame: Frame): void {
     this.#listener.onReply(connection, frame);
   }
 
@@ -212,7 +214,7 @@ export class ClientNode implements RouteNode {
   }
 
   /** The final callback of a connection. `wasUp` is true if it had completed its handshake. */
-  onConnectionClosed(connection: NodeConnection, error: KvError, wasUp: boolean): void {
+  onConnectionClosed(connection: ClientConnection, error: KvError, wasUp: boolean): void {
     removeItem(wasUp ? this.#up : this.#opening, connection);
     if (connection === this.#outsider) this.#outsider = undefined;
     const isUnwanted = removeItem(this.#revoked, connection) || this.#isRetired;

@@ -1,7 +1,7 @@
 /** Builds the client library's errors. Each message names the operation, the key and, if there is one, the node. */
 import { showStoredKey } from '../../base/databases.js';
-import { definite, indefinite, KvError, messageOf } from '../../base/errors.js';
-import { type Body, stringField } from '../../wire/body.js';
+import { definite, indefinite, KvError } from '../../base/errors.js';
+import type { Body } from '../../wire/body.js';
 import {
   BLOCK,
   CHANGE,
@@ -14,8 +14,8 @@ import {
   TRANSACT,
   typeName,
 } from '../../wire/message-type.js';
+import { parseError } from './connection-errors.js';
 import type { Request } from './request.js';
-import { knownCode } from './retry.js';
 
 const KEY_CHARACTERS_SHOWN = 40;
 const KEY_BYTES_SHOWN = KEY_CHARACTERS_SHOWN * 4;
@@ -81,16 +81,6 @@ function missingFeature({ type, body }: Request, { code, message }: KvError): st
   return isUnknown && isOnCollection ? 'hashes, sets, sorted sets and lists' : undefined;
 }
 
-/** Parses a node's ERROR frame; undefined if the body is malformed. */
-export function parseError(body: Body | undefined): KvError | undefined {
-  if (body === undefined) return undefined;
-  const code = stringField(body, 'code');
-  const message = stringField(body, 'message');
-  if (code === undefined || message === undefined || typeof body.definite !== 'boolean') return undefined;
-  const known = knownCode(code);
-  return new KvError(known, known === code ? message : `${code}: ${message}`, { definite: body.definite });
-}
-
 /** The node has not listed the request's `feature`. */
 export function noFeatureError(request: Request, node: string): KvError {
   const cause = `this node runs a release ${request.feature!.lack}; upgrade all nodes`;
@@ -120,10 +110,6 @@ export function unreachableError(request: Request, cause: KvError | undefined): 
   const reason = cause === undefined ? '' : `; last error: ${cause.message}`;
   const purpose = request.type === RING ? '' : ` for ${showRequest(request)}`;
   return definite('CONNECT_FAILED', `no node is reachable${purpose}${reason}`, cause);
-}
-
-export function noClusterError(node: string): KvError {
-  return definite('NOT_A_MEMBER', `${node} is not a member of a cluster yet`);
 }
 
 /** No node accepted the client or its login. Each request gets its own error, because the stack trace is the caller's. */
@@ -183,13 +169,6 @@ function describeState(request: Request): string {
     case 'done':
       return `waiting to retry${last}`;
   }
-}
-
-/** Describes a network error. If a host has several addresses, the message is empty and the reason is in `code`. */
-export function networkReason(error: Error | undefined): string {
-  if (error === undefined) return 'closed by the remote end';
-  const message = messageOf(error);
-  return message === '' ? String((error as NodeJS.ErrnoException).code ?? error.name) : message;
 }
 
 /**

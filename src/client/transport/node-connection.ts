@@ -19,8 +19,7 @@ import { FrameDecoder, type FrameHandler } from '../../wire/frame-decoder.js';
 import { ERROR, HELLO, PING, PONG, PROTOCOL_VERSION, typeName, WELCOME } from '../../wire/message-type.js';
 import { type Flusher, Outbox } from '../../wire/outbox.js';
 import { parseClock } from '../../wire/request-id.js';
-import type { ClientNode } from './client-node.js';
-import { networkReason, parseError } from './errors.js';
+import { networkReason, parseError } from './connection-errors.js';
 import { isLoginRefusal, type Login } from './login.js';
 import { NodeClock } from './node-clock.js';
 
@@ -54,8 +53,21 @@ export interface ConnectionIo {
   readonly login: Login | undefined;
 }
 
-export class NodeConnection implements ConnectionHandler, FrameHandler {
-  readonly node: ClientNode;
+/** The node that a connection leads to, and reports to. */
+export interface ConnectionOwner {
+  readonly address: Address;
+  checkWelcome(welcome: Welcome): KvError | undefined;
+  onWelcome(connection: NodeConnection<this>, welcome: Welcome): void;
+  onReply(connection: NodeConnection<this>, frame: Frame): void;
+  onPong(elapsedMs: number): void;
+  onConnectionIdle(connection: NodeConnection<this>): void;
+  onConnectionClosed(connection: NodeConnection<this>, error: KvError, wasUp: boolean): void;
+}
+
+export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
+  implements ConnectionHandler, FrameHandler
+{
+  readonly node: Node;
   readonly address: Address;
   /** Identifies the node in messages: its address, and its name once known. */
   label: string;
@@ -82,7 +94,7 @@ export class NodeConnection implements ConnectionHandler, FrameHandler {
   #timer: Timer | undefined;
   readonly #attempt = new AbortController();
 
-  constructor(node: ClientNode, io: ConnectionIo) {
+  constructor(node: Node, io: ConnectionIo) {
     this.node = node;
     this.address = node.address;
     this.label = node.address;

@@ -13,8 +13,8 @@ import type { KeyHasher } from '../../ring/hash.js';
 import { buildRing, type Ring } from '../../ring/ring.js';
 import { slotOf } from '../../ring/slot.js';
 import { CHANGE, POST } from '../../wire/message-type.js';
-import { ClientNode, type NodeListener, type NodeSettings } from './client-node.js';
-import type { NodeConnection, Welcome } from './node-connection.js';
+import { type ClientConnection, ClientNode, type NodeListener, type NodeSettings } from './client-node.js';
+import type { Welcome } from './node-connection.js';
 import { Proximity } from './proximity.js';
 import { Refusals } from './refusals.js';
 import { NO_SLOT, type Request } from './request.js';
@@ -58,7 +58,7 @@ export class NodePool {
   /** The same among equally near nodes. */
   #turn = 0;
   /** Published messages keep their order by staying on one connection. */
-  #publishing: NodeConnection | undefined;
+  #publishing: ClientConnection | undefined;
   /** The refused connections since the client last had one to its cluster. */
   readonly #refusals = new Refusals();
   #isClosed = false;
@@ -88,7 +88,7 @@ export class NodePool {
   }
 
   /** The connection for `request`; undefined if no eligible node is connected. */
-  route(request: Request, nowMs: number): NodeConnection | undefined {
+  route(request: Request, nowMs: number): ClientConnection | undefined {
     if (request.pinned !== undefined) return request.pinned.pinnedConnection();
     if (request.tried !== undefined) return this.#untriedConnection(request, request.tried, nowMs);
     if (request.type !== POST) return this.#bestConnection(request, nowMs);
@@ -103,7 +103,7 @@ export class NodePool {
     return this.#publishing;
   }
 
-  #bestConnection(request: Request, nowMs: number): NodeConnection | undefined {
+  #bestConnection(request: Request, nowMs: number): ClientConnection | undefined {
     const owners = this.#ownersOf(request);
     const node = this.#choose(request, owners);
     const { avoid } = request;
@@ -114,7 +114,7 @@ export class NodePool {
   }
 
   /** Also connects to all owners, so that a later attempt need not wait. A node that is cut off reports them as down. */
-  #untriedConnection(request: Request, tried: Set<ClientNode>, nowMs: number): NodeConnection | undefined {
+  #untriedConnection(request: Request, tried: Set<ClientNode>, nowMs: number): ClientConnection | undefined {
     const owners = this.#ownersOf(request);
     for (const owner of owners) if (owner.canOpen(nowMs)) owner.open();
     const isUntried = (node: ClientNode) => node.health === 'ready' && !tried.has(node);

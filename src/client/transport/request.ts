@@ -24,9 +24,8 @@ import {
   TRANSACT,
 } from '../../wire/message-type.js';
 import type { OpenRequest } from '../../wire/request-issuer.js';
-import type { ClientNode } from './client-node.js';
+import type { ClientConnection, ClientNode } from './client-node.js';
 import type { LegacyId } from './legacy-id.js';
-import type { NodeConnection } from './node-connection.js';
 
 export type RequestState = 'new' | 'waiting' | 'parked' | 'paused' | 'sent' | 'done';
 
@@ -136,7 +135,7 @@ export class Request {
   sentAtMs = 0;
   /** The number of failed attempts. */
   failures = 0;
-  connection: NodeConnection | undefined = undefined;
+  connection: ClientConnection | undefined = undefined;
   /** The node of the last failed attempt. Routing prefers any other node. */
   avoid: ClientNode | undefined = undefined;
   /** A renewal: the nodes that it and its hedged duplicates were sent to. Routing prefers the others. */

@@ -10,7 +10,7 @@ import { frameBody, writeBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
 import { ERROR, PING, typeName, UNWATCH } from '../../wire/message-type.js';
 import type { ClientNode, NodeListener } from '../transport/client-node.js';
-import { noClusterError, parseError } from '../transport/errors.js';
+import { noClusterError, parseError } from '../transport/connection-errors.js';
 import type { NodeConnection, Welcome } from '../transport/node-connection.js';
 import type { NodePool } from '../transport/node-pool.js';
 import type { Stream } from './stream.js';

@@ -1,0 +1,25 @@
+/** The errors of a connection, which name no request. */
+import { definite, KvError, messageOf } from '../../base/errors.js';
+import { type Body, stringField } from '../../wire/body.js';
+import { knownCode } from './retry.js';
+
+/** Parses a node's ERROR frame; undefined if the body is malformed. */
+export function parseError(body: Body | undefined): KvError | undefined {
+  if (body === undefined) return undefined;
+  const code = stringField(body, 'code');
+  const message = stringField(body, 'message');
+  if (code === undefined || message === undefined || typeof body.definite !== 'boolean') return undefined;
+  const known = knownCode(code);
+  return new KvError(known, known === code ? message : `${code}: ${message}`, { definite: body.definite });
+}
+
+export function noClusterError(node: string): KvError {
+  return definite('NOT_A_MEMBER', `${node} is not a member of a cluster yet`);
+}
+
+/** Describes a network error. If a host has several addresses, the message is empty and the reason is in `code`. */
+export function networkReason(error: Error | undefined): string {
+  if (error === undefined) return 'closed by the remote end';
+  const message = messageOf(error);
+  return message === '' ? String((error as NodeJS.ErrnoException).code ?? error.name) : message;
+}
