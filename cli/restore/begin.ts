@@ -3,7 +3,7 @@
 import { equalBytes } from '../../src/base/bytes.js';
 import { showStoredKey } from '../../src/base/databases.js';
 import { KvError } from '../../src/base/errors.js';
-import { type Body, bytesField, integerField, mapField } from '../../src/wire/body.js';
+import type { Marker } from '../../src/wire/requests/backup.js';
 import type { BackupHeader } from '../backup/layout.js';
 import { shortKey } from '../text/byte-encoding.js';
 import { UsageError } from '../usage-error.js';
@@ -33,34 +33,28 @@ export interface Begun {
 export async function beginRestore(sender: StepSender, plan: RestorePlan): Promise<Begun> {
   const { header, prefix, run } = plan;
   for (;;) {
-    const found = await sender.send({ step: 'inspect' });
-    const marker = mapField(found, 'marker');
+    const { marker, version } = await sender.send({ step: 'inspect' });
     // Keys may have changed since an earlier run restored them, so --overwrite starts over.
     const resumes = marker !== undefined && !plan.overwrite && isSameRestore(marker, plan);
     const earlier = marker === undefined ? 'none' : resumes ? 'same' : 'other';
     if (earlier === 'other' && !plan.overwrite) throw otherRestoreError(marker!);
     if (earlier === 'none' && !plan.overwrite) await requireEmpty(sender, prefix);
     const unreached = await advanceClocks(sender, plan.versionTime);
-    const blocks =
-      earlier === 'same' ? (integerField(marker!, 'blocks', 0, Number.MAX_SAFE_INTEGER) ?? 0) : 0;
+    const blocks = earlier === 'same' ? marker!.blocks : 0;
     const next = { backup: header.id, takenAtMs: header.takenAtMs, prefix, run, blocks };
-    const { begun } = await sender.send({ step: 'begin', ...next, version: found.version });
+    const { begun } = await sender.send({ step: 'begin', ...next, version });
     // Otherwise the marker has changed since it was inspected.
     if (begun === true) return { earlier, blocks, unreached };
   }
 }
 
-function isSameRestore(marker: Body, { header, prefix }: RestorePlan): boolean {
-  return marker.backup === header.id && equalBytes(prefixOf(marker), prefix);
+function isSameRestore(marker: Marker, { header, prefix }: RestorePlan): boolean {
+  return marker.backup === header.id && equalBytes(marker.prefix, prefix);
 }
 
-function prefixOf(marker: Body): Uint8Array {
-  return bytesField(marker, 'prefix') ?? new Uint8Array(0);
-}
-
-function otherRestoreError(marker: Body): UsageError {
-  const prefix = prefixOf(marker);
-  const takenAt = new Date(Number(marker.takenAtMs)).toJSON();
+function otherRestoreError(marker: Marker): UsageError {
+  const { prefix } = marker;
+  const takenAt = new Date(marker.takenAtMs).toJSON();
   const part = prefix.length === 0 ? 'without --prefix' : `with --prefix ${showStoredKey(prefix, shortKey)}`;
   return new UsageError(
     `the restore of backup ${marker.backup}, taken at ${takenAt}, ${part} is unfinished`,
@@ -82,15 +76,14 @@ async function requireEmpty(sender: StepSender, prefix: Uint8Array): Promise<voi
         advice: 'with --overwrite, the keys of the backup replace existing ones, and all other keys stay',
       });
     }
-    cursor = bytesField(page, 'cursor');
+    cursor = page.cursor;
   } while (cursor !== undefined);
 }
 
-async function advanceClocks(sender: StepSender, time: number): Promise<string[]> {
+async function advanceClocks(sender: StepSender, time: number): Promise<readonly string[]> {
   if (time === 0) return [];
   try {
-    const { unreached } = await sender.send({ step: 'clock', time });
-    return Array.isArray(unreached) ? unreached.map(String) : [];
+    return (await sender.send({ step: 'clock', time })).unreached;
   } catch (error) {
     if (!(error instanceof KvError) || error.code !== 'TOO_LARGE') throw error;
     throw new UsageError(`fencing tokens cannot keep growing: ${error.message}`, {

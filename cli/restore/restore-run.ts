@@ -9,17 +9,15 @@
 import { setMaxListeners } from 'node:events';
 import { copyBytes, equalBytes } from '../../src/base/bytes.js';
 import { isUnderPrefix } from '../../src/base/databases.js';
-import { definite } from '../../src/base/errors.js';
 import { isSystemKey, USERS_KEY } from '../../src/base/system-keys.js';
 import { encodeValue } from '../../src/collections/collection.js';
 import { type BackupRecord, packRecords } from '../../src/wire/backup-records.js';
-import { type Body, integerField } from '../../src/wire/body.js';
 import { RESTORE_SETTLE_MS } from '../../src/wire/restore-timing.js';
 import { pause } from '../session.js';
 import { InFlight } from '../transfer/in-flight.js';
 import { type Begun, beginRestore, type RestorePlan } from './begin.js';
 import { BlockCursor, type Blocks } from './block-cursor.js';
-import { type SenderOptions, StepSender } from './step-sender.js';
+import { malformedReply, type SenderOptions, StepSender } from './step-sender.js';
 
 export interface RunOptions extends SenderOptions, RestorePlan {
   readonly withUsers: boolean;
@@ -103,11 +101,10 @@ export class RestoreRun {
   async #restoreUsers(record: Uint8Array): Promise<void> {
     const { resent } = this;
     this.addedUsers = undefined;
-    const reply = await this.#sender.send({ step: 'users', run: this.#options.run, record });
-    this.users = outcomesOf(reply);
+    const { added, ...outcomes } = await this.#sender.send({ step: 'users', run: this.#options.run, record });
+    this.users = outcomes;
     // An earlier attempt or run may have added users and lost its reply. Older nodes do not send `added`.
-    if (this.resent === resent && this.#earlier === 'none' && Array.isArray(reply.added))
-      this.addedUsers = reply.added.map(String);
+    if (this.resent === resent && this.#earlier === 'none') this.addedUsers = added;
   }
 
   async #waitUntil(atMs: number): Promise<void> {
@@ -170,11 +167,11 @@ export class RestoreRun {
   async #write(block: number, records: readonly BackupRecord[]): Promise<void> {
     const { run, onProgress } = this.#options;
     for (let rest = records; rest.length > 0; ) {
-      const reply = await this.#sender.send({ step: 'write', run, block, records: packRecords(rest) }, rest);
-      const done = integerField(reply, 'done', 1, rest.length);
-      const expired = integerField(reply, 'expired', 0, done ?? 0);
-      if (done === undefined || expired === undefined)
-        throw definite('PROTOCOL', 'malformed reply to RESTORE');
+      const { done, expired } = await this.#sender.send(
+        { step: 'write', run, block, records: packRecords(rest) },
+        rest,
+      );
+      if (done < 1 || done > rest.length || expired > done) throw malformedReply();
       this.stored += done - expired;
       this.expired += expired;
       rest = rest.slice(done);
@@ -232,9 +229,4 @@ function* batchesOf(records: readonly BackupRecord[]): Generator<Batch> {
     bytes += size;
   }
   if (from < records.length) yield { records: records.slice(from), bytes };
-}
-
-function outcomesOf(reply: Body): UserOutcomes {
-  const names = (list: unknown): string[] => (Array.isArray(list) ? list.map(String) : []);
-  return { restored: names(reply.restored), kept: names(reply.kept), skipped: names(reply.skipped) };
 }

@@ -1,13 +1,15 @@
 /** Sends the steps of a restore, and repeats each until it succeeds or a deadline passes. Every step is safe to repeat. */
 
-import { type ErrorCode, KvError } from '../../src/base/errors.js';
+import { definite, type ErrorCode, KvError } from '../../src/base/errors.js';
 import type { Parts } from '../../src/client/parts.js';
 import { encodeValue } from '../../src/collections/collection.js';
 import { decodePart } from '../../src/collections/parts.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { BackupRecord } from '../../src/wire/backup-records.js';
-import type { Body } from '../../src/wire/body.js';
-import type { RestorePosition } from '../../src/wire/parts-messages.js';
+import { RESTORE_RPC } from '../../src/wire/requests/backup.js';
+import { type RequestOf, type StepReply, stepOf } from '../../src/wire/requests/client-rpc.js';
+import type { RestorePosition } from '../../src/wire/requests/parts.js';
+import { parse } from '../../src/wire/schema.js';
 import type { CliClient } from '../client.js';
 import { pause } from '../session.js';
 import { backoffMs, isTransient } from '../transfer/retry.js';
@@ -19,6 +21,8 @@ export interface SenderOptions {
   /** How long one step may keep failing. */
   readonly retryForMs: number;
 }
+
+type RestoreBody = RequestOf<typeof RESTORE_RPC>;
 
 /** Only an operator can remove these causes. */
 const NEEDS_OPERATOR: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -43,11 +47,17 @@ export class StepSender {
    * @param keys each attempt goes to a replica of the next of them, so that a node in trouble is not asked every time.
    * @throws KvError
    */
-  send(body: Body, keys: readonly { readonly key: Uint8Array }[] = []): Promise<Body> {
+  async send<Step extends RestoreBody['step']>(
+    body: RestoreBody & { readonly step: Step },
+    keys: readonly { readonly key: Uint8Array }[] = [],
+  ): Promise<StepReply<typeof RESTORE_RPC, Step>> {
     const { client, signal } = this.#options;
-    return this.#repeat((attempt) =>
+    const result = await this.#repeat((attempt) =>
       client.restoreStep(body, { near: keys[(attempt - 1) % keys.length]?.key, signal }),
     );
+    const reply = parse(stepOf<typeof RESTORE_RPC, Step>(RESTORE_RPC, body.step).reply, result);
+    if (reply === undefined) throw malformedReply();
+    return reply;
   }
 
   /**
@@ -82,4 +92,8 @@ export class StepSender {
       }
     }
   }
+}
+
+export function malformedReply(): KvError {
+  return definite('PROTOCOL', 'malformed reply to RESTORE');
 }

@@ -21,6 +21,9 @@ export const COLLECTION_BYTES_MAX = 1024 * 1024 * 1024;
 /** The default limit in a cluster without pages, where a collection is one record. */
 export const FLAT_COLLECTION_BYTES_MAX_DEFAULT = 8 * 1024 * 1024;
 
+/** The most replicas of a key, and so the largest quorum. */
+export const REPLICAS_MAX = 7;
+
 /** Timeout of a request that specifies none. */
 export const REQUEST_TIMEOUT_MS_DEFAULT = 2000;
 

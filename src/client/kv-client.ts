@@ -9,10 +9,12 @@ import type { Clock } from '../ports/clock.js';
 import type { Network } from '../ports/network.js';
 import type { Random } from '../ports/random.js';
 import type { KeyHasher } from '../ring/hash.js';
+import { SLOT_COUNT } from '../ring/slot.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
-import { LOG_LEVEL, OWNERS, SCAN, STATUS } from '../wire/message-type.js';
 import { Flusher } from '../wire/outbox.js';
+import { LOG_LEVEL_RPC, OWNERS_RPC, STATUS_RPC } from '../wire/requests/admin.js';
+import { SCAN_RPC } from '../wire/requests/list.js';
 import { beginBackup, type RunningBackup } from './backup.js';
 import { Batch } from './batch.js';
 import { Dispatcher } from './dispatcher.js';
@@ -48,35 +50,25 @@ import {
   planRequest,
 } from './requests/cluster-changes.js';
 import {
-  type BodyRequestFields,
   bodyRequest,
+  type Call,
   deleteRequest,
   getRequest,
   keyBytes,
   repairRequest,
   setRequest,
 } from './requests/operations.js';
-import {
-  type Entry,
-  readBytes,
-  readEntry,
-  readExpiry,
-  readPresence,
-  readResult,
-  readText,
-} from './requests/replies.js';
+import { type Entry, readBytes, readEntry, readExpiry, readPresence, readText } from './requests/replies.js';
 import { type RestoreStepOptions, restoreRequest } from './requests/restore-request.js';
 import {
   type OwnersView,
   type RepairView,
   type RingView,
-  readLogLevel,
-  readOwners,
   ringView,
   type StatusView,
 } from './requests/views.js';
 import { RingWatch } from './ring-watch.js';
-import { readPage, type ScanEntry, type ScanPage, scanBody, scanPages } from './scan.js';
+import { pageOf, type ScanEntry, type ScanPage, scanBody, scanPages } from './scan.js';
 import { AbortWatch } from './timing/abort-watch.js';
 import { NodePool } from './transport/node-pool.js';
 import type { ReplyReader, Request } from './transport/request.js';
@@ -321,12 +313,12 @@ export class KvClient extends MessagingClient {
    * `await kv.list({ prefix: 'job:', reverse: true, limit: 10 }).toArray()`
    */
   list(options: ListOptions = NONE): Listing {
-    return listKeys((fields) => this.#run(() => this.#bodyRequest(fields, options)), options);
+    return listKeys((call) => this.#run(() => this.#bodyRequest(call, options)), options);
   }
 
   /** Counts the keys that {@link list} would return, in time proportional to their number. */
   count(options: CountOptions = NONE): Promise<number> {
-    return countKeys((fields) => this.#run(() => this.#bodyRequest(fields, options)), options);
+    return countKeys((call) => this.#run(() => this.#bodyRequest(call, options)), options);
   }
 
   /** Fetches the cluster configuration and the live members from any node, and updates the client's routing. */
@@ -339,7 +331,7 @@ export class KvClient extends MessagingClient {
   status(node?: string, options: OperationOptions = NONE): Promise<StatusView> {
     return this.#run(() => {
       checkNames(options, 'ask');
-      const request = this.#bodyRequest({ type: STATUS, body: {}, readReply: readResult }, options);
+      const request = this.#bodyRequest({ rpc: STATUS_RPC, body: {} }, options);
       if (node !== undefined) request.pinned = this.#nodeOf(node);
       return request;
     });
@@ -368,8 +360,8 @@ export class KvClient extends MessagingClient {
   logLevel(node: string, options: LogLevelOptions = NONE): Promise<string> {
     return this.#run(() => {
       checkNames(options, 'logLevel');
-      const body = options.level === undefined ? {} : { level: options.level };
-      const request = this.#bodyRequest({ type: LOG_LEVEL, body, readReply: readLogLevel }, options);
+      const body = { level: options.level };
+      const request = this.#bodyRequest({ rpc: LOG_LEVEL_RPC, body, result: ({ level }) => level }, options);
       request.pinned = this.#nodeOf(node);
       return request;
     });
@@ -430,7 +422,12 @@ export class KvClient extends MessagingClient {
     return this.#run(() => {
       checkNames(options, 'ask');
       return this.#bodyRequest(
-        { type: OWNERS, key: keyBytes(key), body: {}, readReply: readOwners },
+        {
+          rpc: OWNERS_RPC,
+          key: keyBytes(key),
+          body: {},
+          result: (view) => (view.slot < SLOT_COUNT ? view : undefined),
+        },
         options,
       );
     });
@@ -497,12 +494,12 @@ export class KvClient extends MessagingClient {
       allDatabases: flagOf(options.allDatabases, 'allDatabases'),
     });
     return this.#run(() =>
-      this.#bodyRequest({ type: SCAN, body, readReply: (frame) => readPage(frame, values) }, options),
+      this.#bodyRequest({ rpc: SCAN_RPC, body, result: (reply) => pageOf(reply, values) }, options),
     );
   }
 
-  #bodyRequest(fields: BodyRequestFields, options: OperationOptions): Request {
-    return bodyRequest(fields, options, this.timeoutMs);
+  #bodyRequest<Q, R>(call: Call<Q, R>, options: OperationOptions): Request {
+    return bodyRequest(call, options, this.timeoutMs);
   }
 
   /** A majority of a key's replicas, if the cluster's default R is smaller. */

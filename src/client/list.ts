@@ -3,15 +3,12 @@ import { type BytesLike, copyBytes } from '../base/bytes.js';
 import { boundsPast } from '../base/key-bounds.js';
 import { VALUE_TYPES } from '../collections/collection.js';
 import type { Version } from '../version/version.js';
-import type { Frame } from '../wire/frame.js';
-import { LIST_LIMIT_MAX, LIST_REPLY, type ListBody, type ListItem } from '../wire/list-messages.js';
-import { LIST } from '../wire/message-type.js';
-import { parse } from '../wire/schema.js';
+import type { ReplyOf, RequestOf } from '../wire/requests/client-rpc.js';
+import { LIST_LIMIT_MAX, LIST_RPC, type ListItem } from '../wire/requests/list.js';
 import type { CountOptions, ListOptions } from './options/list-options.js';
 import { checkNames } from './options/option-names.js';
 import { flagOf, integerOr, pageSizeOr } from './options/options.js';
-import { type BodyRequestFields, keyBytes } from './requests/operations.js';
-import { readResult } from './requests/replies.js';
+import { type Call, keyBytes } from './requests/operations.js';
 import { listedValue, ScanEntry, type ScanPage, scanPages } from './scan.js';
 
 /** An entry returned by `list`. */
@@ -35,7 +32,9 @@ interface ListPage extends ScanPage<ListEntry> {
   readonly count: number;
 }
 
-type Send = (request: BodyRequestFields) => Promise<ListPage>;
+type ListBody = RequestOf<typeof LIST_RPC>;
+type ListReply = ReplyOf<typeof LIST_RPC>;
+type Send = (call: Call<ListBody, ListReply>) => Promise<ListPage>;
 
 export function listKeys(send: Send, options: ListOptions): Listing {
   return {
@@ -87,16 +86,12 @@ function boundOf(key: BytesLike | undefined): Uint8Array | undefined {
   return key === undefined ? undefined : copyBytes(keyBytes(key));
 }
 
-function pageRequest(body: ListBody): BodyRequestFields {
-  return { type: LIST, body, readReply: (frame) => readPage(frame, body.returns === 'values') };
+function pageRequest(body: ListBody): Call<ListBody, ListReply> {
+  return { rpc: LIST_RPC, body, result: (reply) => pageOf(reply, body.returns === 'values') };
 }
 
-function readPage(frame: Frame, hasValues: boolean): ListPage | undefined {
-  const reply = parse(LIST_REPLY, readResult(frame));
-  if (
-    reply === undefined ||
-    (hasValues && reply.entries.some(([, , value, typeCode]) => value === null && typeCode === 0))
-  )
+function pageOf(reply: ListReply, hasValues: boolean): ListPage | undefined {
+  if (hasValues && reply.entries.some(([, , value, typeCode]) => value === null && typeCode === 0))
     return undefined;
   const { entries, count, cursor, unreadable = [] } = reply;
   return { entries: entries.map((item) => new ListEntry(item, hasValues)), count, cursor, unreadable };

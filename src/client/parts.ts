@@ -7,18 +7,8 @@ import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { CollectionType } from '../collections/collection.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Version } from '../version/version.js';
-import { PARTS } from '../wire/message-type.js';
-import {
-  COMMIT_REPLY,
-  CREATE_REPLY,
-  OPEN_REPLY,
-  type PartsBody,
-  READ_REPLY,
-  type RestorePosition,
-  SEAL_REPLY,
-  TRANSFER_LEASE_MS,
-} from '../wire/parts-messages.js';
-import { empty, parse, type Schema } from '../wire/schema.js';
+import { type RequestOf, type StepReply, stepOf } from '../wire/requests/client-rpc.js';
+import { PARTS_RPC, type RestorePosition, TRANSFER_LEASE_MS } from '../wire/requests/parts.js';
 import type { Dispatcher } from './dispatcher.js';
 import { checkNames } from './options/option-names.js';
 import {
@@ -29,7 +19,6 @@ import {
 } from './options/options.js';
 import { collectionOptionFields } from './requests/atomic-requests.js';
 import { bodyRequest, keyBytes } from './requests/operations.js';
-import { readResult } from './requests/replies.js';
 import type { ClientNode } from './transport/client-node.js';
 import type { Request } from './transport/request.js';
 
@@ -56,6 +45,8 @@ export interface WritePartsOptions extends SetCollectionOptions {
   readonly restore?: RestorePosition;
 }
 
+type PartsBody = RequestOf<typeof PARTS_RPC>;
+
 interface Transfer {
   readonly id: string;
   readonly node: ClientNode;
@@ -79,10 +70,13 @@ export class PartTransfers {
   async read(key: BytesLike, options: ReadOptions): Promise<CollectionParts | undefined> {
     checkNames(options, 'get');
     const r = quorumOr(options.r, 'r');
-    const [{ found }, node] = await this.#send({ step: 'open', r }, OPEN_REPLY, {
-      key: keyBytes(key),
-      options,
-    });
+    const [{ found }, node] = await this.#send(
+      { step: 'open', r },
+      {
+        key: keyBytes(key),
+        options,
+      },
+    );
     if (found === null) return undefined;
     const { type, size, bytes, version, expiry } = found;
     const transfer = { id: found.transfer, node, options };
@@ -106,24 +100,16 @@ export class PartTransfers {
   ): Promise<Version | null> {
     const fields = collectionOptionFields(options);
     const target = { key: keyBytes(key), options };
-    const [{ transfer: id }, node] = await this.#send(
-      { step: 'create', type, restore },
-      CREATE_REPLY,
-      target,
-    );
+    const [{ transfer: id }, node] = await this.#send({ step: 'create', type, restore }, target);
     const transfer = { id, node, options };
     this.#keep(transfer);
     try {
       let index = 0;
       for await (const part of parts)
-        await this.#send({ step: 'add', transfer: id, index: index++, part }, empty, transfer);
+        await this.#send({ step: 'add', transfer: id, index: index++, part }, transfer);
       for (let sealed = false; !sealed; )
-        [{ sealed }] = await this.#send({ step: 'seal', transfer: id }, SEAL_REPLY, transfer);
-      const [{ version }] = await this.#send(
-        { step: 'commit', transfer: id, options: fields },
-        COMMIT_REPLY,
-        transfer,
-      );
+        [{ sealed }] = await this.#send({ step: 'seal', transfer: id }, transfer);
+      const [{ version }] = await this.#send({ step: 'commit', transfer: id, options: fields }, transfer);
       return version && { time: version[0], node: version[1] };
     } finally {
       await this.#end(transfer);
@@ -139,7 +125,6 @@ export class PartTransfers {
     for (let rank = 0; ; ) {
       const [{ part, next }] = await this.#send(
         { step: 'read', transfer: transfer.id, section, rank },
-        READ_REPLY,
         transfer,
       );
       if (part !== undefined) yield part;
@@ -168,27 +153,22 @@ export class PartTransfers {
 
   /** If notices are lost, the lease ends, and the next step reports that. */
   #notify(step: 'keep' | 'close', { id, node }: Transfer): Promise<unknown> {
-    return this.#send({ step, transfer: id }, empty, { node, options: NOTICE }).catch(() => {});
+    return this.#send({ step, transfer: id }, { node, options: NOTICE }).catch(() => {});
   }
 
   /** Resolves with the reply and the node that sent it. */
-  #send<T>(
-    body: PartsBody,
-    schema: Schema<T>,
+  #send<Step extends PartsBody['step']>(
+    body: PartsBody & { readonly step: Step },
     { key, node, options }: { key?: Uint8Array; node?: ClientNode; options: OperationOptions },
-  ): Promise<[T, ClientNode]> {
-    const readReply: Request['readReply'] = (frame) => {
-      const reply = parse(schema, readResult(frame));
-      return reply && [reply, request.connection!.node];
-    };
+  ): Promise<[StepReply<typeof PARTS_RPC, Step>, ClientNode]> {
     const request: Request = bodyRequest(
-      { type: PARTS, ...(key && { key }), body, readReply },
+      { rpc: stepOf(PARTS_RPC, body.step), key, body, result: (reply) => [reply, request.connection!.node] },
       options,
       REQUEST_TIMEOUT_MS_MAX,
     );
     request.pinned = node;
     request.isReadOnly = body.step !== 'commit';
-    if (body.step === 'add') request.bodyBytes = body.part.length;
-    return this.#dispatcher.run(request) as Promise<[T, ClientNode]>;
+    if ('part' in body) request.bodyBytes = body.part.length;
+    return this.#dispatcher.run(request) as Promise<[StepReply<typeof PARTS_RPC, Step>, ClientNode]>;
   }
 }

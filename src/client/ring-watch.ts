@@ -6,11 +6,11 @@
 import { majority } from '../membership/config/cluster-config.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
-import { RING } from '../wire/message-type.js';
+import { RING_RPC } from '../wire/requests/admin.js';
 import type { Dispatcher, RingObserver } from './dispatcher.js';
 import type { OperationOptions } from './options/options.js';
 import { bodyRequest } from './requests/operations.js';
-import { type RingReply, readRing } from './requests/views.js';
+import { type RingReply, ringOf } from './requests/views.js';
 import type { NodePool } from './transport/node-pool.js';
 
 const REFRESH_MS = 10_000;
@@ -41,7 +41,7 @@ export class RingWatch implements RingObserver {
 
   /** Fetches the ring now. Rejects like any other operation. */
   async fetch(options: OperationOptions = {}, isBackground = false): Promise<RingReply> {
-    const request = bodyRequest({ type: RING, body: {}, readReply: readRing }, options, this.#timeoutMs);
+    const request = bodyRequest({ rpc: RING_RPC, body: {}, result: ringOf }, options, this.#timeoutMs);
     request.background = isBackground;
     // The nearest node may be cut off, and unaware of changes.
     request.ignoresDistance = isBackground;

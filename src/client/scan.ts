@@ -2,12 +2,10 @@
 
 import { databaseOf, userKey } from '../base/databases.js';
 import { definite, type KvError } from '../base/errors.js';
-import { EXPIRY_MS_MAX } from '../base/limits.js';
-import { decodeValue, VALUE_TYPES, type Value, type ValueType } from '../collections/collection.js';
-import { arrayField, type Body, bytesField } from '../wire/body.js';
-import type { Frame } from '../wire/frame.js';
+import { decodeValue, type Value, type ValueType } from '../collections/collection.js';
+import type { ReplyOf, RequestOf } from '../wire/requests/client-rpc.js';
+import type { SCAN_RPC } from '../wire/requests/list.js';
 import { flagOf, type ScanOptions } from './options/options.js';
-import { readResult } from './requests/replies.js';
 import { TypedValue } from './requests/typed-value.js';
 import { showKey } from './transport/errors.js';
 
@@ -110,15 +108,19 @@ function unreadableError(keys: readonly Uint8Array[], method: string): KvError {
   return definite('QUORUM_UNAVAILABLE', `${message}; overwrite the key, or see "kvcli repair --key"`);
 }
 
-/** Parses a page. If `hasValues` is set, every string must include a value. */
-export function readPage(frame: Frame, hasValues: boolean): ScanPage | undefined {
-  const body = readResult(frame);
-  const items = body === undefined ? undefined : arrayField(body, 'entries');
-  if (body === undefined || items === undefined) return undefined;
-  const cursor = body.cursor === null ? null : bytesField(body, 'cursor');
-  const entries = parseEntries(items, hasValues);
-  const unreadable = (arrayField(body, 'unreadable') ?? []).filter((key) => key instanceof Uint8Array);
-  return cursor === undefined || entries === undefined ? undefined : { entries, cursor, unreadable };
+/** Undefined if `hasValues` is set, and an entry lacks its value. */
+export function pageOf(
+  { entries: items, cursor, unreadable = [] }: ReplyOf<typeof SCAN_RPC>,
+  hasValues: boolean,
+): ScanPage | undefined {
+  const entries: ScanEntry[] = [];
+  for (const [key, expiryMs, bytes, type = 'string'] of items) {
+    const isValue = bytes instanceof Uint8Array || (bytes === null && type !== 'string');
+    if (hasValues && !isValue) return undefined;
+    const value = hasValues && isValue ? listedValue(bytes, type) : undefined;
+    entries.push(new ScanEntry(key, value, expiryMs || null, type));
+  }
+  return { entries, cursor, unreadable };
 }
 
 /** The body of a SCAN. */
@@ -130,7 +132,7 @@ export function scanBody(fields: {
   /** 0 for the cluster's default. */
   readonly r: number;
   readonly allDatabases?: boolean | undefined;
-}): Body {
+}): RequestOf<typeof SCAN_RPC> {
   const { prefix, cursor, limit, values, r } = fields;
   return {
     prefix,
@@ -145,26 +147,7 @@ export function scanBody(fields: {
   };
 }
 
-function parseEntries(items: readonly unknown[], hasValues: boolean): ScanEntry[] | undefined {
-  const entries: ScanEntry[] = [];
-  for (const item of items) {
-    if (!Array.isArray(item)) return undefined;
-    const [key, expiryMs, bytes, name = 'string'] = item as unknown[];
-    const type = VALUE_TYPES.find((each) => each === name);
-    if (!(key instanceof Uint8Array) || !isExpiry(expiryMs) || type === undefined) return undefined;
-    const isTooLarge = bytes === null && type !== 'string';
-    if (hasValues && !isTooLarge && !(bytes instanceof Uint8Array)) return undefined;
-    const value = hasValues ? listedValue(bytes as Uint8Array | null, type) : undefined;
-    entries.push(new ScanEntry(key, value, expiryMs === 0 ? null : expiryMs, type));
-  }
-  return entries;
-}
-
 /** Null stands for a collection that is too large. */
 export function listedValue(bytes: Uint8Array | null, type: ValueType): Value | null {
   return bytes && decodeValue(bytes, type !== 'string');
-}
-
-function isExpiry(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= EXPIRY_MS_MAX;
 }

@@ -1,7 +1,6 @@
 /** The peer RPCs about legacy request ids, and their part of the BARRIER reply. */
 
-import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
-import { REPLICAS_MAX } from '../membership/config/layout.js';
+import { REPLICAS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { keySchema, slotSchema } from '../replication/slot-schemas.js';
 import type { Version } from '../version/version.js';
 import { peerRpc } from '../wire/peer-rpc.js';

@@ -4,7 +4,7 @@
  */
 import { DATABASES_FEATURE } from '../base/databases.js';
 import { declaredRpcs } from '../wire/peer-rpc.js';
-import { COMMAND_STEPS_FEATURE } from '../wire/transaction-messages.js';
+import { COMMAND_STEPS_FEATURE } from '../wire/requests/transact.js';
 
 /** The node handles REPLICA_COMPARE. */
 export const COMPARES = 'compare';

@@ -30,6 +30,8 @@ import type { Transactions } from '../transactions/transactions.js';
 import type { ViewAccess } from '../transactions/view.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
+import type { OWNERS_RPC, RING_RPC } from '../wire/requests/admin.js';
+import type { ReplyOf } from '../wire/requests/client-rpc.js';
 import { CallerAccess } from './access/caller-access.js';
 import { hasSeparateAccesses, type KeyAccess, keyAccessOf, READ, WRITE } from './access/key-access.js';
 import * as permissions from './access/permission.js';
@@ -449,7 +451,7 @@ export class ServiceSession {
   }
 
   /** Clients route by this, so it needs only a login. */
-  async owners(key: Uint8Array): Promise<Body> {
+  async owners(key: Uint8Array): Promise<ReplyOf<typeof OWNERS_RPC>> {
     this.#require();
     const stored = storedKey(this.database, key);
     const problem = storedLengthProblem(databaseOf(stored), stored.length);
@@ -458,7 +460,7 @@ export class ServiceSession {
   }
 
   /** Clients route by this, so it needs only a login. */
-  async ring(): Promise<Body> {
+  async ring(): Promise<ReplyOf<typeof RING_RPC> & Body> {
     this.#require();
     return this.#backend.monitor.ring();
   }

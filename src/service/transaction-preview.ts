@@ -7,7 +7,7 @@ import { distinctKeys } from '../base/bytes.js';
 import { KvError } from '../base/errors.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import type { TransactionView } from '../transactions/view.js';
-import type { Preview } from '../wire/transaction-messages.js';
+import type { Preview } from '../wire/requests/transact.js';
 import type { ServiceSession } from './session.js';
 import {
   authorizeCondition,

@@ -8,7 +8,7 @@ import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation } from '../ops/table.js';
 import type { TransactionView } from '../transactions/view.js';
 import type { Body } from '../wire/body.js';
-import { replyCrcOf } from '../wire/transaction-messages.js';
+import { replyCrcOf } from '../wire/requests/transact.js';
 import { type KeyAccess, keyAccessOf, READ } from './access/key-access.js';
 import { GET, type Permission, permissionOf, secondPermissionOf } from './access/permission.js';
 import type { CollectionTransaction } from './collection-transaction.js';

@@ -1,7 +1,5 @@
-/** The `request` field of CHANGE and CHANGES, which makes an atomic operation safe to retry, and the reply fields that go with it. */
-import { definite } from '../base/errors.js';
 import type { ClockReading } from '../version/hybrid-clock.js';
-import { arrayField, type Body } from './body.js';
+import type { Body } from './body.js';
 import * as s from './schema.js';
 
 export const SEQUENCE_MAX = 0xffffffff;
@@ -20,29 +18,28 @@ export interface RequestId {
   readonly isRetry: boolean;
 }
 
-export function requestIdField({ client, sequence, acknowledged, stamp, isRetry }: RequestId): unknown[] {
+export function requestIdField({
+  client,
+  sequence,
+  acknowledged,
+  stamp,
+  isRetry,
+}: RequestId): [number, number, number, number, boolean] {
   return [client, sequence, acknowledged, stamp, isRetry];
 }
 
-/** Undefined when the body has no `request` field. @throws KvError `BAD_REQUEST` when the field is malformed. */
-export function parseRequestId(body: Body): RequestId | undefined {
-  if (body.request === undefined) return undefined;
-  const request = requestIdOf(body.request);
-  if (request === undefined) throw definite('BAD_REQUEST', MALFORMED);
-  return request;
-}
+export const requestIdSchema = s.described(
+  MALFORMED,
+  s.convert(
+    s.tuple(s.count, s.integer(0, SEQUENCE_MAX), s.count, s.count, s.boolean),
+    ([client, sequence, acknowledged, stamp, isRetry]): RequestId | undefined =>
+      acknowledged <= sequence ? { client, sequence, acknowledged, stamp, isRetry } : undefined,
+    requestIdField,
+  ),
+);
 
-export const requestIdSchema = s.described(MALFORMED, s.convert(s.opaque, requestIdOf, requestIdField));
-
-function requestIdOf(field: unknown): RequestId | undefined {
-  const [client, sequence, acknowledged, stamp, isRetry]: readonly unknown[] = Array.isArray(field)
-    ? field
-    : [];
-  const areNumbers = isCount(client) && isCount(sequence) && isCount(acknowledged) && isCount(stamp);
-  if (areNumbers && sequence <= SEQUENCE_MAX && acknowledged <= sequence && typeof isRetry === 'boolean')
-    return { client, sequence, acknowledged, stamp, isRetry };
-  return undefined;
-}
+const CLOCK = s.tuple(s.count, s.count);
+const VERSION_TIME = s.tuple(s.count);
 
 /** The `clock` field, from which clients choose stamps. A node sends it only if it accepts request ids. */
 export function clockField({ physical, logical }: ClockReading): unknown[] {
@@ -51,17 +48,11 @@ export function clockField({ physical, logical }: ClockReading): unknown[] {
 
 /** Undefined when the field is absent or malformed. */
 export function parseClock(body: Body): ClockReading | undefined {
-  if (body.clock === undefined) return undefined;
-  const [physical, logical] = arrayField(body, 'clock') ?? [];
-  return isCount(physical) && isCount(logical) ? { physical, logical } : undefined;
+  const reading = s.parse(CLOCK, body.clock);
+  return reading && { physical: reading[0], logical: reading[1] };
 }
 
 /** The time of the `version` in a reply; 0 if there is none. */
 export function replyTime(reply: Body): number {
-  const time = arrayField(reply, 'version')?.[0];
-  return isCount(time) ? time : 0;
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
+  return s.parse(VERSION_TIME, reply.version)?.[0] ?? 0;
 }

@@ -18,9 +18,12 @@ export type Infer<S> = S extends Schema<infer T> ? T : never;
 export class Invalid {
   /** Set by {@link described}. */
   readonly problem: string | undefined;
+  /** The path through maps to the invalid value, such as `restore.block`. */
+  readonly field: string | undefined;
 
-  constructor(problem?: string) {
+  constructor(problem?: string, field?: string) {
     this.problem = problem;
+    this.field = field;
   }
 }
 
@@ -81,7 +84,7 @@ export function fallback<T>(schema: Schema<T>, value: NoInfer<T>): Schema<T> {
 
 /** Names the error message for an invalid value, unless a schema inside has named one. */
 export function described<T>(problem: string, schema: Schema<T>): Schema<T> {
-  return onInvalid(schema, (invalid) => new Invalid(invalid.problem ?? problem));
+  return onInvalid(schema, (invalid) => new Invalid(invalid.problem ?? problem, invalid.field));
 }
 
 function onInvalid<T>(schema: Schema<T>, replace: (invalid: Invalid) => T | Invalid): Schema<T> {
@@ -144,6 +147,15 @@ export function arrayOrEmpty<T>(item: Schema<T>, lengthMax?: number): Schema<rea
   return { read: (wire) => (Array.isArray(wire) ? read(wire) : []), write };
 }
 
+/** Drops the invalid items. */
+export function validItems<T>(item: Schema<T>): Schema<readonly T[]> {
+  return convert(
+    array(lenient(item)),
+    (values) => values.filter((value) => value !== undefined),
+    (values) => values,
+  );
+}
+
 export function tuple<T extends unknown[]>(...items: { [I in keyof T]: Schema<T[I]> }): Schema<Readonly<T>> {
   return {
     read: (wire) =>
@@ -182,7 +194,8 @@ export function map<F extends Fields>(fields: F): Schema<MapOf<F>> {
       const values: Record<string, unknown> = {};
       for (const [name, field] of entries) {
         const value = field.read(wire[name]);
-        if (value instanceof Invalid) return value;
+        if (value instanceof Invalid)
+          return new Invalid(value.problem, value.field === undefined ? name : `${name}.${value.field}`);
         if (value !== undefined) values[name] = value;
       }
       return values as MapOf<F>;
@@ -197,15 +210,22 @@ export function map<F extends Fields>(fields: F): Schema<MapOf<F>> {
 
 export const empty = map({});
 
-type StepOf<V> = { [K in keyof V]: Flat<{ step: K } & MapOf<V[K]>> }[keyof V];
+type StepOf<V, Tag extends string> = { [K in keyof V]: Flat<Record<Tag, K> & MapOf<V[K]>> }[keyof V];
 
-/** A map whose field `step` selects its other fields. */
-export function steps<V extends Readonly<Record<string, Fields>>>(variants: V): Schema<StepOf<V>> {
+/** A map whose field `tag` selects its other fields. */
+export function steps<V extends Readonly<Record<string, Fields>>, Tag extends string = 'step'>(
+  variants: V,
+  tag = 'step' as Tag,
+): Schema<StepOf<V, NoInfer<Tag>>> {
   const schemas = new Map<unknown, Schema<unknown>>(
-    Object.entries(variants).map(([step, fields]) => [step, map({ step: string, ...fields })]),
+    Object.entries(variants).map(([step, fields]) => [step, map({ [tag]: string, ...fields })]),
   );
+  const unknownStep = new Invalid(undefined, tag);
   return {
-    read: (wire) => ((isMap(wire) && schemas.get(wire.step)?.read(wire)) || INVALID) as StepOf<V> | Invalid,
-    write: (value) => schemas.get((value as Body).step)!.write(value),
+    read: (wire) =>
+      (isMap(wire) ? (schemas.get(wire[tag])?.read(wire) ?? unknownStep) : INVALID) as
+        | StepOf<V, Tag>
+        | Invalid,
+    write: (value) => schemas.get((value as Body)[tag])!.write(value),
   };
 }

@@ -11,7 +11,8 @@ import {
 } from '../collections/collection.js';
 import { lacksContents } from '../collections/omitted.js';
 import { VERSION_TIME_MAX, type Version } from '../version/version.js';
-import { type Body, bytesField, integerField } from './body.js';
+import type { Body } from './body.js';
+import * as s from './schema.js';
 
 /** The most watches that one connection may have open. */
 export const CONNECTION_WATCHES_MAX = 16_384;
@@ -34,7 +35,7 @@ export interface WatchedState {
 export function stateBody(
   { key, value, expiryMs, version }: Omit<WatchedState, 'type'>,
   hasValues: boolean,
-): Body {
+): s.Infer<typeof STATE> & { readonly kind: 'state' } {
   const isTooLarge = hasValues && lacksContents(value);
   return {
     kind: 'state',
@@ -48,22 +49,21 @@ export function stateBody(
   };
 }
 
+const STATE = s.map({
+  key: s.bytes,
+  time: s.integer(0, VERSION_TIME_MAX),
+  node: s.integer(0, 0xffffffff),
+  type: s.optional(s.oneOf(...VALUE_TYPES)),
+  expiry: s.lenient(s.integer(0, EXPIRY_MS_MAX)),
+  value: s.lenient(s.bytes),
+  isTooLarge: s.flag,
+});
+
 /** Undefined if the body is malformed. */
 export function parseState(body: Body): WatchedState | undefined {
-  const key = bytesField(body, 'key');
-  const time = integerField(body, 'time', 0, VERSION_TIME_MAX);
-  const node = integerField(body, 'node', 0, 0xffffffff);
-  const type = VALUE_TYPES.find((name) => name === body.type);
-  if (key === undefined || time === undefined || node === undefined || type !== body.type) return undefined;
-  const bytes = bytesField(body, 'value');
-  const expiryMs = integerField(body, 'expiry', 0, EXPIRY_MS_MAX) ?? 0;
+  const state = s.parse(STATE, body);
+  if (state === undefined) return undefined;
+  const { key, time, node, type, expiry: expiryMs = 0, value: bytes, isTooLarge } = state;
   const value = type && bytes && decodeValue(bytes, type !== 'string');
-  return {
-    key,
-    type,
-    value,
-    expiryMs,
-    version: { time, node },
-    ...(body.isTooLarge === true && { isTooLarge: true }),
-  };
+  return { key, type, value, expiryMs, version: { time, node }, ...(isTooLarge && { isTooLarge }) };
 }

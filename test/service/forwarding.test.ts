@@ -25,7 +25,8 @@ import { ReceiptForwarder } from '../../src/service/receipt-forwarder.js';
 import { Members } from '../../src/transactions/contention/members.js';
 import { Inquiries } from '../../src/transactions/forwarding/inquiries.js';
 import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
-import { parseRequestId } from '../../src/wire/request-id.js';
+import { requestIdSchema } from '../../src/wire/request-id.js';
+import { parse } from '../../src/wire/schema.js';
 import { callOver, serveRpc } from '../support/peer-rpcs.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
@@ -147,7 +148,10 @@ t.test(
       answers,
       [1, 2, 3].map(() => ({ value: 'increment' })),
     );
-    const sent = bodies.map((body) => ({ size: (body.changes as Body[]).length, ...parseRequestId(body) }));
+    const sent = bodies.map((body) => ({
+      size: (body.changes as Body[]).length,
+      ...parse(requestIdSchema, body.request),
+    }));
     t.matchStrict(sent, [
       { size: 1, sequence: 1, acknowledged: 1, stamp: 100_000, isRetry: false },
       { size: 2, sequence: 2, acknowledged: 2, stamp: 500, isRetry: false },
@@ -169,7 +173,7 @@ t.test('without a reply the batch is retried here under the same request id', as
   const bodies: Body[] = [];
   const { write, operations } = await node(failing(NO_REPLY, bodies));
   t.matchStrict(await write(), { value: '1' });
-  t.strictSame(operations[0]!.request, { ...parseRequestId(bodies[0]!), isRetry: true });
+  t.strictSame(operations[0]!.request, { ...parse(requestIdSchema, bodies[0]!.request), isRetry: true });
 });
 
 t.test('at level 1 it is retried under the same legacy id', async (t) => {
@@ -189,7 +193,7 @@ t.test('a refused retry is reported as an unknown outcome', async (t) => {
 t.test('after two refusals the batch is sent without an id, and is then never retried', async (t) => {
   const sequences: unknown[] = [];
   const { write, operations } = await node(async (body) => {
-    sequences.push(parseRequestId(body)?.sequence);
+    sequences.push(parse(requestIdSchema, body.request)?.sequence);
     if (body.request === undefined) throw NO_REPLY;
     return { refused: true };
   });

@@ -2,8 +2,10 @@
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { CHAIN_MS_MAX } from '../../src/version/version.js';
-import { parseRequestId, requestIdField } from '../../src/wire/request-id.js';
+import { requestIdField } from '../../src/wire/request-id.js';
 import { RequestIssuer } from '../../src/wire/request-issuer.js';
+import { CHANGE_RPC } from '../../src/wire/requests/change.js';
+import { readClientRequest } from '../../src/wire/requests/client-rpc.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const [KEY, OTHER_KEY] = [Uint8Array.of(1), Uint8Array.of(2)];
@@ -68,8 +70,8 @@ for (const [title, act, expected] of [
 
 t.test('a request id is parsed as it was written, and a malformed one is refused', async (t) => {
   const id = { client: 2 ** 53 - 1, sequence: 2 ** 32 - 1, acknowledged: 7, stamp: 0, isRetry: true };
-  t.strictSame(parseRequestId({ request: requestIdField(id) }), id);
-  t.equal(parseRequestId({}), undefined);
+  t.strictSame(readClientRequest(CHANGE_RPC, { request: requestIdField(id) }).request, id);
+  t.equal(readClientRequest(CHANGE_RPC, {}).request, undefined);
   const malformed = [
     null,
     'text',
@@ -82,5 +84,9 @@ t.test('a request id is parsed as it was written, and a malformed one is refused
     [1, 1, 1, 1, 0],
   ];
   for (const request of malformed)
-    t.throws(() => parseRequestId({ request }), { code: 'BAD_REQUEST' }, JSON.stringify(request));
+    t.throws(
+      () => readClientRequest(CHANGE_RPC, { request }).request,
+      { code: 'BAD_REQUEST' },
+      JSON.stringify(request),
+    );
 });

@@ -2,15 +2,12 @@
 import { type BytesLike, copyBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { integerField } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { POST } from '../../wire/message-type.js';
 import { SUBSCRIPTION_TOPICS_MAX } from '../../wire/pubsub-messages.js';
+import { POST_RPC } from '../../wire/requests/messaging.js';
 import type { SubscribeOptions, Topics } from '../options/messaging-options.js';
 import { checkNames } from '../options/option-names.js';
 import { type OperationOptions, signalOf } from '../options/options.js';
 import { bodyRequest, isBytesLike } from '../requests/operations.js';
-import { readResult } from '../requests/replies.js';
 import { showKey } from '../transport/errors.js';
 import type { Request } from '../transport/request.js';
 import { boundedBytes, listOf } from './arguments.js';
@@ -32,7 +29,11 @@ export function publishRequest(
     channel: channelBytes(channel),
     payload: boundedBytes(message, 'a message', VALUE_BYTES_MAX),
   };
-  const request = bodyRequest({ type: POST, body, readReply: readReceivers }, options, timeoutMs);
+  const request = bodyRequest(
+    { rpc: POST_RPC, body, result: ({ receivers }) => receivers },
+    options,
+    timeoutMs,
+  );
   request.bodyBytes = body.channel.length + body.payload.length;
   return request;
 }
@@ -69,8 +70,4 @@ function topicsOf(target: SubscribeTarget): Topics & SubscribeOptions {
 
 function channelBytes(name: BytesLike): Uint8Array {
   return boundedBytes(name, 'a channel name', CHANNEL_BYTES_MAX);
-}
-
-function readReceivers(frame: Frame): number | undefined {
-  return integerField(readResult(frame) ?? {}, 'receivers', 0, Number.MAX_SAFE_INTEGER);
 }

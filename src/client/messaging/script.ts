@@ -3,9 +3,8 @@ import { type BytesLike, copyBytes } from '../../base/bytes.js';
 import { definite, KvError, messageOf } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
-import { bytesField, stringField } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { EVAL } from '../../wire/message-type.js';
+import type { ReplyOf } from '../../wire/requests/client-rpc.js';
+import { EVAL_RPC } from '../../wire/requests/commands.js';
 import { REPLY_LIMITS, type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
 import type { Dispatcher } from '../dispatcher.js';
 import type { EvalOptions, ScriptOptions } from '../options/messaging-options.js';
@@ -14,7 +13,6 @@ import { flagOf } from '../options/options.js';
 import { bufferReply, type CommandBufferReply, textReply } from '../requests/command-reply.js';
 import { argumentBytes, requestSizeOf } from '../requests/command-request.js';
 import { bodyRequest, keyBytes } from '../requests/operations.js';
-import { readResult } from '../requests/replies.js';
 import type { Request } from '../transport/request.js';
 import { boundedBytes, listOf } from './arguments.js';
 
@@ -78,20 +76,14 @@ export class Script<T = ScriptReply> {
     const [keys, args] = [call.keys!.map(keyBytes), call.args!.map(argumentBytes)];
     const readOnly = flagOf(call.readOnly, 'readOnly') ?? this.#isReadOnly;
     const body = { ...(sha === undefined ? { source: this.#source } : { sha }), keys, args, readOnly };
-    const readReply = (frame: Frame) => readEvaluated(frame, sha !== undefined);
-    const fields = { type: EVAL, ...(keys[0] && { key: keys[0] }), body, readReply };
-    const request = bodyRequest(fields, call, this.#ports.dispatcher.timeouts.requestMs);
+    const result = (reply: ReplyOf<typeof EVAL_RPC>): Evaluated | 'missing' | undefined =>
+      sha !== undefined && reply.missing ? 'missing' : reply.reply && { reply: reply.reply, sha: reply.sha };
+    const { requestMs } = this.#ports.dispatcher.timeouts;
+    const request = bodyRequest({ rpc: EVAL_RPC, key: keys[0], body, result }, call, requestMs);
     request.isReadOnly = readOnly;
     request.bodyBytes = requestSizeOf([this.#source, ...keys, ...args]);
     return request;
   }
-}
-
-function readEvaluated(frame: Frame, mayBeMissing: boolean): Evaluated | 'missing' | undefined {
-  const body = readResult(frame) ?? {};
-  if (mayBeMissing && body.missing === true) return 'missing';
-  const reply = bytesField(body, 'reply');
-  return reply && { reply, sha: stringField(body, 'sha') };
 }
 
 /** A script can produce an invalid reply, such as `{ big_number = 'x' }`. That must not fail the connection's other requests. */

@@ -6,10 +6,11 @@
  */
 import '../async-dispose.js';
 import { definite, type KvError } from '../../base/errors.js';
-import type { Body } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
 import { RESULT, SUBSCRIBE } from '../../wire/message-type.js';
 import { readMessage } from '../../wire/pubsub-messages.js';
+import type { RequestOf } from '../../wire/requests/client-rpc.js';
+import type { SUBSCRIBE_REQUEST } from '../../wire/requests/messaging.js';
 import type { GapReason, SubscribeOptions } from '../options/messaging-options.js';
 import { Stream, type StreamSpec, type StreamTransport } from '../watch/stream.js';
 
@@ -83,7 +84,7 @@ export class SubscriptionStream extends Stream<ChannelMessage> implements Subscr
     });
   }
 
-  open(): Body {
+  open(): RequestOf<typeof SUBSCRIBE_REQUEST> {
     return { channels: this.spec.channels, patterns: this.spec.patterns };
   }
 

@@ -6,7 +6,7 @@
 import { latin1 } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
-import { type Preview, replyCrcOf } from '../../wire/transaction-messages.js';
+import { type Preview, replyCrcOf } from '../../wire/requests/transact.js';
 import { keysOfStep, type Step } from '../requests/transaction-requests.js';
 import { showKey } from '../transport/errors.js';
 import { knownCode } from '../transport/retry.js';

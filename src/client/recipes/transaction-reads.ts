@@ -3,7 +3,7 @@
 import { distinctKeys, latin1 } from '../../base/bytes.js';
 import { KvError } from '../../base/errors.js';
 import type { Version } from '../../version/version.js';
-import type { Preview } from '../../wire/transaction-messages.js';
+import type { Preview } from '../../wire/requests/transact.js';
 import { getRequest } from '../requests/operations.js';
 import { readAnyEntry, readHeader } from '../requests/replies.js';
 import {

@@ -3,8 +3,9 @@
 import type { BytesLike } from '../../base/bytes.js';
 import { definite, indefinite } from '../../base/errors.js';
 import { VERSION_TIME_MAX, type Version } from '../../version/version.js';
-import { arrayField, type Body, bytesField, integerField, mapField, stringField } from '../../wire/body.js';
-import { CHANGE } from '../../wire/message-type.js';
+import type { Body } from '../../wire/body.js';
+import { CHANGE_RPC } from '../../wire/requests/change.js';
+import { parse } from '../../wire/schema.js';
 import { checkNames } from '../options/option-names.js';
 import {
   type ExpireOptions,
@@ -16,8 +17,7 @@ import {
 } from '../options/options.js';
 import { showKey } from '../transport/errors.js';
 import type { Request, ResultParser } from '../transport/request.js';
-import { bodyRequest, keyBytes, valueBytes } from './operations.js';
-import { readResult } from './replies.js';
+import { changeRequest, keyBytes, valueBytes } from './operations.js';
 
 /** The precondition of a write or delete: none, key absent, key present, or key at a given version. */
 export type Condition = 'always' | 'absent' | 'present' | Version;
@@ -29,7 +29,7 @@ export const CONFLICTING_EXPIRY = 'specify keepExpiry or an expiry, not both';
 
 const INT64_MAX = 2n ** 63n - 1n;
 const NODE_MAX = 0xffffffff;
-const LENGTH_MAX = Number.MAX_SAFE_INTEGER;
+const { replies } = CHANGE_RPC;
 const EXPIRY_CONDITIONS: readonly unknown[] = ['NX', 'XX', 'GT', 'LT'];
 
 /** The arguments common to all atomic operations. */
@@ -175,40 +175,33 @@ export function conditionOf(version: Version | null): Condition {
 
 /** The version that was written, or null if the condition was not met. */
 export function readStored(body: Body): Version | null | undefined {
-  if (body.done === false) return null;
-  return body.done === true ? versionIn(body) : undefined;
+  const reply = parse(replies.stored, body);
+  if (reply?.done === false) return null;
+  return reply?.version && { time: reply.version[0], node: reply.version[1] };
 }
 
 /** Whether the operation changed the key. */
 export function readDone(body: Body): boolean | undefined {
-  const done = body.done;
-  return typeof done === 'boolean' ? done : undefined;
+  return parse(replies.done, body)?.done;
 }
 
 /** A copy of the previous value; null if the key was absent. */
 export function readPrevious(body: Body): Uint8Array | null | undefined {
-  if (body.before === null) return null;
-  return bytesField(mapField(body, 'before') ?? {}, 'value');
+  const before = parse(replies.previous, body)?.before;
+  return before === null ? null : before?.value;
 }
 
-/** The sum is a decimal string, because it may need 64 bits. */
 function readSum(body: Body): string | undefined {
-  const value = stringField(body, 'value');
-  return value !== undefined && /^-?\d{1,19}$/.test(value) ? value : undefined;
+  return parse(replies.sum, body)?.value;
 }
 
-function readRenewal({ done, exists }: Body): Renewal | undefined {
-  if (typeof done !== 'boolean' || typeof exists !== 'boolean') return undefined;
-  return done ? 'renewed' : exists ? 'replaced' : 'absent';
+function readRenewal(body: Body): Renewal | undefined {
+  const reply = parse(replies.renewal, body);
+  return reply && (reply.done ? 'renewed' : reply.exists ? 'replaced' : 'absent');
 }
 
 function readLength(body: Body): number | undefined {
-  return integerField(body, 'length', 0, LENGTH_MAX);
-}
-
-function versionIn(body: Body): Version | undefined {
-  const [time, node] = arrayField(body, 'version') ?? [];
-  return isWithin(time, VERSION_TIME_MAX) && isWithin(node, NODE_MAX) ? { time, node } : undefined;
+  return parse(replies.length, body)?.length;
 }
 
 function isWithin(value: unknown, max: number): value is number {
@@ -217,13 +210,9 @@ function isWithin(value: unknown, max: number): value is number {
 
 function atomicRequest(target: AtomicTarget, body: Body, parseResult: ResultParser<unknown>): Request {
   const { key, options, timeoutMs } = target;
-  const request = bodyRequest(
-    { type: CHANGE, key: keyBytes(key), body, readReply: readResult },
-    options,
-    timeoutMs,
-  );
+  const request = changeRequest(keyBytes(key), body, options, timeoutMs);
   request.parseResult = parseResult;
-  request.value = bytesField(body, 'value') ?? request.value;
+  if (body.value instanceof Uint8Array) request.value = body.value;
   return request;
 }
 

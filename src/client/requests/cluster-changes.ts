@@ -1,14 +1,12 @@
 /** Requests for cluster changes. The node validates them, because it has the current membership. */
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { ChangePlan } from '../../membership/changes/change-plan.js';
-import { arrayField, type Body, integerField, mapField } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { CHANGE_CLUSTER } from '../../wire/message-type.js';
+import type { Body } from '../../wire/body.js';
+import { CHANGE_CLUSTER_RPC } from '../../wire/requests/admin.js';
+import { stepOf } from '../../wire/requests/client-rpc.js';
 import { checkNames } from '../options/option-names.js';
 import type { OperationOptions } from '../options/options.js';
 import type { Request } from '../transport/request.js';
-import { bodyRequest } from './operations.js';
-import { readResult } from './replies.js';
+import { bodyRequest, type Call } from './operations.js';
 
 /**
  * A cluster change. `force` overrides the safety checks: it allows a change that leaves fewer members than replicas, or
@@ -52,27 +50,18 @@ export interface ImaginedJoin {
 
 /** @throws KvError `BAD_REQUEST`. */
 export function clusterChangeRequest(change: ClusterChange, options: OperationOptions): Request {
-  return request({ ...change }, readEpoch, options);
+  const rpc = stepOf(CHANGE_CLUSTER_RPC, 'change');
+  return request({ rpc, body: { ...change }, result: ({ epoch }) => epoch }, options);
 }
 
 /** @throws KvError `BAD_REQUEST`. */
 export function planRequest(change: ClusterChange | ImaginedJoin, options: OperationOptions): Request {
-  return request({ ...change, plan: true }, readPlan, options);
+  const rpc = stepOf(CHANGE_CLUSTER_RPC, 'plan');
+  return request({ rpc, body: { ...change, plan: true }, result: ({ plan }) => plan }, options);
 }
 
-function request(body: Body, readReply: (frame: Frame) => unknown, options: OperationOptions): Request {
+function request<R>(call: Call<Body, R>, options: OperationOptions): Request {
   checkNames(options, 'ask');
   // Use the maximum timeout: the change needs consensus, and some members may be slow to respond.
-  return bodyRequest({ type: CHANGE_CLUSTER, body, readReply }, options, REQUEST_TIMEOUT_MS_MAX);
-}
-
-function readEpoch(frame: Frame): number | undefined {
-  return integerField(readResult(frame) ?? {}, 'epoch', 1, 0xffffffff);
-}
-
-function readPlan(frame: Frame): ChangePlan | undefined {
-  const plan = mapField(readResult(frame) ?? {}, 'plan');
-  return plan !== undefined && arrayField(plan, 'members') !== undefined
-    ? (plan as unknown as ChangePlan)
-    : undefined;
+  return bodyRequest(call, options, REQUEST_TIMEOUT_MS_MAX);
 }

@@ -7,17 +7,17 @@ import { userKey } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { keyIndexesIn } from '../../collections/key-positions.js';
-import { type Body, bytesField } from '../../wire/body.js';
-import { BLOCK, CHANGE, COMMAND } from '../../wire/message-type.js';
+import type { Body } from '../../wire/body.js';
+import { BLOCK_RPC, COMMAND_RESULT, COMMAND_RPC } from '../../wire/requests/commands.js';
+import { COMMAND_STEPS_FEATURE } from '../../wire/requests/transact.js';
 import { type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
-import { COMMAND_STEPS_FEATURE } from '../../wire/transaction-messages.js';
+import { type Infer, parse } from '../../wire/schema.js';
 import { checkNames } from '../options/option-names.js';
 import { quorumOr, type ReadOptions } from '../options/options.js';
 import type { Request } from '../transport/request.js';
 import { expiryFields } from './atomic-requests.js';
 import { READ_COMMANDS, SEVERAL_KEYS } from './command-table.js';
-import { bodyRequest, isBytesLike, keyBytes } from './operations.js';
-import { readResult } from './replies.js';
+import { bodyRequest, changeRequest, isBytesLike, keyBytes } from './operations.js';
 
 /** Numbers are sent as decimal text. */
 export type CommandArgument = BytesLike | number | bigint;
@@ -41,6 +41,8 @@ export interface Command {
   /** The field `ttl` or `expiry`. */
   readonly expiry: Body | undefined;
 }
+
+type CommandResult = Infer<typeof COMMAND_RESULT>;
 
 export const EMPTY_REPLY: Reply = { type: 'nil' };
 
@@ -92,21 +94,16 @@ export function commandRequest(checked: Command, timeoutMs: number): Request {
   const { name: command, args, keys, isRead, options, expiry } = checked;
   const [key] = keys;
   const bodyBytes = requestSizeOf(args);
-  const readReply = (body: Body | undefined) => replyIn(body, command);
   let request: Request;
   if (isRead || SEVERAL_KEYS.has(command) || key === undefined) {
     const body = { command, args, r: isRead ? quorumOr(options.r, 'r') : undefined };
-    const fields = { type: COMMAND, ...(key && { key }), body };
-    request = bodyRequest(
-      { ...fields, readReply: (frame) => readReply(readResult(frame)) },
-      options,
-      timeoutMs,
-    );
+    const result = ({ reply }: CommandResult) => decodeReply(reply, command);
+    request = bodyRequest({ rpc: COMMAND_RPC, key, body, result }, options, timeoutMs);
     request.isReadOnly = isRead;
   } else {
     const body = { op: 'command', command, args: args.slice(1), ...expiry };
-    request = bodyRequest({ type: CHANGE, key, body, readReply: readResult }, options, timeoutMs);
-    request.parseResult = readReply;
+    request = changeRequest(key, body, options, timeoutMs);
+    request.parseResult = (result) => replyIn(result, command);
     request.feature = expiry && EXPIRING_COMMANDS;
   }
   request.bodyBytes = bodyBytes;
@@ -118,12 +115,8 @@ export function blockRequest(
   { name: command, args, keys: [key], isRead, options }: Command,
   timeoutMs: number,
 ): Request {
-  const fields = { type: BLOCK, ...(key && { key }), body: { command, args } };
-  const request = bodyRequest(
-    { ...fields, readReply: (frame) => replyIn(readResult(frame), command) },
-    options,
-    timeoutMs,
-  );
+  const result = ({ reply }: CommandResult) => decodeReply(reply, command);
+  const request = bodyRequest({ rpc: BLOCK_RPC, key, body: { command, args }, result }, options, timeoutMs);
   request.bodyBytes = requestSizeOf(args);
   request.isReadOnly = isRead;
   request.isSingleAttempt = true;
@@ -168,11 +161,15 @@ function tooLarge(size: string, limit: number): Error {
 }
 
 /** Undefined if the reply is malformed. */
-export function replyIn(body: Body | undefined, command: string): Reply | undefined {
-  const bytes = body && bytesField(body, 'reply');
+export function replyIn(body: Body, command: string): Reply | undefined {
+  const result = parse(COMMAND_RESULT, body);
+  return result && decodeReply(result.reply, command);
+}
+
+function decodeReply(bytes: Uint8Array, command: string): Reply | undefined {
   let reply: Reply | undefined;
   try {
-    reply = bytes && new ReplyReader().read(bytes)[0];
+    reply = new ReplyReader().read(bytes)[0];
   } catch {
     return undefined; // The dispatcher reports it, and closes the connection.
   }

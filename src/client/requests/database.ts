@@ -6,7 +6,6 @@
 import { DATABASES_FEATURE, databaseOf, storedKey, storedLengthProblem } from '../../base/databases.js';
 import type { KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
-import type { ListBody } from '../../wire/list-messages.js';
 import {
   BLOCK,
   CHANGE,
@@ -21,6 +20,8 @@ import {
   SET,
   TRANSACT,
 } from '../../wire/message-type.js';
+import type { RequestOf } from '../../wire/requests/client-rpc.js';
+import type { LIST_RPC } from '../../wire/requests/list.js';
 import type { Request } from '../transport/request.js';
 import { commandKeyIndexes } from './command-request.js';
 import type { Step } from './transaction-requests.js';
@@ -110,7 +111,7 @@ function storedCommand(body: Body, stored: KeyMapper): Body {
 /** Every node that knows LIST has databases. */
 function enterList(request: Request, db: number): undefined {
   if (db === 0) return;
-  const { prefix = NO_PREFIX, from, to } = request.body as ListBody;
+  const { prefix = NO_PREFIX, from, to } = request.body as RequestOf<typeof LIST_RPC>;
   const stored = (bound: Uint8Array | undefined) => bound && storedKey(db, bound);
   request.body = { ...request.body, prefix: stored(prefix), from: stored(from), to: stored(to) };
 }

@@ -3,7 +3,10 @@ import { type BytesLike, toBytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import type { Body } from '../../wire/body.js';
-import { DELETE, GET, REPAIR, SET } from '../../wire/message-type.js';
+import { CHANGE, DELETE, GET, SET } from '../../wire/message-type.js';
+import { REPAIR_RPC } from '../../wire/requests/admin.js';
+import type { ClientRpc } from '../../wire/requests/client-rpc.js';
+import { parse } from '../../wire/schema.js';
 import { checkNames } from '../options/option-names.js';
 import {
   expiryOf,
@@ -18,8 +21,7 @@ import {
 } from '../options/options.js';
 import { showKey } from '../transport/errors.js';
 import { type ReplyReader, Request } from '../transport/request.js';
-import { readDeleted, readWritten } from './replies.js';
-import { readRepair } from './views.js';
+import { readDeleted, readResult, readWritten } from './replies.js';
 
 /** Repairing a large node takes a long time. A node that dies meanwhile is detected by its silence. */
 const REPAIR_MS_MAX = 3_600_000;
@@ -61,30 +63,54 @@ export function deleteRequest(key: BytesLike, options: WriteOptions, timeoutMs: 
   return request;
 }
 
-export interface BodyRequestFields {
-  readonly type: number;
-  readonly key?: Uint8Array;
-  readonly body: Body;
-  readonly readReply: ReplyReader<unknown>;
+export interface Call<Q, R> {
+  readonly rpc: ClientRpc<Q, R>;
+  readonly key?: Uint8Array | undefined;
+  readonly body: NoInfer<Q>;
+  /** Turns a valid reply into the result, or into undefined if it does not fit the request. By default, the reply is the result. */
+  readonly result?: (reply: NoInfer<R>, body: Body) => unknown;
 }
 
-/** A request with a MessagePack body. @throws KvError `BAD_REQUEST`. */
-export function bodyRequest(
-  fields: BodyRequestFields,
+/** A request with a MessagePack body, under the caller's options. @throws KvError `BAD_REQUEST`. */
+export function bodyRequest<Q, R>(call: Call<Q, R>, options: OperationOptions, timeoutMs: number): Request {
+  return callRequest(call, timeoutOr(options.timeoutMs, timeoutMs), signalOf(options));
+}
+
+export function callRequest<Q, R>(
+  { rpc, key, body, result = (reply) => reply }: Call<Q, R>,
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Request {
+  const readReply: ReplyReader<unknown> = (frame) => {
+    const map = readResult(frame);
+    const reply = map && parse(rpc.reply, map);
+    return reply && result(reply, map!);
+  };
+  const request = new Request(rpc.type, key, readReply, timeoutMs, signal);
+  request.body = rpc.request.write(body) as Body;
+  return request;
+}
+
+/** @param operation its fields, as in `ops/table.ts`. @throws KvError `BAD_REQUEST`. */
+export function changeRequest(
+  key: Uint8Array,
+  operation: Body,
   options: OperationOptions,
   timeoutMs: number,
 ): Request {
-  const request = newRequest(fields.type, fields.key, fields.readReply, options, timeoutMs);
-  request.body = fields.body;
+  const request = newRequest(CHANGE, key, readResult, options, timeoutMs);
+  request.body = operation;
   return request;
 }
 
 /** @throws KvError `BAD_REQUEST`. */
 export function repairRequest(options: RepairOptions): Request {
   checkNames(options, 'repair');
-  const { slot } = options;
-  const request = new Request(REPAIR, undefined, readRepair, REPAIR_MS_MAX, signalOf(options));
-  request.body = slot === undefined ? {} : { slot };
+  const request = callRequest(
+    { rpc: REPAIR_RPC, body: { slot: options.slot } },
+    REPAIR_MS_MAX,
+    signalOf(options),
+  );
   request.isSingleAttempt = true;
   return request;
 }

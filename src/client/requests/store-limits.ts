@@ -1,11 +1,9 @@
 /** Asks a node what the cluster can store, for `kvcli import` and `kvcli restore`. */
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { integerField, mapField } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { RING } from '../../wire/message-type.js';
+import { LIMITS_RPC } from '../../wire/requests/admin.js';
+import type { ReplyOf } from '../../wire/requests/client-rpc.js';
 import type { Request } from '../transport/request.js';
 import { bodyRequest } from './operations.js';
-import { readResult } from './replies.js';
 
 /** A node of an older release reports none of these. */
 export interface StoreLimits {
@@ -20,20 +18,13 @@ export interface StoreLimits {
 
 export function limitsRequest(): Request {
   return bodyRequest(
-    { type: RING, body: { limits: true }, readReply: readLimits },
+    { rpc: LIMITS_RPC, body: { limits: true }, result: limitsOf },
     {},
     REQUEST_TIMEOUT_MS_MAX,
   );
 }
 
-function readLimits(frame: Frame): StoreLimits | undefined {
-  const reply = readResult(frame);
-  if (reply === undefined) return undefined;
-  const limits = mapField(reply, 'limits') ?? {};
-  return {
-    anyType: limits.anyType === true,
-    ...(limits.parts === true && { parts: true }),
-    collectionBytesMax: integerField(limits, 'collectionBytesMax', 1, Number.MAX_SAFE_INTEGER),
-    nowMs: integerField(limits, 'nowMs', 0, Number.MAX_SAFE_INTEGER),
-  };
+function limitsOf({ limits = {} }: ReplyOf<typeof LIMITS_RPC>): StoreLimits {
+  const { anyType = false, parts, collectionBytesMax, nowMs } = limits;
+  return { anyType, ...(parts && { parts }), collectionBytesMax, nowMs };
 }

@@ -4,15 +4,19 @@ import { copyBytes, toBytes } from '../../base/bytes.js';
 import { DATABASE_PREFIX_BYTES } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { FRAME_BYTES_MAX } from '../../base/limits.js';
-import { type Body, integerField } from '../../wire/body.js';
+import type { Body } from '../../wire/body.js';
 import { VALUES_MAX } from '../../wire/body-shape.js';
-import type { Frame } from '../../wire/frame.js';
-import { TRANSACT } from '../../wire/message-type.js';
-import { parse } from '../../wire/schema.js';
-import { COMMAND_STEPS_FEATURE, PREVIEW_REPLY, type Preview } from '../../wire/transaction-messages.js';
-import { type ReplyReader, Request } from '../transport/request.js';
+import type { ReplyOf } from '../../wire/requests/client-rpc.js';
+import {
+  COMMAND_STEPS_FEATURE,
+  COMMIT_RPC,
+  PREVIEW_RPC,
+  type Preview,
+  RESERVE_RPC,
+} from '../../wire/requests/transact.js';
+import type { Request } from '../transport/request.js';
 import { type Command, commandKeyIndexes, onlyKeyOf, sizeOfArguments } from './command-request.js';
-import { readResult } from './replies.js';
+import { type Call, callRequest } from './operations.js';
 
 /** A condition or an operation, as it is sent. A command that can have several keys has them in `args`, and no `key`. */
 export type Step = Body & {
@@ -84,13 +88,16 @@ export function previewRequest(
   keys: readonly Uint8Array[],
   limits: RequestLimits,
 ): Request {
-  const readReply = (frame: Frame): Preview | undefined => {
-    const preview = parse(PREVIEW_REPLY, readResult(frame));
-    if (preview?.versions.length !== keys.length) return undefined;
+  const result = (preview: Preview): Preview | undefined => {
+    if (preview.versions.length !== keys.length) return undefined;
     const missing = steps.length - preview.results.length;
     return (preview.error === undefined ? missing === 0 : missing > 0) ? preview : undefined;
   };
-  const request = transactRequest({ preview: steps }, steps, keys[0], readReply, limits);
+  const request = transactRequest(
+    { rpc: PREVIEW_RPC, key: keys[0], body: { preview: steps }, result },
+    steps,
+    limits,
+  );
   request.isReadOnly = true;
   request.feature = COMMANDS;
   return request;
@@ -101,17 +108,16 @@ export function commitRequest(commit: Commit, grant: Grant | undefined, limits: 
   const { conditions, operations } = commit;
   const steps = [...conditions, ...operations];
   const reservation = grant?.reservation;
-  const readReply = (frame: Frame): Committed | undefined => {
-    const { results, failed } = readResult(frame) ?? {};
-    if (Array.isArray(results)) return true;
-    const step = typeof failed === 'number' ? steps[failed] : undefined;
+  const result = ({ results, failed }: ReplyOf<typeof COMMIT_RPC>): Committed | undefined => {
+    if (results !== undefined) return true;
+    const step = failed === undefined ? undefined : steps[failed];
     const changed = step && keysOfStep(step)[0];
     return changed && { changed };
   };
   const first = operations[0] ?? conditions[0];
   const route = reservation === undefined ? first && keysOfStep(first)[0] : RESERVATIONS_KEY;
   const body = { conditions, operations, reservation, claimed: grant?.claimed || undefined };
-  const request = transactRequest(body, steps, route, readReply, limits);
+  const request = transactRequest({ rpc: COMMIT_RPC, key: route, body, result }, steps, limits);
   request.isReadOnly = operations.length === 0;
   if (operations.some(({ op }) => op === 'command')) request.feature = COMMANDS;
   return request;
@@ -121,29 +127,25 @@ export function commitRequest(commit: Commit, grant: Grant | undefined, limits: 
 export function reserveRequest({ keys, ageMs, wantsClaim }: Reserve, limits: RequestLimits): Request {
   const body = { reserve: keys, age: Math.floor(ageMs), claim: wantsClaim || undefined };
   const steps = keys.map((key) => ({ key }));
-  const request = transactRequest(body, steps, RESERVATIONS_KEY, readGrant, limits);
+  const request = transactRequest(
+    { rpc: RESERVE_RPC, key: RESERVATIONS_KEY, body, result: grantOf },
+    steps,
+    limits,
+  );
   request.isReadOnly = true;
   // Another node would grant it at once, since it does not know the rivals.
   request.isSingleAttempt = true;
   return request;
 }
 
-function readGrant(frame: Frame): Grant | undefined {
-  const body = readResult(frame);
-  if (typeof body?.waited !== 'boolean') return undefined;
-  return {
-    reservation: integerField(body, 'reservation', 0, Number.MAX_SAFE_INTEGER),
-    waited: body.waited,
-    claimed: body.claimed === true,
-  };
+function grantOf({ reservation, waited, claimed = false }: ReplyOf<typeof RESERVE_RPC>): Grant {
+  return { reservation, waited, claimed };
 }
 
 /** @throws KvError `TOO_LARGE`, because a node closes the connection at an oversized frame. */
-function transactRequest(
-  body: Body,
+function transactRequest<Q, R>(
+  call: Call<Q, R>,
   steps: readonly Step[],
-  route: Uint8Array | undefined,
-  readReply: ReplyReader<unknown>,
   { timeoutMs, signal }: RequestLimits,
 ): Request {
   let [bytes, values] = [FRAME_OVERHEAD_BYTES, STEP_VALUES];
@@ -154,10 +156,9 @@ function transactRequest(
   }
   requireAtMost(bytes, FRAME_BYTES_MAX, 'bytes');
   requireAtMost(values, VALUES_MAX, 'arguments and fields');
-  const request = new Request(TRANSACT, route, readReply, timeoutMs, signal);
-  request.body = body;
+  const request = callRequest(call, timeoutMs, signal);
   request.bodyBytes = bytes;
-  request.ignoresDistance = route === RESERVATIONS_KEY;
+  request.ignoresDistance = call.key === RESERVATIONS_KEY;
   return request;
 }
 

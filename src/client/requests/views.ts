@@ -1,12 +1,10 @@
-/** Result types and parsers for administrative requests: the ring, node status, key owners and repair. */
+/** The results of administrative requests: the ring, node status, key owners and repair. */
 
-import { ROUND_TRIP_MS_MAX } from '../../base/limits.js';
 import { type ClusterConfig, parseConfig } from '../../membership/config/cluster-config.js';
 import { MEMBERS_MAX } from '../../ring/ring.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { arrayField, type Body, integerField, mapField, stringField } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { readResult } from './replies.js';
+import type { Body } from '../../wire/body.js';
+import type { RING_RPC } from '../../wire/requests/admin.js';
+import type { ReplyOf } from '../../wire/requests/client-rpc.js';
 
 /** The cluster configuration as reported by one node. */
 export interface RingView extends ClusterConfig {
@@ -70,63 +68,15 @@ export interface RingReply {
   readonly roundTripMs: number;
 }
 
-export function readRing(frame: Frame): RingReply | undefined {
-  const body = readResult(frame);
+/** Undefined if the configuration in `body` is invalid. */
+export function ringOf(
+  { live, self, roundTripMs = 0 }: ReplyOf<typeof RING_RPC>,
+  body: Body,
+): RingReply | undefined {
   const config = parseConfig(body);
-  if (body === undefined || config === undefined || config.members.length > MEMBERS_MAX) return undefined;
-  const live = arrayField(body, 'live');
-  const self = stringField(body, 'self');
-  if (live === undefined || self === undefined) return undefined;
-  const roundTripMs = integerField(body, 'roundTripMs', 0, ROUND_TRIP_MS_MAX) ?? 0;
-  return { config, live: live.filter((name) => typeof name === 'string'), self, roundTripMs };
+  return config && config.members.length <= MEMBERS_MAX ? { config, live, self, roundTripMs } : undefined;
 }
 
 export function ringView({ config, live, self }: RingReply): RingView {
   return { ...config, live, self };
-}
-
-export function readOwners(frame: Frame): OwnersView | undefined {
-  const body = readResult(frame);
-  if (body === undefined) return undefined;
-  const slot = integerField(body, 'slot', 0, SLOT_COUNT - 1);
-  const hash = stringField(body, 'hash');
-  const items = arrayField(body, 'owners');
-  if (slot === undefined || hash === undefined || items === undefined) return undefined;
-  const owners = items.map((item) => parseOwner(mapField({ item }, 'item')));
-  return owners.every((owner) => owner !== undefined) ? { slot, hash, owners } : undefined;
-}
-
-function parseOwner(body: Body | undefined): OwnersView['owners'][number] | undefined {
-  if (body === undefined) return undefined;
-  const name = stringField(body, 'name');
-  const address = stringField(body, 'address');
-  if (name === undefined || address === undefined || typeof body.live !== 'boolean') return undefined;
-  const http = stringField(body, 'http');
-  return { name, address, ...(http === undefined ? {} : { http }), live: body.live };
-}
-
-export function readLogLevel(frame: Frame): string | undefined {
-  const body = readResult(frame);
-  return body === undefined ? undefined : stringField(body, 'level');
-}
-
-export function readRepair(frame: Frame): RepairView | undefined {
-  const body = readResult(frame);
-  if (body === undefined) return undefined;
-  const count = (name: string): number => integerField(body, name, 0, Number.MAX_SAFE_INTEGER) ?? 0;
-  const texts = (name: string): string[] =>
-    (arrayField(body, name) ?? []).filter((item): item is string => typeof item === 'string');
-  if (arrayField(body, 'peers') === undefined) return undefined;
-  return {
-    slots: count('slots'),
-    peers: texts('peers'),
-    missing: texts('missing'),
-    slotsDiffering: count('slotsDiffering'),
-    slotsFailed: count('slotsFailed'),
-    keysFetched: count('keysFetched'),
-    keysSent: count('keysSent'),
-    bytesMoved: count('bytesMoved'),
-    tookMs: count('tookMs'),
-    problems: texts('problems'),
-  };
 }

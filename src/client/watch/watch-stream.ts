@@ -6,9 +6,11 @@
  */
 import '../async-dispose.js';
 import { latin1 } from '../../base/bytes.js';
-import { type Body, frameBody } from '../../wire/body.js';
+import { frameBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
 import { EVENT, WATCH } from '../../wire/message-type.js';
+import type { RequestOf } from '../../wire/requests/client-rpc.js';
+import type { WATCH_REQUEST } from '../../wire/requests/messaging.js';
 import { parseState, type WatchedState } from '../../wire/watch-event.js';
 import { Stream, type StreamSpec, type StreamTransport } from './stream.js';
 import { WatchEvent } from './watch-event.js';
@@ -50,7 +52,7 @@ export class WatchStream extends Stream<WatchEvent> implements Watch {
     this.#history = new WatchHistory(spec.body.key !== undefined);
   }
 
-  open(): Body {
+  open(): RequestOf<typeof WATCH_REQUEST> {
     this.#credit = Math.max(0, WINDOW_BYTES - this.#queuedBytes);
     return { ...this.spec.body, credit: this.#credit };
   }

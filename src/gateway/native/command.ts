@@ -1,11 +1,10 @@
 /** Commands on collections in the native protocol: the handlers of COMMAND and BLOCK, and the operation `command`. */
 import { definite } from '../../base/errors.js';
-import { FRAME_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
+import { FRAME_BYTES_MAX } from '../../base/limits.js';
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
 import type { CollectionCommand } from '../../ops/collections/command.js';
 import { requireArity } from '../../ops/collections/operations.js';
-import { expiryField, requireInteger } from '../../ops/fields.js';
+import { expiryField } from '../../ops/fields.js';
 import { permissionOfCommand } from '../../service/access/permission.js';
 import type { Blocked } from '../../service/blocking/waiter.js';
 import {
@@ -17,28 +16,37 @@ import type { CommandOperation } from '../../service/collections.js';
 import { programOf } from '../../service/programs/encoding.js';
 import type { ServiceSession } from '../../service/session.js';
 import { authorizeStep } from '../../service/transaction-steps.js';
-import { arrayField, type Body, integerField, stringField } from '../../wire/body.js';
+import type { Body } from '../../wire/body.js';
+import { type ReplyOf, type RequestOf, readStep } from '../../wire/requests/client-rpc.js';
+import { type COMMAND_CALL, COMMAND_OPERATION, type COMMAND_RPC } from '../../wire/requests/commands.js';
+import { INVALID_QUORUM } from '../../wire/requests/fields.js';
+import { INVALID_KEY } from '../../wire/requests/transact.js';
+import type { Infer } from '../../wire/schema.js';
 import type { GatewayHost } from '../host.js';
 
 /** Leaves room in the frame for the other fields of the reply. */
 const REPLY_LIMIT = { replyBytesMax: FRAME_BYTES_MAX - 1024 };
 const RESP3 = 3;
-const SEED_MAX = 0xffffffff;
 const NAME_SHOWN_MAX = 64;
 
-export async function command(host: GatewayHost, store: ServiceSession, body: Body): Promise<Body> {
-  const [definition, args] = commandIn(body);
+type Call = Infer<typeof COMMAND_CALL>;
+
+export async function command(
+  host: GatewayHost,
+  store: ServiceSession,
+  request: RequestOf<typeof COMMAND_RPC>,
+): Promise<ReplyOf<typeof COMMAND_RPC>> {
+  const { args, r = 0, budget: timeoutMs = 0 } = request;
+  const definition = definitionOf(request);
   const denial = store.access.commandProblem(permissionOfCommand(definition));
   if (denial !== undefined) throw denial;
   requireArity(definition, args.length);
-  const timeoutMs = integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0;
   if (definition.keys === undefined) {
-    const r = body.r === undefined ? 0 : integerField(body, 'r', 0, REPLICAS_MAX);
-    if (r === undefined) throw definite('BAD_REQUEST', `r must be from 0 to ${REPLICAS_MAX}`);
+    if (r === null) throw definite('BAD_REQUEST', INVALID_QUORUM);
     const operation = operationOf(host, definition, args.slice(1));
     return { reply: (await store.execute(args[0]!, operation, { r, timeoutMs })).result.reply };
   }
-  const transaction = commandTransaction(host, body);
+  const transaction = commandTransaction(host, request);
   authorizeStep(store, { command: transaction });
   const program = programOf(store, COLLECTION_PROGRAM, () => transaction.input);
   const outcome = await store.transact({ ...transaction, program, timeoutMs });
@@ -47,29 +55,29 @@ export async function command(host: GatewayHost, store: ServiceSession, body: Bo
 }
 
 /** @returns undefined if the command does not wait with these arguments. @throws KvError */
-export function block(store: ServiceSession, body: Body): Blocked | undefined {
-  return store.block(...commandIn(body), { protocol: RESP3, ...REPLY_LIMIT });
+export function block(store: ServiceSession, call: Call): Blocked | undefined {
+  return store.block(definitionOf(call), call.args, { protocol: RESP3, ...REPLY_LIMIT });
 }
 
 /** For a CHANGE or a step of TRANSACT, whose key is not among the arguments. @throws KvError */
 export function commandOperation(host: GatewayHost, body: Body, nowMs: number): CommandOperation {
-  const [definition, args] = commandIn(body);
+  const call = readStep(COMMAND_OPERATION, body);
+  const definition = definitionOf(call);
   if (definition.keys !== undefined)
     throw definite(
       'BAD_REQUEST',
       `${definition.name.toUpperCase()} can have several keys, so send it as a COMMAND`,
     );
-  const operation = operationOf(host, definition, args);
-  const seed = body.seed === undefined ? operation.seed : requireInteger(body, 'seed', 0, SEED_MAX);
+  const operation = operationOf(host, definition, call.args);
   const expiry = definition.access === 'read' ? undefined : expiryField(body, nowMs);
-  return { ...operation, seed, expiry };
+  return { ...operation, seed: call.seed ?? operation.seed, expiry };
 }
 
 /** For a command that can have several keys, which are among its arguments. @throws KvError */
-export function commandTransaction({ service }: GatewayHost, body: Body): CollectionTransaction {
-  const [definition, args] = commandIn(body);
+export function commandTransaction({ service }: GatewayHost, call: Call): CollectionTransaction {
+  const [definition, { args }] = [definitionOf(call), call];
   requireArity(definition, args.length);
-  if (definition.keys === undefined) throw definite('BAD_REQUEST', 'a key must be bytes');
+  if (definition.keys === undefined) throw definite('BAD_REQUEST', INVALID_KEY);
   return collectionTransaction(definition, args, {
     ...service.collections.settingsFor(definition),
     protocol: RESP3,
@@ -85,17 +93,10 @@ function operationOf(
   return { ...service.collections.commandOperation(definition, args, RESP3), ...REPLY_LIMIT };
 }
 
-function commandIn(body: Body): [CollectionCommand, readonly Uint8Array[]] {
-  const [name, args] = [
-    stringField(body, 'command')?.slice(0, NAME_SHOWN_MAX) ?? '',
-    arrayField(body, 'args'),
-  ];
+function definitionOf({ command }: Call): CollectionCommand {
+  const name = command.slice(0, NAME_SHOWN_MAX);
   const definition = COLLECTION_COMMANDS.get(name.toLowerCase());
-  if (definition === undefined) {
-    const known = 'the commands on hashes, sets, sorted sets, lists and streams';
-    throw definite('BAD_REQUEST', `${JSON.stringify(name)} is not one of ${known}`);
-  }
-  if (!args?.every((arg) => arg instanceof Uint8Array))
-    throw definite('BAD_REQUEST', 'args must be an array of bytes');
-  return [definition, args];
+  if (definition !== undefined) return definition;
+  const known = 'the commands on hashes, sets, sorted sets, lists and streams';
+  throw definite('BAD_REQUEST', `${JSON.stringify(name)} is not one of ${known}`);
 }

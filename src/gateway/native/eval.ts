@@ -7,18 +7,17 @@
 import { latin1Bytes } from '../../base/bytes.js';
 import { storedKey } from '../../base/databases.js';
 import { definite, KvError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX, requireKey, VALUE_BYTES_MAX } from '../../base/limits.js';
+import { requireKey, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_REDIS } from '../../base/origin.js';
 import { READ, READ_WRITE } from '../../service/access/key-access.js';
-import { DATABASE } from '../../service/programs/encoding.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { TransactionView } from '../../transactions/view.js';
-import type { Body } from '../../wire/body.js';
 import { Flusher } from '../../wire/outbox.js';
+import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
+import type { EVAL_RPC } from '../../wire/requests/commands.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import { RequestArguments } from '../../wire/resp/request-parser.js';
-import * as s from '../../wire/schema.js';
 import { HostedSession } from '../redis/connection/hosted-session.js';
 import { ReplyError } from '../redis/errors.js';
 import type { RunnableCommand, Session } from '../redis/execution/command-context.js';
@@ -29,16 +28,8 @@ import type { RedisHost } from '../redis/host.js';
 import { errorReply, type Reply } from '../redis/replies.js';
 import { NO_SCRIPT } from '../redis/scripts/scripts.js';
 
-const REQUEST = s.map({
-  source: s.optional(s.bytes),
-  sha: s.optional(s.where(s.string, (sha) => /^[0-9a-f]{40}$/.test(sha))),
-  keys: s.array(s.bytes),
-  args: s.array(s.bytes),
-  readOnly: s.optional(s.boolean),
-  db: s.optional(DATABASE),
-  budget: s.optional(s.integer(0, REQUEST_TIMEOUT_MS_MAX)),
-});
-type EvalRequest = s.Infer<typeof REQUEST>;
+type EvalRequest = RequestOf<typeof EVAL_RPC>;
+type EvalReply = ReplyOf<typeof EVAL_RPC>;
 
 /** The estimated memory of a decoded key or argument, besides its bytes. */
 const ARGUMENT_BYTES = 128;
@@ -46,13 +37,13 @@ const ERROR_BYTES_MAX = 1024;
 const ERROR_MARK = '-'.charCodeAt(0);
 const decoder = new TextDecoder();
 
-export async function evaluate(host: RedisHost, store: ServiceSession, body: Body): Promise<Body> {
-  const request = s.parse(REQUEST, body);
-  if (request === undefined || (request.source === undefined) === (request.sha === undefined))
-    throw definite(
-      'BAD_REQUEST',
-      'malformed EVAL request: it takes either source or sha, and keys and args as bytes',
-    );
+export async function evaluate(
+  host: RedisHost,
+  store: ServiceSession,
+  request: EvalRequest,
+): Promise<EvalReply> {
+  if ((request.source === undefined) === (request.sha === undefined))
+    throw definite('BAD_REQUEST', 'malformed EVAL request: it takes either source or sha');
   const session = openSession(host, store, request.db ?? 0);
   const heldBytes = (request.keys.length + request.args.length) * ARGUMENT_BYTES;
   store.account.addRunning(heldBytes);
@@ -83,7 +74,7 @@ function openSession(host: RedisHost, store: ServiceSession, database: number): 
 }
 
 /** @throws ReplyError if the script is missing, does not compile or is stopped. It has then written nothing. */
-async function run(session: Session, request: EvalRequest): Promise<Body> {
+async function run(session: Session, request: EvalRequest): Promise<EvalReply> {
   const { source, sha, keys, args: argv, readOnly = false, budget = 0 } = request;
   const {
     host: { scripts },

@@ -54,11 +54,12 @@ import {
   UNWATCH,
   WATCH,
 } from '../../wire/message-type.js';
+import { BLOCK_RPC } from '../../wire/requests/commands.js';
 import { ConnectionMemory } from '../connection-memory.js';
 import { getAnyType } from './any-type-get.js';
 import { block, command } from './command.js';
 import { streamRefusal } from './older-clients.js';
-import { bodyOf, NATIVE_REQUESTS, type NativeHost } from './requests.js';
+import { NATIVE_REQUESTS, type NativeHost, requestIn } from './requests.js';
 import { NativeSubscriptions } from './subscriptions.js';
 import { NativeWaits } from './waits.js';
 import { NativeWatches } from './watches.js';
@@ -206,9 +207,9 @@ export class NativeSession implements FrameConsumer, Responder {
     if (this.#hasEnded) return this.refuse(frame, 'ABORTED', 'a half-closed connection cannot wait');
     const { id } = frame;
     try {
-      const body = bodyOf(frame);
-      const reply = this.waits.add(id, () => block(this.#store, body));
-      if (reply === undefined) return this.respond(frame, () => command(this.#host, this.#store, body));
+      const request = requestIn(frame, BLOCK_RPC);
+      const reply = this.waits.add(id, () => block(this.#store, request));
+      if (reply === undefined) return this.respond(frame, () => command(this.#host, this.#store, request));
       this.#writeOutcome(id, reply)
         .then(() => {
           this.waits.remove(id);

@@ -16,22 +16,21 @@ import {
   sizeOf,
 } from '../../service/pubsub/topics.js';
 import type { ServiceSession } from '../../service/session.js';
-import { type Body, writeBody } from '../../wire/body.js';
+import { writeBody } from '../../wire/body.js';
 import { writeError } from '../../wire/error-message.js';
 import type { Frame } from '../../wire/frame.js';
 import { RESULT } from '../../wire/message-type.js';
 import type { Outbox } from '../../wire/outbox.js';
 import { SUBSCRIPTION_TOPICS_MAX, writeMessage } from '../../wire/pubsub-messages.js';
-import * as s from '../../wire/schema.js';
+import type { RequestOf } from '../../wire/requests/client-rpc.js';
+import { SUBSCRIBE_REQUEST } from '../../wire/requests/messaging.js';
 import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../connection-memory.js';
 import type { GatewayHost } from '../host.js';
-import { bodyOf } from './requests.js';
+import { requestIn } from './requests.js';
 
 const CONNECTION_SUBSCRIPTIONS_MAX = 16_384;
 const KINDS = ['channel', 'pattern'] as const;
 const PERMISSIONS = { channel: SUBSCRIBE, pattern: PSUBSCRIBE };
-const NAMES = s.optional(s.array(s.bytes, SUBSCRIPTION_TOPICS_MAX));
-const REQUEST = s.map({ channels: NAMES, patterns: NAMES });
 
 type Kind = (typeof KINDS)[number];
 /** The distinct names, with their positions in the request, from 1. */
@@ -65,7 +64,7 @@ export class NativeSubscriptions {
   onSubscribe(frame: Frame): void {
     this.review();
     try {
-      this.#subscribe(frame.id, topicsOf(bodyOf(frame)));
+      this.#subscribe(frame.id, topicsOf(requestIn(frame, SUBSCRIBE_REQUEST)));
     } catch (error) {
       this.#end(frame.id, requireKvError(error));
     }
@@ -174,8 +173,7 @@ export class NativeSubscriptions {
   }
 }
 
-function topicsOf(body: Body): Topics {
-  const { channels = [], patterns = [] } = s.parse(REQUEST, body) ?? {};
+function topicsOf({ channels = [], patterns = [] }: RequestOf<typeof SUBSCRIBE_REQUEST>): Topics {
   const count = channels.length + patterns.length;
   if (count === 0 || count > SUBSCRIPTION_TOPICS_MAX)
     throw definite(

@@ -1,11 +1,9 @@
 /** The handler of TRANSACT, which runs a conditional transaction, previews its steps, or reserves its keys. */
 
 import { definite } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX, requireKey } from '../../base/limits.js';
-import { requireInteger } from '../../ops/fields.js';
+import { requireKey } from '../../base/limits.js';
 import { conditionField } from '../../ops/keys.js';
 import { isLeaseOperation } from '../../ops/leases.js';
-import { areMaps } from '../../ops/sequence.js';
 import { unknownOperation } from '../../ops/table.js';
 import { ttlStartMs } from '../../ports/clock.js';
 import { WRITE } from '../../service/access/key-access.js';
@@ -14,8 +12,17 @@ import { type KeyCondition, runConditional } from '../../service/conditional-tra
 import type { ServiceSession } from '../../service/session.js';
 import { runPreview } from '../../service/transaction-preview.js';
 import { inStep, requireStepCount, type TransactionStep } from '../../service/transaction-steps.js';
-import { arrayField, type Body, integerField } from '../../wire/body.js';
-import { PREVIEW_REPLY } from '../../wire/transaction-messages.js';
+import type { Body } from '../../wire/body.js';
+import { type ReplyOf, type RequestOf, readClientRequest, readStep } from '../../wire/requests/client-rpc.js';
+import { COMMAND_CALL } from '../../wire/requests/commands.js';
+import {
+  COMMIT_RPC,
+  CONDITION,
+  INVALID_KEY,
+  PREVIEW_RPC,
+  RESERVE_RPC,
+  STEP,
+} from '../../wire/requests/transact.js';
 import type { GatewayHost } from '../host.js';
 import { commandTransaction } from './command.js';
 import { operationFrom } from './operations.js';
@@ -26,11 +33,17 @@ export async function transact(
   claims: ClientClaims,
   body: Body,
 ): Promise<Body> {
-  if (body.reserve !== undefined) return reserve(host, store, claims, body);
-  if (body.preview !== undefined) return preview(host, store, body);
-  const reservation = integerField(body, 'reservation', 0, Number.MAX_SAFE_INTEGER);
+  if (body.reserve !== undefined) return reserve(host, store, claims, readClientRequest(RESERVE_RPC, body));
+  if (body.preview !== undefined) return preview(host, store, readClientRequest(PREVIEW_RPC, body));
+  return commit(host, store, readClientRequest(COMMIT_RPC, body));
+}
+
+function commit(
+  host: GatewayHost,
+  store: ServiceSession,
+  { conditions = [], operations = [], reservation, claimed, budget = 0 }: RequestOf<typeof COMMIT_RPC>,
+): Promise<ReplyOf<typeof COMMIT_RPC>> {
   return host.service.reservations.use(reservation, () => {
-    const [conditions, operations] = [stepsIn(body, 'conditions'), stepsIn(body, 'operations')];
     requireStepCount(conditions.length + operations.length);
     const startMs = ttlStartMs(host.clock);
     const transaction = {
@@ -38,22 +51,21 @@ export async function transact(
       operations: operations.map((step, i) =>
         inStep('operations', i, () => operationOf(host, step, startMs)),
       ),
-      hasClaim: body.claimed === true,
+      hasClaim: claimed === true,
     };
-    return runConditional(store, transaction, timeoutOf(body));
+    return runConditional(store, transaction, budget);
   });
 }
 
-async function preview(host: GatewayHost, store: ServiceSession, body: Body): Promise<Body> {
-  const given = stepsIn(body, 'preview');
+async function preview(
+  host: GatewayHost,
+  store: ServiceSession,
+  { preview: given = [], budget = 0 }: RequestOf<typeof PREVIEW_RPC>,
+): Promise<Body> {
   requireStepCount(given.length);
   const startMs = ttlStartMs(host.clock);
   const steps = given.map((step) => operationOf(host, step, startMs));
-  return PREVIEW_REPLY.write(await runPreview(store, steps, timeoutOf(body))) as Body;
-}
-
-function timeoutOf(body: Body): number {
-  return integerField(body, 'budget', 0, REQUEST_TIMEOUT_MS_MAX) ?? 0;
+  return PREVIEW_RPC.reply.write(await runPreview(store, steps, budget)) as Body;
 }
 
 /** A caller may reserve the keys that it may read or write. */
@@ -61,46 +73,31 @@ function reserve(
   host: GatewayHost,
   { access }: ServiceSession,
   claims: ClientClaims,
-  body: Body,
-): Promise<Body> {
-  const items = arrayField(body, 'reserve');
-  if (items === undefined || items.length === 0)
-    throw definite('BAD_REQUEST', 'reserve must be an array of at least one key');
-  requireStepCount(items.length);
-  const keys = items.map(keyOf);
+  { reserve: keys, age, claim }: RequestOf<typeof RESERVE_RPC>,
+): Promise<ReplyOf<typeof RESERVE_RPC>> {
+  requireStepCount(keys.length);
+  keys.forEach(requireKey);
   for (const key of keys) {
     const problem = access.maySee(key) ? undefined : access.keyProblem(WRITE, key);
     if (problem !== undefined) throw problem;
   }
-  const ageMs = integerField(body, 'age', 0, Number.MAX_SAFE_INTEGER) ?? 0;
-  return host.service.reservations.reserve(keys, ageMs, body.claim === true ? claims : undefined);
-}
-
-function stepsIn(body: Body, name: string): readonly Body[] {
-  const steps = body[name] === undefined ? [] : arrayField(body, name);
-  if (areMaps(steps)) return steps;
-  throw definite('BAD_REQUEST', `${name} must be an array of maps`);
+  return host.service.reservations.reserve(keys, age, claim === true ? claims : undefined);
 }
 
 function conditionOf(step: Body): KeyCondition {
-  const [condition, { value }] = [conditionField(step), step];
-  if (condition !== undefined && value === undefined) return { key: keyOf(step.key), expected: condition };
-  if (condition === undefined && value instanceof Uint8Array)
-    return { key: keyOf(step.key), expected: value };
-  throw definite('BAD_REQUEST', 'a condition needs either "if", or "value" as bytes');
+  const [condition, { key, value }] = [conditionField(step), readStep(CONDITION, step)];
+  if ((condition === undefined) === (value === undefined))
+    throw definite('BAD_REQUEST', 'a condition needs either "if", or "value" as bytes');
+  return { key: requireKey(key), expected: condition ?? value! };
 }
 
 function operationOf(host: GatewayHost, step: Body, startMs: number): TransactionStep {
   if (isLeaseOperation(step)) throw unknownOperation(step);
-  const replyCrc = step.replyCrc === undefined ? undefined : requireInteger(step, 'replyCrc', 0);
-  const fields = { isQuiet: step.quiet === true, replyCrc };
-  if (step.op === 'command' && step.key === undefined)
-    return { command: commandTransaction(host, step), ...fields };
+  const { key, quiet, replyCrc } = readStep(STEP, step);
+  const fields = { isQuiet: quiet === true, replyCrc };
+  if (step.op === 'command' && key === undefined)
+    return { command: commandTransaction(host, readStep(COMMAND_CALL, step)), ...fields };
   const operation = operationFrom(host, step, startMs);
-  return { key: keyOf(step.key), operation, ...fields };
-}
-
-function keyOf(key: unknown): Uint8Array {
-  if (key instanceof Uint8Array) return requireKey(key);
-  throw definite('BAD_REQUEST', 'a key must be bytes');
+  if (key === undefined) throw definite('BAD_REQUEST', INVALID_KEY);
+  return { key: requireKey(key), operation, ...fields };
 }

@@ -16,15 +16,17 @@ import type { Clock } from '../../ports/clock.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Watch, WatchEvent, WatchTarget } from '../../service/watch/events.js';
-import { type Body, bytesField, encodeBody, integerField, writeBody } from '../../wire/body.js';
+import { type Body, encodeBody, writeBody } from '../../wire/body.js';
 import { writeError } from '../../wire/error-message.js';
 import { type Frame, HEADER_BYTES } from '../../wire/frame.js';
 import type { FrameConnection } from '../../wire/frame-connection.js';
 import { EVENT } from '../../wire/message-type.js';
+import type { RequestOf } from '../../wire/requests/client-rpc.js';
+import { WATCH_REQUEST } from '../../wire/requests/messaging.js';
 import { CONNECTION_WATCHES_MAX, stateBody } from '../../wire/watch-event.js';
 import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../connection-memory.js';
 import { streamRefusal } from './older-clients.js';
-import { bodyOf } from './requests.js';
+import { requestIn } from './requests.js';
 
 /** Well below the amount at which the session stops reading requests. */
 const UNSENT_BYTES_MAX = 1024 * 1024;
@@ -35,6 +37,8 @@ const HELD_BYTES_MAX = 32 * 1024 * 1024;
 const largeBodies = new WeakMap<Value, Uint8Array>();
 /** Keeps a value alive while its body is unsent, so that a watcher that joins meanwhile gets the same one. */
 const valuesOfBodies = new WeakMap<Uint8Array, Value>();
+
+type WatchBody = RequestOf<typeof WATCH_REQUEST>;
 
 interface Stream {
   readonly id: number;
@@ -79,10 +83,8 @@ export class NativeWatches {
   /** Opens a watch, or adds to the credit of an open one. */
   onWatch(frame: Frame): void {
     try {
-      const body = bodyOf(frame);
-      const credit = integerField(body, 'credit', 0, 0xffffffff);
-      if (body.credit !== undefined && credit === undefined)
-        throw definite('BAD_REQUEST', 'credit must be a number of bytes');
+      const body = requestIn(frame, WATCH_REQUEST);
+      const { credit } = body;
       if (credit !== undefined && body.key === undefined && body.prefix === undefined)
         this.#addCredit(frame.id, credit);
       else this.#open(frame.id, body, credit ?? Number.POSITIVE_INFINITY);
@@ -118,7 +120,7 @@ export class NativeWatches {
     }
   }
 
-  #open(id: number, body: Body, credit: number): void {
+  #open(id: number, body: WatchBody, credit: number): void {
     if (id === 0 || this.#streams.has(id)) throw definite('BAD_REQUEST', `the request id ${id} is in use`);
     if (this.#streams.size >= CONNECTION_WATCHES_MAX) {
       const message = `a connection may have ${CONNECTION_WATCHES_MAX} watches; watch a prefix instead of many keys`;
@@ -271,10 +273,9 @@ class HeldEvents {
   }
 }
 
-function targetOf(body: Body): WatchTarget {
-  const [key, prefix] = [bytesField(body, 'key'), bytesField(body, 'prefix')];
-  if (key !== undefined && body.prefix === undefined) return { key: requireKey(key) };
-  if (prefix === undefined || body.key !== undefined)
+function targetOf({ key, prefix }: WatchBody): WatchTarget {
+  if (key !== undefined && prefix === undefined) return { key: requireKey(key) };
+  if (prefix === undefined || key !== undefined)
     throw definite('BAD_REQUEST', 'WATCH takes either a key or a prefix, as bytes');
   if (prefix.length > KEY_BYTES_MAX)
     throw definite('TOO_LARGE', `the prefix is over the limit of ${KEY_BYTES_MAX} bytes`);

@@ -1,6 +1,6 @@
 /** Parses and validates the body of CHANGE_CLUSTER, and turns it into a function on configurations. */
 import { definite } from '../../base/errors.js';
-import { COPY_RATE_MAX, COPY_RATE_MIN } from '../../base/limits.js';
+import { COPY_RATE_MAX, COPY_RATE_MIN, REPLICAS_MAX } from '../../base/limits.js';
 import { arrayField, type Body, integerField, stringField } from '../../wire/body.js';
 import { type ClusterConfig, type Member, memberNamed, nameProblem } from '../config/cluster-config.js';
 import {
@@ -15,7 +15,7 @@ import {
   setReplicas,
   throttle,
 } from '../config/config-changes.js';
-import { REPLICAS_MAX, WEIGHT_MAX } from '../config/layout.js';
+import { WEIGHT_MAX } from '../config/layout.js';
 import { type Quorums, setQuorums } from '../config/quorum-change.js';
 
 export interface ChangeRequest {

@@ -4,14 +4,15 @@
  * It alone determines placement; liveness never does. A configuration is immutable. Every change creates a new one with
  * the next epoch, and nodes and clients adopt any configuration with a higher epoch than their own.
  */
-import { COPY_RATE_MAX, COPY_RATE_MIN, KEY_BYTES_MAX } from '../../base/limits.js';
+import { COPY_RATE_MAX, COPY_RATE_MIN, KEY_BYTES_MAX, REPLICAS_MAX } from '../../base/limits.js';
 import type { Body } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
 import { featureLevelOf, levelSchema, STORED_ACCEPTORS_LEVEL } from './feature-level.js';
-import { REPLICAS_MAX, replicasSchema, type Share, shareFields } from './layout.js';
+import { replicasSchema, type Share, shareFields } from './layout.js';
 import { type Move, moveSchema, PARTS } from './move.js';
 
-export { REPLICAS_MAX, WEIGHT_MAX } from './layout.js';
+export { REPLICAS_MAX } from '../../base/limits.js';
+export { WEIGHT_MAX } from './layout.js';
 
 export interface Member extends Share {
   /** Unique; 1 to 64 letters, digits, `.`, `_` or `-`. It never changes, because placement depends on it. */

@@ -5,16 +5,10 @@
  * the data, through the layouts that {@link nextLayout} computes.
  */
 import { definite } from '../../base/errors.js';
+import { REPLICAS_MAX } from '../../base/limits.js';
 import { type ClusterConfig, type Member, memberNamed } from './cluster-config.js';
 import { featureLevelOf } from './feature-level.js';
-import {
-  isSameLayout,
-  isSameShare,
-  type Layout,
-  type NamedShare,
-  REPLICAS_MAX,
-  type Share,
-} from './layout.js';
+import { isSameLayout, isSameShare, type Layout, type NamedShare, type Share } from './layout.js';
 import { PARTS } from './move.js';
 
 type Changes = { readonly [K in keyof ClusterConfig]?: ClusterConfig[K] | undefined };

@@ -1,5 +1,6 @@
 /** A layout is the input of placement: N, and each member's weight and zone. The ring computes slot owners from it. */
 
+import { REPLICAS_MAX } from '../../base/limits.js';
 import * as s from '../../wire/schema.js';
 
 /** A member's capacity and location. */
@@ -21,8 +22,6 @@ export interface Layout {
   readonly shares: readonly NamedShare[];
 }
 
-/** The highest allowed N. */
-export const REPLICAS_MAX = 7;
 export const WEIGHT_MAX = 100;
 const ZONE_CHARACTERS_MAX = 64;
 

@@ -6,7 +6,10 @@ import { LOG_LEVELS, type Log } from '../../ports/log.js';
 import { pause } from '../../ports/pause.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
-import { type Body, integerField } from '../../wire/body.js';
+import type { Body } from '../../wire/body.js';
+import type { LOG_LEVEL_RPC, REPAIR_RPC } from '../../wire/requests/admin.js';
+import type { ReplyOf } from '../../wire/requests/client-rpc.js';
+import * as s from '../../wire/schema.js';
 import { notAMember } from './cluster-reads.js';
 import type { ClusterParts } from './parts.js';
 import type { Repairs } from './repairs.js';
@@ -73,8 +76,8 @@ export class Admin {
    * Repairs this node's slots, or one of them, against its live peers. Resolves with the totals.
    * @throws KvError as `Repairs.repair` does, or `NOT_A_MEMBER`.
    */
-  async repair(slot: unknown): Promise<Body> {
-    if (slot !== undefined && integerField({ slot }, 'slot', 0, SLOT_COUNT - 1) === undefined)
+  async repair(slot: unknown): Promise<ReplyOf<typeof REPAIR_RPC>> {
+    if (slot !== undefined && s.parse(s.integer(0, SLOT_COUNT - 1), slot) === undefined)
       throw definite('BAD_REQUEST', `slot must be an integer from 0 to ${SLOT_COUNT - 1}`);
     if (this.#options.parts.state.config === undefined) throw notAMember();
     return this.#options.repairs.repair(slot as number | undefined);
@@ -86,7 +89,7 @@ export class Admin {
   }
 
   /** Returns the log level, after setting it if one is given. @throws KvError `BAD_REQUEST`. */
-  async logLevel(requested: unknown): Promise<Body> {
+  async logLevel(requested: unknown): Promise<ReplyOf<typeof LOG_LEVEL_RPC>> {
     const { log } = this.#options;
     if (requested === undefined) return { level: log.level };
     const level = LOG_LEVELS.find((known) => known === requested);

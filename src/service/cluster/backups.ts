@@ -19,6 +19,8 @@ import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import { isPlainRecord, packRecords } from '../../wire/backup-records.js';
 import type { Body } from '../../wire/body.js';
 import { callLocally, type PeerRpc } from '../../wire/peer-rpc.js';
+import type { BACKUP_RPC } from '../../wire/requests/backup.js';
+import type { StepReply } from '../../wire/requests/client-rpc.js';
 import { BackupIntents, type CutViews } from './backup-intents.js';
 import { BackupTrees, isPartCursor, type RecordsPage, scanPositionOf } from './backup-trees.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
@@ -63,7 +65,10 @@ export class Backups implements BackupMembers {
   }
 
   /** @param takes whether the client can store collections and keys of databases other than 0, and the parts of collections. */
-  async begin(takes: { readonly anyType: boolean; readonly parts: boolean }): Promise<Body> {
+  async begin(takes: {
+    readonly anyType: boolean;
+    readonly parts: boolean;
+  }): Promise<StepReply<typeof BACKUP_RPC, 'begin'>> {
     const { state, coordinator, clock } = this.#parts;
     const { placement } = coordinator;
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
@@ -116,7 +121,11 @@ export class Backups implements BackupMembers {
     };
   }
 
-  async page(id: string, payer: Payer, cursor: Uint8Array = new Uint8Array(SLOT_BYTES)): Promise<Body> {
+  async page(
+    id: string,
+    payer: Payer,
+    cursor: Uint8Array = new Uint8Array(SLOT_BYTES),
+  ): Promise<StepReply<typeof BACKUP_RPC, 'page'>> {
     const backup = this.#use(id);
     const [isPart, position] = [isPartCursor(cursor), scanPositionOf(cursor)];
     const isValid = isPart ? backup.trees.hasPart(cursor) : slotOfEngineKey(cursor) < SLOT_COUNT;

@@ -27,9 +27,10 @@ import { fetchRange } from '../../replication/remote-range.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { slotOfEngineKey } from '../../storage/keyspace.js';
-import type { Body } from '../../wire/body.js';
 import { httpField } from '../../wire/http-field.js';
 import { handle } from '../../wire/peer-rpc.js';
+import type { OWNERS_RPC } from '../../wire/requests/admin.js';
+import type { ReplyOf } from '../../wire/requests/client-rpc.js';
 import type { ClusterParts, ClusterPorts } from './parts.js';
 import type { ReplicaScan } from './replica-scan.js';
 
@@ -184,7 +185,7 @@ export class ClusterReads {
   }
 
   /** The slot of a key, its hash, and its replicas. @throws KvError `NOT_A_MEMBER`. */
-  async owners(key: Uint8Array): Promise<Body> {
+  async owners(key: Uint8Array): Promise<ReplyOf<typeof OWNERS_RPC>> {
     const { state, slots } = this.#parts;
     const { hasher } = this.#ports;
     hasher.hash(key);

@@ -8,7 +8,8 @@ import type { Clock } from '../../ports/clock.js';
 import type { AntiEntropy, RepairProgress } from '../../replication/anti-entropy/schedule.js';
 import type { ReplicaPeer } from '../../replication/peer.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { Body } from '../../wire/body.js';
+import type { REPAIR_RPC } from '../../wire/requests/admin.js';
+import type { ReplyOf } from '../../wire/requests/client-rpc.js';
 import type { ClusterParts } from './parts.js';
 
 /** The slots to compare, and how many of them each peer shares. */
@@ -64,7 +65,7 @@ export class Repairs {
    * @throws KvError `BUSY` if a repair is running; `STORAGE_FAILED`; `BAD_REQUEST` for a slot that this node does not
    *   replicate.
    */
-  async repair(slot: number | undefined): Promise<Body> {
+  async repair(slot: number | undefined): Promise<ReplyOf<typeof REPAIR_RPC>> {
     const { committer } = this.#parts;
     const startedMs = this.#clock.monotonicMs();
     this.#requireIdle();

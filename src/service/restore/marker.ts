@@ -9,21 +9,10 @@ import { majority } from '../../membership/config/cluster-config.js';
 import { pairOf } from '../../ops/keys.js';
 import { slotOf } from '../../ring/slot.js';
 import type { Version } from '../../version/version.js';
-import { type Body, bytesField, decodeBody, encodeBody, integerField, stringField } from '../../wire/body.js';
+import { decodeBody, encodeBody } from '../../wire/body.js';
+import { MARKER, type Marker } from '../../wire/requests/backup.js';
+import { parse } from '../../wire/schema.js';
 import type { Executor } from '../executor.js';
-
-export interface Marker {
-  /** The id of the backup. */
-  readonly backup: string;
-  /** When the backup was taken, so that a message can name it. */
-  readonly takenAtMs: number;
-  /** Only keys with this prefix are restored. */
-  readonly prefix: Uint8Array;
-  /** Identifies the client run that may write. A run that resumes the restore replaces it. */
-  readonly run: string;
-  /** The number of blocks, from the start of the backup, that are restored completely. */
-  readonly blocks: number;
-}
 
 export interface FoundMarker {
   readonly marker: Marker | undefined;
@@ -33,18 +22,6 @@ export interface FoundMarker {
 
 const FORMAT = 1;
 const EXECUTION = { origin: FROM_NODE, timeoutMs: 0 };
-
-/** Undefined if a field is missing or invalid. */
-export function parseMarker(body: Body): Marker | undefined {
-  const [backup, run] = [stringField(body, 'backup'), stringField(body, 'run')];
-  const takenAtMs = integerField(body, 'takenAtMs', 0, Number.MAX_SAFE_INTEGER);
-  const blocks = integerField(body, 'blocks', 0, Number.MAX_SAFE_INTEGER);
-  const prefix = bytesField(body, 'prefix');
-  if (backup === undefined || run === undefined || prefix === undefined) return undefined;
-  return takenAtMs === undefined || blocks === undefined
-    ? undefined
-    : { backup, takenAtMs, prefix, run, blocks };
-}
 
 /** @throws KvError if a majority of the marker's replicas cannot be read. */
 export async function readMarker(executor: Executor): Promise<FoundMarker> {
@@ -58,7 +35,7 @@ export async function readMarker(executor: Executor): Promise<FoundMarker> {
   );
   if (result.entry === null) return { marker: undefined, version };
   const body = decodeBody(result.entry.value);
-  const marker = body?.format === FORMAT ? parseMarker(body) : undefined;
+  const marker = body?.format === FORMAT ? parse(MARKER, body) : undefined;
   if (marker !== undefined) return { marker, version };
   throw definite('BAD_REQUEST', 'a newer version of Quoral began a restore; finish it with that version');
 }

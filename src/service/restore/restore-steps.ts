@@ -5,17 +5,18 @@
 
 import { databaseOf, isUnderPrefix, storedLengthProblem } from '../../base/databases.js';
 import { definite, type KvError } from '../../base/errors.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { isCollection } from '../../collections/collection.js';
 import { membershipProblem, requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL, SYSTEM_KEYSPACE_LEVEL } from '../../membership/config/feature-level.js';
-import { isVersionPair, pairOf, type SetArgs } from '../../ops/keys.js';
+import { pairOf, type SetArgs } from '../../ops/keys.js';
 import type { Version } from '../../version/version.js';
 import { unpackRecords } from '../../wire/backup-records.js';
-import { type Body, bytesField, integerField, stringField } from '../../wire/body.js';
-import type { RestorePosition } from '../../wire/parts-messages.js';
+import type { Body } from '../../wire/body.js';
+import { type Marker, RESTORE_RPC } from '../../wire/requests/backup.js';
+import { type RequestOf, readClientRequest, type StepReply } from '../../wire/requests/client-rpc.js';
+import type { RestorePosition } from '../../wire/requests/parts.js';
 import { RESTORE_LEASE_MS, RESTORE_WRITE_MS } from '../../wire/restore-timing.js';
 import type { Authenticator } from '../access/authenticator.js';
 import type { CallerAccess } from '../access/caller-access.js';
@@ -25,7 +26,7 @@ import { UserAdmin } from '../access/user-admin.js';
 import type { Collections } from '../collections.js';
 import { isCursor } from '../scan/cursor.js';
 import { type ScanBackend, scanInAnyOrder } from '../scan/scan-order.js';
-import { type FoundMarker, type Marker, parseMarker, readMarker, replaceMarker } from './marker.js';
+import { type FoundMarker, readMarker, replaceMarker } from './marker.js';
 import { writeRecords } from './record-writer.js';
 
 export interface RestoreBackend extends ScanBackend {
@@ -34,7 +35,9 @@ export interface RestoreBackend extends ScanBackend {
   readonly authenticator: Authenticator;
 }
 
-const ID_LENGTH_MAX = 128;
+type Step<Name> = Extract<RequestOf<typeof RESTORE_RPC>, { step: Name }>;
+type Reply<Name extends keyof typeof RESTORE_RPC.replies> = StepReply<typeof RESTORE_RPC, Name>;
+
 const PROBE_KEYS = 500;
 
 export class RestoreSteps {
@@ -48,27 +51,28 @@ export class RestoreSteps {
 
   /** Checks the caller's access, and runs the step that the request names. @throws KvError */
   async run(body: Body): Promise<Body> {
-    const problem = this.accessProblem() ?? this.#levelProblem();
+    let problem = this.accessProblem() ?? this.#levelProblem();
+    // Otherwise a forged backup could give its sender any permission.
+    if (body.step === 'users') problem ??= this.#access.commandProblem(SET_USER);
     if (problem !== undefined) throw problem;
-    switch (body.step) {
+    const request = readClientRequest(RESTORE_RPC, body);
+    switch (request.step) {
       case 'inspect':
         return this.#inspect();
       case 'probe':
-        return this.#probe(body);
+        return this.#probe(request);
       case 'clock':
-        return this.#clock(body);
+        return this.#clock(request);
       case 'begin':
-        return this.#begin(body);
+        return this.#begin(request);
       case 'write':
-        return this.#write(body);
+        return this.#write(request);
       case 'progress':
-        return this.#progress(body);
+        return this.#progress(request);
       case 'users':
-        return this.#users(body);
+        return this.#users(request);
       case 'finish':
-        return this.#finish(body);
-      default:
-        throw malformed('step');
+        return this.#finish(request);
     }
   }
 
@@ -83,7 +87,7 @@ export class RestoreSteps {
     position: RestorePosition,
   ): Promise<Version | null> {
     const { executor } = this.#backend;
-    const leaseEndMs = await this.#writeLease(position, position.block);
+    const leaseEndMs = await this.#writeLease(position.run, position.block);
     if (executor.clock.monotonicMs() >= leaseEndMs) throw tooSlow();
     if (expiry !== 0 && expiry <= executor.clock.wallMs()) return null;
     const execution = { origin: FROM_FRAME, timeoutMs: RESTORE_WRITE_MS } as const;
@@ -99,15 +103,13 @@ export class RestoreSteps {
     return definite('BAD_REQUEST', `${cause}; kvcli status shows which nodes hold it back`);
   }
 
-  async #inspect(): Promise<Body> {
+  async #inspect(): Promise<Reply<'inspect'>> {
     const { marker, version } = await readMarker(this.#backend.executor);
     return { marker, version: pairOf(version) };
   }
 
   /** Looks for a key in one page of a scan. */
-  async #probe(body: Body): Promise<Body> {
-    const [prefix, cursor] = [bytesField(body, 'prefix'), bytesField(body, 'cursor')];
-    if (prefix === undefined || prefix.length > KEY_BYTES_MAX) throw malformed('prefix');
+  async #probe({ prefix, cursor }: Step<'probe'>): Promise<Reply<'probe'>> {
     if (cursor !== undefined && !isCursor(cursor)) throw malformed('cursor');
     const request = { prefix, cursor, limit: PROBE_KEYS, values: false, r: 0, takesUnreadable: true };
     const page = await scanInAnyOrder(request, this.#backend, {
@@ -121,22 +123,16 @@ export class RestoreSteps {
     return keys.some(isCovered) ? { found: true } : { found: false, cursor: page.cursor };
   }
 
-  async #clock(body: Body): Promise<Body> {
-    const time = countOf(body, 'time');
+  async #clock({ time }: Step<'clock'>): Promise<Reply<'clock'>> {
     const unreached = await this.#backend.advanceClocks(time);
     this.#audit('clock', { time });
     return { unreached };
   }
 
   /** Stores the marker only if it is as the client saw it, so that a late copy of this request cannot revive a restore. */
-  async #begin(body: Body): Promise<Body> {
-    const marker = parseMarker(body);
-    if (marker === undefined || !isVersionPair(body.version)) throw malformed('marker or version');
-    if (Math.max(marker.backup.length, marker.run.length) > ID_LENGTH_MAX) throw malformed('backup or run');
-    if (marker.prefix.length > KEY_BYTES_MAX) throw malformed('prefix');
+  async #begin({ step: _step, version: [time, node], ...marker }: Step<'begin'>): Promise<Reply<'begin'>> {
     const found = await readMarker(this.#backend.executor);
     if (found.marker?.run === marker.run) return { begun: true };
-    const [time, node] = body.version;
     if (found.version.time !== time || found.version.node !== node) return { begun: false };
     this.#audit('begin', {
       backup: marker.backup,
@@ -147,10 +143,9 @@ export class RestoreSteps {
     return { begun: true };
   }
 
-  async #write(body: Body): Promise<Body> {
+  async #write({ run, block, records: packed }: Step<'write'>): Promise<Reply<'write'>> {
     const { executor } = this.#backend;
-    const block = countOf(body, 'block');
-    const records = unpackRecords(bytesOf(body, 'records'));
+    const records = unpackRecords(packed);
     if (records.some(({ part }) => part !== undefined)) throw malformed('records');
     if (records.some(({ key }) => isSystemKey(key)))
       throw definite('BAD_REQUEST', 'a key in the system keyspace cannot be restored as a record');
@@ -162,50 +157,45 @@ export class RestoreSteps {
       // The size limit does not apply: the backup may come from a cluster with a higher one.
       if (isCollection(value)) this.#backend.collections.requireStorable(value.encode());
     }
-    const counts = await writeRecords(executor, records, await this.#writeLease(body, block));
+    const counts = await writeRecords(executor, records, await this.#writeLease(run, block));
     if (counts.done > 0 || records.length === 0) return counts;
     throw tooSlow();
   }
 
   /** Resolves with the monotonic time until which writes of this block may start. */
-  async #writeLease(body: Body, block: number): Promise<number> {
+  async #writeLease(run: string | undefined, block: number): Promise<number> {
     const leaseEndMs = this.#backend.executor.clock.monotonicMs() + RESTORE_LEASE_MS;
-    const { marker } = await this.#ownMarker(body);
+    const { marker } = await this.#ownMarker(run);
     if (block < marker.blocks) throw definite('BAD_REQUEST', `block ${block} is already restored`);
     return leaseEndMs;
   }
 
-  async #progress(body: Body): Promise<Body> {
-    const blocks = countOf(body, 'blocks');
-    const found = await this.#ownMarker(body);
+  async #progress({ run, blocks }: Step<'progress'>): Promise<Reply<'progress'>> {
+    const found = await this.#ownMarker(run);
     if (blocks > found.marker.blocks)
       await replaceMarker(this.#backend.executor, found, { ...found.marker, blocks });
     return {};
   }
 
-  /** Needs the permission to create users too, or a forged backup could give its sender any permission. */
-  async #users(body: Body): Promise<Body> {
-    const problem = this.#access.commandProblem(SET_USER);
-    if (problem !== undefined) throw problem;
-    const record = bytesOf(body, 'record');
-    const { marker } = await this.#ownMarker(body);
+  async #users({ run, record }: Step<'users'>): Promise<Reply<'users'>> {
+    const { marker } = await this.#ownMarker(run);
     this.#audit('users', { backup: marker.backup });
     return new UserAdmin(this.#backend.authenticator, this.#access.address).restore(record);
   }
 
-  async #finish(body: Body): Promise<Body> {
+  async #finish({ run }: Step<'finish'>): Promise<Reply<'finish'>> {
     const found = await readMarker(this.#backend.executor);
     // An earlier attempt has deleted it.
     if (found.marker === undefined) return {};
-    requireRun(found.marker, body);
+    requireRun(found.marker, run);
     this.#audit('finish', { backup: found.marker.backup });
     await replaceMarker(this.#backend.executor, found, undefined);
     return {};
   }
 
-  async #ownMarker(body: Body): Promise<FoundMarker & { readonly marker: Marker }> {
+  async #ownMarker(run: string | undefined): Promise<FoundMarker & { readonly marker: Marker }> {
     const { marker, version } = await readMarker(this.#backend.executor);
-    requireRun(marker, body);
+    requireRun(marker, run);
     return { marker, version };
   }
 
@@ -214,24 +204,12 @@ export class RestoreSteps {
   }
 }
 
-function requireRun(marker: Marker | undefined, body: Body): asserts marker is Marker {
-  if (marker !== undefined && marker.run === stringField(body, 'run')) return;
+function requireRun(marker: Marker | undefined, run: string | undefined): asserts marker is Marker {
+  if (marker !== undefined && marker.run === run) return;
   throw definite(
     'BAD_REQUEST',
     'another run has taken over or finished this restore; run only one at a time',
   );
-}
-
-function countOf(body: Body, name: string): number {
-  const count = integerField(body, name, 0, Number.MAX_SAFE_INTEGER);
-  if (count === undefined) throw malformed(name);
-  return count;
-}
-
-function bytesOf(body: Body, name: string): Uint8Array {
-  const bytes = bytesField(body, name);
-  if (bytes === undefined) throw malformed(name);
-  return bytes;
 }
 
 function tooSlow(): KvError {

@@ -19,8 +19,8 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import type { Version } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
-import { PARTS_BODY, type PartsBody, type RestorePosition } from '../../wire/parts-messages.js';
-import { parse } from '../../wire/schema.js';
+import { type RequestOf, readClientRequest, type StepReply } from '../../wire/requests/client-rpc.js';
+import { PARTS_RPC, type RestorePosition } from '../../wire/requests/parts.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { READ, WRITE } from '../access/key-access.js';
 import * as permissions from '../access/permission.js';
@@ -46,7 +46,8 @@ interface TransferSession extends Payer {
   ): Promise<Executed>;
 }
 
-type Step<Name> = Extract<PartsBody, { step: Name }>;
+type Step<Name> = Extract<RequestOf<typeof PARTS_RPC>, { step: Name }>;
+type Reply<Name extends keyof typeof PARTS_RPC.replies> = StepReply<typeof PARTS_RPC, Name>;
 
 /** A larger part may have a huge entry, which the builder keeps. */
 const UNCOUNTED_PART_BYTES_MAX = 512 * 1024;
@@ -68,8 +69,7 @@ export class TransferSteps {
 
   /** @param key the stored key, for the steps that begin a transfer. @throws KvError */
   async run(key: Uint8Array, body: Body): Promise<Body> {
-    const request = parse(PARTS_BODY, body);
-    if (request === undefined) throw definite('BAD_REQUEST', 'malformed PARTS request');
+    const request = readClientRequest(PARTS_RPC, body);
     if (request.step === 'open') return this.#open(key, request);
     if (request.step === 'create') return this.#create(key, request);
     const transfer = this.#table.use(request.transfer, this.#session.access);
@@ -85,7 +85,7 @@ export class TransferSteps {
     throw definite('BAD_REQUEST', `this transfer has no step "${request.step}"`);
   }
 
-  async #open(key: Uint8Array, { r = 0 }: Step<'open'>): Promise<Body> {
+  async #open(key: Uint8Array, { r = 0 }: Step<'open'>): Promise<Reply<'open'>> {
     this.#authorize(key, false);
     const transfer = this.#begin(key);
     try {
@@ -114,11 +114,11 @@ export class TransferSteps {
     });
   }
 
-  async #read(download: PinnedCollection, { section, rank }: Step<'read'>): Promise<Body> {
+  async #read(download: PinnedCollection, { section, rank }: Step<'read'>): Promise<Reply<'read'>> {
     return download.counts[section] === 0 ? { next: null } : download.part(section, rank, this.#session);
   }
 
-  #create(key: Uint8Array, { type, restore }: Step<'create'>): Body {
+  #create(key: Uint8Array, { type, restore }: Step<'create'>): Reply<'create'> {
     const { coordinator, random } = this.#table.context;
     this.#authorize(key, true, restore);
     requireFeature('uploads of large collections', PAGES_LEVEL, coordinator.placement);
@@ -134,7 +134,11 @@ export class TransferSteps {
     return { transfer: transfer.id };
   }
 
-  async #write(transfer: Transfer, upload: Upload, request: Step<'add' | 'seal' | 'commit'>): Promise<Body> {
+  async #write(
+    transfer: Transfer,
+    upload: Upload,
+    request: Step<'add' | 'seal' | 'commit'>,
+  ): Promise<Reply<'add' | 'seal' | 'commit'>> {
     if (request.step === 'seal') return { sealed: await upload.seal() };
     if (request.step === 'commit') {
       const version = await upload.commit((root) => this.#install(transfer, root, request.options));

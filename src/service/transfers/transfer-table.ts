@@ -3,7 +3,7 @@ import { definite } from '../../base/errors.js';
 import type { Random } from '../../ports/random.js';
 import { randomId } from '../../ports/random-id.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import { type RestorePosition, TRANSFER_LEASE_MS } from '../../wire/parts-messages.js';
+import { type RestorePosition, TRANSFER_LEASE_MS } from '../../wire/requests/parts.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import type { PinnedCollection, PinnedContext } from '../cluster/pinned-collection.js';
 import { type LeaseContext, LeasedTree, lostTransfer } from './leased-tree.js';

@@ -30,7 +30,7 @@ async function restore(
   client.restoreStep = async (body) => {
     steps.push({ ...body, atMs: client.clock.monotonicMs() });
     const done = body.step === 'write' ? unpackRecords(body.records as Uint8Array).length : 0;
-    return answer(body) ?? { begun: true, done, expired: 0, restored: ['app'] };
+    return { version: [0, 0], ...(answer(body) ?? { begun: true, done, expired: 0, restored: ['app'] }) };
   };
   const { exitCode, output } = await kvcli(['restore', '-', '--quiet', ...args], { client, input });
   const named = (name: string) => steps.find(({ step }) => step === name);
@@ -93,7 +93,7 @@ t.test('a full cluster leaves the restore unfinished, with advice', async (t) =>
 });
 
 t.test('a run that takes over finishes only after the writes of the earlier run have ended', async (t) => {
-  const marker = { backup: writer.header.id, blocks: 1 };
+  const marker = { backup: writer.header.id, takenAtMs: 0, prefix: new Uint8Array(0), run: 'r', blocks: 1 };
   const { text, named } = await restore([], ({ step }) => (step === 'inspect' ? { marker } : undefined));
   t.matchStrict(text, /resumed after 1 key/);
   t.ok(Number(named('finish')?.atMs) - Number(named('begin')?.atMs) >= RESTORE_SETTLE_MS);

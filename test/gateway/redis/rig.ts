@@ -263,7 +263,7 @@ export class Rig {
         scan: (request) => this.scan(request),
         list: () => Promise.reject(definite('SYNCING', 'not in this test')),
         recordsPerSlot: () => 0,
-        owners: async () => ({}),
+        owners: async () => ({ slot: 0, hash: '', owners: [] }),
       },
       keyCounts: {
         count: () => this.countKeys(),

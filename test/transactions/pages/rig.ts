@@ -34,7 +34,7 @@ export async function pagedCluster(pageBytes: number, options?: ClusterOptions['
   async function newKey(): Promise<string> {
     const key = `k${keys++}:`;
     const { owners } = await sessionOn(cluster, 'a').owners(bytes(key));
-    return (owners as { name: string }[]).some(({ name }) => name === 'a') ? newKey() : key;
+    return owners.some(({ name }) => name === 'a') ? newKey() : key;
   }
 
   async function filled(command: string, args: string[]): Promise<string> {

@@ -6,7 +6,7 @@ import type { HttpResponse } from '../../../ports/http.js';
 import { type FolderRow, folderPages } from '../../../service/listing/folders.js';
 import type { ListRange } from '../../../service/listing/request.js';
 import { versionText } from '../../../version/version-text.js';
-import { LIST_LIMIT_MAX } from '../../../wire/list-messages.js';
+import { LIST_LIMIT_MAX } from '../../../wire/requests/list.js';
 import type { HttpContext } from '../context.js';
 import { listedJson, listingResponse, pageSchema } from '../listing-response.js';
 import { JSON_TYPE, LINES_TYPE } from '../negotiation.js';

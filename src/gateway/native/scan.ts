@@ -1,0 +1,59 @@
+/** SCAN: one page of keys, in no particular order. */
+import { definite } from '../../base/errors.js';
+import { KEY_BYTES_MAX } from '../../base/limits.js';
+import { encodeValue } from '../../collections/collection.js';
+import { lacksContents } from '../../collections/omitted.js';
+import { isCursor } from '../../service/scan/cursor.js';
+import type { ScanPageEntry } from '../../service/scan/pages.js';
+import type { ServiceSession } from '../../service/session.js';
+import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
+import type { SCAN_RPC, ScanItem } from '../../wire/requests/list.js';
+import { streamRefusal } from './older-clients.js';
+
+type ScanBody = RequestOf<typeof SCAN_RPC>;
+
+export async function scan(
+  store: ServiceSession,
+  request: ScanBody,
+  knowsStreams: boolean,
+): Promise<ReplyOf<typeof SCAN_RPC>> {
+  const {
+    cursor,
+    prefix = new Uint8Array(0),
+    limit,
+    r = 0,
+    values = false,
+    takesUnreadable = false,
+  } = request;
+  if (cursor !== undefined && !isCursor(cursor)) throw definite('BAD_REQUEST', 'invalid cursor');
+  if (prefix.length > KEY_BYTES_MAX)
+    throw definite('TOO_LARGE', `the prefix is over the limit of ${KEY_BYTES_MAX} bytes`);
+  const inAnyDatabase = request.allDatabases === true;
+  const page = await store.scan({ cursor, prefix, limit, values, r, takesUnreadable, inAnyDatabase });
+  if (request.anyType === true && !knowsStreams && page.entries.some(({ type }) => type === 'stream'))
+    throw streamRefusal();
+  return {
+    cursor: page.cursor ?? null,
+    entries: page.entries.map((entry) => scanItem(entry, request)),
+    unreadable: page.unreadable.length === 0 ? undefined : page.unreadable,
+  };
+}
+
+/** @throws KvError if the client would take a collection for a string, or cannot report one that is too large. */
+function scanItem(
+  { key, expiryMs, type, value }: ScanPageEntry,
+  { values: hasValues, anyType, takesTooLarge }: ScanBody,
+): ScanItem {
+  if (anyType === true && lacksContents(value)) {
+    if (takesTooLarge === true) return [key, expiryMs, null, type];
+    throw definite(
+      'TOO_LARGE',
+      `the scan found a ${type} that is too large for one reply; upgrade the client, or scan without values`,
+    );
+  }
+  if (type !== 'string' && anyType === true)
+    return [key, expiryMs, hasValues ? encodeValue(value) : null, type];
+  if (!hasValues) return [key, expiryMs];
+  if (type === 'string') return [key, expiryMs, encodeValue(value)];
+  throw definite('WRONG_TYPE', `the scan found a ${type}, whose value is not a string`);
+}

@@ -1,0 +1,98 @@
+/**
+ * The requests that inspect or change a node or its cluster. The service validates the opaque fields, after it has checked the
+ * caller's access, because they also arrive over HTTP.
+ */
+import { ROUND_TRIP_MS_MAX } from '../../base/limits.js';
+import { CHANGE_CLUSTER, LOG_LEVEL, OWNERS, REPAIR, RING, STATUS } from '../message-type.js';
+import * as s from '../schema.js';
+import { names } from './fields.js';
+
+export const STATUS_RPC = {
+  type: STATUS,
+  request: s.fallback(s.map({ overview: s.lenient(s.opaqueMap) }), {}),
+  reply: s.opaqueMap,
+};
+
+const ring = s.fallback(s.map({ limits: s.flag }), {});
+
+/** The reply also has the fields of the cluster configuration. */
+export const RING_RPC = {
+  type: RING,
+  request: ring,
+  reply: s.map({
+    live: s.validItems(s.string),
+    self: s.string,
+    roundTripMs: s.lenient(s.integer(0, ROUND_TRIP_MS_MAX)),
+  }),
+};
+
+/** What a request with `limits` adds to that reply. */
+export const LIMITS_RPC = {
+  type: RING,
+  request: ring,
+  reply: s.map({
+    limits: s.lenient(
+      s.map({
+        anyType: s.flag,
+        parts: s.flag,
+        collectionBytesMax: s.lenient(s.integer(1)),
+        nowMs: s.lenient(s.count),
+      }),
+    ),
+  }),
+};
+
+/** What a node reads of that reply, to find members whose address has changed. */
+export const LOCATE_RPC = {
+  type: RING,
+  request: ring,
+  reply: s.map({
+    self: s.string,
+    run: s.lenient(s.string),
+    running: s.fallback(s.validItems(s.map({ name: s.fallback(s.string, ''), address: s.string })), []),
+  }),
+};
+
+export const OWNERS_RPC = {
+  type: OWNERS,
+  request: s.fallback(s.empty, {}),
+  reply: s.map({
+    slot: s.count,
+    hash: s.string,
+    owners: s.array(s.map({ name: s.string, address: s.string, http: s.lenient(s.string), live: s.boolean })),
+  }),
+};
+
+const amount = s.fallback(s.count, 0);
+
+export const REPAIR_RPC = {
+  type: REPAIR,
+  request: s.map({ slot: s.opaque }),
+  reply: s.map({
+    slots: amount,
+    peers: s.validItems(s.string),
+    missing: names,
+    slotsDiffering: amount,
+    slotsFailed: amount,
+    keysFetched: amount,
+    keysSent: amount,
+    bytesMoved: amount,
+    tookMs: amount,
+    problems: names,
+  }),
+};
+
+export const LOG_LEVEL_RPC = {
+  type: LOG_LEVEL,
+  request: s.map({ level: s.opaque }),
+  reply: s.map({ level: s.string }),
+};
+
+export const CHANGE_CLUSTER_RPC = {
+  type: CHANGE_CLUSTER,
+  request: s.opaqueMap,
+  replies: {
+    change: s.map({ epoch: s.integer(1, 0xffffffff) }),
+    plan: s.map({ plan: s.where(s.opaqueMap, ({ members }) => Array.isArray(members)) }),
+  },
+};

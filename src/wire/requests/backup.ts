@@ -1,0 +1,89 @@
+/** The steps of BACKUP and RESTORE. */
+import { KEY_BYTES_MAX } from '../../base/limits.js';
+import { BACKUP, RESTORE } from '../message-type.js';
+import * as s from '../schema.js';
+import { names, version, versionTime } from './fields.js';
+
+const backup = s.fallback(s.string, '');
+
+export const BACKUP_RPC = {
+  type: BACKUP,
+  request: s.steps(
+    {
+      begin: { anyType: s.flag, parts: s.flag },
+      page: { backup, cursor: s.lenient(s.bytes) },
+      keep: { backup },
+      end: { backup, isComplete: s.flag },
+    },
+    'op',
+  ),
+  replies: {
+    begin: s.map({
+      backup: s.string,
+      clusterId: s.string,
+      takenAtMs: s.count,
+      versionTime,
+      pauseMs: s.number,
+      anyType: s.flag,
+      parts: s.flag,
+    }),
+    /** Only an explicit null ends the backup: a missing cursor must not make a part of it look complete. */
+    page: s.map({
+      records: s.bytes,
+      count: s.lenient(s.count),
+      cursor: s.nullable(s.bytes),
+      progress: s.number,
+    }),
+    keep: s.empty,
+    end: s.empty,
+  },
+};
+
+const ID_LENGTH_MAX = 128;
+
+const id = s.where(s.string, ({ length }) => length <= ID_LENGTH_MAX);
+const prefix = s.where(s.bytes, ({ length }) => length <= KEY_BYTES_MAX);
+/** A step without it belongs to no run. */
+const run = s.lenient(s.string);
+
+const markerFields = {
+  /** The id of the backup. */
+  backup: id,
+  /** When the backup was taken, so that a message can name it. */
+  takenAtMs: s.count,
+  /** Only keys with this prefix are restored. */
+  prefix,
+  /** Identifies the client run that may write. A run that resumes the restore replaces it. */
+  run: id,
+  /** The number of blocks, from the start of the backup, that are restored completely. */
+  blocks: s.count,
+};
+
+/** The restore marker, which is also stored in this form. */
+export const MARKER = s.map(markerFields);
+export type Marker = s.Infer<typeof MARKER>;
+
+export const RESTORE_RPC = {
+  type: RESTORE,
+  request: s.steps({
+    inspect: {},
+    probe: { prefix, cursor: s.lenient(s.bytes) },
+    clock: { time: s.count },
+    begin: { ...markerFields, version },
+    write: { run, block: s.count, records: s.bytes },
+    progress: { run, blocks: s.count },
+    users: { run, record: s.bytes },
+    finish: { run },
+  }),
+  replies: {
+    inspect: s.map({ marker: s.optional(MARKER), version }),
+    probe: s.map({ found: s.flag, cursor: s.lenient(s.bytes) }),
+    clock: s.map({ unreached: names }),
+    begin: s.map({ begun: s.flag }),
+    write: s.map({ done: s.count, expired: s.count }),
+    progress: s.empty,
+    /** Nodes before 0.4.0 do not send `added`. */
+    users: s.map({ restored: names, kept: names, skipped: names, added: s.lenient(s.array(s.string)) }),
+    finish: s.empty,
+  },
+};

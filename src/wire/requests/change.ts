@@ -1,0 +1,26 @@
+/** CHANGE, an atomic operation on one key. */
+import { CHANGE } from '../message-type.js';
+import { requestIdSchema } from '../request-id.js';
+import * as s from '../schema.js';
+import { budget, version } from './fields.js';
+
+/**
+ * The request is what surrounds the operation, whose own fields `ops/table.ts` reads. `../request-id.ts` reads the fields that
+ * every reply may have.
+ */
+export const CHANGE_RPC = {
+  type: CHANGE,
+  request: s.map({ budget, redirect: s.flag, request: s.optional(requestIdSchema) }),
+  replies: {
+    done: s.map({ done: s.boolean }),
+    stored: s.map({ done: s.boolean, version: s.lenient(version) }),
+    previous: s.map({ before: s.nullable(s.map({ value: s.bytes })) }),
+    /** Decimal text, because it may need 64 bits. */
+    sum: s.map({ value: s.where(s.string, (text) => /^-?\d{1,19}$/.test(text)) }),
+    length: s.map({ length: s.count }),
+    renewal: s.map({ done: s.boolean, exists: s.boolean }),
+  },
+};
+
+/** A CHANGE with an `id`, whose `request` is ignored. `legacy-retries/legacy-id.ts` reads the id, and sums the body as it was sent. */
+export const LEGACY_CHANGE = { type: CHANGE, request: s.map({ budget }) };
