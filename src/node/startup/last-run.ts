@@ -33,7 +33,7 @@ import { lastStamp } from '../../storage/commit-stamp.js';
 import type { FsyncPolicy, GroupCommitter } from '../../storage/group-committer.js';
 import { HISTORY_KEY, IDENTITY_KEY, LOSS_KEY, RUN_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
-import { type Body, decodeBody, encodeBody, stringField } from '../../wire/body.js';
+import { decodeBody, encodeBody } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
 import {
   combineLosses,
@@ -43,6 +43,9 @@ import {
   storedLoss,
   storeLosses,
 } from './loss-marker.js';
+
+const text = s.lenient(s.string);
+const RUN_MARKER = s.map({ bootId: text, fsync: text, runId: text, isCounted: s.flag });
 
 /** The evidence about the last run. */
 export interface RunPorts {
@@ -80,7 +83,7 @@ export function recordLosses(ports: RunPorts, isRestored: boolean): Promise<void
 export async function beginRun(options: RunOptions): Promise<LogHistory> {
   const { engine, committer, bootId, fsync, runId, commitCounters: counters } = options;
   const history = resumeHistory(options);
-  const lastRunId = stringField(lastRun(engine) ?? {}, 'runId');
+  const lastRunId = lastRun(engine)?.runId;
   if (counters !== undefined) {
     // Before the marker, so that a crash never leaves a marker without its counter.
     counters.write(runId, 0);
@@ -149,8 +152,8 @@ export function disownLastRun(
 function unsyncedSteps(ports: RunPorts): number {
   if (lossOfLastRun(ports) !== LOST_TAIL && ports.engine.hasLostTail !== true) return 0;
   const last = lastRun(ports.engine) ?? {};
-  const hasRebooted = stringField(last, 'bootId') !== ports.bootId;
-  return hasRebooted && stringField(last, 'fsync') === 'never' ? ANY_STEPS : UNSYNCED_STEPS;
+  const hasRebooted = last.bootId !== ports.bootId;
+  return hasRebooted && last.fsync === 'never' ? ANY_STEPS : UNSYNCED_STEPS;
 }
 
 /** A run of an older version kept no counter, and is judged by the boot id alone. */
@@ -158,15 +161,15 @@ function lossOfLastRun({ engine, bootId, commitCounters }: RunPorts): LostSlots 
   const last = lastRun(engine);
   if (last === undefined) return undefined;
   const isCounted = last.isCounted === true;
-  const committed = isCounted ? commitCounters?.read(stringField(last, 'runId') ?? '') : undefined;
+  const committed = isCounted ? commitCounters?.read(last.runId ?? '') : undefined;
   const isBehind = committed !== undefined && lastStamp(engine) < committed;
-  if (stringField(last, 'fsync') === 'always') return isBehind ? LOST_EVERYTHING : undefined;
-  const isUnproved = stringField(last, 'bootId') !== bootId || (isCounted && committed === undefined);
+  if (last.fsync === 'always') return isBehind ? LOST_EVERYTHING : undefined;
+  const isUnproved = last.bootId !== bootId || (isCounted && committed === undefined);
   return isBehind || isUnproved ? LOST_TAIL : undefined;
 }
 
 /** The run marker, if the previous run did not shut down gracefully. */
-function lastRun(engine: StorageEngine): Body | undefined {
+function lastRun(engine: StorageEngine): s.Infer<typeof RUN_MARKER> | undefined {
   const stored = engine.getSync(RUN_KEY);
-  return stored === undefined ? undefined : decodeBody(stored);
+  return stored === undefined ? undefined : s.parse(RUN_MARKER, decodeBody(stored));
 }

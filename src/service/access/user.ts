@@ -1,15 +1,7 @@
 /** A user as it is stored, and the encoding of all users in one record (`storage/FORMAT.md`). */
 import { definite } from '../../base/errors.js';
-import {
-  arrayField,
-  type Body,
-  bytesField,
-  decodeBody,
-  encodeBody,
-  integerField,
-  mapField,
-  stringField,
-} from '../../wire/body.js';
+import { decodeBody, encodeBody } from '../../wire/body.js';
+import * as s from '../../wire/schema.js';
 import { type KeyAccess, READ, READ_WRITE } from './key-access.js';
 
 export interface KeyRule {
@@ -43,6 +35,19 @@ const FORMAT = 1;
 const COST_MAX = 18;
 const NAME_PATTERN = /^[^\s\p{C}:\ufffd]{1,64}$/u;
 
+const USER: s.Schema<User> = s.map({
+  name: s.string,
+  salt: s.bytes,
+  cost: s.integer(1, COST_MAX),
+  isEnabled: s.fallback(s.boolean, false),
+  acceptsAnyPassword: s.fallback(s.boolean, false),
+  passwords: s.array(s.bytes),
+  keys: s.array(s.map({ pattern: s.string, access: s.integer(READ, READ_WRITE) as s.Schema<KeyAccess> })),
+  channels: s.array(s.string),
+  commands: s.array(s.string),
+});
+const USERS = s.map({ format: s.integer(FORMAT, FORMAT), users: s.array(USER) });
+
 /** Why `name` cannot be a user's name; undefined if it can. HTTP credentials separate the name with a colon. */
 export function userNameProblem(name: string): string | undefined {
   if (NAME_PATTERN.test(name)) return undefined;
@@ -55,32 +60,7 @@ export function encodeUsers(users: Users): Uint8Array {
 
 /** @throws KvError `INTERNAL` if the record is not in this version's format. */
 export function decodeUsers(bytes: Uint8Array): Users {
-  const body = decodeBody(bytes);
-  const items = required(body?.format === FORMAT ? arrayField(body, 'users') : undefined);
-  const users = items.map((item) => parseUser(required(mapField({ item }, 'item'))));
-  return new Map(users.map((user) => [user.name, user]));
-}
-
-function parseUser(body: Body): User {
-  const list = <T>(name: string, parse: (holder: Body, name: string) => T | undefined): T[] =>
-    required(arrayField(body, name)).map((item) => required(parse({ item }, 'item')));
-  return {
-    name: required(stringField(body, 'name')),
-    salt: required(bytesField(body, 'salt')),
-    cost: required(integerField(body, 'cost', 1, COST_MAX)),
-    isEnabled: body.isEnabled === true,
-    acceptsAnyPassword: body.acceptsAnyPassword === true,
-    passwords: list('passwords', bytesField),
-    keys: list('keys', mapField).map((rule) => ({
-      pattern: required(stringField(rule, 'pattern')),
-      access: required(integerField(rule, 'access', READ, READ_WRITE)) as KeyAccess,
-    })),
-    channels: list('channels', stringField),
-    commands: list('commands', stringField),
-  };
-}
-
-function required<T>(value: T | undefined): T {
-  if (value === undefined) throw definite('INTERNAL', 'the stored users are in an unknown format');
-  return value;
+  const stored = s.parse(USERS, decodeBody(bytes));
+  if (stored === undefined) throw definite('INTERNAL', 'the stored users are in an unknown format');
+  return new Map(stored.users.map((user) => [user.name, user]));
 }
