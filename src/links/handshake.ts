@@ -13,7 +13,8 @@ import {
 } from '../membership/config/feature-level.js';
 import { forkName } from '../membership/config/fork.js';
 import type { WitnessedPositions } from '../replication/recovery/witnessed-positions.js';
-import { type Body, integerField, stringField } from '../wire/body.js';
+import type { Body } from '../wire/body.js';
+import type { PeerHello } from '../wire/handshake-messages.js';
 import { httpField } from '../wire/http-field.js';
 import { PROTOCOL_VERSION } from '../wire/message-type.js';
 import { linkFeatures } from './features.js';
@@ -42,7 +43,7 @@ export class Handshake {
     { software, httpAddress = '' }: { readonly software: string; readonly httpAddress?: string },
     address: string,
     to: Member,
-  ): Body {
+  ): PeerHello & Body {
     const { state } = this.#options;
     const { name, id } = state.identity;
     const clusterId = state.config?.clusterId ?? '';
@@ -74,59 +75,59 @@ export class Handshake {
    * Whether this node was replaced while it was down: the sender has a newer configuration, with another identity under
    * this name.
    */
-  isReplaced(hello: Body): boolean {
+  isReplaced(hello: PeerHello): boolean {
     const { identity, epoch } = this.#options.state;
-    const known = stringField(hello, 'toIdentity') ?? identity.id;
-    return known !== identity.id && (integerField(hello, 'epoch', 0, 0xffffffff) ?? 0) > epoch;
+    const known = hello.toIdentity ?? identity.id;
+    return known !== identity.id && hello.epoch > epoch;
   }
 
   /**
    * The sender's address, if it has a newer configuration of this cluster. It may be a new member, and all members that
    * this node knows may be down.
    */
-  newerConfigAddress(hello: Body): string | undefined {
+  newerConfigAddress(hello: PeerHello): string | undefined {
     const { config, epoch } = this.#options.state;
-    const isNewer = (integerField(hello, 'epoch', 0, 0xffffffff) ?? 0) > epoch;
+    const isNewer = hello.epoch > epoch;
     if (config === undefined || !isNewer || hello.clusterId !== config.clusterId) return undefined;
-    const address = stringField(hello, 'address') ?? '';
+    const address = hello.address ?? '';
     return addressProblem(address) === undefined ? address : undefined;
   }
 
   /** The address to rejoin through, if this HELLO addresses the node as a member of a cluster that it is not in. */
-  rejoinAddress(name: string, hello: Body): string | undefined {
+  rejoinAddress(name: string, hello: PeerHello): string | undefined {
     const { config } = this.#options.state;
-    const clusterId = stringField(hello, 'clusterId') ?? '';
+    const { clusterId } = hello;
     if (clusterId === '' || clusterId === config?.clusterId) return undefined;
     // A fork has lost nothing. It may run at an address that the original cluster still dials.
     if (config !== undefined && forkName(config) !== undefined) return undefined;
     // Nor has the original, if a fork dials it as the member that is its copy.
     const isOriginal = config !== undefined && hello.toIdentity === this.#options.state.identity.id;
     if (isOriginal && forkName({ clusterId }) !== undefined) return undefined;
-    const address = stringField(hello, 'address') ?? '';
+    const address = hello.address ?? '';
     return hello.to === name && addressProblem(address) === undefined ? address : undefined;
   }
 
   /** The member that sent this HELLO, or the reason for rejecting it. */
-  findMember(hello: Body): Member | string {
+  findMember(hello: PeerHello): Member | string {
     const { config } = this.#options.state;
     if (config === undefined) return 'this node is still joining its cluster';
     if (hello.protocol !== PROTOCOL_VERSION) return `this node requires protocol version ${PROTOCOL_VERSION}`;
-    if (stringField(hello, 'clusterId') !== config.clusterId) return 'this node belongs to another cluster';
+    if (hello.clusterId !== config.clusterId) return 'this node belongs to another cluster';
     // The rest of such a HELLO describes another member, which had this address before.
     const own = this.#options.state.identity.name;
-    if ((stringField(hello, 'to') ?? own) !== own) return `that address belongs to ${own}`;
-    const name = stringField(hello, 'name') ?? '';
+    if ((hello.to ?? own) !== own) return `that address belongs to ${own}`;
+    const { name } = hello;
     const member = memberNamed(config, name);
     if (member === undefined) return `${name} is not a member at epoch ${config.epoch}`;
-    return member.identity === stringField(hello, 'identity') ? member : identityMismatch(name);
+    return member.identity === hello.identity ? member : identityMismatch(name);
   }
 
   /** The reason for rejecting a dialled member's WELCOME, or undefined. */
   welcomeProblem(member: Member, body: Body | undefined): string | undefined {
     if (body === undefined || body.protocol !== PROTOCOL_VERSION)
       return `${member.address} uses a different protocol version`;
-    if (stringField(body, 'node') !== member.name) return `${member.address} is not ${member.name}`;
-    if (stringField(body, 'identity') !== member.identity) return identityMismatch(member.name);
+    if (body.node !== member.name) return `${member.address} is not ${member.name}`;
+    if (body.identity !== member.identity) return identityMismatch(member.name);
     return this.levelProblem(member, body);
   }
 

@@ -1,8 +1,10 @@
 /** Asks the node at an address who it is, and where the members that it is connected to run. Uses RING. */
 import { addressProblem, type ClusterConfig, parseConfig } from '../membership/config/cluster-config.js';
 import type { Address } from '../ports/network.js';
-import { arrayField, type Body, mapField, stringField } from '../wire/body.js';
+import type { Body } from '../wire/body.js';
 import { RING } from '../wire/message-type.js';
+import { LOCATE_RPC } from '../wire/requests/admin.js';
+import { parse } from '../wire/schema.js';
 import { type OneShotPorts, requestOnce } from './request-once.js';
 
 /** One node's reply. */
@@ -45,13 +47,13 @@ export class Locator {
 
 /** Undefined unless `ring` is a valid reply to RING. */
 export function parseSighting(ring: Body): Sighting | undefined {
-  const [config, name] = [parseConfig(ring), stringField(ring, 'self')];
-  if (config === undefined || name === undefined) return undefined;
-  const running = new Map<string, Address>();
-  for (const item of arrayField(ring, 'running') ?? []) {
-    const entry = mapField({ item }, 'item') ?? {};
-    const address = stringField(entry, 'address') ?? '';
-    if (addressProblem(address) === undefined) running.set(stringField(entry, 'name') ?? '', address);
-  }
-  return { name, run: stringField(ring, 'run'), config, running };
+  const [config, reply] = [parseConfig(ring), parse(LOCATE_RPC.reply, ring)];
+  if (config === undefined || reply === undefined) return undefined;
+  const running = reply.running.filter(({ address }) => addressProblem(address) === undefined);
+  return {
+    name: reply.self,
+    run: reply.run,
+    config,
+    running: new Map(running.map(({ name, address }) => [name, address])),
+  };
 }

@@ -27,15 +27,17 @@ import { type Connection, LOOKUP_MS_MAX } from '../ports/network.js';
 import type { ReplicaPeer } from '../replication/peer.js';
 import { ReplyTimes } from '../replication/reply-times.js';
 import type { Resource } from '../storage/space.js';
-import { arrayField, type Body, decodeBody, integerField, stringField, writeBody } from '../wire/body.js';
+import { type Body, decodeBody, writeBody } from '../wire/body.js';
 import { readError } from '../wire/error-message.js';
 import type { Frame } from '../wire/frame.js';
 import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.js';
 import { FRAMES_AHEAD } from '../wire/frame-decoder.js';
+import { LINK_FIELDS, PEER_HELLO } from '../wire/handshake-messages.js';
 import { ERROR, FLAG_NOT_SERVING, FLAG_UNANSWERED, HELLO, PONG, WELCOME } from '../wire/message-type.js';
 import type { Outbox } from '../wire/outbox.js';
 import type { PeerRpc } from '../wire/peer-rpc.js';
 import { readHashesAhead, readPingWallField, writePing } from '../wire/replica-messages.js';
+import { parse } from '../wire/schema.js';
 import { DiallerLogin } from './dialler-login.js';
 import { COMPARES, READS_REPLACED } from './features.js';
 import { clockVerdictIn, heartbeatFlags, reachIn, shortageIn } from './heartbeat-flags.js';
@@ -239,7 +241,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   /** Adopts a connection on which the peer has sent HELLO, replacing any existing one. */
   accept(channel: FrameConnection, hello: Body, isAuthenticated: boolean): void {
     if (this.#channel !== undefined) this.#drop(definite('CONNECTION_LOST', 'the peer reconnected'));
-    const address = stringField(hello, 'address') ?? '';
+    const { address = '' } = parse(PEER_HELLO, hello)!;
     this.#adopt(channel, addressProblem(address) === undefined ? address : this.member.address);
     this.isAccepted = true;
     this.isAuthenticated = isAuthenticated;
@@ -417,14 +419,14 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   #establish(body: Body): void {
+    const { time, features, epoch, http } = parse(LINK_FIELDS, body)!;
     this.#context.onHandshake(this.member, body);
     // Requests that wait for this link take their versions before the first heartbeat arrives.
-    this.#context.hybridClock.observe(integerField(body, 'time', 0, Number.MAX_SAFE_INTEGER) ?? 0);
-    this.#features = arrayField(body, 'features') ?? [];
+    this.#context.hybridClock.observe(time);
+    this.#features = features;
     this.canCompare = this.#features.includes(COMPARES);
     this.levelSupport = parseSupport(body);
-    this.handshakeEpoch = integerField(body, 'epoch', 0, 0xffffffff) ?? 0;
-    const http = stringField(body, 'http') ?? '';
+    this.handshakeEpoch = epoch;
     this.httpAddress = addressProblem(http) === undefined ? http : '';
     const channel = this.#channel!;
     this.#isEstablished = true;

@@ -1,10 +1,15 @@
 /** The ERROR reply: a MessagePack map `{ code, message, definite }`. */
 import { copyBytes, equalBytes } from '../base/bytes.js';
 import { type ErrorCode, KvError } from '../base/errors.js';
-import { decodeBody, encodeBody, stringField } from './body.js';
+import { decodeBody, encodeBody } from './body.js';
 import type { Frame } from './frame.js';
 import { ERROR } from './message-type.js';
 import type { Outbox } from './outbox.js';
+import * as s from './schema.js';
+
+export const ERROR_BODY = s.map({ code: s.string, message: s.string, definite: s.boolean });
+/** A node needs only the code. */
+const PEER_ERROR = s.map({ code: s.string, message: s.fallback(s.string, ''), definite: s.flag });
 
 // Caches the last encoded error, because an overloaded node sends the same one thousands of times a second.
 let lastCode = '';
@@ -46,12 +51,10 @@ export function readRefusal(frame: Frame): Refusal {
 
 /** Decodes an ERROR frame from a peer. A malformed one becomes an indeterminate PROTOCOL error. */
 export function readError(frame: Frame): KvError {
-  const body = decodeBody(frame.body());
-  const code = body === undefined ? undefined : stringField(body, 'code');
-  if (body === undefined || code === undefined) {
+  const body = s.parse(PEER_ERROR, decodeBody(frame.body()));
+  if (body === undefined) {
     return new KvError('PROTOCOL', 'the peer sent a malformed error', { definite: false });
   }
   // A node keeps unknown codes from newer peers. The client library maps them to INTERNAL (`client/transport/retry.ts`).
-  const message = stringField(body, 'message') ?? '';
-  return new KvError(code as ErrorCode, message, { definite: body.definite === true });
+  return new KvError(body.code as ErrorCode, body.message, { definite: body.definite === true });
 }

@@ -1,7 +1,8 @@
 /** The bodies of a peer login (PEER_CHALLENGE, PEER_PROOF and their replies), and the bytes that a proof covers. */
-import { arrayField, type Body, bytesField, frameBody, integerField, stringField } from './body.js';
+import { type Body, frameBody } from './body.js';
 import type { Frame } from './frame.js';
 import { HELLO, PEER_CHALLENGE } from './message-type.js';
+import * as s from './schema.js';
 
 export const NONCE_BYTES = 32;
 /** One proof for each of the dialler's secrets. */
@@ -31,24 +32,26 @@ export interface Transcript {
 
 export type Prover = 'dialler' | 'acceptor';
 
-export function parseParty(body: Body = {}): Party | undefined {
-  const [name, identity] = [stringField(body, 'name'), stringField(body, 'identity')];
-  const nonce = bytesField(body, 'nonce');
-  if (name === undefined || identity === undefined || nonce?.length !== NONCE_BYTES) return undefined;
-  return { name, identity, nonce };
+const partyFields = {
+  name: s.string,
+  identity: s.string,
+  nonce: s.where(s.bytes, ({ length }) => length === NONCE_BYTES),
+};
+const PARTY = s.map(partyFields);
+const CHALLENGE = s.map({ ...partyFields, to: s.string, purpose: s.integer(0, 0xff) });
+const PROOFS = s.array(s.bytes, PROOFS_MAX);
+
+export function parseParty(body: Body | undefined): Party | undefined {
+  return s.parse(PARTY, body);
 }
 
-export function parseChallenge(body: Body = {}): Challenge | undefined {
-  const party = parseParty(body);
-  const [to, purpose] = [stringField(body, 'to'), integerField(body, 'purpose', 0, 0xff)];
-  if (party === undefined || to === undefined || purpose === undefined) return undefined;
-  return { ...party, to, purpose };
+export function parseChallenge(body: Body | undefined): Challenge | undefined {
+  return s.parse(CHALLENGE, body);
 }
 
 /** Empty if the body is malformed. */
-export function parseProofs(body: Body = {}): readonly Uint8Array[] {
-  const proofs = arrayField(body, 'proofs') ?? [];
-  return proofs.length <= PROOFS_MAX && proofs.every((proof) => proof instanceof Uint8Array) ? proofs : [];
+export function parseProofs(body: Body | undefined): readonly Uint8Array[] {
+  return s.parse(PROOFS, body?.proofs) ?? [];
 }
 
 /** The input of the prover's HMAC. Each field follows its length, so no two transcripts have the same bytes. */

@@ -1,16 +1,17 @@
 /** The errors of a connection, which name no request. */
 import { definite, KvError, messageOf } from '../../base/errors.js';
-import { type Body, stringField } from '../../wire/body.js';
+import type { Body } from '../../wire/body.js';
+import { ERROR_BODY } from '../../wire/error-message.js';
+import { parse } from '../../wire/schema.js';
 import { knownCode } from './retry.js';
 
 /** Parses a node's ERROR frame; undefined if the body is malformed. */
 export function parseError(body: Body | undefined): KvError | undefined {
-  if (body === undefined) return undefined;
-  const code = stringField(body, 'code');
-  const message = stringField(body, 'message');
-  if (code === undefined || message === undefined || typeof body.definite !== 'boolean') return undefined;
+  const error = parse(ERROR_BODY, body);
+  if (error === undefined) return undefined;
+  const { code, message } = error;
   const known = knownCode(code);
-  return new KvError(known, known === code ? message : `${code}: ${message}`, { definite: body.definite });
+  return new KvError(known, known === code ? message : `${code}: ${message}`, { definite: error.definite });
 }
 
 export function noClusterError(node: string): KvError {

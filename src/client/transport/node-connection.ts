@@ -13,12 +13,14 @@ import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { SOFTWARE } from '../../base/software.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Address, Connection, ConnectionHandler, Network } from '../../ports/network.js';
-import { arrayField, type Body, frameBody, integerField, stringField, writeBody } from '../../wire/body.js';
+import { type Body, frameBody, writeBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
 import { FrameDecoder, type FrameHandler } from '../../wire/frame-decoder.js';
+import { type CLIENT_HELLO, CLIENT_WELCOME } from '../../wire/handshake-messages.js';
 import { ERROR, HELLO, PING, PONG, PROTOCOL_VERSION, typeName, WELCOME } from '../../wire/message-type.js';
 import { type Flusher, Outbox } from '../../wire/outbox.js';
 import { parseClock } from '../../wire/request-id.js';
+import { type Infer, parse } from '../../wire/schema.js';
 import { networkReason, parseError } from './connection-errors.js';
 import { isLoginRefusal, type Login } from './login.js';
 import { NodeClock } from './node-clock.js';
@@ -32,7 +34,7 @@ const HELLO_BODY = {
   software: SOFTWARE,
   collections: true,
   streams: true,
-};
+} satisfies Infer<typeof CLIENT_HELLO> & Body;
 
 /** The contents of a node's WELCOME. */
 export interface Welcome {
@@ -252,7 +254,7 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
 
   #onHandshake(frame: Frame): void {
     const body = frame.type === WELCOME ? frameBody(frame) : undefined;
-    const welcome = parseWelcome(body);
+    const welcome = parse(CLIENT_WELCOME, body);
     if (welcome === undefined) {
       this.fail(this.#malformed(frame.type));
       return;
@@ -264,7 +266,7 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
     }
     const reading = parseClock(body!);
     this.nodeClock = reading && new NodeClock(reading, this.lastReceivedMs);
-    this.features = arrayField(body!, 'features') ?? [];
+    this.features = welcome.features;
     this.label = `${welcome.node} (${this.address})`;
     this.#clearTimer();
     this.#state = 'up';
@@ -287,13 +289,4 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
     if (this.#timer !== undefined) this.#io.clock.clearTimer(this.#timer);
     this.#timer = undefined;
   }
-}
-
-function parseWelcome(body: Body | undefined): Welcome | undefined {
-  if (body === undefined || body.protocol !== PROTOCOL_VERSION) return undefined;
-  const node = stringField(body, 'node');
-  const clusterId = stringField(body, 'clusterId');
-  const epoch = integerField(body, 'epoch', 0, 0xffffffff);
-  if (node === undefined || clusterId === undefined || epoch === undefined) return undefined;
-  return { node, clusterId, epoch };
 }

@@ -35,6 +35,7 @@ import {
 import { writeError } from '../../wire/error-message.js';
 import type { Frame } from '../../wire/frame.js';
 import type { FrameConnection, FrameConsumer } from '../../wire/frame-connection.js';
+import { CLIENT_HELLO, CREDENTIALS } from '../../wire/handshake-messages.js';
 import {
   BLOCK,
   CHANGE,
@@ -55,6 +56,7 @@ import {
   WATCH,
 } from '../../wire/message-type.js';
 import { BLOCK_RPC } from '../../wire/requests/commands.js';
+import { parse } from '../../wire/schema.js';
 import { ConnectionMemory } from '../connection-memory.js';
 import { getAnyType } from './any-type-get.js';
 import { block, command } from './command.js';
@@ -245,20 +247,21 @@ export class NativeSession implements FrameConsumer, Responder {
    */
   logIn(id: number, hello: Body, welcome: () => void): void {
     const { access, channel } = this;
-    this.#knowsCollections = hello.collections === true;
-    this.#knowsStreams = hello.streams === true;
-    const { username = DEFAULT_PRINCIPAL.name, password } = hello;
-    if (password === undefined) {
+    const { collections = false, streams = false } = parse(CLIENT_HELLO, hello)!;
+    this.#knowsCollections = collections;
+    this.#knowsStreams = streams;
+    if (hello.password === undefined) {
       const problem = access.loginProblem();
       return problem === undefined ? welcome() : channel.refuse(id, problem);
     }
-    if (typeof username !== 'string' || !(typeof password === 'string' || password instanceof Uint8Array))
+    const credentials = parse(CREDENTIALS, hello);
+    if (credentials === undefined)
       return channel.refuse(id, definite('BAD_REQUEST', 'malformed credentials in HELLO'));
     this.#inFlight++;
     this.#isPaused = true;
     channel.pause();
     access
-      .logIn(username, toBytes(password))
+      .logIn(credentials.username ?? DEFAULT_PRINCIPAL.name, toBytes(credentials.password))
       .then(
         () => {
           welcome();

@@ -10,8 +10,9 @@ import type { NativeSession } from '../../gateway/native/session.js';
 import { clientFeatures, linkFeatures } from '../../links/features.js';
 import { JOIN } from '../../membership/rpcs.js';
 import type { Service } from '../../service/service.js';
-import { type Body, decodeBody, integerField, mapField, stringField, writeBody } from '../../wire/body.js';
+import { type Body, decodeBody, mapField, writeBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
+import { type CLIENT_WELCOME, PEER_HELLO } from '../../wire/handshake-messages.js';
 import { httpField } from '../../wire/http-field.js';
 import {
   FORM,
@@ -23,6 +24,7 @@ import {
   WELCOME,
 } from '../../wire/message-type.js';
 import { readRequest } from '../../wire/peer-rpc.js';
+import { type Infer, parse } from '../../wire/schema.js';
 import type { NodeParts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { PeerLogins } from './peer-logins.js';
@@ -70,7 +72,7 @@ export class MembershipFrames {
   #onHello(session: NativeSession, frame: Frame): void {
     const body = decodeBody(frame.body());
     if (body === undefined) return session.refuse(frame, 'BAD_REQUEST', 'malformed HELLO');
-    if (integerField(body, 'protocol', 1, 255) !== PROTOCOL_VERSION) {
+    if (body.protocol !== PROTOCOL_VERSION) {
       return session.refuse(frame, 'PROTOCOL', `this node requires protocol version ${PROTOCOL_VERSION}`);
     }
     if (body.role === 'peer') return this.#onPeer(session, frame, body);
@@ -84,9 +86,10 @@ export class MembershipFrames {
     );
   }
 
-  #onPeer(session: NativeSession, frame: Frame, hello: Body): void {
+  #onPeer(session: NativeSession, frame: Frame, body: Body): void {
     // First, because even a HELLO that is rejected below can make this node fetch a configuration or rejoin.
-    if (!this.#logins.admits(session, frame, hello)) return;
+    if (!this.#logins.admits(session, frame, body)) return;
+    const hello = parse(PEER_HELLO, body)!;
     const { handshake, peers, links } = this.#options.parts;
     const member = handshake.findMember(hello);
     const link = typeof member === 'string' ? undefined : peers.get(member.name);
@@ -94,7 +97,7 @@ export class MembershipFrames {
       const seed = handshake.rejoinAddress(this.#options.options.name, hello);
       if (seed !== undefined) this.#options.onFormerPeer(seed);
       const source = handshake.newerConfigAddress(hello);
-      if (source !== undefined) links.onNewerConfig(source, stringField(hello, 'name') ?? '');
+      if (source !== undefined) links.onNewerConfig(source, hello.name);
       const reason = typeof member === 'string' ? member : 'a node cannot connect to itself';
       return session.channel.refuse(frame.id, definite('NOT_A_MEMBER', reason));
     }
@@ -102,10 +105,10 @@ export class MembershipFrames {
       links.onNotAMember(link);
       return session.channel.refuse(frame.id, definite('NOT_A_MEMBER', 'this node has been replaced'));
     }
-    const rival = link.rivalProblem(stringField(hello, 'address'));
+    const rival = link.rivalProblem(hello.address);
     // On NOT_A_MEMBER the sender fetches the configuration, which tells it where the other process runs.
     if (rival !== undefined) return session.channel.refuse(frame.id, definite('NOT_A_MEMBER', rival));
-    const tooOld = handshake.levelProblem(link.member, hello);
+    const tooOld = handshake.levelProblem(link.member, body);
     // Not NOT_A_MEMBER: an older version would then fetch the configuration, and store it without its level.
     if (tooOld !== undefined) return session.channel.refuse(frame.id, definite('PROTOCOL', tooOld));
     if (link.keepsOwnConnection)
@@ -123,10 +126,10 @@ export class MembershipFrames {
     };
     writeBody(session.channel.outbox, WELCOME, frame.id, welcome);
     session.memory.close();
-    link.accept(session.channel, hello, this.#logins.isProved(session));
+    link.accept(session.channel, body, this.#logins.isProved(session));
   }
 
-  #welcome(): Body {
+  #welcome(): Infer<typeof CLIENT_WELCOME> & Body {
     const { options, parts } = this.#options;
     const { config, identity } = parts.state;
     return {
