@@ -1,77 +1,20 @@
-/** Properties of every declared peer RPC, checked on its examples and on seeded mutations of them. QUORAL_FUZZ_SEED sets the seed. */
-import { isDeepStrictEqual } from 'node:util';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { PeerLink } from '../../src/links/peer-link.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { CONFIG_PULL } from '../../src/membership/rpcs.js';
 import { PROBE } from '../../src/membership/swim/swim-rpcs.js';
-import { type Body, decodeBody, encodeBody, isMap } from '../../src/wire/body.js';
-import { HEADER_BYTES } from '../../src/wire/frame.js';
 import { GET } from '../../src/wire/message-type.js';
 import { declaredRpcs, type PeerRpc, peerRpc } from '../../src/wire/peer-rpc.js';
 import * as s from '../../src/wire/schema.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
-import { written } from '../support/wire.js';
 import { notation } from './format-document.js';
-import { EXAMPLES } from './format-examples.js';
+import { examplesOf, mutated, transmitted, violation } from './schema-properties.js';
 
 const SEED = Number(process.env.QUORAL_FUZZ_SEED ?? 1);
 const ROUNDS = 200;
-const ODD_VALUES = [
-  undefined,
-  null,
-  true,
-  false,
-  -1,
-  0,
-  1,
-  1.5,
-  4096,
-  2 ** 32,
-  2 ** 53,
-  '',
-  'constructor',
-  [],
-  [[]],
-  {},
-  new Uint8Array(0),
-  new Uint8Array(3),
-];
-
-const transmitted = (body: unknown): Body => decodeBody(encodeBody(body))!;
-
-function examplesOf(title: RegExp): Body[] {
-  return Object.entries(EXAMPLES)
-    .filter(([name]) => title.test(name))
-    .map(([, write]) => decodeBody(written(write).subarray(HEADER_BYTES))!);
-}
-
-/** Replaces or removes one value, at any depth. */
-function mutated(value: unknown, random: SeededRandom, isRoot = true): unknown {
-  if (!isRoot && random.below(3) === 0) return ODD_VALUES[random.below(ODD_VALUES.length)];
-  if (value instanceof Uint8Array) return value.slice(0, random.below(value.length + 1));
-  if (Array.isArray(value)) {
-    const at = random.below(value.length + 1);
-    return value.toSpliced(at, 1, mutated(value[at], random, false));
-  }
-  if (!isMap(value)) return mutated(value, random, false);
-  const names = [...Object.keys(value), 'other'];
-  const name = names[random.below(names.length)]!;
-  return { ...value, [name]: mutated(value[name], random, false) };
-}
-
-/** The property that the schema violates for this body, if any. */
-function violation(schema: s.Schema<unknown>, body: Body): string | undefined {
-  const value = s.parse(schema, body);
-  if (schema !== s.opaqueMap && !isDeepStrictEqual(s.parse(schema, { ...body, newerField: 1 }), value))
-    return 'an unknown field matters';
-  if (value !== undefined && !isDeepStrictEqual(schema.read(transmitted(schema.write(value))), value))
-    return 'a value changes in transit';
-  return undefined;
-}
 
 for (const { name, request, reply } of declaredRpcs()) {
   t.test(`${name} keeps its fields, ignores unknown ones, and never throws (seed ${SEED})`, async (t) => {
@@ -107,6 +50,14 @@ t.test('each schema accepts and refuses the values that it documents', async (t)
     [s.fallback(digit, 7), [undefined, 7], [10, 7], [0, 0]],
     [s.array(digit, 1), [[1], [1]], [[1, 1], REFUSED], [[10], REFUSED], [undefined, REFUSED]],
     [s.arrayOrEmpty(digit), ['x', []], [[10], REFUSED]],
+    [
+      s.validItems(digit),
+      [
+        [1, 10, null, 2],
+        [1, 2],
+      ],
+      ['x', REFUSED],
+    ],
     [s.tuple(digit), [[1, 'surplus'], [1]], [[], REFUSED]],
     [s.empty, [{ n: 1 }, {}], [[], REFUSED], [new Uint8Array(0), REFUSED]],
     [
