@@ -34,9 +34,9 @@ import {
   BACKUP_RESUME,
 } from '../../src/replication/backup/rpcs.js';
 import { HINT, HINTS_OFFER } from '../../src/replication/hints/rpcs.js';
-import { REPLICA_LIST } from '../../src/replication/listing/rpc.js';
-import { RunWriter } from '../../src/replication/listing/run.js';
 import { PAGES_FETCH, PAGES_PIN } from '../../src/replication/pages/rpcs.js';
+import { REPLICA_LIST } from '../../src/replication/ranges/by-key/rpc.js';
+import { RunWriter } from '../../src/replication/ranges/by-key/run.js';
 import { REMEMBER } from '../../src/replication/recovery/log-history.js';
 import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';

@@ -7,6 +7,15 @@ import { copyValue, withoutContents } from '../../collections/collection.js';
 import { holdersOf } from '../../membership/config/cluster-config.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { pause } from '../../ports/pause.js';
+import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
+import {
+  type ListedVersions,
+  Listings,
+  type RangeRequest,
+} from '../../replication/ranges/by-key/listings.js';
+import type { RangePage } from '../../replication/ranges/by-key/page.js';
+import { type PackedRun, REPLICA_LIST, type RunRequest } from '../../replication/ranges/by-key/rpc.js';
+import { RunReader } from '../../replication/ranges/by-key/run-reader.js';
 import {
   type ScanContext,
   type ScanPage,
@@ -15,14 +24,9 @@ import {
   scanVersions,
   type VersionPage,
   type VersionsRequest,
-} from '../../replication/coordinator/scan-page.js';
-import type { ScanMember } from '../../replication/coordinator/scan-plan.js';
-import { obstacleOf } from '../../replication/listing/errors.js';
-import { type ListedVersions, Listings, type RangeRequest } from '../../replication/listing/listings.js';
-import type { RangePage } from '../../replication/listing/page.js';
-import { type PackedRun, REPLICA_LIST, type RunRequest } from '../../replication/listing/rpc.js';
-import { RunReader } from '../../replication/listing/run-reader.js';
-import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
+} from '../../replication/ranges/by-slot/scan-page.js';
+import type { ScanMember } from '../../replication/ranges/by-slot/scan-plan.js';
+import { obstacleOf } from '../../replication/ranges/errors.js';
 import { fetchRange } from '../../replication/remote-range.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';

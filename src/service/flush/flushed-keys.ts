@@ -3,8 +3,8 @@ import { DATABASE_COUNT, storedKey } from '../../base/databases.js';
 import { requireKvError } from '../../base/errors.js';
 import { rangesPast } from '../../base/key-range.js';
 import { isFlushed } from '../../replication/coordinator/flush-fences.js';
-import type { VersionPage } from '../../replication/coordinator/scan-page.js';
-import { exceedsDefaultQuorum, type ScanPlacement } from '../../replication/coordinator/scan-plan.js';
+import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.js';
+import { exceedsDefaultQuorum, type ScanPlacement } from '../../replication/ranges/by-slot/scan-plan.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { ClusterReads } from '../cluster/cluster-reads.js';
 

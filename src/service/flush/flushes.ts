@@ -2,7 +2,7 @@
 import { latin1 } from '../../base/bytes.js';
 import { indefinite, KvError } from '../../base/errors.js';
 import { FENCED_FLUSH_LEVEL } from '../../membership/config/feature-level.js';
-import type { VersionPage } from '../../replication/coordinator/scan-page.js';
+import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.js';
 import { isObservable } from '../cluster/clock-advance.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
 import { Fence } from './fence.js';

@@ -4,7 +4,7 @@ import { storedKey } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { type KeyRange, positionOf, prefixRange, rangesPast } from '../../base/key-range.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
-import type { ScanPageEntry } from '../../replication/coordinator/scan-page.js';
+import type { ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
 import type { Version } from '../../version/version.js';
 
 /** The bounds intersect. Like keys, those of a session in database 0 can name another database. */

@@ -6,8 +6,8 @@
 import { storedKey } from '../../base/databases.js';
 import { allOf } from '../../base/key-window.js';
 import { isPaged } from '../../collections/collection.js';
-import type { ScanPage, ScanPageEntry } from '../../replication/coordinator/scan-page.js';
 import { PagesGone } from '../../replication/pages/page-scope.js';
+import type { ScanPage, ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import { flatten, sentBytesOf, type WholeValueParts } from '../whole-values.js';

@@ -8,7 +8,7 @@
 
 import { compareBytes } from '../../base/bytes.js';
 import { databaseOf, hasUserPrefix, isUnderPrefix, storedKey, userKey } from '../../base/databases.js';
-import type { ScanPage, ScanPageRequest } from '../../replication/coordinator/scan-page.js';
+import type { ScanPage, ScanPageRequest } from '../../replication/ranges/by-slot/scan-page.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import { engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import type { CallerAccess } from '../access/caller-access.js';

@@ -6,8 +6,8 @@ import { latin1 } from '../../base/bytes.js';
 import { asKvError, type KvError } from '../../base/errors.js';
 import { type KeyRange, rangesPast } from '../../base/key-range.js';
 import type { Clock } from '../../ports/clock.js';
-import type { VersionPage } from '../../replication/coordinator/scan-page.js';
-import { isIndexUnavailable } from '../../replication/listing/errors.js';
+import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.js';
+import { isIndexUnavailable } from '../../replication/ranges/errors.js';
 import {
   inPasses,
   type ListedPrefixes,

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
 import { ORDERED_KEYS_LEVEL } from '../../../src/membership/config/feature-level.js';
-import { isIndexUnavailable } from '../../../src/replication/listing/errors.js';
+import { isIndexUnavailable } from '../../../src/replication/ranges/errors.js';
 import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';

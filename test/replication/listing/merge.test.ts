@@ -1,10 +1,10 @@
 /** Decision tables for the quorum, the merge and the encoding of runs. */
 import t from 'tap';
 import { wholeOf } from '../../../src/base/bytes.js';
-import { ListQuorum } from '../../../src/replication/listing/list-quorum.js';
-import { Merge } from '../../../src/replication/listing/merge.js';
-import { RunWriter, unpackRun } from '../../../src/replication/listing/run.js';
 import type { ReplicaPeer } from '../../../src/replication/peer.js';
+import { ListQuorum } from '../../../src/replication/ranges/by-key/list-quorum.js';
+import { Merge } from '../../../src/replication/ranges/by-key/merge.js';
+import { RunWriter, unpackRun } from '../../../src/replication/ranges/by-key/run.js';
 import type { Slot } from '../../../src/ring/slot.js';
 import { encodeRecord, type RecordFields } from '../../../src/version/record.js';
 

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { latin1, latin1Bytes, toBytes } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
-import type { ScanPageRequest } from '../../../src/replication/coordinator/scan-page.js';
+import type { ScanPageRequest } from '../../../src/replication/ranges/by-slot/scan-page.js';
 import type { ServiceSession } from '../../../src/service/session.js';
 import { AccessRig } from './rig.js';
 

@@ -1,9 +1,9 @@
 /** Rules that keep the ordered index true to the records, and a listing complete. */
 import { latin1 } from '../../../src/base/bytes.js';
-import { ListQuorum } from '../../../src/replication/listing/list-quorum.js';
-import { Listings } from '../../../src/replication/listing/listings.js';
-import { KeyVotes, Merge } from '../../../src/replication/listing/merge.js';
-import { RunReader } from '../../../src/replication/listing/run-reader.js';
+import { ListQuorum } from '../../../src/replication/ranges/by-key/list-quorum.js';
+import { Listings } from '../../../src/replication/ranges/by-key/listings.js';
+import { KeyVotes, Merge } from '../../../src/replication/ranges/by-key/merge.js';
+import { RunReader } from '../../../src/replication/ranges/by-key/run-reader.js';
 import { GroupCommitter } from '../../../src/storage/group-committer.js';
 import { journalKey, leafKey, ORDERED_RANGE } from '../../../src/storage/keyspace.js';
 import { IndexTask } from '../../../src/storage/ordered/index-task.js';

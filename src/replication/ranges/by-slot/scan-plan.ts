@@ -2,10 +2,10 @@
  * Chooses the members to ask for one page of a scan: few, but enough for a quorum of every slot that the page is
  * expected to cover. The choice is the same from page to page, so a replica continues in a slot that it has just sorted.
  */
-import { nearestFirst } from '../../base/distance.js';
-import { quorumOf } from '../../membership/config/cluster-config.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import type { Placement, ReplicaPeer } from '../peer.js';
+import { nearestFirst } from '../../../base/distance.js';
+import { quorumOf } from '../../../membership/config/cluster-config.js';
+import { SLOT_COUNT } from '../../../ring/slot.js';
+import type { Placement, ReplicaPeer } from '../../peer.js';
 
 export type ScanMember = Pick<ReplicaPeer, 'name' | 'isSelf' | 'isLive' | 'isSuspect' | 'roundTripMs'>;
 

@@ -1,22 +1,28 @@
 /** The coordinator's side of a listing: one attempt at a page of the cluster's keys, in key order (`src/docs/ordered-keys.md`). */
-import { definite, requireKvError } from '../../base/errors.js';
-import { boundaryPast, type KeyRange, rangesPast, storedKeyAt, storedKeysAt } from '../../base/key-range.js';
-import { featureProblem, requireMembership } from '../../membership/availability.js';
-import { ORDERED_KEYS_LEVEL } from '../../membership/config/feature-level.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import { recordVersion } from '../../version/record.js';
-import { malformedResult } from '../../wire/peer-rpc.js';
-import { formatKey } from '../coordinator/request.js';
-import { corruptKeyError, type VersionPage } from '../coordinator/scan-page.js';
-import type { Coordinator } from '../coordinator.js';
-import type { RemotePeer, ReplicaPeer } from '../peer.js';
-import { ListingError } from './errors.js';
+import { definite, requireKvError } from '../../../base/errors.js';
+import {
+  boundaryPast,
+  type KeyRange,
+  rangesPast,
+  storedKeyAt,
+  storedKeysAt,
+} from '../../../base/key-range.js';
+import { featureProblem, requireMembership } from '../../../membership/availability.js';
+import { ORDERED_KEYS_LEVEL } from '../../../membership/config/feature-level.js';
+import type { FoundKey } from '../../../ops/key-view.js';
+import { recordVersion } from '../../../version/record.js';
+import { malformedResult } from '../../../wire/peer-rpc.js';
+import { formatKey } from '../../coordinator/request.js';
+import type { Coordinator } from '../../coordinator.js';
+import type { RemotePeer, ReplicaPeer } from '../../peer.js';
+import { corruptKeyError, type VersionPage } from '../by-slot/scan-page.js';
+import { ListingError } from '../errors.js';
+import { RunCollector, type RunSource } from '../run-collector.js';
 import { ListQuorum } from './list-quorum.js';
 import { type KeyVotes, Merge } from './merge.js';
 import { buildPage, type RangePage, type ReadResult } from './page.js';
 import { type PackedRun, REPLICA_LIST, RUN_KEYS_MAX, type RunRequest } from './rpc.js';
 import { type Run, unpackRun } from './run.js';
-import { RunCollector, type RunSource } from './run-collector.js';
 
 const TIMEOUT_MS = 5000;
 /** In a large cluster the runs are shorter, so that together they have about this many keys at most. */

@@ -13,12 +13,12 @@ import {
   setU32At,
   u32At,
   writeLatin1,
-} from '../../base/bytes.js';
-import { crc32 } from '../../base/crc32.js';
-import { DATABASE_COUNT, DATABASE_PREFIX_BYTES } from '../../base/databases.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { isSlot, type Slot } from '../../ring/slot.js';
-import { copySummary, isRecordShape, summaryBytes } from '../../version/record.js';
+} from '../../../base/bytes.js';
+import { crc32 } from '../../../base/crc32.js';
+import { DATABASE_COUNT, DATABASE_PREFIX_BYTES } from '../../../base/databases.js';
+import { KEY_BYTES_MAX } from '../../../base/limits.js';
+import { isSlot, type Slot } from '../../../ring/slot.js';
+import { copySummary, isRecordShape, summaryBytes } from '../../../version/record.js';
 import { LISTED_BYTES_MAX, type PackedRun, type RunRequest } from './rpc.js';
 
 const ENTRY_HEADER_BYTES = 8;

@@ -14,21 +14,21 @@
  * a deleted or expired key on which the replicas disagree. Otherwise a later read could find a value that the scan has omitted.
  */
 
-import { compareBytes } from '../../base/bytes.js';
-import { definite, type KvError, messageOf } from '../../base/errors.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import { typeOf, type Value, type ValueType } from '../../collections/collection.js';
-import { majority, quorumOf } from '../../membership/config/cluster-config.js';
-import type { KeyState } from '../../ops/key-view.js';
-import type { Clock } from '../../ports/clock.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import { compareBytes } from '../../../base/bytes.js';
+import { definite, type KvError, messageOf } from '../../../base/errors.js';
+import { isSystemKey } from '../../../base/system-keys.js';
+import { typeOf, type Value, type ValueType } from '../../../collections/collection.js';
+import { majority, quorumOf } from '../../../membership/config/cluster-config.js';
+import type { KeyState } from '../../../ops/key-view.js';
+import type { Clock } from '../../../ports/clock.js';
+import { SLOT_COUNT, type Slot } from '../../../ring/slot.js';
 import {
   idOfEngineKey,
   keyOfEngineKey,
   SLOT_BYTES,
   slotOfEngineKey,
   slotRange,
-} from '../../storage/keyspace.js';
+} from '../../../storage/keyspace.js';
 import {
   holdsCollection,
   isProvisional,
@@ -38,17 +38,17 @@ import {
   recordTime,
   recordVersion,
   typedValue,
-} from '../../version/record.js';
-import { compareVersions, type Version } from '../../version/version.js';
+} from '../../../version/record.js';
+import { compareVersions, type Version } from '../../../version/version.js';
+import { AT_LEAST_MAJORITY } from '../../coordinator/blocked-requests.js';
+import { formatKey } from '../../coordinator/request.js';
 import {
   EXAMINED_MAX,
   isFiltered,
   type ScanRangeEntry,
   type ScanRangeRequest,
   type ScanRangeResult,
-} from '../replica/scan-range.js';
-import { AT_LEAST_MAJORITY } from './blocked-requests.js';
-import { formatKey } from './request.js';
+} from '../../replica/scan-range.js';
 import { planScan, type ScanMember, type ScanPlacement } from './scan-plan.js';
 import { type IntentResolver, readKeys } from './scan-reads.js';
 

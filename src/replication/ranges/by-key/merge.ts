@@ -1,7 +1,7 @@
 /** Merges a quorum's runs, and decides what they prove about each key. It does no I/O. */
-import { spend } from '../../base/work-meter.js';
-import { isExpired, isProvisional, isTombstone, recordNode, recordTime } from '../../version/record.js';
-import { compareVersions } from '../../version/version.js';
+import { spend } from '../../../base/work-meter.js';
+import { isExpired, isProvisional, isTombstone, recordNode, recordTime } from '../../../version/record.js';
+import { compareVersions } from '../../../version/version.js';
 import type { ListQuorum, Runs } from './list-quorum.js';
 import { isPassed, precedes, type RunEntry } from './run.js';
 

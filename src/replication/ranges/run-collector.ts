@@ -6,10 +6,10 @@ import { KvError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { hedgeDelayMs } from '../coordinator/latency.js';
 import type { ReplicaPeer } from '../peer.js';
+import type { ListQuorum, Runs } from './by-key/list-quorum.js';
+import type { RunRequest } from './by-key/rpc.js';
+import type { Run } from './by-key/run.js';
 import { ListingError, type Obstacle } from './errors.js';
-import type { ListQuorum, Runs } from './list-quorum.js';
-import type { RunRequest } from './rpc.js';
-import type { Run } from './run.js';
 
 /** A long run may take this much longer than a read before it is hedged. */
 const HEDGE_MS_PER_KEY = 0.1;

@@ -2,10 +2,10 @@
  * Which members a page needs under one placement. Any range can have keys in every slot, so each page needs a quorum of all slots.
  * Slots with the same owners are checked once, and the usual page, which follows the cached plan, checks none.
  */
-import { nearestFirst } from '../../base/distance.js';
-import { majority, quorumOf } from '../../membership/config/cluster-config.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import type { Placement, ReplicaPeer } from '../peer.js';
+import { nearestFirst } from '../../../base/distance.js';
+import { majority, quorumOf } from '../../../membership/config/cluster-config.js';
+import { SLOT_COUNT } from '../../../ring/slot.js';
+import type { Placement, ReplicaPeer } from '../../peer.js';
 import type { Run } from './run.js';
 
 export type Runs = ReadonlyMap<ReplicaPeer, Run>;
