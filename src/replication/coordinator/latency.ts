@@ -34,7 +34,7 @@ export function isBetterToAsk(peer: ReplicaPeer, other: ReplicaPeer, isExploring
 }
 
 /** How long to wait for this peer before asking another replica. */
-export function hedgeDelayMs(peer: ReplicaPeer): number {
+export function hedgeDelayMs(peer: Pick<ReplicaPeer, 'latencyMs' | 'roundTripMs'>): number {
   const usualMs = Math.min(HEDGE_MS_MAX, peer.latencyMs * HEDGE_FACTOR);
   return Math.max(HEDGE_MS_MIN, usualMs, peer.roundTripMs * HEDGE_ROUND_TRIPS);
 }

@@ -1,5 +1,6 @@
-/** The errors of a listing on which its callers act. */
-import { type ErrorCode, KvError } from '../../base/errors.js';
+/** The errors of scans and listings. */
+import { definite, type ErrorCode, KvError } from '../../base/errors.js';
+import { formatKey } from '../coordinator/request.js';
 
 /** The cluster is below the `level` of ordered keys, an `index` is incomplete, or a new `configuration` is still spreading. */
 export type Obstacle = 'level' | 'index' | 'configuration';
@@ -21,4 +22,12 @@ export function obstacleOf(error: unknown): Obstacle | undefined {
 export function isIndexUnavailable(error: unknown): boolean {
   const obstacle = obstacleOf(error);
   return obstacle === 'level' || obstacle === 'index';
+}
+
+export function corruptKeyError(key: Uint8Array, isPermanent: boolean): KvError {
+  const what = `cannot scan past ${formatKey(key)}: its record is corrupt`;
+  const why = isPermanent
+    ? 'on too many replicas; write the key again, or see "kvcli repair --key"'
+    : 'on one replica while others are unavailable';
+  return definite('QUORUM_UNAVAILABLE', `${what} ${why}`);
 }

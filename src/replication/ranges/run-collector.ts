@@ -5,63 +5,68 @@
 import { KvError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { hedgeDelayMs } from '../coordinator/latency.js';
-import type { ReplicaPeer } from '../peer.js';
-import type { ListQuorum, Runs } from './by-key/list-quorum.js';
-import type { RunRequest } from './by-key/rpc.js';
-import type { Run } from './by-key/run.js';
-import { ListingError, type Obstacle } from './errors.js';
+import type { RangeMember, RunQuorum, VotingRun } from './run-quorum.js';
 
 /** A long run may take this much longer than a read before it is hedged. */
 const HEDGE_MS_PER_KEY = 0.1;
+const HEDGE_KEYS_MAX = 1024;
 
-export interface RunSource {
+export interface RunSource<Member, Run> {
   readonly clock: Clock;
-  fetch(member: ReplicaPeer, request: RunRequest): Promise<Run>;
+  /** About how many keys a member examines for its run. */
+  readonly keys: number;
+  fetch(member: Member): Promise<Run>;
   /** Changes with the member's connection. */
-  generationOf(member: ReplicaPeer): number;
+  generationOf(member: Member): number;
 }
 
-export class RunCollector {
-  readonly #source: RunSource;
-  readonly #quorum: ListQuorum;
-  readonly #request: RunRequest;
-  readonly #acceptsMajority: boolean;
-  readonly #runs = new Map<ReplicaPeer, Run>();
-  readonly #generations = new Map<ReplicaPeer, number>();
-  readonly #failures: { readonly name: string; readonly error: KvError }[] = [];
-  #spare: readonly ReplicaPeer[] = [];
+export interface Failure {
+  readonly name: string;
+  readonly error: KvError;
+}
+
+export interface Collected<Member, Run> {
+  /** They fall short of the quorum only if no member is left to ask. */
+  readonly runs: ReadonlyMap<Member, Run>;
+  readonly failures: readonly Failure[];
+}
+
+export class RunCollector<Member extends RangeMember, Run extends VotingRun> {
+  readonly #quorum: RunQuorum<Member, Run>;
+  readonly #source: RunSource<Member, Run>;
+  readonly #runs = new Map<Member, Run>();
+  readonly #generations = new Map<Member, number>();
+  readonly #failures: Failure[] = [];
+  #spare: readonly Member[] = [];
   #pending = 0;
   #timer: Timer | undefined;
   /** Undefined once the collection has ended. */
-  #caller: { resolve(runs: Runs): void; reject(error: unknown): void } | undefined;
+  #caller: { resolve(collected: Collected<Member, Run>): void; reject(error: unknown): void } | undefined;
 
-  /** @param acceptsMajority a majority suffices if a higher R cannot be reached. */
-  constructor(source: RunSource, quorum: ListQuorum, request: RunRequest, acceptsMajority: boolean) {
-    this.#source = source;
+  constructor(quorum: RunQuorum<Member, Run>, source: RunSource<Member, Run>) {
     this.#quorum = quorum;
-    this.#request = request;
-    this.#acceptsMajority = acceptsMajority;
+    this.#source = source;
   }
 
-  /** @throws KvError `QUORUM_UNAVAILABLE` */
-  collect(): Promise<Runs> {
+  collect(): Promise<Collected<Member, Run>> {
     return new Promise((resolve, reject) => {
       const { first, spare } = this.#quorum.plan();
       this.#caller = { resolve, reject };
       this.#spare = spare;
       if (first.length === 0) return this.#decide();
       if (spare.length > 0) {
-        const delayMs = Math.max(...first.map(hedgeDelayMs)) + this.#request.limit * HEDGE_MS_PER_KEY;
-        this.#timer = this.#source.clock.setTimer(delayMs, () => this.#askSpare());
+        const { clock, keys } = this.#source;
+        const runMs = Math.min(keys, HEDGE_KEYS_MAX) * HEDGE_MS_PER_KEY;
+        this.#timer = clock.setTimer(Math.max(...first.map(hedgeDelayMs)) + runMs, () => this.#askSpare());
       }
       for (const member of first) this.#ask(member);
     });
   }
 
-  #ask(member: ReplicaPeer): void {
+  #ask(member: Member): void {
     this.#pending++;
     this.#generations.set(member, this.#source.generationOf(member));
-    this.#source.fetch(member, this.#request).then(
+    this.#source.fetch(member).then(
       (run) => this.#onRun(member, run),
       (error) => this.#onFailure(member, error),
     );
@@ -72,14 +77,14 @@ export class RunCollector {
     this.#spare = [];
   }
 
-  #onRun(member: ReplicaPeer, run: Run): void {
+  #onRun(member: Member, run: Run): void {
     if (this.#caller === undefined) return;
     this.#pending--;
     this.#runs.set(member, run);
     this.#decide();
   }
 
-  #onFailure({ name }: ReplicaPeer, error: unknown): void {
+  #onFailure({ name }: Member, error: unknown): void {
     if (this.#caller === undefined) return;
     if (!(error instanceof KvError)) return this.#end().reject(error);
     this.#pending--;
@@ -92,14 +97,11 @@ export class RunCollector {
     // The plan has no member to spare.
     if (this.#pending > 0 && this.#spare.length > 0) return;
     this.#dropReconnected();
-    const slot = this.#quorum.uncoveredSlot(this.#runs);
-    if (slot === undefined) return this.#end().resolve(this.#runs);
-    this.#askSpare();
-    if (this.#pending > 0) return;
-    // After an obstacle, a retry or a slot scan can still reach R replicas.
-    if (this.#acceptsMajority && this.#obstacle() === undefined && this.#quorum.hasMajority(this.#runs))
-      this.#end().resolve(this.#runs);
-    else this.#end().reject(this.#noQuorum(slot));
+    if (!this.#quorum.isMetBy(this.#runs)) {
+      this.#askSpare();
+      if (this.#pending > 0) return;
+    }
+    this.#end().resolve({ runs: this.#runs, failures: this.#failures });
   }
 
   /** A member that has restarted may have lost what it listed, so a later run of another must not complete a majority with it. */
@@ -114,22 +116,17 @@ export class RunCollector {
     if (this.#timer !== undefined) this.#source.clock.clearTimer(this.#timer);
     return caller;
   }
+}
 
-  #noQuorum(slot: number): KvError {
-    const quorum = this.#quorum;
-    const parts = [
-      `a listing needs ${quorum.needed(slot)} replicas of every slot`,
-      `slot ${slot} has ${quorum.votesOn(slot, this.#runs)} of ${quorum.placement.owners(slot).length}`,
-      ...this.#failures.slice(-1).map(({ name, error }) => `${name}: ${error.message}`),
-    ];
-    return new ListingError('QUORUM_UNAVAILABLE', parts.join('; '), this.#obstacle());
-  }
-
-  #obstacle(): Obstacle | undefined {
-    const codes = this.#failures.map(({ error }) => error.code);
-    if (codes.includes('SYNCING')) return 'index';
-    const isSpreading =
-      codes.includes('EPOCH_MISMATCH') || this.#quorum.members.some((member) => member.isConnecting);
-    return isSpreading ? 'configuration' : undefined;
-  }
+/** Why a slot fails a page, as the end of a sentence about the scan or listing. */
+export function lackOfQuorum<Member extends RangeMember, Run extends VotingRun>(
+  quorum: RunQuorum<Member, Run>,
+  slot: number,
+  { runs, failures }: Collected<Member, Run>,
+): string {
+  return [
+    `needs ${quorum.needed(slot)} replicas of every slot`,
+    `slot ${slot} has ${quorum.votesOn(slot, runs)} of ${quorum.placement.owners(slot).length}`,
+    ...failures.slice(-1).map(({ name, error }) => `${name}: ${error.message}`),
+  ].join('; ');
 }

@@ -5,12 +5,13 @@
  * Each transaction record is fetched once and kept until the backup ends, because replicas may differ, and all keys of a
  * transaction must get the same outcome. The cut has only the records of the transactions that were in flight.
  */
+
 import { latin1 } from '../../base/bytes.js';
 import { definite, type KvError, messageOf } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { ScanContext } from '../../replication/ranges/by-slot/scan-page.js';
-import type { ScanMember } from '../../replication/ranges/by-slot/scan-plan.js';
+import type { RangeMember } from '../../replication/ranges/run-quorum.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { slotOf } from '../../ring/slot.js';
 import { after, engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
@@ -29,7 +30,7 @@ export type CutViews = Pick<ScanContext, 'placement' | 'ask'>;
 
 /** What one view holds under the key of a transaction record. */
 interface Vote {
-  readonly member: ScanMember;
+  readonly member: RangeMember;
   readonly version: Version;
   /** False for a tombstone, or no record at all. */
   readonly exists: boolean;
@@ -97,7 +98,7 @@ export class BackupIntents {
   }
 
   /** @throws KvError if the member's view does not count for this key. */
-  async #lookUp(member: ScanMember, from: Uint8Array, values: boolean): Promise<Uint8Array | undefined> {
+  async #lookUp(member: RangeMember, from: Uint8Array, values: boolean): Promise<Uint8Array | undefined> {
     if (!member.isLive) throw definite('CONNECT_FAILED', 'it is down, or has no view');
     const range = { from, to: after(from), prefix: NO_PREFIX, limit: 1, bytesMax: 1, takesDamaged: true };
     const {

@@ -12,7 +12,7 @@ import { Collection, isPaged } from '../../collections/collection.js';
 import { formatKey } from '../../replication/coordinator/request.js';
 import { inLanes } from '../../replication/pages/batches.js';
 import type { ScanPage } from '../../replication/ranges/by-slot/scan-page.js';
-import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-plan.js';
+import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import type { Payer } from '../../scheduling/memory/account.js';

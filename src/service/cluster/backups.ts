@@ -12,7 +12,8 @@ import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limit
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE } from '../../replication/backup/rpcs.js';
 import type { Placement } from '../../replication/peer.js';
 import { scanPage } from '../../replication/ranges/by-slot/scan-page.js';
-import type { ScanMember, ScanPlacement } from '../../replication/ranges/by-slot/scan-plan.js';
+import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.js';
+import type { RangeMember } from '../../replication/ranges/run-quorum.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
@@ -29,8 +30,14 @@ import type { ClusterParts, ClusterPorts } from './parts.js';
 const PAGE_RECORDS = 1024;
 const CALL_TIMEOUT_MS = 2000;
 const NO_PREFIX = new Uint8Array(0);
-/** A backup keeps expired records, so that its content does not depend on the initiator's clock. */
-const NOTHING_EXPIRES = { wallMs: () => 0 };
+const WITHOUT_VIEW = {
+  isSelf: false,
+  isLive: false,
+  isSuspect: false,
+  roundTripMs: 0,
+  latencyMs: 0,
+  replyTimes: { isStalled: false },
+};
 
 interface Backup {
   readonly id: string;
@@ -41,7 +48,7 @@ interface Backup {
   /** Whether the client's file can hold collections and keys of databases other than 0. */
   readonly anyType: boolean;
   /** The members that still have a view. */
-  readonly members: Map<string, ScanMember>;
+  readonly members: Map<string, RangeMember>;
   /** The position in the views of the latest page requested. */
   cursor: Uint8Array;
   hasServedAll: boolean;
@@ -77,7 +84,7 @@ export class Backups implements BackupMembers {
     const cut = await new CutAttempt(id, placement, this, clock, coordinator.roundTrips).run();
     const anyType = takes.anyType && coordinator.placement.featureLevel >= COLLECTIONS_LEVEL;
     const parts = anyType && takes.parts && coordinator.placement.featureLevel >= PAGES_LEVEL;
-    const members: Map<string, ScanMember> = new Map(
+    const members: Map<string, RangeMember> = new Map(
       cut.names.map((name) => [name, this.#scanMember(name, () => members.has(name))] as const),
     );
     const nowMs = clock.monotonicMs();
@@ -158,9 +165,10 @@ export class Backups implements BackupMembers {
       r: 0,
     };
     const page = await scanPage(request, {
-      clock: NOTHING_EXPIRES,
+      clock: this.#parts.clock,
       ...backup.views,
-      members: [...backup.members.values()],
+      // A view never changes, so its run stays true whatever happens to the member.
+      generationOf: () => 0,
       recordsPerSlot: this.#reads.recordsPerSlot(cursor),
       isPinned: true,
       resolveIntent: (key, intent) => backup.intents.resolve(key, intent),
@@ -249,27 +257,32 @@ export class Backups implements BackupMembers {
   }
 
   /** Looks the member up on each use, because its link is replaced when its address changes. */
-  #scanMember(name: string, hasView: () => boolean): ScanMember {
+  #scanMember(name: string, hasView: () => boolean): RangeMember {
     const isLive = () => hasView() && this.problemOf(name) === undefined;
-    const isSuspect = () => this.#reads.peer(name).isSuspect;
+    const peer = () => this.#reads.peer(name);
     return {
       name,
       isSelf: name === this.#parts.self.name,
-      roundTripMs: this.#reads.peer(name).roundTripMs,
+      roundTripMs: peer().roundTripMs,
       get isLive() {
         return isLive();
       },
       get isSuspect() {
-        return isSuspect();
+        return peer().isSuspect;
+      },
+      get latencyMs() {
+        return peer().latencyMs;
+      },
+      get replyTimes() {
+        return peer().replyTimes;
       },
     };
   }
 }
 
 /** The owners at the cut. R is a majority, whatever the cluster's default is. */
-function placementOfViews(placement: Placement, views: ReadonlyMap<string, ScanMember>): ScanPlacement {
-  const memberOf = (name: string): ScanMember =>
-    views.get(name) ?? { name, isSelf: false, isLive: false, isSuspect: false, roundTripMs: 0 };
+function placementOfViews(placement: Placement, views: ReadonlyMap<string, RangeMember>): ScanPlacement {
+  const memberOf = (name: string): RangeMember => views.get(name) ?? { name, ...WITHOUT_VIEW };
   const owners = Array.from({ length: SLOT_COUNT }, (_, slot) =>
     placement.owners(slot).map(({ name }) => memberOf(name)),
   );

@@ -4,7 +4,6 @@ import { definite, type KvError } from '../../base/errors.js';
 import { type JoinWait, waitingLine } from '../../base/join-waits.js';
 import type { KeyRange } from '../../base/key-range.js';
 import { copyValue, withoutContents } from '../../collections/collection.js';
-import { holdersOf } from '../../membership/config/cluster-config.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { pause } from '../../ports/pause.js';
 import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
@@ -25,8 +24,8 @@ import {
   type VersionPage,
   type VersionsRequest,
 } from '../../replication/ranges/by-slot/scan-page.js';
-import type { ScanMember } from '../../replication/ranges/by-slot/scan-plan.js';
 import { obstacleOf } from '../../replication/ranges/errors.js';
+import type { RangeMember } from '../../replication/ranges/run-quorum.js';
 import { fetchRange } from '../../replication/remote-range.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
@@ -149,17 +148,16 @@ export class ClusterReads {
   }
 
   #scanContext(request: Pick<ScanPageRequest, 'cursor' | 'values'>): ScanContext {
-    const { state, coordinator } = this.#parts;
+    const { state, coordinator, peers } = this.#parts;
     const { placement } = coordinator;
     // A non-member's placement has no replicas, so the scan would wrongly succeed with no keys.
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
-    const holders = holdersOf(state.config);
     return {
       clock: this.#ports.clock,
       placement,
-      members: holders.map(({ name }) => this.peer(name)),
       recordsPerSlot: this.recordsPerSlot(request.cursor),
       ask: (member, range) => this.fetchRange(member, range),
+      generationOf: ({ name }) => peers.generation(name),
       resolveIntent: (key) => this.#readKey(key, request.values),
     };
   }
@@ -208,7 +206,7 @@ export class ClusterReads {
     return { slot, hash: hex32(hi) + hex32(lo), owners };
   }
 
-  async fetchRange(member: ScanMember, range: ScanRangeRequest): Promise<ScanRangeResult> {
+  async fetchRange(member: RangeMember, range: ScanRangeRequest): Promise<ScanRangeResult> {
     const run = member.isSelf
       ? this.#own.range(range)
       : fetchRange(this.#parts, this.#ports.hasher, member as RemotePeer, range);

@@ -4,7 +4,7 @@ import { requireKvError } from '../../base/errors.js';
 import { rangesPast } from '../../base/key-range.js';
 import { isFlushed } from '../../replication/coordinator/flush-fences.js';
 import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.js';
-import { exceedsDefaultQuorum, type ScanPlacement } from '../../replication/ranges/by-slot/scan-plan.js';
+import { exceedsDefaultQuorum, type ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { ClusterReads } from '../cluster/cluster-reads.js';
 

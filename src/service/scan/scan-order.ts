@@ -10,7 +10,7 @@ import { type KeyRange, positionOf, prefixRange, rangesPast } from '../../base/k
 import { ORDERED_KEYS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Log } from '../../ports/log.js';
 import type { ScanPage, ScanPageRequest } from '../../replication/ranges/by-slot/scan-page.js';
-import { exceedsDefaultQuorum } from '../../replication/ranges/by-slot/scan-plan.js';
+import { exceedsDefaultQuorum } from '../../replication/ranges/by-slot/scan-quorum.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { engineKey } from '../../storage/keyspace.js';
 import type { ClusterReads } from '../cluster/cluster-reads.js';

@@ -39,6 +39,8 @@ function intentsOver(views: string[]): BackupIntents {
     isLive: true,
     isSuspect: false,
     roundTripMs: 0,
+    latencyMs: 0,
+    replyTimes: { isStalled: false },
   }));
   return new BackupIntents(
     {

@@ -2,24 +2,19 @@
  * Which members a page needs under one placement. Any range can have keys in every slot, so each page needs a quorum of all slots.
  * Slots with the same owners are checked once, and the usual page, which follows the cached plan, checks none.
  */
+
 import { nearestFirst } from '../../../base/distance.js';
-import { majority, quorumOf } from '../../../membership/config/cluster-config.js';
+import { quorumOf } from '../../../membership/config/cluster-config.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
-import type { Placement, ReplicaPeer } from '../../peer.js';
+import type { ReplicaPeer } from '../../peer.js';
+import { isDoubtful, type RangePlacement, type RunPlan, RunQuorum } from '../run-quorum.js';
 import type { Run } from './run.js';
 
 export type Runs = ReadonlyMap<ReplicaPeer, Run>;
-type ListPlacement = Pick<Placement, 'owners' | 'readQuorum'>;
+/** `first` is empty if too few members are live. */
+type ListPlan = RunPlan<ReplicaPeer>;
 
-export interface ListPlan {
-  /** A quorum of every slot; empty if too few members are live. */
-  readonly first: readonly ReplicaPeer[];
-  /** The other live owners. */
-  readonly spare: readonly ReplicaPeer[];
-}
-
-export class ListQuorum {
-  readonly placement: ListPlacement;
+export class ListQuorum extends RunQuorum<ReplicaPeer, Run> {
   /** The owners of any slot. Each node starts with itself, so that they prefer different peers. */
   readonly members: readonly ReplicaPeer[];
   /** One slot for each distinct set of owners. */
@@ -27,13 +22,13 @@ export class ListQuorum {
   #ranked: readonly ReplicaPeer[] = [];
   #plan: ListPlan = { first: [], spare: [] };
 
-  constructor(placement: ListPlacement) {
+  constructor(placement: RangePlacement<ReplicaPeer>) {
+    super(placement);
     const samples = new Map<string, number>();
     for (let slot = SLOT_COUNT - 1; slot >= 0; slot--) {
       const names = placement.owners(slot).map(({ name }) => name);
       samples.set(names.sort().join(' '), slot);
     }
-    this.placement = placement;
     this.#samples = [...samples.values()];
     const members = [...new Set(this.#samples.flatMap((slot) => placement.owners(slot)))];
     const own = members.findIndex(({ isSelf }) => isSelf);
@@ -43,25 +38,15 @@ export class ListQuorum {
   /** A majority, or the default R if that is higher: with a low W, only R is sure to meet every write. */
   needed(slot: number): number {
     const replicas = this.placement.owners(slot).length;
-    return Math.max(majority(replicas), quorumOf(this.placement.readQuorum, replicas));
+    return Math.max(this.majorityOf(slot), quorumOf(this.placement.readQuorum, replicas));
   }
 
-  /** A member also has records of slots that it is still copying, or no longer owns. */
-  hasVote(member: ReplicaPeer, run: Run, slot: number): boolean {
-    return !run.nonVoting.has(slot) && this.placement.owners(slot).includes(member);
-  }
-
-  votesOn(slot: number, runs: Runs): number {
-    let votes = 0;
-    for (const owner of this.placement.owners(slot)) {
-      const run = runs.get(owner);
-      if (run !== undefined && this.hasVote(owner, run, slot)) votes++;
-    }
-    return votes;
+  isMetBy(runs: Runs): boolean {
+    return this.uncoveredSlot(runs) === undefined;
   }
 
   hasMajority(runs: Runs): boolean {
-    return this.uncoveredSlot(runs, (slot) => majority(this.placement.owners(slot).length)) === undefined;
+    return this.uncoveredSlot(runs, (slot) => this.majorityOf(slot)) === undefined;
   }
 
   /** A slot of which these runs are no quorum, if there is one. @param needed may only lower the quorum. */
@@ -99,8 +84,4 @@ export class ListQuorum {
       spare: ranked.filter((member) => !chosen.has(member)),
     };
   }
-}
-
-function isDoubtful(member: ReplicaPeer): boolean {
-  return !member.isSelf && (member.isSuspect || member.replyTimes.isStalled);
 }

@@ -1,4 +1,5 @@
 /** The coordinator's side of a listing: one attempt at a page of the cluster's keys, in key order (`src/docs/ordered-keys.md`). */
+
 import { definite, requireKvError } from '../../../base/errors.js';
 import {
   boundaryPast,
@@ -10,15 +11,16 @@ import {
 import { featureProblem, requireMembership } from '../../../membership/availability.js';
 import { ORDERED_KEYS_LEVEL } from '../../../membership/config/feature-level.js';
 import type { FoundKey } from '../../../ops/key-view.js';
+import type { Clock } from '../../../ports/clock.js';
 import { recordVersion } from '../../../version/record.js';
 import { malformedResult } from '../../../wire/peer-rpc.js';
 import { formatKey } from '../../coordinator/request.js';
 import type { Coordinator } from '../../coordinator.js';
 import type { RemotePeer, ReplicaPeer } from '../../peer.js';
-import { corruptKeyError, type VersionPage } from '../by-slot/scan-page.js';
-import { ListingError } from '../errors.js';
-import { RunCollector, type RunSource } from '../run-collector.js';
-import { ListQuorum } from './list-quorum.js';
+import type { VersionPage } from '../by-slot/scan-page.js';
+import { corruptKeyError, ListingError, type Obstacle } from '../errors.js';
+import { type Failure, lackOfQuorum, RunCollector } from '../run-collector.js';
+import { ListQuorum, type Runs } from './list-quorum.js';
 import { type KeyVotes, Merge } from './merge.js';
 import { buildPage, type RangePage, type ReadResult } from './page.js';
 import { type PackedRun, REPLICA_LIST, RUN_KEYS_MAX, type RunRequest } from './rpc.js';
@@ -45,7 +47,10 @@ export interface ListedVersions extends Pick<VersionPage, 'keys'> {
   readonly boundary: string | undefined;
 }
 
-export interface ListingsOptions extends Omit<RunSource, 'fetch'> {
+export interface ListingsOptions {
+  readonly clock: Clock;
+  /** Changes with the member's connection. */
+  readonly generationOf: (member: ReplicaPeer) => number;
   readonly coordinator: Pick<Coordinator, 'placement' | 'work'>;
   readonly ownRun: (request: RunRequest) => Promise<PackedRun>;
   /** A linearizable read of a stored key. The page keeps the value. */
@@ -56,12 +61,10 @@ type Query = Omit<RunRequest, 'epoch'> & { readonly acceptsMajority?: boolean };
 
 export class Listings {
   readonly #options: ListingsOptions;
-  readonly #source: RunSource;
   #quorum: ListQuorum | undefined;
 
   constructor(options: ListingsOptions) {
     this.#options = options;
-    this.#source = { ...options, fetch: (member, request) => this.#fetch(member, request) };
   }
 
   /** @throws KvError if a slot lacks a quorum, or the state of a key in the page cannot be determined. */
@@ -116,7 +119,7 @@ export class Listings {
     if (query.ranges.length === 0) return { keys: [], boundary: undefined };
     const limit = Math.min(query.limit, RUN_KEYS_MAX, Math.ceil(MERGED_KEYS_MAX / quorum.members.length));
     const request = { epoch: placement.epoch, ...query, limit };
-    const runs = await new RunCollector(this.#source, quorum, request, acceptsMajority).collect();
+    const runs = await this.#collect(quorum, request, acceptsMajority);
     if (coordinator.placement !== placement)
       throw new ListingError(
         'QUORUM_UNAVAILABLE',
@@ -130,6 +133,29 @@ export class Listings {
     const isKept = (key: KeyVotes) =>
       !key.hasOnlyTombstones || (hasTombstones && !key.isCommittedTombstone());
     return { keys: keys.filter(isKept), boundary: merge.boundary() };
+  }
+
+  /** @param acceptsMajority a majority suffices if a higher R cannot be reached. @throws KvError `QUORUM_UNAVAILABLE` */
+  async #collect(quorum: ListQuorum, request: RunRequest, acceptsMajority: boolean): Promise<Runs> {
+    const { clock, generationOf } = this.#options;
+    const fetch = (member: ReplicaPeer) => this.#fetch(member, request);
+    const collected = await new RunCollector(quorum, {
+      clock,
+      keys: request.limit,
+      fetch,
+      generationOf,
+    }).collect();
+    const { runs, failures } = collected;
+    const slot = quorum.uncoveredSlot(runs);
+    if (slot === undefined) return runs;
+    const obstacle = obstacleAmong(failures, quorum.members);
+    // After an obstacle, a retry or a slot scan can still reach R replicas.
+    if (acceptsMajority && obstacle === undefined && quorum.hasMajority(runs)) return runs;
+    throw new ListingError(
+      'QUORUM_UNAVAILABLE',
+      `a listing ${lackOfQuorum(quorum, slot, collected)}`,
+      obstacle,
+    );
   }
 
   #currentQuorum(): ListQuorum {
@@ -183,4 +209,11 @@ export class Listings {
     const corrupt = runs.filter((run) => run.status === 'fulfilled' && run.value.entries[0]?.length === 0);
     return owners.length - corrupt.length < quorum.needed(slot);
   }
+}
+
+function obstacleAmong(failures: readonly Failure[], members: readonly ReplicaPeer[]): Obstacle | undefined {
+  const codes = failures.map(({ error }) => error.code);
+  if (codes.includes('SYNCING')) return 'index';
+  const isSpreading = codes.includes('EPOCH_MISMATCH') || members.some((member) => member.isConnecting);
+  return isSpreading ? 'configuration' : undefined;
 }

@@ -1,8 +1,8 @@
 /**
  * The coordinator's side of a scan: one page of the cluster's keys.
  *
- * The members that `scan-plan.ts` chooses each return a *run* of their records, starting at the cursor. If one of them
- * fails or cannot vote on something, all other live members are asked too. The range that all runs cover is merged,
+ * The members that `scan-quorum.ts` chooses each return a *run* of their records, starting at the cursor.
+ * The range that all runs cover is merged,
  * the newest version of each key wins, and the next page starts at the end of that range. Every slot needs responses
  * from R owners, and the cursor only advances, so a key that a majority held throughout the scan is returned exactly
  * once.
@@ -15,20 +15,12 @@
  */
 
 import { compareBytes } from '../../../base/bytes.js';
-import { definite, type KvError, messageOf } from '../../../base/errors.js';
+import { asKvError, definite } from '../../../base/errors.js';
 import { isSystemKey } from '../../../base/system-keys.js';
 import { typeOf, type Value, type ValueType } from '../../../collections/collection.js';
-import { majority, quorumOf } from '../../../membership/config/cluster-config.js';
 import type { KeyState } from '../../../ops/key-view.js';
 import type { Clock } from '../../../ports/clock.js';
-import { SLOT_COUNT, type Slot } from '../../../ring/slot.js';
-import {
-  idOfEngineKey,
-  keyOfEngineKey,
-  SLOT_BYTES,
-  slotOfEngineKey,
-  slotRange,
-} from '../../../storage/keyspace.js';
+import { idOfEngineKey, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
 import {
   holdsCollection,
   isProvisional,
@@ -41,7 +33,6 @@ import {
 } from '../../../version/record.js';
 import { compareVersions, type Version } from '../../../version/version.js';
 import { AT_LEAST_MAJORITY } from '../../coordinator/blocked-requests.js';
-import { formatKey } from '../../coordinator/request.js';
 import {
   EXAMINED_MAX,
   isFiltered,
@@ -49,7 +40,10 @@ import {
   type ScanRangeRequest,
   type ScanRangeResult,
 } from '../../replica/scan-range.js';
-import { planScan, type ScanMember, type ScanPlacement } from './scan-plan.js';
+import { corruptKeyError } from '../errors.js';
+import { lackOfQuorum, RunCollector } from '../run-collector.js';
+import type { RangeMember } from '../run-quorum.js';
+import { isBefore, type ScanPlacement, ScanQuorum, type ScanRun, type ScanRuns } from './scan-quorum.js';
 import { type IntentResolver, readKeys } from './scan-reads.js';
 
 export interface ScanPageRequest {
@@ -89,17 +83,19 @@ export interface ScanPage {
 }
 
 export interface ScanContext {
-  /** Decides which records have expired. */
-  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly clock: Clock;
   readonly placement: ScanPlacement;
-  /** All members that own data, this node included. */
-  readonly members: readonly ScanMember[];
   /** An estimate of the records in each slot; 0 if there are few or their number is unknown. */
   readonly recordsPerSlot: number;
   /** Requests a run from a member, which may be this node. */
-  readonly ask: (member: ScanMember, request: ScanRangeRequest) => Promise<ScanRangeResult>;
+  readonly ask: (member: RangeMember, request: ScanRangeRequest) => Promise<ScanRangeResult>;
+  /** Changes with the member's connection. */
+  readonly generationOf: (member: RangeMember) => number;
   readonly resolveIntent: IntentResolver;
-  /** The runs come from a backup's pinned views, in which no read can settle a delete. The newest record counts, as it does for a value. */
+  /**
+   * The runs come from a backup's pinned views, in which no read can settle a delete. The newest record counts, as it does for a value.
+   * Nothing expires, so that the content does not depend on a clock.
+   */
   readonly isPinned?: true;
 }
 
@@ -110,17 +106,18 @@ const NO_VALUE = new Uint8Array(0);
 
 /** @throws KvError `QUORUM_UNAVAILABLE` if a slot or key in the page has fewer than R responses, or the error of a locked key. */
 export async function scanPage(request: ScanPageRequest, context: ScanContext): Promise<ScanPage> {
-  const from = request.cursor ?? new Uint8Array(SLOT_BYTES);
-  const { runs, end, problem } = await collectRuns(request, context, from);
-  requireQuorum(request, context, runs, from, end, problem);
-  const { undecided, unreadable } = findUndecided(request, context, runs, end);
-  const nowMs = context.clock.wallMs();
-  const merged = merge(runs, context, end);
+  const collected = await collectRuns(request, context);
+  const { quorum, runs, end } = collected;
+  const { undecided, unreadable } = findUndecided(request, collected);
+  const nowMs = context.isPinned ? 0 : context.clock.wallMs();
+  const merged = merge(collected);
   const dead = context.isPinned ? [] : merged.filter(([, record]) => !isLive(record, nowMs));
-  const disputed = disputedAmong(dead, runs, context);
+  const disputed = disputedAmong(dead, collected);
   // The read needs a majority, which a scan with a low R may lack.
-  for (const entry of disputed)
-    if (!hasMajority(slotOfEngineKey(entry[0]), context, runs)) disputed.delete(entry);
+  for (const entry of disputed) {
+    const slot = slotOfEngineKey(entry[0]);
+    if (quorum.votesOn(slot, runs) < quorum.majorityOf(slot)) disputed.delete(entry);
+  }
   const isUnsettled = (entry: ScanRangeEntry): boolean => isProvisional(entry[1]) || disputed.has(entry);
   const kept = merged.filter(
     (entry) =>
@@ -152,15 +149,13 @@ export async function scanVersions(
   context: ScanContext,
 ): Promise<VersionPage> {
   const request = { r: AT_LEAST_MAJORITY, ...wanted, cursor, limit: VERSIONS_PER_PAGE, values: false };
-  const from = cursor ?? new Uint8Array(SLOT_BYTES);
-  const { runs, end, problem } = await collectRuns(request, context, from);
-  requireQuorum(request, context, runs, from, end, problem);
+  const collected = await collectRuns(request, context);
+  const { runs, end } = collected;
   const damaged = [...runs.values()].flatMap((run) => run.damaged).filter((key) => isBefore(key, end));
-  const merged = merge(runs, context, end);
+  const merged = merge(collected);
   const disputed = disputedAmong(
     merged.filter(([, record]) => isTombstone(record)),
-    runs,
-    context,
+    collected,
   );
   const keys = [
     ...merged
@@ -175,17 +170,13 @@ export async function scanVersions(
  * Those of the newest records that some voting responder lacks. Such a record may be uncommitted, and hide a committed value.
  * @param newest in key order.
  */
-function disputedAmong(
-  newest: readonly ScanRangeEntry[],
-  runs: Runs['runs'],
-  { placement }: ScanContext,
-): Set<ScanRangeEntry> {
+function disputedAmong(newest: readonly ScanRangeEntry[], { quorum, runs }: PageRuns): Set<ScanRangeEntry> {
   const disputed = new Set<ScanRangeEntry>();
-  for (const [member, { entries, voteless }] of runs) {
+  for (const [member, run] of runs) {
+    const { entries } = run;
     let at = 0;
     for (const entry of newest) {
-      const slot = slotOfEngineKey(entry[0]);
-      if (voteless.has(slot) || !placement.owners(slot).includes(member)) continue;
+      if (!quorum.hasVote(member, run, slotOfEngineKey(entry[0]))) continue;
       while (at < entries.length && compareBytes(entries[at]![0], entry[0]) < 0) at++;
       if (!isSameRecord(entry, entries[at])) disputed.add(entry);
     }
@@ -202,33 +193,28 @@ function isSameRecord([key, record]: ScanRangeEntry, other: ScanRangeEntry | und
   );
 }
 
-function hasMajority(slot: number, context: ScanContext, runs: Runs['runs']): boolean {
-  return votesOn(slot, context, runs) >= majority(context.placement.owners(slot).length);
-}
-
-interface Runs {
-  readonly runs: ReadonlyMap<ScanMember, MemberRun>;
+interface PageRuns {
+  readonly quorum: ScanQuorum;
+  readonly runs: ScanRuns;
   /** The position up to which every run is complete; undefined: to the end. */
   readonly end: Uint8Array | undefined;
-  /** The error of a member, as the suffix of a message; empty if there was none. */
-  readonly problem: string;
 }
 
+/** @throws KvError `QUORUM_UNAVAILABLE` */
 async function collectRuns(
   request: ScanPageRequest & Pick<ScanRangeRequest, 'watched'>,
-  context: ScanContext,
-  from: Uint8Array,
-): Promise<Runs> {
+  { clock, placement, recordsPerSlot, ask, generationOf }: ScanContext,
+): Promise<PageRuns> {
+  const from = request.cursor ?? new Uint8Array(SLOT_BYTES);
   const { prefix, watched, limit, values, r, finishesSlot = false } = request;
   const examined = isFiltered(request) ? EXAMINED_MAX : limit;
-  const slots = Math.ceil(examined / context.recordsPerSlot);
+  const slots = Math.ceil(examined / recordsPerSlot);
   // A page that starts inside a slot may find nothing more in it.
   const expected = from.length > SLOT_BYTES ? slots + 1 : slots;
-  const plan = planScan(context.placement, slotOfEngineKey(from), expected, r);
-  const bound = plan.endSlot < SLOT_COUNT ? { to: slotRange(plan.endSlot as Slot).from } : {};
+  const quorum = new ScanQuorum(placement, { firstSlot: slotOfEngineKey(from), slots: expected, r });
   const range = {
     from,
-    ...bound,
+    ...(quorum.bound === undefined ? {} : { to: quorum.bound }),
     prefix,
     ...(watched === undefined ? {} : { watched }),
     ...(request.inAnyDatabase === true && prefix.length > 0 ? { inAnyDatabase: true } : {}),
@@ -238,78 +224,18 @@ async function collectRuns(
     values,
     takesDamaged: true,
   };
-  const runs = new Map<ScanMember, MemberRun>();
-  let problem = '';
-  const ask = async (members: readonly ScanMember[]): Promise<void> => {
-    const responses = await Promise.allSettled(members.map((member) => context.ask(member, range)));
-    for (const [i, response] of responses.entries()) {
-      if (response.status === 'fulfilled') runs.set(members[i]!, runOf(response.value));
-      else problem = `; ${members[i]!.name}: ${messageOf(response.reason)}`;
-    }
-  };
-  await ask(plan.members);
-  if (
-    problem !== '' ||
-    [...runs.values()].some(({ voteless, damaged }) => voteless.size + damaged.length > 0)
-  )
-    await ask(context.members.filter((member) => member.isLive && !plan.members.includes(member)));
-  return { runs, end: earliest([bound.to ?? null, ...[...runs.values()].map(({ upTo }) => upTo)]), problem };
+  const fetch = (member: RangeMember) =>
+    ask(member, range).then(runOf, (error: unknown) => Promise.reject(asKvError(error)));
+  const collected = await new RunCollector(quorum, { clock, keys: examined, fetch, generationOf }).collect();
+  const { runs } = collected;
+  const slot = quorum.uncoveredSlot(runs);
+  if (slot !== undefined)
+    throw definite('QUORUM_UNAVAILABLE', `a scan ${lackOfQuorum(quorum, slot, collected)}`);
+  return { quorum, runs, end: quorum.endOf(runs) };
 }
 
-interface MemberRun extends Pick<ScanRangeResult, 'entries' | 'upTo'> {
-  /** Slots on which the member's records do not count. */
-  readonly voteless: ReadonlySet<number>;
-  readonly damaged: readonly Uint8Array[];
-}
-
-function runOf({ entries, upTo, voteless, damaged = [] }: ScanRangeResult): MemberRun {
-  return { entries, upTo, voteless: new Set(voteless), damaged };
-}
-
-function isBefore(engineKey: Uint8Array, end: Uint8Array | undefined): boolean {
-  return end === undefined || compareBytes(engineKey, end) < 0;
-}
-
-/** Null and undefined stand for the end. */
-function earliest(positions: readonly (Uint8Array | null)[]): Uint8Array | undefined {
-  let first: Uint8Array | undefined;
-  for (const position of positions) {
-    if (position !== null && (first === undefined || compareBytes(position, first) < 0)) first = position;
-  }
-  return first;
-}
-
-function requireQuorum(
-  request: ScanPageRequest,
-  context: ScanContext,
-  runs: ReadonlyMap<ScanMember, MemberRun>,
-  from: Uint8Array,
-  end: Uint8Array | undefined,
-  problem: string,
-): void {
-  const last =
-    end === undefined ? SLOT_COUNT - 1 : slotOfEngineKey(end) - (end.length === SLOT_BYTES ? 1 : 0);
-  for (let slot: number = slotOfEngineKey(from); slot <= last; slot++) {
-    const owners = context.placement.owners(slot);
-    const needed = neededOf(request, context, slot);
-    const votes = votesOn(slot, context, runs);
-    if (votes >= needed) continue;
-    const message = `a scan needs ${needed} replicas of every slot; slot ${slot} has ${votes} of ${owners.length}${problem}`;
-    throw definite('QUORUM_UNAVAILABLE', message);
-  }
-}
-
-function neededOf({ r }: ScanPageRequest, { placement }: ScanContext, slot: number): number {
-  return r > 0
-    ? r
-    : quorumOf(r === AT_LEAST_MAJORITY ? 0 : placement.readQuorum, placement.owners(slot).length);
-}
-
-/** How many voting replicas of a slot responded. */
-function votesOn(slot: number, { placement }: ScanContext, runs: ReadonlyMap<ScanMember, MemberRun>): number {
-  let votes = 0;
-  for (const owner of placement.owners(slot)) if (runs.get(owner)?.voteless.has(slot) === false) votes++;
-  return votes;
+function runOf({ entries, upTo, voteless, damaged = [] }: ScanRangeResult): ScanRun {
+  return { entries, upTo, nonVoting: new Set(voteless), damaged };
 }
 
 /**
@@ -320,30 +246,16 @@ function votesOn(slot: number, { placement }: ScanContext, runs: ReadonlyMap<Sca
  */
 function findUndecided(
   request: ScanPageRequest,
-  context: ScanContext,
-  runs: ReadonlyMap<ScanMember, MemberRun>,
-  end: Uint8Array | undefined,
+  { quorum, runs }: PageRuns,
 ): { undecided: Set<string>; unreadable: Uint8Array[] } {
-  const damaged = new Map<string, { readonly engineKey: Uint8Array; count: number }>();
-  for (const [member, { damaged: keys, voteless }] of runs) {
-    for (const engineKey of keys) {
-      const slot = slotOfEngineKey(engineKey);
-      const counts = !voteless.has(slot) && context.placement.owners(slot).includes(member);
-      if (!counts || !isBefore(engineKey, end)) continue;
-      const known = damaged.get(idOfEngineKey(engineKey));
-      if (known === undefined) damaged.set(idOfEngineKey(engineKey), { engineKey, count: 1 });
-      else known.count++;
-    }
-  }
   const undecided = new Set<string>();
   const unreadable: Uint8Array[] = [];
-  for (const [id, { engineKey, count }] of damaged) {
-    const slot = slotOfEngineKey(engineKey);
-    const needed = neededOf(request, context, slot);
-    if (votesOn(slot, context, runs) - count >= needed) continue;
-    undecided.add(id);
+  for (const { engineKey, slot, count } of quorum.damagedKeys(runs)) {
+    const needed = quorum.needed(slot);
+    if (quorum.votesOn(slot, runs) - count >= needed) continue;
+    undecided.add(idOfEngineKey(engineKey));
     if (request.isHidden?.(keyOfEngineKey(engineKey)) === true) continue;
-    const isPermanent = context.placement.owners(slot).length - count < needed;
+    const isPermanent = quorum.placement.owners(slot).length - count < needed;
     if (!isPermanent || request.takesUnreadable !== true)
       throw corruptKeyError(keyOfEngineKey(engineKey), isPermanent);
     unreadable.push(engineKey);
@@ -383,18 +295,12 @@ function cutPage(
 }
 
 /** The newest record of each key before `end`, in key order. */
-function merge(
-  runs: ReadonlyMap<ScanMember, MemberRun>,
-  { placement }: ScanContext,
-  end: Uint8Array | undefined,
-): ScanRangeEntry[] {
+function merge({ quorum, runs, end }: PageRuns): ScanRangeEntry[] {
   let merged: ScanRangeEntry[] = [];
-  for (const [member, { entries, voteless }] of runs) {
-    const counted = entries.filter(([engineKey]) => {
-      const slot = slotOfEngineKey(engineKey);
-      // A member may still have records of slots that it no longer owns.
-      return isBefore(engineKey, end) && !voteless.has(slot) && placement.owners(slot).includes(member);
-    });
+  for (const [member, run] of runs) {
+    const counted = run.entries.filter(
+      ([engineKey]) => isBefore(engineKey, end) && quorum.hasVote(member, run, slotOfEngineKey(engineKey)),
+    );
     merged = mergeTwo(merged, counted);
   }
   return merged;
@@ -428,12 +334,4 @@ function isLive(record: Uint8Array, nowMs: number): boolean {
 function isSkipped({ isHidden }: ScanPageRequest, engineKey: Uint8Array): boolean {
   const key = keyOfEngineKey(engineKey);
   return isSystemKey(key) || isHidden?.(key) === true;
-}
-
-export function corruptKeyError(key: Uint8Array, isPermanent: boolean): KvError {
-  const what = `cannot scan past ${formatKey(key)}: its record is corrupt`;
-  const why = isPermanent
-    ? 'on too many replicas; write the key again, or see "kvcli repair --key"'
-    : 'on one replica while others are unavailable';
-  return definite('QUORUM_UNAVAILABLE', `${what} ${why}`);
 }
