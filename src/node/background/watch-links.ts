@@ -26,10 +26,13 @@ export class WatchLinks implements BackgroundTask {
     const self: WatchMember = {
       name,
       isLive: true,
+      replyTimes: parts.self.replyTimes,
       call: (rpc, request) => callLocally(notifier.handlers, name, rpc, request),
     };
     this.notifier = notifier;
     this.subscriptions = new Subscriptions({
+      clock: parts.clock,
+      stragglers: coordinator.stragglers,
       hasher,
       placement: () => coordinator.placement,
       members: () => [self, ...[...peers.links()].flatMap((link) => this.#connections.get(link) ?? [])],
@@ -48,6 +51,7 @@ export class WatchLinks implements BackgroundTask {
   onLinkUp(link: PeerLink): void {
     this.#connections.set(link, {
       name: link.name,
+      replyTimes: link.replyTimes,
       get isLive() {
         return link.isLive;
       },

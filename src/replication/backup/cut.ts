@@ -9,8 +9,8 @@ import { majority } from '../../membership/config/cluster-config.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { RpcMembers } from '../../wire/peer-rpc.js';
-import type { Placement } from '../peer.js';
-import type { RoundTrips } from '../round-trips.js';
+import type { Coordinator } from '../coordinator.js';
+import type { Placement, ReplicaPeer } from '../peer.js';
 import {
   ATTEMPT_MS_MAX,
   ATTEMPT_ROUND_TRIPS,
@@ -36,26 +36,23 @@ export interface Cut {
   readonly pauseMs: number;
 }
 
+type Waits = Pick<Coordinator, 'roundTrips' | 'stragglers'>;
+
 /** One attempt at a cut. */
 export class CutAttempt {
   readonly #id: string;
   readonly #placement: Placement;
   readonly #members: BackupMembers;
-  readonly #roundTrips: RoundTrips;
+  readonly #waits: Waits;
+  readonly #owners = new Set<ReplicaPeer>();
   readonly #clock: Clock;
   /** The members that still count, each with the slots on which it does not vote. */
   readonly #counted = new Map<string, ReadonlySet<number>>();
   /** Why the others do not count. */
   readonly #problems = new Map<string, string>();
 
-  constructor(
-    id: string,
-    placement: Placement,
-    members: BackupMembers,
-    clock: Clock,
-    roundTrips: RoundTrips,
-  ) {
-    this.#roundTrips = roundTrips;
+  constructor(id: string, placement: Placement, members: BackupMembers, clock: Clock, waits: Waits) {
+    this.#waits = waits;
     this.#id = id;
     this.#placement = placement;
     this.#members = members;
@@ -82,10 +79,9 @@ export class CutAttempt {
 
   /** Fails early if these cannot cover every slot, so that a hopeless attempt pauses no writes. */
   #availableOwners(): string[] {
-    const owners = new Set<string>();
     for (let slot = 0; slot < SLOT_COUNT; slot++)
-      for (const { name } of this.#placement.owners(slot)) owners.add(name);
-    for (const name of owners) {
+      for (const owner of this.#placement.owners(slot)) this.#owners.add(owner);
+    for (const { name } of this.#owners) {
       const problem = this.#members.problemOf(name);
       if (problem === undefined) this.#counted.set(name, new Set());
       else this.#problems.set(name, problem);
@@ -109,13 +105,19 @@ export class CutAttempt {
         waiting.clear();
         resolve();
       };
-      const deadline = clock.setTimer(this.#roundTrips.waitMs(ATTEMPT_MS_MAX, ATTEMPT_ROUND_TRIPS), end);
+      const deadline = clock.setTimer(
+        this.#waits.roundTrips.waitMs(ATTEMPT_MS_MAX, ATTEMPT_ROUND_TRIPS),
+        end,
+      );
       const onReply = (name: string, record: () => void): void => {
         if (!waiting.delete(name)) return;
         record();
         if (waiting.size === 0) end();
         else if (spareTimer === undefined && this.#uncoveredSlot() === undefined)
-          spareTimer = clock.setTimer(this.#roundTrips.waitMs(SPARE_WAIT_MS, SPARE_WAIT_ROUND_TRIPS), end);
+          spareTimer = clock.setTimer(
+            this.#waits.roundTrips.waitMs(SPARE_WAIT_MS, SPARE_WAIT_ROUND_TRIPS),
+            end,
+          );
       };
       for (const name of names) {
         this.#members.call(name, BACKUP_HOLD, body, HOLD_MS_MAX).then(
@@ -126,20 +128,21 @@ export class CutAttempt {
     });
   }
 
-  /** Returns the highest version time that a member reports. */
+  /** Keeps only the members that confirm their holds in time. Returns the highest version time that one of them reports. */
   async #resume(): Promise<number> {
-    const times = [...this.#counted.keys()].map(async (name) => {
-      try {
-        const reply = await this.#members.call(name, BACKUP_RESUME, { backup: this.#id }, 2 * HOLD_MS_MAX);
-        return reply.versionTime;
-      } catch (error) {
-        this.#counted.delete(name);
-        this.#problems.set(name, messageOf(error));
-        this.#release([name]);
-        return 0;
-      }
-    });
-    return Math.max(...(await Promise.all(times)));
+    const held = [...this.#owners].filter(({ name }) => this.#counted.has(name));
+    const confirmed = new Map<string, number>();
+    const ask = ({ name }: ReplicaPeer) =>
+      this.#members.call(name, BACKUP_RESUME, { backup: this.#id }, 2 * HOLD_MS_MAX).then(
+        ({ versionTime }) => confirmed.set(name, versionTime),
+        (error: unknown) => this.#problems.set(name, messageOf(error)),
+      );
+    const isCovered = () => this.#uncoveredSlot((name) => confirmed.has(name)) === undefined;
+    await this.#waits.stragglers.askAll(held, ask, isCovered);
+    const unconfirmed = [...this.#counted.keys()].filter((name) => !confirmed.has(name));
+    for (const name of unconfirmed) this.#counted.delete(name);
+    this.#release(unconfirmed);
+    return Math.max(0, ...confirmed.values());
   }
 
   #release(names: readonly string[]): void {
@@ -148,11 +151,11 @@ export class CutAttempt {
       this.#members.call(name, BACKUP_RELEASE, { backup: this.#id }, HOLD_MS_MAX).catch(() => {});
   }
 
-  #uncoveredSlot(): number | undefined {
+  #uncoveredSlot(isIncluded = (_name: string) => true): number | undefined {
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       const owners = this.#placement.owners(slot);
       let votes = 0;
-      for (const { name } of owners) if (this.#votesOn(name, slot)) votes++;
+      for (const { name } of owners) if (isIncluded(name) && this.#votesOn(name, slot)) votes++;
       if (votes < majority(owners.length)) return slot;
     }
     return undefined;

@@ -4,13 +4,10 @@
  */
 import { majority } from '../../membership/config/cluster-config.js';
 import type { ReplicaPeer } from '../peer.js';
-import type { ReplyTimes } from '../reply-times.js';
+import type { AskedMember } from '../stragglers.js';
 
-export interface RangeMember
-  extends Pick<ReplicaPeer, 'name' | 'isSelf' | 'isLive' | 'isSuspect' | 'roundTripMs'> {
-  readonly latencyMs: number;
-  readonly replyTimes: Pick<ReplyTimes, 'isStalled'>;
-}
+export type RangeMember = AskedMember &
+  Pick<ReplicaPeer, 'name' | 'isSelf' | 'isLive' | 'isSuspect' | 'roundTripMs' | 'latencyMs'>;
 
 export interface RangePlacement<Member = RangeMember> {
   /** The default R; 0 means a majority. */

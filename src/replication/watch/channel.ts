@@ -4,6 +4,7 @@
  */
 
 import type { PeerRpc } from '../../wire/peer-rpc.js';
+import type { AskedMember } from '../stragglers.js';
 import {
   BATCH_BYTES_MAX,
   BATCH_ITEMS_MAX,
@@ -15,7 +16,7 @@ import {
 import type { Target } from './target-index.js';
 
 /** This node, or one connection to a peer. */
-export interface WatchMember {
+export interface WatchMember extends AskedMember {
   readonly name: string;
   readonly isLive: boolean;
   /** Rejects on a refusal, a timeout or the loss of the connection. */
@@ -51,7 +52,8 @@ export class Channel {
 
   /** Whether the member can be expected to confirm the target soon. */
   awaits(target: Target): boolean {
-    return this.#unconfirmed.has(target) && !this.isStopped && this.#member.isLive;
+    const member = this.#member;
+    return this.#unconfirmed.has(target) && !this.isStopped && member.isLive && !member.replyTimes.isStalled;
   }
 
   /** Whether the member reports the records that it stores for the target, as far as this node knows. */

@@ -5,11 +5,14 @@
  * Every member that a read can reach has a channel. Whenever a channel confirms a target or closes, the target has a
  * *gap*, and its owner must read it again. So does every target when a slot gets other owners.
  */
+
 import { latin1, latin1Bytes } from '../../base/bytes.js';
+import type { Clock, Timer } from '../../ports/clock.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import type { Version } from '../../version/version.js';
 import type { Placement } from '../peer.js';
+import type { Stragglers } from '../stragglers.js';
 import { Channel, type ChannelOwner, type WatchMember } from './channel.js';
 import type { Notification } from './rpcs.js';
 import { type Target, TargetIndex } from './target-index.js';
@@ -22,6 +25,8 @@ export interface TargetListener {
 }
 
 export interface SubscriptionsOptions {
+  readonly clock: Clock;
+  readonly stragglers: Stragglers;
   readonly hasher: KeyHasher;
   readonly placement: () => Placement;
   /** This node, and the peers that are connected. A new connection is a new object. */
@@ -33,8 +38,10 @@ export class Subscriptions implements ChannelOwner {
   readonly #listeners = new Map<Target, TargetListener>();
   readonly #index = new TargetIndex<TargetListener>();
   readonly #channels = new Map<WatchMember, Channel>();
-  /** Gaps whose report waits for further confirmations, so that one read covers them all. It waits until the next tick at most. */
+  /** Gaps whose report waits for further confirmations, so that one read covers them all. */
   #gaps = new Set<Target>();
+  /** Ends that wait. A later confirmation is another gap. */
+  #gapTimer: Timer | undefined;
   /** The placement by which the channels got their keys; undefined while nothing is watched. */
   #placement: Placement | undefined;
   #lastId = 0;
@@ -63,8 +70,7 @@ export class Subscriptions implements ChannelOwner {
   }
 
   reportGap(target: Target): void {
-    for (const channel of this.#channels.values())
-      if (channel.awaits(target)) return void this.#gaps.add(target);
+    for (const channel of this.#channels.values()) if (channel.awaits(target)) return this.#deferGap(target);
     this.#gaps.delete(target);
     this.#listeners.get(target)?.onGap();
   }
@@ -75,8 +81,14 @@ export class Subscriptions implements ChannelOwner {
    */
   async flush(prefix: Target): Promise<boolean> {
     if (this.#isFollowed(prefix)) {
-      const epochs = await Promise.all([...this.#channels.values()].map((channel) => channel.flush()));
-      if (this.#isFollowed(prefix) && epochs.every((epoch) => epoch === this.#placement?.epoch)) return true;
+      const channels = new Map(this.#channels);
+      const epochs: (number | undefined)[] = [];
+      await this.#options.stragglers.askAll([...channels.keys()], async (member) =>
+        epochs.push(await channels.get(member)!.flush()),
+      );
+      const isFlushed =
+        epochs.length === channels.size && epochs.every((epoch) => epoch === this.#placement?.epoch);
+      if (isFlushed && this.#isFollowed(prefix)) return true;
     }
     this.reportGap(prefix);
     return false;
@@ -91,13 +103,10 @@ export class Subscriptions implements ChannelOwner {
     for (const listener of this.#index.covering(key)) listener.onStored(text, version);
   }
 
-  /** Also replaces the channels that have failed. */
+  /** Replaces the channels that have failed. */
   onTick(): void {
     if (this.#placement === undefined) return;
     if (this.#listeners.size === 0) return this.stop();
-    const overdue = this.#gaps;
-    this.#gaps = new Set();
-    for (const target of overdue) this.#listeners.get(target)?.onGap();
     this.onClusterChange();
   }
 
@@ -122,6 +131,19 @@ export class Subscriptions implements ChannelOwner {
     for (const channel of this.#channels.values()) channel.stop();
     this.#channels.clear();
     this.#placement = undefined;
+    if (this.#gapTimer !== undefined) this.#options.clock.clearTimer(this.#gapTimer);
+    this.#gapTimer = undefined;
+  }
+
+  #deferGap(target: Target): void {
+    const { clock, stragglers } = this.#options;
+    this.#gaps.add(target);
+    this.#gapTimer ??= clock.setTimer(stragglers.waitMs, () => {
+      const overdue = this.#gaps;
+      this.#gaps = new Set();
+      this.#gapTimer = undefined;
+      for (const each of overdue) this.#listeners.get(each)?.onGap();
+    });
   }
 
   /** Whether every member has confirmed the prefix, and all its gaps have been reported. */

@@ -12,6 +12,7 @@ import { majority } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { ScanContext } from '../../replication/ranges/by-slot/scan-page.js';
 import type { RangeMember } from '../../replication/ranges/run-quorum.js';
+import type { Stragglers } from '../../replication/stragglers.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { slotOf } from '../../ring/slot.js';
 import { after, engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
@@ -41,9 +42,11 @@ const NO_PREFIX = new Uint8Array(0);
 export class BackupIntents {
   readonly #views: CutViews;
   readonly #hasher: KeyHasher;
+  readonly #stragglers: Stragglers;
   readonly #records = new Map<string, Promise<TransactionRecord | undefined>>();
 
-  constructor(views: CutViews, hasher: KeyHasher) {
+  constructor(views: CutViews, hasher: KeyHasher, stragglers: Stragglers) {
+    this.#stragglers = stragglers;
     this.#views = views;
     this.#hasher = hasher;
   }
@@ -76,17 +79,22 @@ export class BackupIntents {
     const owners = this.#views.placement.owners(slotOfEngineKey(position));
     const problems: string[] = [];
     const votes: Vote[] = [];
-    const asked = owners.map(async (member) => {
-      const header = await this.#lookUp(member, position, false);
-      const version = header === undefined ? NO_VERSION : recordVersion(header);
-      votes.push({ member, version, exists: header !== undefined && isProvisional(header) });
-    });
-    for (const [i, reply] of (await Promise.allSettled(asked)).entries())
-      if (reply.status === 'rejected') problems.push(`${owners[i]!.name}: ${messageOf(reply.reason)}`);
-    const chosen = votes.sort(compareVotes)[majority(owners.length) - 1];
+    const needed = majority(owners.length);
+    const ask = (member: RangeMember) =>
+      this.#lookUp(member, position, false).then(
+        (header) => {
+          const version = header === undefined ? NO_VERSION : recordVersion(header);
+          votes.push({ member, version, exists: header !== undefined && isProvisional(header) });
+        },
+        (error: unknown) => problems.push(`${member.name}: ${messageOf(error)}`),
+      );
+    const votesLike = (vote: Vote) => votes.filter((other) => compareVotes(other, vote) === 0);
+    // Once a majority agrees, no other view can change the choice.
+    await this.#stragglers.askAll(owners, ask, () => votes.some((vote) => votesLike(vote).length >= needed));
+    const chosen = votes.sort(compareVotes)[needed - 1];
     if (chosen === undefined) throw unavailable(problems);
     if (!chosen.exists) return undefined;
-    for (const { member } of votes.filter((vote) => compareVotes(vote, chosen) === 0)) {
+    for (const { member } of votesLike(chosen)) {
       try {
         const record = (await this.#lookUp(member, position, true))!;
         return decodeTransactionRecord(recordValue(record, 0, record.length));

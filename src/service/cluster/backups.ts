@@ -81,7 +81,7 @@ export class Backups implements BackupMembers {
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
     const { clusterId } = state.config;
     const id = randomId(this.#ports.random);
-    const cut = await new CutAttempt(id, placement, this, clock, coordinator.roundTrips).run();
+    const cut = await new CutAttempt(id, placement, this, clock, coordinator).run();
     const anyType = takes.anyType && coordinator.placement.featureLevel >= COLLECTIONS_LEVEL;
     const parts = anyType && takes.parts && coordinator.placement.featureLevel >= PAGES_LEVEL;
     const members: Map<string, RangeMember> = new Map(
@@ -105,7 +105,7 @@ export class Backups implements BackupMembers {
       anyType,
       members,
       views,
-      intents: new BackupIntents(views, this.#ports.hasher),
+      intents: new BackupIntents(views, this.#ports.hasher, coordinator.stragglers),
       trees: new BackupTrees({ context: this.#parts, placement: views.placement, takesParts: parts }),
       cursor,
       hasServedAll: false,
@@ -198,11 +198,11 @@ export class Backups implements BackupMembers {
     this.#ports.log.info(isComplete ? 'backup completed' : 'backup abandoned', { backup: id });
     const body = { backup: id, ...(isComplete ? { takenAtMs: backup.cut.takenAtMs } : {}) };
     // Members without a view are told too, because each reports the time of the last backup.
-    const names = (this.#parts.state.config?.members ?? []).map(({ name }) => name);
-    await Promise.allSettled(
-      names
-        .filter((name) => backup.members.has(name) || this.problemOf(name) === undefined)
-        .map((name) => this.call(name, BACKUP_RELEASE, body, CALL_TIMEOUT_MS)),
+    const told = (this.#parts.state.config?.members ?? [])
+      .filter(({ name }) => backup.members.has(name) || this.problemOf(name) === undefined)
+      .map(({ name }) => this.#reads.peer(name));
+    await this.#parts.coordinator.stragglers.askAll(told, ({ name }) =>
+      this.call(name, BACKUP_RELEASE, body, CALL_TIMEOUT_MS).catch(() => {}),
     );
     return {};
   }

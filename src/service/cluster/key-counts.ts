@@ -12,6 +12,7 @@ import { definite } from '../../base/errors.js';
 import { SYSTEM_KEYS } from '../../base/system-keys.js';
 import { spend } from '../../base/work-meter.js';
 import type { PeerLink } from '../../links/peer-link.js';
+import { majority } from '../../membership/config/cluster-config.js';
 import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -24,7 +25,7 @@ import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-r
 import * as s from '../../wire/schema.js';
 import type { ClusterParts } from './parts.js';
 
-/** A stalled member must not delay INFO, which clients send when they connect. */
+/** Short, because clients send INFO when they connect. */
 const TIMEOUT_MS = 500;
 /** Sent for a slot that the replica cannot count. */
 const UNKNOWN = 0xffffffff;
@@ -87,15 +88,17 @@ export class KeyCounts {
   }
 
   async #collect(): Promise<Reports> {
-    const { peers, state, self, transactions } = this.#parts;
+    const { peers, state, self, transactions, coordinator } = this.#parts;
     // An intent counts as a key, and a transaction replies before it has released its keys.
     await transactions.released();
     const reports: Reports = new Map([[self, reportOf(this.#ownReport())!]]);
-    const requests = [...peers.links()]
-      .filter((link) => link.isLive)
-      .map((link) => this.#fetchCounts(link, state.epoch, reports));
-    await Promise.all(requests);
-    return reports;
+    await coordinator.stragglers.askAll(
+      [...peers.links()].filter((link) => link.isLive),
+      (link) => this.#fetchCounts(link, state.epoch, reports),
+      () => isCountedByMajorities(coordinator.placement, reports),
+    );
+    // A late report must not count for only some of the databases.
+    return new Map(reports);
   }
 
   #sum(reports: Reports, database: number): Promise<KeyCount> {
@@ -171,6 +174,17 @@ function reportOf({ counts, databases }: ReplyOf<typeof COUNT_KEYS>): Report | u
   return counts.length === COUNT_TABLE_BYTES && others !== undefined
     ? { total: viewOf(counts), others }
     : undefined;
+}
+
+function isCountedByMajorities(placement: Placement, reports: Reports): boolean {
+  for (let slot = 0; slot < SLOT_COUNT; slot++) {
+    const owners = placement.owners(slot);
+    let missing = majority(owners.length);
+    for (const owner of owners)
+      if ((reports.get(owner)?.total.getUint32(slot * SLOT_COUNTS_BYTES) ?? UNKNOWN) !== UNKNOWN) missing--;
+    if (missing > 0) return false;
+  }
+  return true;
 }
 
 /** A member's counts for one database. Database 0 has the keys that are in no other. */

@@ -2,13 +2,14 @@
  * Makes the script caches of the members act as one, through the peer RPC SCRIPTS. Scripts are not stored: as with Redis,
  * a client that gets NOSCRIPT sends the source again.
  */
+
 import { definite } from '../../base/errors.js';
 import { TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import type { AskedMember, Stragglers } from '../../replication/stragglers.js';
 import { handle, peerRpc, type ReplyOf, type RequestOf, type RpcPeer } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import { type CachedScript, SCRIPT_BYTES_MAX, ScriptCache } from './script-cache.js';
 
-/** A stalled member delays a load or a miss by this much. */
 const TIMEOUT_MS = 1000;
 const FLUSH_TIMEOUT_MS = 5000;
 const SHA = /^[0-9a-f]{40}$/;
@@ -21,13 +22,14 @@ export const SCRIPTS = peerRpc('SCRIPTS', 0x76, {
   reply: s.map({ source: s.lenient(scriptSource) }),
 });
 
-export interface ScriptPeer extends RpcPeer {
+export interface ScriptPeer extends RpcPeer, AskedMember {
   readonly name: string;
 }
 
 export interface SharedScriptsOptions {
   /** The other live members; none below the feature level that has SCRIPTS. */
   readonly peers: () => readonly ScriptPeer[];
+  readonly stragglers: Stragglers;
   /** The SHA-1 in lower-case hex. */
   readonly shaOf: (source: Uint8Array) => string;
 }
@@ -37,8 +39,10 @@ export class SharedScripts {
   readonly cache = new ScriptCache();
   readonly #shaOf: SharedScriptsOptions['shaOf'];
   readonly #peers: SharedScriptsOptions['peers'];
+  readonly #stragglers: Stragglers;
 
-  constructor({ peers, shaOf }: SharedScriptsOptions) {
+  constructor({ peers, stragglers, shaOf }: SharedScriptsOptions) {
+    this.#stragglers = stragglers;
     this.#peers = peers;
     this.#shaOf = shaOf;
   }
@@ -47,8 +51,8 @@ export class SharedScripts {
   async load(script: CachedScript): Promise<void> {
     const { source } = script;
     this.cache.add(script, 'loaded');
-    await Promise.allSettled(
-      this.#peers().map((peer) => peer.call(SCRIPTS, { step: 'store', source }, TIMEOUT_MS)),
+    await this.#stragglers.askAll(this.#peers(), (peer) =>
+      peer.call(SCRIPTS, { step: 'store', source }, TIMEOUT_MS).catch(() => {}),
     );
   }
 
@@ -57,9 +61,10 @@ export class SharedScripts {
     const own = this.cache.get(sha);
     if (own !== undefined || !SHA.test(sha)) return own;
     const { generation } = this.cache;
-    const script = await Promise.any(this.#peers().map((peer) => this.#fetch(peer, sha))).catch(
-      () => undefined,
-    );
+    const script = await new Promise<CachedScript | undefined>((resolve, reject) => {
+      const ask = (peer: ScriptPeer) => this.#fetch(peer, sha).then(resolve, () => {});
+      this.#stragglers.askAll(this.#peers(), ask).then(() => resolve(undefined), reject);
+    });
     // A reply that a flush has overtaken must not bring the script back.
     if (script !== undefined && generation === this.cache.generation) this.cache.add(script, 'loaded');
     return script;

@@ -26,6 +26,7 @@ import type { Coordinator } from '../../../src/replication/coordinator.js';
 import { RemoteTrees } from '../../../src/replication/pages/remote-trees.js';
 import type { Responder } from '../../../src/replication/peer.js';
 import { RoundTrips } from '../../../src/replication/round-trips.js';
+import { Stragglers } from '../../../src/replication/stragglers.js';
 import { KeyHasher } from '../../../src/ring/hash.js';
 import type { KeyRef } from '../../../src/ring/key-ref.js';
 import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
@@ -176,7 +177,7 @@ export class Rig {
       scripts: new Scripts(
         new LuaEngine({ luaBinary: installedLuaBinary, crypto: systemCrypto }),
         this.service.work,
-        () => [],
+        { peers: () => [], stragglers: new Stragglers(this.clock, new RoundTrips()) },
       ),
       sentinelName: 'mymaster',
       pipelineMode: 'fenced',

@@ -1,8 +1,11 @@
 /** The script cache, its exchange with peers, and the pacing of compilations, each on its own. */
+
 import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { messageOf } from '../../../src/base/errors.js';
 import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
+import { RoundTrips } from '../../../src/replication/round-trips.js';
+import { Stragglers } from '../../../src/replication/stragglers.js';
 import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import {
   POOL_BYTES_MAX,
@@ -19,11 +22,14 @@ import { VirtualClock } from '../../support/virtual-clock.js';
 const SOURCE = Uint8Array.of(1);
 const shaOf = (source: Uint8Array) => String(source[0]).repeat(40);
 const SHA = shaOf(SOURCE);
+const stragglers = new Stragglers(new VirtualClock(), new RoundTrips());
 
 function sharedWith(...calls: readonly (() => Promise<Body>)[]): SharedScripts {
   return new SharedScripts({
     shaOf,
-    peers: () => calls.map((call, i) => ({ name: `n${i}`, call: callOver(call) })),
+    stragglers,
+    peers: () =>
+      calls.map((call, i) => ({ name: `n${i}`, call: callOver(call), replyTimes: { isStalled: false } })),
   });
 }
 
@@ -77,7 +83,7 @@ t.test('a malformed SCRIPTS is refused', async (t) => {
 
 t.test('slow compilations get a turn each, even if they fail, and do not delay a quick one', async (t) => {
   const clock = new VirtualClock();
-  const scripts = new Scripts(engine, new WorkBudget(clock), () => []);
+  const scripts = new Scripts(engine, new WorkBudget(clock), { peers: () => [], stragglers });
   const slow = `local a return ${'a or '.repeat(2500)}`;
   const endings: string[] = [];
   const compile = async (source: string): Promise<void> => {

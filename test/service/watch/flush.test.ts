@@ -1,8 +1,11 @@
 /** When a flush lets a new watcher of a prefix start without a scan. One real notifier serves the subscriptions. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import type { Placement } from '../../../src/replication/peer.js';
+import { RoundTrips } from '../../../src/replication/round-trips.js';
+import { Stragglers } from '../../../src/replication/stragglers.js';
 import type { WatchMember } from '../../../src/replication/watch/channel.js';
 import { Notifier } from '../../../src/replication/watch/notifier.js';
 import { BATCH_ITEMS_MAX } from '../../../src/replication/watch/rpcs.js';
@@ -17,8 +20,9 @@ const PLACEMENT = { epoch: 1 } as Placement;
 
 async function rig() {
   const replica = { epoch: 1 };
+  const clock = new VirtualClock();
   const notifier = new Notifier({
-    clock: new VirtualClock(),
+    clock,
     replica: { listen() {} },
     committer: { whenCommitted: () => nextTurn() },
     epoch: () => replica.epoch,
@@ -27,10 +31,13 @@ async function rig() {
     {
       name: 'a',
       isLive: true,
+      replyTimes: { isStalled: false },
       call: (rpc, request) => callLocally(notifier.handlers, 'w', rpc, request),
     },
   ];
   const subscriptions = new Subscriptions({
+    clock,
+    stragglers: new Stragglers(clock, new RoundTrips()),
     hasher: {} as KeyHasher,
     placement: () => PLACEMENT,
     members: () => members,
@@ -51,7 +58,12 @@ async function rig() {
       }
     },
     connectSilentMember(): void {
-      members.push({ name: 'b', isLive: false, call: () => new Promise(() => {}) });
+      members.push({
+        name: 'b',
+        isLive: false,
+        replyTimes: { isStalled: false },
+        call: () => new Promise(() => {}),
+      });
       subscriptions.onClusterChange();
     },
   };

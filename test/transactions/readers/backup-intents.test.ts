@@ -5,11 +5,14 @@ import { latin1, toBytes } from '../../../src/base/bytes.js';
 import { encodeValue } from '../../../src/collections/collection.js';
 import type { KeyState } from '../../../src/ops/key-view.js';
 import type { ScanRangeResult } from '../../../src/replication/replica/scan-range.js';
+import { RoundTrips } from '../../../src/replication/round-trips.js';
+import { Stragglers } from '../../../src/replication/stragglers.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
 import { BackupIntents } from '../../../src/service/cluster/backup-intents.js';
 import { encodeIntent, ID_BYTES } from '../../../src/transactions/intent.js';
 import { encodeTransactionRecord } from '../../../src/transactions/transaction-record.js';
 import { encodeRecord, headerOf } from '../../../src/version/record.js';
+import { VirtualClock } from '../../support/virtual-clock.js';
 
 const hasher = await loadKeyHasher();
 const id = new Uint8Array(ID_BYTES);
@@ -31,16 +34,16 @@ const RECORDS: Readonly<Record<string, Uint8Array>> = {
   deleted: recordOf(5, { value: undefined, expiryMs: 0 }),
 };
 
-/** @param views per replica: a name in {@link RECORDS}, `none`, `down`, `corrupt` or `voteless`. */
+/** @param views per replica: a name in {@link RECORDS}, `none`, `down`, `frozen`, `corrupt` or `voteless`. */
 function intentsOver(views: string[]): BackupIntents {
-  const owners = views.map((_, i) => ({
+  const owners = views.map((view, i) => ({
     name: `${i}`,
     isSelf: false,
     isLive: true,
     isSuspect: false,
     roundTripMs: 0,
     latencyMs: 0,
-    replyTimes: { isStalled: false },
+    replyTimes: { isStalled: view === 'frozen' },
   }));
   return new BackupIntents(
     {
@@ -48,6 +51,7 @@ function intentsOver(views: string[]): BackupIntents {
       async ask({ name }, { from, values }): Promise<ScanRangeResult> {
         const view = views[Number(name)]!;
         if (view === 'down') throw new Error('no reply');
+        if (view === 'frozen') return new Promise(() => {});
         const record = RECORDS[view];
         return {
           entries: record === undefined ? [] : [[from, values ? record : headerOf(record)]],
@@ -58,6 +62,7 @@ function intentsOver(views: string[]): BackupIntents {
       },
     },
     hasher,
+    new Stragglers(new VirtualClock(), new RoundTrips()),
   );
 }
 
@@ -70,6 +75,8 @@ t.test('a commit counts unless the views prove that no majority had it', async (
     'pending committed committed': 'new',
     'committed pending pending': 'old',
     'committed pending down': 'new',
+    'frozen committed committed': 'new',
+    'pending frozen pending': 'old',
     'none corrupt committed': 'new',
     'voteless pending committed': 'new',
     'committed aborted down': 'old',

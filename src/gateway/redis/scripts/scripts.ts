@@ -18,9 +18,9 @@ export class Scripts {
   readonly shared: SharedScripts;
   readonly #work: WorkBudget;
 
-  constructor(engine: LuaEngine, work: WorkBudget, peers: SharedScriptsOptions['peers']) {
+  constructor(engine: LuaEngine, work: WorkBudget, cluster: Omit<SharedScriptsOptions, 'shaOf'>) {
     this.engine = engine;
-    this.shared = new SharedScripts({ peers, shaOf: (source) => engine.shaOf(source) });
+    this.shared = new SharedScripts({ ...cluster, shaOf: (source) => engine.shaOf(source) });
     this.#work = work;
   }
 

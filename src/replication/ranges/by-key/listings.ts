@@ -51,7 +51,7 @@ export interface ListingsOptions {
   readonly clock: Clock;
   /** Changes with the member's connection. */
   readonly generationOf: (member: ReplicaPeer) => number;
-  readonly coordinator: Pick<Coordinator, 'placement' | 'work'>;
+  readonly coordinator: Pick<Coordinator, 'placement' | 'work' | 'stragglers'>;
   readonly ownRun: (request: RunRequest) => Promise<PackedRun>;
   /** A linearizable read of a stored key. The page keeps the value. */
   readonly read: (key: Uint8Array, hasValues: boolean) => Promise<FoundKey>;
@@ -191,7 +191,7 @@ export class Listings {
 
   /** Whether so many owners report the key as corrupt that the others are no quorum. The page has not asked them all. */
   async #isUnreadable({ position, slot }: KeyVotes): Promise<boolean> {
-    const { placement } = this.#options.coordinator;
+    const { placement, stragglers } = this.#options.coordinator;
     const quorum = this.#currentQuorum();
     const ranges = [{ from: position, to: boundaryPast(position, false) }];
     const request = {
@@ -203,11 +203,17 @@ export class Listings {
       tombstones: true,
     };
     const owners = placement.owners(slot);
-    const runs = await Promise.allSettled(
-      owners.filter(({ isLive }) => isLive).map((owner) => this.#fetch(owner, request)),
-    );
-    const corrupt = runs.filter((run) => run.status === 'fulfilled' && run.value.entries[0]?.length === 0);
-    return owners.length - corrupt.length < quorum.needed(slot);
+    const needed = quorum.needed(slot);
+    let [corrupt, intact] = [0, 0];
+    const ask = async (owner: ReplicaPeer): Promise<void> => {
+      const run = await this.#fetch(owner, request).catch(() => undefined);
+      if (run?.entries[0]?.length === 0) corrupt++;
+      else if (run !== undefined) intact++;
+    };
+    const isUnreadable = () => owners.length - corrupt < needed;
+    const live = owners.filter(({ isLive }) => isLive);
+    await stragglers.askAll(live, ask, () => isUnreadable() || intact >= needed);
+    return isUnreadable();
   }
 }
 
