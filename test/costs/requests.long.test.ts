@@ -1,6 +1,6 @@
 /**
  * Compares the costs of the most frequent requests with `requests.tsv`, so that none grows unnoticed. A row is the total of all
- * nodes for one request, or for a pipeline on 16 keys. `QUORAL_COSTS=record` rewrites the table.
+ * nodes for one request, or for a pipeline of several. `QUORAL_COSTS=record` rewrites the table.
  *
  * @ownProcess
  */
@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { CHANGE } from '../../src/wire/message-type.js';
+import { CHANGE, COMMAND } from '../../src/wire/message-type.js';
 import { show } from '../clients/resp-reply.js';
 import { type Answer, brief } from '../support/frame-client.js';
 import { projectRoot } from '../support/project-root.js';
@@ -36,11 +36,14 @@ const cluster = await steadyCluster();
 const redisClient = await RespClient.connect(cluster, 'a');
 const nativeClient = cluster.client('a');
 
-function redis(expected: RegExp, command: string, ...args: string[]): Send {
+function pipeline(expected: RegExp, commandOn: (key: string) => string[]): Send {
   return async (keys) => {
-    for (const reply of await redisClient.pipeline(keys.map((key) => [command, key, ...args])))
-      assert.match(show(reply!), expected);
+    for (const reply of await redisClient.pipeline(keys.map(commandOn))) assert.match(show(reply!), expected);
   };
+}
+
+function redis(expected: RegExp, command: string, ...args: string[]): Send {
+  return pipeline(expected, (key) => [command, key, ...args]);
 }
 
 function native(expected: Answer['kind'], ask: (key: string) => Promise<Answer>): Send {
@@ -52,6 +55,20 @@ function native(expected: Answer['kind'], ask: (key: string) => Promise<Answer>)
 const set = redis(/OK/, 'SET', VALUE);
 const reset = redis(/OK/, 'SET', '0');
 const increment = redis(/^\W?[12]$/, 'INCR');
+const hashSet = redis(/^:[01]$/, 'HSET', 'f0', VALUE);
+const hashGet = redis(/v{100}/, 'HGET', 'f0');
+const FIELDS = Array.from({ length: 40 }, (_, i) => [`f${i}`, VALUE]).flat();
+/** Too large for one page. */
+const fill = redis(/^:(0|40)$/, 'HSET', ...FIELDS);
+const SCRIPT = "redis.call('HSET', KEYS[1], 'f0', ARGV[1]) return redis.call('HLEN', KEYS[1])";
+const nativeHashGet = native('result', (key) =>
+  nativeClient.call(COMMAND, { command: 'hget', args: [Buffer.from(key), Buffer.from('f0')] }),
+);
+
+/** Sends all requests for the first key, so that reads can share a quorum read. */
+function onOneKey(send: Send): Send {
+  return (keys) => send(keys.map(() => keys[0]!));
+}
 
 /** The last step is measured, and the others prepare the keys. */
 const REQUESTS: Record<string, readonly Send[]> = {
@@ -62,6 +79,17 @@ const REQUESTS: Record<string, readonly Send[]> = {
   'native get': [set, native('value', (key) => nativeClient.get(key))],
   'native set': [native('done', (key) => nativeClient.set(key, VALUE))],
   'native incr': [reset, native('result', (key) => nativeClient.call(CHANGE, { op: 'increment' }, key))],
+};
+
+/** Measured with a shorter pipeline, because counting their allocations is slow. */
+const LARGER_REQUESTS: Record<string, readonly Send[]> = {
+  'redis hget': [hashSet, hashGet],
+  'redis hset': [hashSet],
+  'redis script': [pipeline(/^:1$/, (key) => ['EVAL', SCRIPT, '1', key, VALUE])],
+  'paged redis hget': [fill, hashGet],
+  'one key, redis get': [set, redis(/v{100}/, 'GET')].map(onOneKey),
+  'one hash, redis hget': [hashSet, hashGet].map(onOneKey),
+  'one hash, native hget': [hashSet, nativeHashGet].map(onOneKey),
 };
 
 /** Their allocations vary by up to a fifth with the seed. */
@@ -104,11 +132,11 @@ function writeTable(table: ReadonlyMap<string, Row>): void {
   writeFileSync(TABLE, [['request', ...COLUMNS], ...rows].map((row) => `${row.join('\t')}\n`).join(''));
 }
 
-t.test('gets, sets and increments cost what the table says', async (t) => {
+t.test('frequent requests cost what the table says', async (t) => {
   const measured = new Map<string, Row>();
-  for (const [name, steps] of Object.entries(REQUESTS)) {
+  for (const [name, steps] of Object.entries({ ...REQUESTS, ...LARGER_REQUESTS })) {
     const withHeap = IS_HEAP_COMPARABLE && !UNSTABLE_HEAP.includes(name);
-    for (const length of [16, 1]) {
+    for (const length of name in REQUESTS ? [16, 1] : [4]) {
       const keys = Array.from({ length }, (_, i) => `${i}:${name}`.padEnd(16).slice(0, 16));
       measured.set(`${name} ×${length}`, await measure(steps, keys, withHeap));
     }
