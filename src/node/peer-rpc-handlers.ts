@@ -8,7 +8,7 @@ import type { KeyCounts } from '../service/cluster/key-counts.js';
 import type { ReplicaScan } from '../service/cluster/replica-scan.js';
 import type { Flushes } from '../service/flush/flushes.js';
 import type { Forwarding } from '../service/forwarding.js';
-import { pagePrefetchHandler } from '../service/page-prefetch.js';
+import { pagePrefetchHandler } from '../service/reads/prefetch.js';
 import type { SharedScripts } from '../service/scripts/shared-scripts.js';
 import type { RpcHandler } from '../wire/peer-rpc.js';
 import type { BackgroundTasks } from './background/background-tasks.js';

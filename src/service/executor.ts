@@ -3,7 +3,7 @@
  * writes as atomic operations.
  */
 
-import { copyBytes, latin1, latin1Bytes } from '../base/bytes.js';
+import { copyBytes } from '../base/bytes.js';
 import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
@@ -24,8 +24,7 @@ import { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Version } from '../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../wire/body.js';
 import { clockField, type RequestId } from '../wire/request-id.js';
-import { PacedReads } from './paced-reads.js';
-import { ReadGroups } from './read-groups.js';
+import { Reads } from './reads/reads.js';
 import { OrderedWrite, type WriteOrder } from './write-order.js';
 
 export interface Executed<Result = Body> {
@@ -77,19 +76,17 @@ export class RequestRedirected extends KvError {
 export class Executor {
   readonly clock: ClusterClock;
   readonly coordinator: Coordinator;
-  readonly reads: PacedReads;
+  readonly reads: Reads;
   readonly #hasher: KeyHasher;
   readonly #log: Log | undefined;
   readonly #key = new KeyRef();
-  readonly #readGroups: ReadGroups;
 
   constructor(clock: ClusterClock, hasher: KeyHasher, coordinator: Coordinator, log?: Log) {
     this.#log = log;
     this.clock = clock;
     this.coordinator = coordinator;
     this.#hasher = hasher;
-    this.reads = new PacedReads(clock, coordinator);
-    this.#readGroups = new ReadGroups((key, r, timeoutMs, responder) =>
+    this.reads = new Reads(clock, coordinator, (key, { r, timeoutMs }, responder) =>
       coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
     );
   }
@@ -108,26 +105,7 @@ export class Executor {
     r: number,
     { origin, timeoutMs, account = this.coordinator.memory.nodeAccount, replyIndex = 0 }: Execution,
   ): Promise<Executed<ResultOf<O>>> {
-    const reader = { origin, account, replyIndex };
-    const name = latin1(key);
-    let borrowed: Uint8Array | undefined = key;
-    return this.reads.applyToRead(name, operation, reader, (read) => {
-      const bytes = borrowed ?? latin1Bytes(name);
-      borrowed = undefined;
-      if (operation.op !== 'readCollection')
-        return this.coordinator.get(this.keyRef(bytes), r, timeoutMs, read, 0);
-      read.prefetch();
-      const onFound = (found: FoundKey) => read.onFound(found);
-      this.#readGroups.add(bytes, {
-        origin,
-        account,
-        replyIndex,
-        r,
-        timeoutMs,
-        onFound,
-        onError: read.call.reject,
-      });
-    });
+    return this.reads.read(key, operation, { origin, account, replyIndex, r, timeoutMs });
   }
 
   /** A write whose result finds no memory has had no effect, and runs again once there is some. */

@@ -15,8 +15,8 @@ import type { ClientRouting } from './cluster/client-routing.js';
 import type { ReadyCheck } from './cluster/readiness.js';
 import type { Collections } from './collections.js';
 import type { FaultBoundary } from './fault-boundary.js';
-import type { PacedReads } from './paced-reads.js';
 import type { PubSub } from './pubsub/pubsub.js';
+import type { Reads } from './reads/reads.js';
 import { Reservations } from './reservations.js';
 import { ResponderGuards } from './responder-guards.js';
 import { RuntimeConfig } from './runtime-config.js';
@@ -44,7 +44,7 @@ export class Service {
   readonly routing: ClientRouting;
   readonly reservations: Reservations;
   readonly work: WorkBudget;
-  readonly reads: PacedReads;
+  readonly reads: Reads;
   readonly #backend: Backend;
 
   constructor(options: ServiceOptions) {

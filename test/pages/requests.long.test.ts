@@ -128,6 +128,12 @@ t.test('on two nodes', async (t) => {
     t.strictSame(values.map(String), ['new', 'new', 'new']);
   });
 
+  await t.test("the library's reads have no order, so one whose page is gone moves no other", async (t) => {
+    await replaceDuringLoad('unordered');
+    const reads = ['f0', 'f150', 'f99'].map((field) => kv.hashGet('unordered', field));
+    t.strictSame((await cluster.until(Promise.all(reads))).map(String), ['old', 'new', 'old']);
+  });
+
   await t.test('a write that times out during a load has no effect', async (t) => {
     await client.fill('slow', 300);
     cold.before = () => pause(cluster.clock, 5000);

@@ -6,14 +6,11 @@
 import { storedKey } from '../../base/databases.js';
 import { allOf } from '../../base/key-window.js';
 import { isPaged } from '../../collections/collection.js';
-import { PagesGone } from '../../replication/pages/page-scope.js';
 import type { ScanPage, ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import { shouldReadAgain } from '../reads/rereads.js';
 import { flatten, sentBytesOf, type WholeValueParts } from '../whole-values.js';
-
-/** A page is read again if one of its collections was replaced and freed meanwhile. */
-const READS_MAX = 3;
 
 export class PageValues {
   readonly #parts: WholeValueParts;
@@ -30,7 +27,7 @@ export class PageValues {
     const expected = Math.min(loadWindowBytes, Math.max(loadWindowBytes >> 4, this.#expectedBytes));
     return new ResultMemory(payer).run(async (memory) => {
       memory.cover(expected);
-      for (let reads = 1; ; reads++) {
+      for (let rereads = 0; ; rereads++) {
         const page = await readPage();
         const bytes = page.entries.reduce((sum, { key, value }) => sum + key.length + sentBytesOf(value), 0);
         this.#expectedBytes = Math.max(bytes, expected >> 1);
@@ -39,7 +36,7 @@ export class PageValues {
         try {
           return { ...page, entries: await allOf(page.entries, (entry) => this.#whole(entry, database)) };
         } catch (error) {
-          if (!(error instanceof PagesGone) || reads === READS_MAX) throw error;
+          if (!shouldReadAgain(error, rereads)) throw error;
         }
       }
     });

@@ -18,8 +18,6 @@ import type { Role } from './pipeline-rule.js';
 
 export interface OrderedExchange extends Exchange {
   readonly role: Role;
-  /** The earlier read whose result it shares. */
-  readonly leader: OrderedExchange | undefined;
   readonly invocation: CommandContext;
   /** Performs the single store access of a command whose role is `read`. */
   readInOrder(responder: Responder): void;
@@ -70,10 +68,8 @@ export class DirectRunner extends OperationRunner implements Responder {
   ): Promise<Executed<ResultOf<O>>> {
     if (this.#entry.role !== 'read') return super.execute(key, operation);
     const { reads } = this.#entry.invocation.host.service;
-    return reads.applyToRead(latin1(storedKey(this.#store.database, key)), operation, this, (read) => {
-      if (this.#entry.leader === undefined) read.prefetch();
-      this.#entry.readInOrder(read);
-    });
+    const name = latin1(storedKey(this.#store.database, key));
+    return reads.withReader(name, operation, this, (reader) => this.#entry.readInOrder(reader));
   }
 
   onRead(_token: number, bytes: Uint8Array, start: number, length: number): void {

@@ -2,6 +2,7 @@
 
 import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { KeyRef } from '../../../ring/key-ref.js';
+import { type ReadOwner, SharedRead } from '../../../service/reads/shared-read.js';
 import type { Responder } from '../../../service/session.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -10,7 +11,6 @@ import { Invocation } from '../execution/invocation.js';
 import { DirectRunner, type OrderedExchange } from './direct-runner.js';
 import type { OrderedStep, PipelineOrder } from './pipeline-order.js';
 import type { Role } from './pipeline-rule.js';
-import { type ReadLeader, SharedRead } from './shared-read.js';
 import type { StrictReads } from './strict-reads.js';
 import type { UnknownOutcome } from './unknown-outcomes.js';
 
@@ -49,7 +49,8 @@ export interface EntryOwner {
   onUnknownOutcome(entry: PipelineEntry, sendError: () => void): void;
 }
 
-export class PipelineEntry implements OrderedStep, OrderedExchange, ReadLeader {
+export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
+  readonly isOrdered = true;
   readonly invocation: Invocation;
   readonly key = new KeyRef();
   command: RunnableCommand | undefined;
@@ -91,12 +92,16 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadLeader {
   constructor(session: Session, owner: EntryOwner) {
     this.#session = session;
     this.#owner = owner;
-    this.#read = new SharedRead(session.store, session.host.service, session.faults, this);
+    this.#read = new SharedRead(session.host.service, this);
     this.invocation = new Invocation(session, this, new DirectRunner(session, this));
   }
 
   get protocol(): 2 | 3 {
     return this.#session.protocol;
+  }
+
+  get onFault(): (error: unknown) => void {
+    return this.#session.faults.onFault;
   }
 
   /** Sets {@link key}. `bytes` must stay valid during `begin`. */

@@ -4,8 +4,8 @@
  *
  * In four cases, a command starts although it must follow a command in flight:
  *
- * - In `fenced` mode, a read shares the result of a read of its key that started after this request had arrived. Both
- *   then take effect at one instant, which lies between the request and the reply of each.
+ * - In `fenced` mode, a read shares the result of a read of its key that started after this request had arrived, and after
+ *   the last acquire. That is rule 1 of `service/reads/shared-read.ts`.
  * - In `fenced` mode, a fence in a long run of one command skips the other fences of the run, unless it is the last.
  * - In `strict` mode, a read joins the reads in flight, which `strict-reads.ts` keeps in order.
  * - A message joins the messages in flight, because every receiver gets them in the order in which they started.

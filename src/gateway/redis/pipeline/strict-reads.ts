@@ -12,9 +12,10 @@ import { definite, KvError } from '../../../base/errors.js';
 import type { Clock } from '../../../ports/clock.js';
 import { KeyRef } from '../../../ring/key-ref.js';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
+import { answerInOrder, type Offer } from '../../../service/reads/in-order.js';
+import { prefetchFor } from '../../../service/reads/operation-read.js';
 import { PromiseResponder, type Responder, type ServiceSession } from '../../../service/session.js';
 import { recordNode, recordTime } from '../../../version/record.js';
-import { offerRecord, runAhead } from './tree-reads.js';
 
 /**
  * A key without a record has no version. It also has none after a write, a delete and the collection of the tombstone, but that takes
@@ -34,7 +35,7 @@ const NO_ROOM = definite('BUSY', 'the round is full');
 interface Read {
   readonly name: string;
   readonly key: KeyRef;
-  readonly responder: Responder;
+  readonly reader: Responder;
   /** The record from the last round that included this read, and the start time of that round. */
   record: Uint8Array | undefined;
   readMs: number;
@@ -53,14 +54,15 @@ export class StrictReads {
   }
 
   /** Reads a key after those that were added before. The key is copied. */
-  add(key: KeyRef, responder: Responder): void {
+  add(key: KeyRef, reader: Responder): void {
+    prefetchFor(reader);
     const bytes = copyBytes(key.key());
     const own = new KeyRef();
     own.set(bytes, 0, bytes.length, key.hashHi, key.hashLo);
     this.#waiting.push({
       name: latin1(bytes),
       key: own,
-      responder,
+      reader,
       record: undefined,
       readMs: 0,
       isAlone: false,
@@ -115,10 +117,11 @@ export class StrictReads {
   /** @returns the reads that need another round, and whether that is because a key changed or the node was busy. */
   async #answer(reads: readonly Read[], results: ReadonlyMap<string, Uint8Array | KvError>, startMs: number) {
     const nowMs = this.#clock.monotonicMs();
+    const due: (Read & Offer)[] = [];
+    const upcoming: Offer[] = [];
     const rest: Read[] = [];
     let changedKey: string | undefined;
     let isCutShort = false;
-    let hasWaited = false;
     for (const read of reads) {
       const result = results.get(read.name)!;
       if (result instanceof KvError) {
@@ -127,33 +130,22 @@ export class StrictReads {
         if (result === NO_ROOM || (result.code === 'BUSY' && read !== reads[0])) {
           rest.push(read);
           isCutShort = true;
-        } else read.responder.onError(0, result.code, result.message, result.definite);
+        } else read.reader.onError(0, result.code, result.message, result.definite);
         continue;
       }
       if (changedKey === undefined && !isUnchanged(read, result, nowMs)) {
         changedKey = read.name;
         isCutShort ||= read.record !== undefined;
       }
+      const offer = Object.assign(read, { record: result, readMs: startMs });
       // Reads of the changed key that directly follow each other take effect at one instant.
-      if (rest.length === 0 && (changedKey === undefined || changedKey === read.name)) {
-        const answered = offerRecord(read.responder, result);
-        if (answered === undefined) continue;
-        if (!hasWaited) runAheadAll(reads.slice(reads.indexOf(read) + 1), results);
-        hasWaited = true;
-        if (await answered) continue;
+      if (rest.length === 0 && (changedKey === undefined || changedKey === read.name)) due.push(offer);
+      else {
+        upcoming.push(offer);
+        rest.push(read);
       }
-      read.record = result;
-      read.readMs = startMs;
-      rest.push(read);
     }
-    return { rest, isCutShort };
-  }
-}
-
-function runAheadAll(reads: readonly Read[], results: ReadonlyMap<string, Uint8Array | KvError>): void {
-  for (const { name, responder } of reads) {
-    const result = results.get(name);
-    if (result instanceof Uint8Array) runAhead(responder, result);
+    return { rest: [...(await answerInOrder(due, upcoming)), ...rest], isCutShort };
   }
 }
 

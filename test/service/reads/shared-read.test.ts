@@ -3,9 +3,9 @@
 import t from 'tap';
 import { FROM_FRAME } from '../../../src/base/origin.js';
 import { COPIED_BYTES_PER_STEP } from '../../../src/base/work-meter.js';
-import { SharedRead } from '../../../src/gateway/redis/pipeline/shared-read.js';
 import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
 import { WorkBudget } from '../../../src/scheduling/work-budget.js';
+import { SharedRead } from '../../../src/service/reads/shared-read.js';
 import type { Responder } from '../../../src/service/session.js';
 import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
@@ -21,10 +21,12 @@ for (const [turnSteps, expected] of [
       const work = new WorkBudget(clock, { turnSteps });
       const memory = new MemoryBudget(clock, new RecordedLog());
       const read = new SharedRead(
-        { origin: FROM_FRAME, account: memory.nodeAccount },
         { work, memory },
-        { onFault: (error) => void t.error(error) },
-        { holdKey: () => () => t.fail('a string is read once') },
+        {
+          isOrdered: true,
+          holdKey: () => () => t.fail('a string is read once'),
+          onFault: (error) => void t.error(error),
+        },
       );
       let answers = 0;
       const responder: Responder = {

@@ -1,14 +1,14 @@
 /** A speculative evaluation of a read on a paged collection. It gives up on anything but a small read, and never fails. */
-import { definite, KvError } from '../base/errors.js';
-import { bindValue } from '../collections/collection.js';
-import { type PageName, type PageSource, PagesMissing } from '../collections/tree/page-source.js';
-import { evaluate, type ResultBudget } from '../ops/evaluate.js';
-import type { FoundKey } from '../ops/key-view.js';
-import type { Operation } from '../ops/table.js';
-import type { Coordinator } from '../replication/coordinator.js';
-import { UNRESERVED_BYTES_MAX } from '../scheduling/memory/ledger.js';
-import { POSTPONED, Ticket } from '../scheduling/work-budget.js';
-import type { Body } from '../wire/body.js';
+import { definite, KvError } from '../../base/errors.js';
+import { bindValue } from '../../collections/collection.js';
+import { type PageName, type PageSource, PagesMissing } from '../../collections/tree/page-source.js';
+import { evaluate, type ResultBudget } from '../../ops/evaluate.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import type { Operation } from '../../ops/table.js';
+import type { Coordinator } from '../../replication/coordinator.js';
+import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
+import { POSTPONED, Ticket } from '../../scheduling/work-budget.js';
+import type { Body } from '../../wire/body.js';
 
 const PAGE_BYTES_MAX = 64 * 1024;
 /** No client sees this error. */

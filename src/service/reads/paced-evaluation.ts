@@ -1,60 +1,69 @@
 /**
- * Applies read operations to the results of quorum reads, within the work and memory budgets.
- *
- * A postponed operation keeps the record that it found. Reading again could return a newer state than a later command of its
- * connection has seen. All operations that wait on one version of a key share one copy. Only one whose pages are gone reads
- * again (`operation-read.ts`).
+ * Applies read operations to the results of quorum reads, within the work and memory budgets. A postponed operation keeps the
+ * record that it found (rule 2 of `shared-read.ts`). All operations that wait on one version of a key share one copy.
  */
 
-import { latin1Bytes } from '../base/bytes.js';
-import { bindValue, copyValue } from '../collections/collection.js';
-import { PagesMissing } from '../collections/tree/page-source.js';
-import { evaluate } from '../ops/evaluate.js';
-import type { FoundKey } from '../ops/key-view.js';
-import type { Operation, ResultOf } from '../ops/table.js';
-import type { Clock } from '../ports/clock.js';
-import type { Coordinator } from '../replication/coordinator.js';
-import type { PageScope } from '../replication/pages/page-scope.js';
-import type { MemoryBudget } from '../scheduling/memory/budget.js';
-import { UNRESERVED_BYTES_MAX } from '../scheduling/memory/ledger.js';
-import { ResultMemory } from '../scheduling/memory/result-memory.js';
-import { POSTPONED, Ticket, type WorkBudget } from '../scheduling/work-budget.js';
-import type { Executed } from './executor.js';
-import { OperationRead, type ReadCall, type Reader } from './operation-read.js';
-import { PagePrefetch } from './page-prefetch.js';
-import { probe } from './read-probe.js';
+import { latin1Bytes } from '../../base/bytes.js';
+import type { Origin } from '../../base/origin.js';
+import { bindValue, copyValue } from '../../collections/collection.js';
+import { PagesMissing } from '../../collections/tree/page-source.js';
+import { evaluate } from '../../ops/evaluate.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import type { Operation } from '../../ops/table.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Coordinator } from '../../replication/coordinator.js';
+import type { PageScope } from '../../replication/pages/page-scope.js';
+import type { Payer } from '../../scheduling/memory/account.js';
+import type { MemoryBudget } from '../../scheduling/memory/budget.js';
+import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
+import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import { POSTPONED, Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
+import type { Version } from '../../version/version.js';
+import type { Body } from '../../wire/body.js';
+import { PagePrefetch } from './prefetch.js';
+import { probe } from './probe.js';
 
-export class PacedReads {
-  readonly prefetch: PagePrefetch;
-  readonly coordinator: Coordinator;
+export interface ReadClient extends Payer {
+  readonly origin: Origin;
+}
+
+export interface ReadCall {
+  /** The stored key in Latin-1. */
+  readonly name: string;
+  readonly operation: Operation;
+  readonly client: ReadClient;
+}
+
+export interface Answer<Result = Body> {
+  readonly result: Result;
+  /** The version of the record that was read. */
+  readonly version: Version;
+}
+
+export class PacedEvaluation {
+  readonly #prefetch: PagePrefetch;
+  readonly #coordinator: Coordinator;
   readonly #clock: Clock;
   readonly #work: WorkBudget;
   readonly #memory: MemoryBudget;
   readonly #held = new Map<string, { readonly found: FoundKey; readers: number }>();
 
   constructor(clock: Clock, coordinator: Coordinator) {
-    this.prefetch = new PagePrefetch(coordinator);
-    this.coordinator = coordinator;
+    this.#prefetch = new PagePrefetch(coordinator);
+    this.#coordinator = coordinator;
     this.#memory = coordinator.memory;
     this.#clock = clock;
     this.#work = coordinator.work;
   }
 
-  /** Applies an operation to the record that `read` passes to its responder. @param name the stored key in Latin-1. */
-  applyToRead<O extends Operation>(
-    name: string,
-    operation: O,
-    reader: Reader,
-    read: ReadCall['read'],
-  ): Promise<Executed<ResultOf<O>>> {
-    return new Promise<Executed>((resolve, reject) =>
-      read(new OperationRead(this, { name, operation, reader, read, resolve, reject })),
-    ) as Promise<Executed<ResultOf<O>>>;
+  /** @returns undefined if no pages were requested. */
+  prefetch({ name, operation }: ReadCall): Promise<void> | undefined {
+    return this.#prefetch.start(name, operation);
   }
 
   /** Never throws. @param found holds no paged collection, and is not used after the call. */
-  apply({ name, operation, reader }: ReadCall, found: FoundKey): Executed | Promise<Executed> {
-    const memory = new ResultMemory(reader, { recordBytes: found.value?.length ?? 0 });
+  apply({ name, operation, client }: ReadCall, found: FoundKey): Answer | Promise<Answer> {
+    const memory = new ResultMemory(client, { recordBytes: found.value?.length ?? 0 });
     const run = runnerOf(operation, this.#clock.wallMs(), memory);
     const ticket = new Ticket('read');
     const outcome = this.#attempt(ticket, memory, run.bind(undefined, found));
@@ -64,12 +73,12 @@ export class PacedReads {
 
   /** {@link apply} for a root, whose bytes must not change. The operation keeps no pages while it waits for its result's memory. */
   applyToTree(
-    { name, operation, reader }: ReadCall,
+    { name, operation, client }: ReadCall,
     found: FoundKey,
     prefetched: Promise<void> | undefined,
-  ): Executed | Promise<Executed> {
-    const { pages } = this.coordinator;
-    const memory = new ResultMemory(reader);
+  ): Answer | Promise<Answer> {
+    const { pages } = this.#coordinator;
+    const memory = new ResultMemory(client);
     const run = runnerOf(operation, this.#clock.wallMs(), memory);
     const runIn = (scope: PageScope) => () =>
       run({ ...found, value: bindValue(found.value!, scope.source(latin1Bytes(name))) });
@@ -84,9 +93,9 @@ export class PacedReads {
   }
 
   /** {@link applyToTree} for a result that may be discarded. Undefined unless the operation is small and succeeds. */
-  async probe({ name, operation }: ReadCall, found: FoundKey): Promise<Executed | undefined> {
+  async probe({ name, operation }: ReadCall, found: FoundKey): Promise<Answer | undefined> {
     const nowMs = this.#clock.wallMs();
-    const result = await probe(this.coordinator, { key: latin1Bytes(name), operation, found, nowMs });
+    const result = await probe(this.#coordinator, { key: latin1Bytes(name), operation, found, nowMs });
     return result && { result, version: found.version };
   }
 
@@ -94,9 +103,9 @@ export class PacedReads {
   #attempt(
     ticket: Ticket,
     memory: ResultMemory,
-    run: () => Executed,
-  ): Executed | Promise<never> | typeof POSTPONED {
-    let outcome: Executed | Promise<never> | typeof POSTPONED;
+    run: () => Answer,
+  ): Answer | Promise<never> | typeof POSTPONED {
+    let outcome: Answer | Promise<never> | typeof POSTPONED;
     try {
       outcome = this.#work.attempt(ticket, run);
     } catch (error) {
@@ -124,11 +133,7 @@ export class PacedReads {
 }
 
 /** Created apart from the record, so that a waiting closure does not keep the buffer of the read alive. */
-function runnerOf<O extends Operation>(
-  operation: O,
-  nowMs: number,
-  memory: ResultMemory,
-): (found: FoundKey) => Executed<ResultOf<O>> {
+function runnerOf(operation: Operation, nowMs: number, memory: ResultMemory): (found: FoundKey) => Answer {
   return (found) => {
     if ((found.value?.length ?? 0) > UNRESERVED_BYTES_MAX) memory.coverLikeEarlier();
     const { result } = evaluate(operation, found, nowMs, memory);

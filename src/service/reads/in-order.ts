@@ -1,0 +1,42 @@
+/** Answers readers one after another, while their pages load together. `shared-read.ts` explains why. */
+import type { Responder } from '../../replication/peer.js';
+import { holdsRoot } from '../../version/record.js';
+import { OperationRead } from './operation-read.js';
+
+export interface Offer {
+  readonly reader: Responder;
+  /** Empty for a key without a record. It must not change. */
+  readonly record: Uint8Array;
+}
+
+/**
+ * It is synchronous up to the first reader that must wait.
+ * @param upcoming offers that will probably follow. Their pages load meanwhile.
+ * @returns the first offer whose reader needs a newer record, and all behind it. None of them has been answered.
+ */
+export async function answerInOrder<O extends Offer>(
+  offers: readonly O[],
+  upcoming: readonly Offer[] = [],
+): Promise<O[]> {
+  let hasWaited = false;
+  for (const [i, { reader, record }] of offers.entries()) {
+    if (!readsTree(reader, record)) {
+      reader.onRead(0, record, 0, record.length);
+      continue;
+    }
+    const isAnswered = reader.offer(record);
+    if (isAnswered === undefined) continue;
+    if (!hasWaited) for (const later of [...offers.slice(i + 1), ...upcoming]) runAhead(later);
+    hasWaited = true;
+    if (!(await isAnswered)) return offers.slice(i);
+  }
+  return [];
+}
+
+function runAhead({ reader, record }: Offer): void {
+  if (readsTree(reader, record)) reader.runAhead(record);
+}
+
+function readsTree(reader: Responder, record: Uint8Array): reader is OperationRead {
+  return record.length > 0 && holdsRoot(record) && reader instanceof OperationRead;
+}

@@ -1,0 +1,122 @@
+/**
+ * Runs the read operations of a node. A caller whose reads have an order passes their readers to a {@link SharedRead} of its own.
+ *
+ * The reads of other callers are shared here, if they are commands on one collection. The first starts at once, and those that arrive
+ * before the next microtask form a group. Its quorum read starts once the group is closed, as rule 1 of `shared-read.ts` requires.
+ */
+
+import { latin1, latin1Bytes } from '../../base/bytes.js';
+import type { Operation, ResultOf } from '../../ops/table.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Coordinator } from '../../replication/coordinator.js';
+import type { Responder } from '../../replication/peer.js';
+import { OperationRead } from './operation-read.js';
+import { type Answer, PacedEvaluation, type ReadClient } from './paced-evaluation.js';
+import { SharedRead } from './shared-read.js';
+
+const GROUP_READERS_MAX = 128;
+/** A client sends its remaining time, so the timeouts in a group may differ by this much. */
+const TIMEOUT_STEP_MS = 50;
+
+export interface ReadRequest extends ReadClient {
+  /** 0 for the default. */
+  readonly r: number;
+  /** 0 for the default. */
+  readonly timeoutMs: number;
+}
+
+export type QuorumRead = (key: Uint8Array, request: ReadRequest, responder: Responder) => void;
+
+interface Group {
+  readonly name: string;
+  /** That of the first reader. */
+  readonly request: ReadRequest;
+  readonly readers: OperationRead[];
+}
+
+export class Reads {
+  readonly coordinator: Coordinator;
+  readonly #quorumRead: QuorumRead;
+  readonly #evaluation: PacedEvaluation;
+  /** The keys that were read since the last microtask, in Latin-1, each with the group that has formed since. */
+  readonly #groups = new Map<string, Group | undefined>();
+
+  constructor(clock: Clock, coordinator: Coordinator, quorumRead: QuorumRead) {
+    this.coordinator = coordinator;
+    this.#quorumRead = quorumRead;
+    this.#evaluation = new PacedEvaluation(clock, coordinator);
+  }
+
+  /**
+   * Creates the reader of an operation.
+   * @param name the stored key in Latin-1.
+   * @param submit passes the reader to a {@link SharedRead}, or to `answerInOrder`.
+   */
+  withReader<O extends Operation>(
+    name: string,
+    operation: O,
+    client: ReadClient,
+    submit: (reader: OperationRead) => void,
+  ): Promise<Answer<ResultOf<O>>> {
+    return new Promise<Answer>((resolve, reject) =>
+      submit(new OperationRead(this.#evaluation, { name, operation, client }, resolve, reject)),
+    ) as Promise<Answer<ResultOf<O>>>;
+  }
+
+  /** A read that need not follow any request in flight. The key is copied. */
+  read<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    request: ReadRequest,
+  ): Promise<Answer<ResultOf<O>>> {
+    const name = latin1(key);
+    return this.withReader(name, operation, request, (reader) => {
+      const mayShare = operation.op === 'readCollection';
+      if (mayShare && this.#groups.has(name)) return this.#join(name, request, reader);
+      if (mayShare) this.#openGroups(name);
+      this.#start({ name, request, readers: [reader] }, key);
+    });
+  }
+
+  #openGroups(name: string): void {
+    if (this.#groups.size === 0) void Promise.resolve().then(() => this.#startAll());
+    this.#groups.set(name, undefined);
+  }
+
+  #join(name: string, request: ReadRequest, reader: OperationRead): void {
+    const group = this.#groups.get(name);
+    if (group !== undefined && mayJoin(group, request)) return void group.readers.push(reader);
+    this.#groups.set(name, { name, request, readers: [reader] });
+    if (group !== undefined) this.#start(group);
+  }
+
+  #startAll(): void {
+    const groups = [...this.#groups.values()];
+    this.#groups.clear();
+    for (const group of groups) if (group !== undefined) this.#start(group);
+  }
+
+  #start({ name, request, readers }: Group, key = latin1Bytes(name)): void {
+    const read = new SharedRead(this.coordinator, {
+      isOrdered: false,
+      holdKey: () => (responder) => this.#quorumRead(latin1Bytes(name), request, responder),
+      onFault: (error) => {
+        for (const reader of readers) reader.reject(error);
+      },
+    });
+    read.start(readers[0]!);
+    for (let i = 1; i < readers.length; i++) read.share(readers[i]!);
+    this.#quorumRead(key, request, read);
+  }
+}
+
+function mayJoin({ request: first, readers }: Group, request: ReadRequest): boolean {
+  const isAlike =
+    first.r === request.r && first.origin === request.origin && first.account === request.account;
+  return (
+    isAlike &&
+    readers.length < GROUP_READERS_MAX &&
+    (first.timeoutMs === 0) === (request.timeoutMs === 0) &&
+    Math.abs(first.timeoutMs - request.timeoutMs) <= TIMEOUT_STEP_MS
+  );
+}
