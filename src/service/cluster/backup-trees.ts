@@ -97,8 +97,7 @@ export class BackupTrees {
     const trees = records.filter(({ value }) => isPaged(value));
     if (trees.length === 0) return records;
     return new ResultMemory(payer).run(async (memory) => {
-      // The pages, and their encoding.
-      memory.cover(2 * trees.reduce((sum, { value }) => sum + value.length, 0));
+      memory.cover(trees.reduce((sum, { value }) => sum + value.length, 0));
       const flat = new Map<BackupRecord, BackupRecord>();
       await inLanes(CONCURRENT_TREES, trees, async (tree) => flat.set(tree, await this.#flatRecord(tree)));
       return records.map((record) => flat.get(record) ?? record);

@@ -6,14 +6,9 @@
 import { definite } from '../../base/errors.js';
 import { type Collection, WIDTHS } from '../../collections/collection.js';
 import { readPart } from '../../collections/parts.js';
-import {
-  type PageName,
-  type PageRef,
-  type PageSource,
-  PagesMissing,
-} from '../../collections/tree/page-source.js';
+import type { PageName, PageRef } from '../../collections/tree/page-source.js';
 import { formatKey } from '../../replication/coordinator/request.js';
-import type { PageLoader } from '../../replication/pages/page-loader.js';
+import { PageScope, type PageSupply } from '../../replication/pages/page-scope.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
@@ -53,35 +48,43 @@ export class PinnedCollection {
       throw definite('BAD_REQUEST', `the collection has no entry ${rank} in section ${section}`);
     const bytesMax = PAGES_PER_PART * this.#context.coordinator.pages.pageBytes;
     const { part, count } = await new ResultMemory(payer).run(async (memory) => {
-      const read = await this.#evaluate((bound) => readPart(bound, section, rank, bytesMax), memory);
+      const read = await this.#evaluate((bound) => readPart(bound, section, rank, bytesMax));
       memory.cover(read.part.length);
       return read;
     });
     return { part, next: rank + count < entries ? rank + count : null };
   }
 
-  /** The flat encoding. The caller reserves the memory. @throws KvError */
+  /** The flat encoding. The caller reserves its memory. @throws KvError */
   encode(): Promise<Uint8Array> {
     return this.#evaluate((bound) => bound.encode());
   }
 
-  async #evaluate<T>(read: (bound: Collection) => T, memory?: ResultMemory): Promise<T> {
-    const loaded = new Map<PageName, Uint8Array>();
-    const bound = this.collection.bind(sourceOf(this.#context.coordinator.pages, this.#key, loaded));
-    for (let bytes = 0; ; ) {
-      try {
-        return await this.#context.coordinator.work.run(() => read(bound));
-      } catch (error) {
-        if (!(error instanceof PagesMissing)) throw error;
-        for (const { length } of error.refs) bytes += length;
-        // The result is about as large as its pages.
-        memory?.cover(2 * bytes);
-        await this.#load(error.refs, loaded);
-      }
-    }
+  /** The pages are kept, and paid for, only until it ends. */
+  #evaluate<T>(read: (bound: Collection) => T): Promise<T> {
+    const scope = new PageScope(this.#supply());
+    const bound = this.collection.bind(scope.source(this.#key));
+    return scope
+      .run(() => this.#context.coordinator.work.run(() => read(bound)))
+      .finally(() => scope.close());
   }
 
-  async #load(refs: readonly PageRef[], loaded: Map<PageName, Uint8Array>): Promise<void> {
+  #supply(): PageSupply {
+    const loader = this.#context.coordinator.pages;
+    return {
+      pageBytes: loader.pageBytes,
+      mayPage: true,
+      memory: loader.memory,
+      keyRef: (key) => loader.keyRef(key),
+      nameOf: (key, bytes) => loader.nameOf(key, bytes),
+      get: () => undefined,
+      load: (_key, refs) => this.#load(refs),
+    };
+  }
+
+  /** Fails with its own error rather than `PagesGone`, because a newer record would be another version. */
+  async #load(refs: readonly PageRef[]): Promise<Map<PageName, Uint8Array>> {
+    const loaded = new Map<PageName, Uint8Array>();
     const { pages, fetcher, peers, self } = this.#context;
     let missing = refs;
     const keep = (found: readonly (Uint8Array | undefined)[]): void => {
@@ -93,23 +96,8 @@ export class PinnedCollection {
       const peer = peers.get(name);
       if (missing.length > 0 && peer?.isLive === true) keep(await fetcher.fetch(this.#key, missing, peer));
     }
-    if (missing.length === 0) return;
+    if (missing.length === 0) return loaded;
     const cause = 'the replicas that kept this version are down, or have restarted';
     throw definite('QUORUM_UNAVAILABLE', `cannot read a part of ${formatKey(this.#key.key())}: ${cause}`);
   }
-}
-
-/** A source that has only the given pages. */
-export function sourceOf(
-  loader: PageLoader,
-  key: KeyRef,
-  pages?: ReadonlyMap<PageName, Uint8Array>,
-): PageSource {
-  return {
-    keyId: key.id(),
-    pageBytes: loader.pageBytes,
-    mayPage: true,
-    get: ({ name }) => pages?.get(name),
-    nameOf: (bytes) => loader.nameOf(key, bytes),
-  };
 }

@@ -6,6 +6,7 @@ import { COLLECTION_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.
 import type { Origin } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { copyValue, isCollection } from '../../collections/collection.js';
+import type { PageSource } from '../../collections/tree/page-source.js';
 import { TreeBuilder } from '../../collections/tree-builder.js';
 import { requireFeature } from '../../membership/availability.js';
 import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
@@ -13,6 +14,7 @@ import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { pairOf, SET } from '../../ops/keys.js';
 import type { Operation } from '../../ops/table.js';
 import { ttlStartMs } from '../../ports/clock.js';
+import type { PageLoader } from '../../replication/pages/page-loader.js';
 import type { Responder } from '../../replication/peer.js';
 import { PromiseResponder } from '../../replication/promise-responder.js';
 import type { KeyRef } from '../../ring/key-ref.js';
@@ -24,7 +26,7 @@ import { PARTS_RPC, type RestorePosition } from '../../wire/requests/parts.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { READ, WRITE } from '../access/key-access.js';
 import * as permissions from '../access/permission.js';
-import { PinnedCollection, sourceOf } from '../cluster/pinned-collection.js';
+import { PinnedCollection } from '../cluster/pinned-collection.js';
 import type { Executed } from '../executor.js';
 import { type RestoreBackend, RestoreSteps } from '../restore/restore-steps.js';
 import type { Transfer, TransferTable } from './transfer-table.js';
@@ -125,7 +127,7 @@ export class TransferSteps {
     const transfer = this.#begin(key);
     transfer.restore = restore;
     transfer.upload = new Upload({
-      builder: new TreeBuilder(type, sourceOf(coordinator.pages, transfer.key), random.u32()),
+      builder: new TreeBuilder(type, namingSource(coordinator.pages, transfer.key), random.u32()),
       tree: transfer.tree,
       work: coordinator.work,
       // A backup may come from a cluster with a higher limit.
@@ -177,4 +179,15 @@ export class TransferSteps {
     if (isSystemKey(key))
       throw definite('BAD_REQUEST', 'a key in the system keyspace cannot hold a collection');
   }
+}
+
+/** Names the pages of a new tree, and has none to read. */
+function namingSource(loader: PageLoader, key: KeyRef): PageSource {
+  return {
+    keyId: key.id(),
+    pageBytes: loader.pageBytes,
+    mayPage: true,
+    get: () => undefined,
+    nameOf: (bytes) => loader.nameOf(key, bytes),
+  };
 }

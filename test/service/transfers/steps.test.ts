@@ -31,6 +31,19 @@ t.test('each type is downloaded as it was uploaded, and commands work on it', as
   t.strictSame(await rig.read('list'), sample('list', 121));
 });
 
+t.test('a download pays for its pages, and only while it reads a part', async (t) => {
+  const { memory } = cluster.machine('a').node!.host!.service;
+  await rig.write('paid', sample('list', 120));
+  const download = await rig.open('paid');
+  const { usedBytes } = memory.status();
+  memory.counters.peakBytes = 0;
+  await cluster.until(download.parts(0)[Symbol.asyncIterator]().next());
+  await cluster.run(20);
+  t.ok(memory.counters.peakBytes > usedBytes + 4000, `${memory.counters.peakBytes} bytes`);
+  t.equal(memory.status().usedBytes, usedBytes);
+  await cluster.until(download.close());
+});
+
 t.test('a download takes a flat collection, but no string', async (t) => {
   await cluster.until(Promise.all([kv.command('SADD', 'flat', 'x'), kv.set('string', 'x')]));
   t.strictSame(await rig.read('flat'), { type: 'set', sections: [['x']] });
