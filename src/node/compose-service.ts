@@ -4,7 +4,6 @@ import { Histogram } from '../base/histogram.js';
 import { COLLECTION_BYTES_MAX_DEFAULT } from '../base/limits.js';
 import { NO_REACH } from '../membership/reach.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
-import { TreeLeases } from '../replication/transfers/tree-leases.js';
 import { Authenticator } from '../service/access/authenticator.js';
 import { Blocking } from '../service/blocking/blocking.js';
 import { Admin } from '../service/cluster/admin.js';
@@ -62,8 +61,7 @@ export function composeService(context: ServiceContext) {
   const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
   const backups = new Backups(parts, ports, reads);
   const flushes = new Flushes(parts, ports, reads);
-  const treeLeases = new TreeLeases({ ...parts, hasher }, name);
-  const transfers = new TransferTable({ ...parts, random, leases: treeLeases });
+  const transfers = new TransferTable({ ...parts, random, leases: background.pageTasks.leases });
   const { subscriptions } = background.watchLinks;
   const watches = new Watches({
     clock,
@@ -121,7 +119,6 @@ export function composeService(context: ServiceContext) {
     monitor.meters.lags.record(Math.max(0, ownLagMs));
     backups.onTick(nowMs);
     transfers.onTick(nowMs);
-    treeLeases.onTick(nowMs);
     monitor.overviews.onTick();
     watches.onTick();
     blocking.onTick(nowMs);
@@ -137,7 +134,6 @@ export function composeService(context: ServiceContext) {
     reads,
     flushes,
     forwarding,
-    treeLeases,
     startedMs,
     onTick,
   };

@@ -1,7 +1,6 @@
 /** The dispatch table of peer RPCs, collected from the components that serve them. */
 
 import type { PeerLink } from '../links/peer-link.js';
-import type { TreeLeases } from '../replication/transfers/tree-leases.js';
 import { clockAdvanceHandler } from '../service/cluster/clock-advance.js';
 import type { ClusterReads } from '../service/cluster/cluster-reads.js';
 import type { KeyCounts } from '../service/cluster/key-counts.js';
@@ -35,7 +34,6 @@ export interface PeerRpcTargets
   readonly flushes: Flushes;
   readonly forwarding: Forwarding;
   readonly scripts: SharedScripts;
-  readonly treeLeases: TreeLeases;
 }
 
 export type PeerRpcHandlers = ReadonlyMap<number, RpcHandler<PeerLink>>;
@@ -55,6 +53,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.legacy,
     targets.levelUpgrade,
     targets.moving,
+    targets.pageTasks.leases,
     targets.pageTasks.server,
     targets.pubsub,
     targets.reads,
@@ -62,7 +61,6 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.scan,
     targets.scripts,
     targets.transactions,
-    targets.treeLeases,
     targets.watchLinks.notifier,
     targets.witnessed,
   ];

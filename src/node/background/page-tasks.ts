@@ -1,13 +1,16 @@
-/** The background task for pages on a replica: serves them to peers, copies missing ones, and repairs lost ones. */
+/** The background task for pages on a replica: serves and keeps them for peers, copies missing ones, and repairs lost ones. */
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import { PageServer } from '../../replication/pages/page-server.js';
 import { TreeRepair } from '../../replication/pages/tree-repair.js';
 import { SlotVerifier } from '../../replication/recovery/slot-verifier.js';
+import { TreeLeases } from '../../replication/transfers/tree-leases.js';
+import type { KeyRef } from '../../ring/key-ref.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 import type { BackgroundTask } from './background-task.js';
 
 export interface PageTasks extends BackgroundTask {
   readonly server: PageServer;
+  readonly leases: TreeLeases;
   readonly treeRepair: TreeRepair;
   readonly verifier: SlotVerifier;
 }
@@ -19,18 +22,16 @@ export function pageTasksOf(
 ): PageTasks {
   const { pages, completion, coordinator } = parts;
   const treeRepair = new TreeRepair({ ...parts, log, placement: () => coordinator.placement });
-  const server = new PageServer({
-    ...parts,
-    hasher,
-    onDoubted: (key, root) => treeRepair.onDoubted(key, root),
-  });
+  const onDoubted = (key: KeyRef, root: Uint8Array) => treeRepair.onDoubted(key, root);
+  const leases = new TreeLeases({ ...parts, hasher, onDoubted }, parts.self.name);
   pages.onDamaged = (key, ref) => treeRepair.onDamaged(key, ref);
   return {
-    server,
+    server: new PageServer({ ...parts, hasher }),
+    leases,
     treeRepair,
     verifier: new SlotVerifier({ ...parts, hasher, treeRepair, antiEntropy }),
     onTick: (nowMs) => {
-      for (const task of [server, completion, treeRepair]) task.onTick(nowMs);
+      for (const task of [leases, completion, treeRepair]) task.onTick(nowMs);
     },
     stop: async () => {
       await Promise.all([completion.stop(), treeRepair.stop()]);

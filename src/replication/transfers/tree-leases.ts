@@ -1,6 +1,6 @@
 /**
- * A replica's side of transfers: it keeps the pages of a tree that no record references, while a peer renews the lease.
- * A lost lease can only fail its transfer, because a replica checks every root before it stores it.
+ * Keeps the pages of trees that no record may reference any longer, or yet, while a peer renews its lease: with PAGES_PIN while it copies
+ * a tree, and with TREE_LEASE during a transfer. A lost lease can only fail that work, because a replica checks every root before it stores it.
  */
 
 import { latin1, latin1Bytes } from '../../base/bytes.js';
@@ -13,10 +13,11 @@ import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
 import { noSpaceMessage } from '../../storage/space.js';
-import { handle, peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
+import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { TRANSFER_LEASE_MS } from '../../wire/requests/parts.js';
 import * as s from '../../wire/schema.js';
 import type { TreeCompletion } from '../pages/completion.js';
+import { PAGES_PIN, PIN_MS } from '../pages/rpcs.js';
 import type { ReplicaPeer } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 
@@ -42,13 +43,27 @@ export const TREE_LEASE = peerRpc('TREE_LEASE', 0x57, {
 });
 export type LeaseRequest = RequestOf<typeof TREE_LEASE>;
 
-const LEASES_MAX = 4096;
+/** Each purpose has its own limit, so that clients' transfers cannot crowd out repairs. */
+const TERMS = {
+  copy: {
+    durationMs: PIN_MS,
+    leasesMax: 1024,
+    refusal: 'too many collections are being copied from this node',
+  },
+  transfer: {
+    durationMs: TRANSFER_LEASE_MS,
+    leasesMax: 4096,
+    refusal: 'it takes part in too many transfers',
+  },
+} as const;
 /** A completion may take minutes, so its sender asks again. */
 const COMPLETION_WAIT_MS = 250;
 
+type Purpose = keyof typeof TERMS;
 type Release = () => void;
 
 interface Lease {
+  readonly purpose: Purpose;
   readonly key: KeyRef;
   readonly release: Release;
   completion?: Promise<Release | undefined> | undefined;
@@ -57,17 +72,22 @@ interface Lease {
 
 interface LeaseParts extends Parts<'clock' | 'committer' | 'hasher' | 'pages' | 'replica' | 'space'> {
   readonly completion: TreeCompletion;
+  /** A peer found a page of this tree on no node. @returns whether this node holds the tree, and has found the same. */
+  readonly onDoubted: (key: KeyRef, root: Uint8Array) => boolean;
 }
 
 export class TreeLeases {
   readonly handlers = [
+    handle(PAGES_PIN, (request) => this.#onPin(request)),
     handle(TREE_LEASE, async (request, sender: ReplicaPeer) => ({
       done: await this.onRequest(request, sender),
     })),
   ];
   readonly #parts: LeaseParts;
   readonly #name: string;
+  /** By purpose and id. */
   readonly #leases = new Map<string, Lease>();
+  readonly #counts: Record<Purpose, number> = { copy: 0, transfer: 0 };
 
   constructor(parts: LeaseParts, name: string) {
     this.#parts = parts;
@@ -77,29 +97,55 @@ export class TreeLeases {
   /** Resolves with false while a completion is still running. @throws KvError */
   async onRequest(request: LeaseRequest, sender?: ReplicaPeer): Promise<boolean> {
     if (request.step === 'release') {
-      this.#release(request.lease);
+      this.#release(`transfer ${request.lease}`);
       return true;
     }
     if (request.step !== 'put') rootRefs(request.root);
-    const lease = this.#leases.get(request.lease) ?? this.#grant(request);
-    lease.endsAtMs = this.#parts.clock.monotonicMs() + TRANSFER_LEASE_MS;
+    const lease = this.#renew(
+      'transfer',
+      request.lease,
+      request.key,
+      request.step === 'pin' ? request.root : undefined,
+    );
     if (request.step === 'complete') return this.#complete(lease, request.root, sender);
     if (request.step === 'put' && request.pages.length > 0) await this.#store(lease.key, request.pages);
     return true;
   }
 
   onTick(nowMs: number): void {
-    for (const [id, { endsAtMs }] of this.#leases) if (endsAtMs <= nowMs) this.#release(id);
+    for (const [name, { endsAtMs }] of this.#leases) if (endsAtMs <= nowMs) this.#release(name);
   }
 
-  #grant(request: Exclude<LeaseRequest, { step: 'release' }>): Lease {
-    if (this.#leases.size >= LEASES_MAX) throw definite('BUSY', 'it takes part in too many transfers');
-    const { hasher, pages } = this.#parts;
-    // A view would keep the whole request in memory.
-    const key = hashedKey(hasher, new Uint8Array(request.key));
-    const release = request.step === 'pin' ? pages.pin(key, request.root) : pages.hold(key);
-    const lease = { key, release, endsAtMs: 0 };
-    this.#leases.set(request.lease, lease);
+  #onPin({ key: bytes, root, doubted }: RequestOf<typeof PAGES_PIN>): ReplyOf<typeof PAGES_PIN> {
+    // Throws for a malformed root, which would stop the key's sweep.
+    rootRefs(root);
+    const key = hashedKey(this.#parts.hasher, bytes);
+    const isLost = doubted === true && this.#parts.onDoubted(key, root);
+    // A root ends with its length, so the id is unambiguous.
+    this.#renew('copy', key.id() + latin1(root), bytes, root);
+    return isLost ? { lost: true } : {};
+  }
+
+  /** Grants the lease if it is new. @param root the tree to keep; undefined keeps all pages of the key. @throws KvError */
+  #renew(purpose: Purpose, id: string, keyBytes: Uint8Array, root: Uint8Array | undefined): Lease {
+    const { clock, hasher, pages } = this.#parts;
+    const { durationMs, leasesMax, refusal } = TERMS[purpose];
+    const name = `${purpose} ${id}`;
+    let lease = this.#leases.get(name);
+    if (lease === undefined) {
+      if (this.#counts[purpose] >= leasesMax) throw definite('BUSY', refusal);
+      // A view would keep the whole request in memory.
+      const key = hashedKey(hasher, new Uint8Array(keyBytes));
+      lease = {
+        purpose,
+        key,
+        release: root === undefined ? pages.hold(key) : pages.pin(key, root),
+        endsAtMs: 0,
+      };
+      this.#leases.set(name, lease);
+      this.#counts[purpose]++;
+    }
+    lease.endsAtMs = clock.monotonicMs() + durationMs;
     return lease;
   }
 
@@ -126,10 +172,12 @@ export class TreeLeases {
     throw definite('SYNCING', 'it cannot get all pages of the collection');
   }
 
-  #release(id: string): void {
-    const lease = this.#leases.get(id);
-    this.#leases.delete(id);
-    lease?.release();
-    void lease?.completion?.then((release) => release?.());
+  #release(name: string): void {
+    const lease = this.#leases.get(name);
+    if (lease === undefined) return;
+    this.#leases.delete(name);
+    this.#counts[lease.purpose]--;
+    lease.release();
+    void lease.completion?.then((release) => release?.());
   }
 }
