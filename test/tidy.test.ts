@@ -442,9 +442,9 @@ t.test('no files import each other for values', async (t) => {
   t.strictSame(shown(checkImportCycles(sourcesUnder('src', 'cli', 'bench', 'test'))), []);
 });
 
-t.test('no files of the Redis gateway import each other, even for types', async (t) => {
+t.test('no files of the product import each other, even for types', async (t) => {
   const check = (files: readonly SourceFile[]) => shown(checkImportCycles(files, { countsTypes: true }));
-  t.strictSame(check(sourcesUnder('src/gateway/redis')), []);
+  t.strictSame(check(sourcesUnder('src', 'cli')), []);
   t.equal(check([{ path: 'a.ts', text: `import type { A } from './a.js';` }]).length, 1, 'a planted cycle');
 });
 
