@@ -5,7 +5,7 @@ import type { ReplicaPeer } from '../../../src/replication/peer.js';
 import { TreeLeases } from '../../../src/replication/transfers/tree-leases.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
 import { recordRoot } from '../../../src/version/record.js';
-import { TRANSFER_LEASE_MS } from '../../../src/wire/parts-messages.js';
+import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.js';
 import { requestRig } from '../../pages/request-rig.js';
 
 const { cluster, connect } = await requestRig(['a']);
