@@ -6,7 +6,7 @@ import { EXIT_REMOVED } from '../../cli/node/run-node.js';
 import { freeBasePort, HOST } from '../process/ports.js';
 import { type ProgramName, until } from '../process/program.js';
 import { FaultProxy } from './fault-proxy.js';
-import { RealCluster, type RealNode } from './real-cluster.js';
+import { NO_FOUNDER_WAIT, RealCluster, type RealNode } from './real-cluster.js';
 import type { Regions } from './regions.js';
 
 /** The binary of a node and its extra options. */
@@ -62,7 +62,8 @@ export class ProxiedCluster {
 
   /** Starts `n1` to `n<count>` and waits until they form a healthy cluster. */
   async form(count: number): Promise<void> {
-    await this.start('n1');
+    await (await this.prepare('n1', this.#launch)).up('none', NO_FOUNDER_WAIT);
+    this.#serving.add('n1');
     await Promise.all(Array.from({ length: count - 1 }, (_, i) => this.start(`n${i + 2}`)));
     await this.healthy();
   }

@@ -18,6 +18,8 @@ import { FrameClient } from './frame-client.js';
 const STATUS_MS_MAX = 10_000;
 /** For clients: other programs may use the CPU, and no test is about how fast this is. */
 export const PATIENT = { timeoutMs: 10_000 };
+/** For a first start only: restarts behave as a user's do. Releases without the option ignore the variable. */
+export const NO_FOUNDER_WAIT = { QUORAL_FOUNDER_WAIT: '0' };
 
 export interface NodeSpec {
   readonly name: string;
@@ -86,8 +88,8 @@ export class RealNode {
   }
 
   /** Starts its process, and waits until it serves. */
-  async up(join: JoinWords = 'as before'): Promise<void> {
-    this.start(join);
+  async up(join: JoinWords = 'as before', env: Readonly<Record<string, string>> = {}): Promise<void> {
+    this.start(join, env);
     await this.serves();
   }
 
@@ -144,7 +146,10 @@ export class RealCluster {
     return cluster;
   }
 
-  /** Nodes `n1` to `n<count>`, all of which serve and see each other. */
+  /**
+   * Nodes `n1` to `n<count>`, all of which serve and see each other. Nodes of this build form their cluster with `--bootstrap-expect`, so
+   * that no slots move. Afterwards `n1` restarts without `--join`, and the others with its address.
+   */
   static async start(
     t: Test,
     count: number,
@@ -257,9 +262,11 @@ export class RealCluster {
     const ports = await freePorts(count);
     const [founder, ...others] = ports.map((port, i) => ({ name: `n${i + 1}`, address: `${HOST}:${port}` }));
     const first = await this.add({ ...founder!, ...how });
-    // Only this start skips the wait; restarts behave as a user's do. Releases without the option ignore the variable.
-    first.start('as before', { QUORAL_FOUNDER_WAIT: '0' });
-    for (const other of others) (await this.add({ ...other, ...how, join: [first.address] })).start();
+    for (const other of others) await this.add({ ...other, ...how, join: [first.address] });
+    for (const node of this.nodes)
+      if (count > 1 && how.program === 'kvd')
+        node.start(this.addresses, { QUORAL_BOOTSTRAP_EXPECT: `${count}` });
+      else node.start('as before', NO_FOUNDER_WAIT);
     await Promise.all(this.nodes.map((node) => node.serves()));
     await this.agree();
   }

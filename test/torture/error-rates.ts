@@ -4,7 +4,7 @@ import { RespClient } from '../clients/resp-client.js';
 import { show } from '../clients/resp-reply.js';
 import type { ProgramName } from '../process/program.js';
 import { type Contention, contend, MIX_NAMES, type Mix } from '../support/contention.js';
-import { RealCluster, type RealNode } from '../support/real-cluster.js';
+import { NO_FOUNDER_WAIT, RealCluster, type RealNode } from '../support/real-cluster.js';
 
 const STEADY_MS = 3000;
 /** Longer than the silence after which a node is known to be down. */
@@ -38,7 +38,7 @@ export async function measureErrorRates(
   const rates: ErrorRates = { lines: [], problems: [] };
   try {
     const n1 = await cluster.add({ name: 'n1', program, options });
-    await n1.up();
+    await n1.up('none', NO_FOUNDER_WAIT);
     for (const name of ['n2', 'n3']) await cluster.add({ name, program, options, join: [n1.address] });
     await cluster.restart('n2', 'n3');
     const { nodes } = cluster;
