@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
-import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -17,8 +17,16 @@ export const RELEASES = {
   '0.4.0': 'bf193725bd362731030f02b50d383a14622e2799',
 };
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url));
+const ESBUILD = join(CHECKOUT, 'node_modules/.bin/esbuild');
+/** Release 0.2.0 keeps its bundling step in `test/`. */
+const SOURCES = ['src/**/*.ts', 'cli/**/*.ts', 'test/**/*.ts'];
 const BUILD_WAIT = { intervalMs: 100, limitMs: 600_000 };
 const FETCH_MS_MAX = 60_000;
+
+interface LockedPackage {
+  readonly version?: string;
+  readonly dev?: boolean;
+}
 
 const exec = promisify(execFile);
 
@@ -71,21 +79,24 @@ async function build(commit: string, directory: string): Promise<void> {
   await exec('tar', ['-xf', archive], { cwd: directory });
   await rm(archive);
   // Node and npm search parent directories, so the release finds this checkout's packages unless it installs its own.
-  if (!(await hasSamePackages(directory))) await exec('npm', ['ci', '--ignore-scripts'], { cwd: directory });
-  // A release has been type-checked already.
-  const config = join(directory, 'tsconfig.json');
-  await writeFile(config, (await readFile(config, 'utf8')).replace('"declaration": true', '"noCheck": true'));
-  await exec('npm', ['run', 'build'], { cwd: directory });
+  // It always uses this checkout's build tools.
+  if (!(await hasSamePackages(directory)))
+    await exec('npm', ['ci', '--ignore-scripts', '--omit=dev', '--prefer-offline', '--no-audit'], {
+      cwd: directory,
+    });
+  // A release has been type-checked already, and esbuild strips the types in a fraction of the time that tsc takes.
+  await exec(ESBUILD, [...SOURCES, '--outbase=.', '--outdir=dist', '--target=es2023'], { cwd: directory });
+  await exec('npm', ['run', 'postbuild'], { cwd: directory });
 }
 
-/** Whether this checkout locks every package of the release at the same version. */
+/** Whether this checkout locks every package that the release runs with at the same version. */
 async function hasSamePackages(release: string): Promise<boolean> {
   const [theirs, ours] = await Promise.all([lockedPackages(release), lockedPackages(CHECKOUT)]);
   return Object.entries(theirs).every(
-    ([path, { version }]) => path === '' || ours[path]?.version === version,
+    ([path, { version, dev }]) => path === '' || dev === true || ours[path]?.version === version,
   );
 }
 
-async function lockedPackages(root: string): Promise<Record<string, { readonly version?: string }>> {
+async function lockedPackages(root: string): Promise<Record<string, LockedPackage>> {
   return JSON.parse(await readFile(join(root, 'package-lock.json'), 'utf8')).packages;
 }
