@@ -56,6 +56,9 @@ const ROUND = [
   joinOrLeave,
 ];
 
+/** So many faults at the start of any schedule include every kind. */
+export const FAULTS_PER_ROUND = ROUND.length;
+
 /** An endless sequence that depends only on `random`. */
 export function* faultSchedule(random: Random): Generator<Fault, never> {
   const members = Array.from({ length: NODES_AT_START }, (_, i) => `n${i + 1}`);

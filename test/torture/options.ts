@@ -10,6 +10,7 @@ export const USAGE = `Usage: npm run torture -- [options]
 
   --seed N               fixes the fault schedule and the workload (default: random)
   --seconds N            how long new faults are started (default: 60)
+  --faults N             stops after so many faults; there is no time limit without --seconds
   --latency TIME         three regions, with unequal round trips up to this, and jitter
   --build DIR            runs the nodes of another built checkout
   --client-build DIR     uses the client library of another built checkout
@@ -19,7 +20,9 @@ export const USAGE = `Usage: npm run torture -- [options]
 
 export interface Options {
   readonly seed: number;
+  /** No fault starts after either limit. */
   readonly seconds: number;
+  readonly faults: number;
   /** The longest round trip between regions; 0 without regions. */
   readonly latencyMs: number;
   /** Roots of built checkouts. */
@@ -40,6 +43,7 @@ export function parseOptions(args: string[]): Options | undefined {
     options: {
       seed: text,
       seconds: text,
+      faults: text,
       latency: text,
       build: text,
       'client-build': text,
@@ -60,7 +64,8 @@ export function parseOptions(args: string[]): Options | undefined {
   const areCapable = [build, clientBuild].every((root) => existsSync(join(root, 'dist/src/transactions')));
   return {
     seed,
-    seconds: wholeNumber('seconds', values.seconds ?? '60'),
+    seconds: limit('seconds', values.seconds ?? (values.faults === undefined ? '60' : undefined)),
+    faults: limit('faults', values.faults),
     latencyMs: parseLatencyMs(values.latency ?? '0'),
     build,
     clientBuild,
@@ -68,6 +73,10 @@ export function parseOptions(args: string[]): Options | undefined {
     hasTransactions: areCapable && values['hold-feature-level'] !== true,
     repeatCommand: ['npm run torture --', ...seedWords, ...args].join(' '),
   };
+}
+
+function limit(name: string, text: string | undefined): number {
+  return text === undefined ? Number.POSITIVE_INFINITY : wholeNumber(name, text);
 }
 
 function wholeNumber(name: string, text: string): number {

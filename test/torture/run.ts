@@ -80,6 +80,7 @@ export class Run {
   }
 
   async #injectFaults(cluster: ProxiedCluster, random: SeededRandom): Promise<void> {
+    const { seconds, faults } = this.#options;
     const schedule = faultSchedule(random);
     await this.#runWithoutFaults();
     do {
@@ -91,7 +92,7 @@ export class Run {
       await sleep(DRAIN_MS);
       this.episodes.push({ description, startMs, endMs: this.history.nowMs() });
       await this.#runWithoutFaults();
-    } while (this.history.nowMs() < this.period.startMs + this.#options.seconds * 1000);
+    } while (this.episodes.length < faults && this.history.nowMs() < this.period.startMs + seconds * 1000);
   }
 
   async #runWithoutFaults(operations = CALM_OPERATIONS_MIN): Promise<void> {

@@ -3,6 +3,8 @@
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { type ProgramName, run } from '../process/program.js';
+import { inFull } from '../support/long.js';
+import { FAULTS_PER_ROUND } from './faults.js';
 
 const MAIN = fileURLToPath(new URL('main.js', import.meta.url)) as ProgramName;
 const RUN_MS_MAX = 400_000;
@@ -13,16 +15,24 @@ async function torture(t: Test, args: string) {
   return { code, output, stderr, lastLine: output.trimEnd().split('\n').at(-1)! };
 }
 
-for (const args of ['--seed 1 --seconds 60', '--seed 1 --seconds 10 --latency 300ms'])
+const RUNS = [
+  // This seed draws mostly short faults.
+  `--seed 6 --faults ${FAULTS_PER_ROUND}`,
+  // A node joins, and a node leaves.
+  '--seed 8 --faults 2 --latency 300ms',
+  ...inFull(['--seed 1 --seconds 60', '--seed 1 --seconds 10 --latency 300ms'], []),
+];
+
+for (const args of RUNS)
   t.test(`${args} passes`, async (t) => {
     const { code, output, stderr, lastLine } = await torture(t, args);
     if (code !== 0) process.stderr.write(`${output}${stderr}`);
     t.equal(code, 0);
-    t.matchStrict(lastLine, /^ok {3}torture seed 1: /, lastLine);
+    t.matchStrict(lastLine, /^ok {3}torture seed \d+: /, lastLine);
   });
 
 t.test('R=W=1 is caught', async (t) => {
-  const args = '--seed 1 --seconds 10 --read-quorum 1 --write-quorum 1';
+  const args = '--seed 1 --faults 2 --read-quorum 1 --write-quorum 1';
   const { code, output, lastLine } = await torture(t, args);
   t.equal(code, 1);
   t.matchStrict(lastLine, /^FAIL torture seed 1: \S+: not linearizable/);
