@@ -14,15 +14,19 @@ import { BUDGET_CPU_MS, type Cost, seconds, writeDurations } from './runner/dura
 import { runFiles, type TestRun } from './runner/file-run.js';
 import { type Batch, planBatches, runWithin } from './runner/schedule.js';
 import { COMPILED_TESTS, findTestFiles } from './runner/test-files.js';
-import { IS_LONG } from './support/long.js';
+import { IS_FULL, IS_LONG } from './support/long.js';
 
 const { values, positionals } = parseArgs({
   options: { jobs: { type: 'string' }, fuzz: { type: 'boolean' }, record: { type: 'boolean' } },
   allowPositionals: true,
 });
+if (values.record === true && IS_FULL) {
+  console.error('the full form has no durations of its own: record with QUORAL_TESTS=long');
+  process.exit(2);
+}
 const cores = Number(values.jobs ?? availableParallelism());
 const allFiles = findTestFiles();
-const formFiles = allFiles.filter(({ isLong }) => IS_LONG || !isLong);
+const formFiles = allFiles.filter(({ isLong, isFull }) => (isFull ? IS_FULL : IS_LONG || !isLong));
 const namedFiles = allFiles.filter(({ name }) =>
   positionals.some((word) => `test/${name}.test.ts`.includes(word)),
 );

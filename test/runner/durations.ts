@@ -1,7 +1,7 @@
-/** The recorded cost of each test file, with one table for each form of the suite. `npm test -- --record` updates it. */
+/** The recorded cost of each test file, in the short and the long form. `npm test -- --record` updates it. The full form is scheduled as the long one is. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { inLong } from '../support/long.js';
+import { inFull, inLong } from '../support/long.js';
 import { projectRoot } from '../support/project-root.js';
 
 export interface Cost {
@@ -13,7 +13,7 @@ export interface Cost {
 /** The cost of a file that the table lacks. Cheaper files are not recorded. */
 export const DEFAULT_COST: Cost = { cpuMs: 300, wallMs: 300 };
 /** The runner reports a file that takes more CPU time. */
-export const BUDGET_CPU_MS = inLong(120_000, 8000);
+export const BUDGET_CPU_MS = inFull(600_000, inLong(120_000, 8000));
 
 const PATH = join(projectRoot(), `test/runner/durations-${inLong('long', 'short')}.tsv`);
 const HEADER = 'file\tCPU seconds\twall seconds\n';

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { inFull } from '../support/long.js';
 import { LATE_OPTIMIZATION } from '../support/v8-flags.js';
 import type { Cost } from './durations.js';
 
@@ -28,7 +29,7 @@ export interface TestRun {
 }
 
 export interface FileRunOptions {
-  /** For the whole process; 15 minutes by default. */
+  /** For the whole process; 15 minutes by default, and 30 in the full form. */
   readonly timeoutMs?: number;
   /**
    * What a failed test leaves behind, such as a load that is never stopped, keeps its process alive: that is ended when it has said
@@ -51,7 +52,7 @@ const NODE_FLAGS = [
 ];
 /** Of TAP, for each test that a line is in. */
 const INDENT = 4;
-const TIMEOUT_MS = 900_000;
+const TIMEOUT_MS = inFull(1_800_000, 900_000);
 const BACKGROUND_TIMEOUT_MS = 5_400_000;
 const SILENT_MS = 120_000;
 /** For tap to say which test hangs, before the process is killed. */

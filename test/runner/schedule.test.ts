@@ -9,6 +9,7 @@ function file(name: string, cpu: number, wall: number, traits: Partial<TestFile>
   return {
     name,
     isLong: false,
+    isFull: false,
     isFuzz: false,
     isRealTime: true,
     hasOwnProcess: false,
@@ -23,6 +24,7 @@ t.test('the kind of a file follows from its source', async (t) => {
   t.matchStrict(files.get('base/crc32'), { isRealTime: false, isLong: false, runsAlone: false });
   t.matchStrict(files.get('smoke'), { isRealTime: true, isLong: false });
   t.matchStrict(files.get('torture/torture.long'), { isRealTime: true, isLong: true, runsAlone: true });
+  t.matchStrict(files.get('soak/fixed-seeds.full'), { isLong: true, isFull: true });
 });
 
 t.test('small files of one kind share a process, and the longest batch is first', async (t) => {

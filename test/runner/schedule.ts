@@ -63,7 +63,7 @@ function sharingKey({ name, isRealTime, hasOwnProcess, runsAlone }: TestFile): s
   if (hasOwnProcess || runsAlone) return name;
   if (!isRealTime) return '';
   // The servers that a file starts at its top level run until the process ends.
-  return name.endsWith('.long') ? name : name.split('/')[0]!;
+  return /\.(long|full)$/.test(name) ? name : name.split('/')[0]!;
 }
 
 function batchOf(files: readonly TestFile[]): Batch {

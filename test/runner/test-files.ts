@@ -7,8 +7,10 @@ import { type Cost, DEFAULT_COST, readDurations } from './durations.js';
 export interface TestFile {
   /** The path below `test/`, without `.test.ts`. */
   readonly name: string;
-  /** Only the long form runs it. */
+  /** The short form leaves it out. */
   readonly isLong: boolean;
+  /** Only the full form runs it. */
+  readonly isFull: boolean;
   /** It depends on `QUORAL_FUZZ_SEED`. */
   readonly isFuzz: boolean;
   /** It uses real processes, sockets or timers, so a lack of CPU time can fail it. */
@@ -21,7 +23,7 @@ export interface TestFile {
 }
 
 export const COMPILED_TESTS = join(projectRoot(), 'dist/test');
-const LONG_NAME = /\.long$|^(bench|clients|process)\//;
+const LONG_NAME = /\.(long|full)$|^(bench|clients|process)\//;
 const REAL_TIME_IMPORT =
   /^node:(child_process|net|tls|https?)$|\/os\/(system-clock|tcp-network|node-http)|\/server\/serve|\/cli\/embed|\/bench\//;
 const REAL_TIMER = /^import .*\bsetTimeout\b|(?<![.\w])setTimeout\(/m;
@@ -39,6 +41,7 @@ export function findTestFiles(): TestFile[] {
     return {
       name,
       isLong: LONG_NAME.test(name),
+      isFull: name.endsWith('.full'),
       isFuzz: /^import \{ (fc|FUZZ_SEED) \}/m.test(source),
       isRealTime: usesRealTime(join(COMPILED_TESTS, `${name}.test.js`)),
       hasOwnProcess: source.includes('@ownProcess'),

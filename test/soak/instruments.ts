@@ -81,7 +81,7 @@ const DIFFERENTIAL: Instrument = {
   batch: 1,
   command: (seed) => ({
     args: ['dist/test/all.js', 'test/clients/differential.test.ts'],
-    env: { QUORAL_TESTS: 'long', QUORAL_CLIENT_TOOLS: 'required', QUORAL_DIFFERENTIAL_SEED: `${seed}` },
+    env: { QUORAL_TESTS: 'full', QUORAL_CLIENT_TOOLS: 'required', QUORAL_DIFFERENTIAL_SEED: `${seed}` },
   }),
 };
 
@@ -92,7 +92,7 @@ export const FUZZ: Instrument = {
   batch: 1,
   command: (seed) => ({
     args: ['dist/test/all.js', '--fuzz', '--jobs', '1'],
-    env: { QUORAL_TESTS: 'long', QUORAL_FUZZ_SEED: `${seed}` },
+    env: { QUORAL_TESTS: 'full', QUORAL_FUZZ_SEED: `${seed}` },
   }),
 };
 

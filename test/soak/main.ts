@@ -1,21 +1,30 @@
-/** `npm run soak`: runs the randomized tests on fresh seeds. Exits with 1 if a seed failed, and with 2 on a usage error. */
+/** `npm run soak`: runs the randomized tests on fresh seeds. Exits with 1 if a seed or a test failed, and with 2 on a usage error. */
+import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../src/base/errors.js';
+import { projectRoot } from '../support/project-root.js';
 import { INSTRUMENTS, type Instrument } from './instruments.js';
 import { soak } from './soak.js';
 
 const USAGE = `npm run soak -- [options]
   --minutes 30            start no batch of seeds after this long (default: 30)
   --only explorer,fuzz    some of: ${INSTRUMENTS.map(({ name }) => name).join(', ')}
-  --jobs 2                batches at a time (default: one per core); torture always runs alone`;
+  --jobs 2                batches at a time (default: one per core); torture always runs alone
+  --full                  first run all tests in their full form, in addition to the minutes`;
 
-function commandLine(): { instruments: readonly Instrument[]; durationMs: number; jobs: number } {
+function commandLine(): {
+  instruments: readonly Instrument[];
+  durationMs: number;
+  jobs: number;
+  hasFullForm: boolean;
+} {
   const { values } = parseArgs({
     options: {
       minutes: { type: 'string' },
       only: { type: 'string' },
       jobs: { type: 'string' },
+      full: { type: 'boolean' },
       help: { type: 'boolean' },
     },
   });
@@ -31,6 +40,7 @@ function commandLine(): { instruments: readonly Instrument[]; durationMs: number
     instruments: values.only?.split(',').map(instrumentNamed) ?? INSTRUMENTS,
     durationMs: minutes * 60_000,
     jobs,
+    hasFullForm: values.full === true,
   };
 }
 
@@ -49,4 +59,13 @@ function commandLineOrExit(): ReturnType<typeof commandLine> {
   }
 }
 
-process.exitCode = (await soak({ ...commandLineOrExit(), print: console.log })) ? 0 : 1;
+function passesFullForm(jobs: number): boolean {
+  const env = { ...process.env, QUORAL_TESTS: 'full' };
+  const args = ['dist/test/all.js', '--jobs', `${jobs}`];
+  return spawnSync(process.execPath, args, { cwd: projectRoot(), env, stdio: 'inherit' }).status === 0;
+}
+
+const { hasFullForm, ...options } = commandLineOrExit();
+const isOk =
+  (!hasFullForm || passesFullForm(options.jobs)) && (await soak({ ...options, print: console.log }));
+process.exitCode = isOk ? 0 : 1;
