@@ -5,13 +5,13 @@ import { isRunning } from '../../bench/servers/is-running.js';
 import type { LoadResult } from '../../bench/suites/compare/result.js';
 import { testWith } from '../clients/tools.js';
 import { until } from '../process/program.js';
-import { IS_LONG } from '../support/long.js';
+import { IS_LONG, inFull } from '../support/long.js';
 import { Run } from './bench-run.js';
 
 const LOADS = ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16', 'incr 50×1', 'hot-incr 200×1'];
 
 testWith(t, ['redis-server'], 'both stores are measured under each load without errors', async (t) => {
-  const options = ['--rounds', '1', '--duration', '1', '--warmup', '0', '--json', '-'];
+  const options = ['--rounds', '1', '--duration', inFull('1', '0.3'), '--warmup', '0', '--json', '-'];
   const only = ['--only', 'get,set,incr,hot-incr'];
   const run = await Run.start(t, ['compare', 'redis', '--keys', '500', ...only, ...options, '--floor']);
   t.equal(await run.exited, 0, run.stderr);

@@ -8,7 +8,7 @@ import { SeededRandom } from '../../src/base/seeded-random.js';
 import { COMMANDS } from '../../src/gateway/redis/commands/all.js';
 import type { Random } from '../../src/ports/random.js';
 import { CATEGORIES } from '../../src/service/access/permission.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 import { randomCommand } from './differential/random-commands.js';
 import { oneIn, pick } from './differential/random-words.js';
 import { RespClient, type Word } from './resp-client.js';
@@ -18,7 +18,7 @@ import { startRedis } from './servers.js';
 import { testWith } from './tools.js';
 
 const SEED = Number(process.env.QUORAL_DIFFERENTIAL_SEED ?? 1);
-const ROUNDS = Number(process.env.QUORAL_DIFFERENTIAL_ROUNDS ?? inLong(300, 25));
+const ROUNDS = Number(process.env.QUORAL_DIFFERENTIAL_ROUNDS ?? inFull(300, 60));
 const COMMANDS_PER_ROUND = 40;
 /** The commands that Redis 7.0 also has outside Sentinel mode. */
 const SHARED = COMMANDS.all()

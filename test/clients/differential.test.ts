@@ -5,7 +5,7 @@
  */
 
 import t from 'tap';
-import { inLong } from '../support/long.js';
+import { inFull, inLong } from '../support/long.js';
 import { fixedSeeds } from '../support/seeds.js';
 import { withoutUnknownNames } from './differential/intended-differences.js';
 import { runRounds } from './differential/run.js';
@@ -15,7 +15,7 @@ import { show } from './resp-reply.js';
 import { startRedis, startServers } from './servers.js';
 import { testWith } from './tools.js';
 
-const ROUNDS = Number(process.env.QUORAL_DIFFERENTIAL_ROUNDS ?? inLong(500, 15));
+const ROUNDS = Number(process.env.QUORAL_DIFFERENTIAL_ROUNDS ?? inFull(500, inLong(100, 15)));
 const { QUORAL_DIFFERENTIAL_SEED: GIVEN } = process.env;
 const SEEDS =
   GIVEN === undefined ? fixedSeeds('differential').slice(0, inLong(undefined, 1)) : [Number(GIVEN)];

@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { type KvClient, KvError } from '../../src/client/index.js';
 import { SILENT_LOG_DAMAGE } from '../support/level-damage.js';
-import { IS_LONG } from '../support/long.js';
+import { IS_LONG, inFull } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { until } from './program.js';
 
-const KEYS = Array.from({ length: 300 }, (_, i) => `key:${i}`);
+const KEYS = Array.from({ length: inFull(300, 120) }, (_, i) => `key:${i}`);
 const SYNC_MS_MAX = 60_000;
 const SECTOR_BYTES = 512;
 

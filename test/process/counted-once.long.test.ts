@@ -9,12 +9,12 @@ import { SystemClock } from '../../src/os/system-clock.js';
 import { TcpNetwork } from '../../src/os/tcp-network.js';
 import { CHANGE } from '../../src/wire/message-type.js';
 import { FrameClient } from '../support/frame-client.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
 
 const CLIENTS = 20;
 const COUNTERS = 30;
-const KILLS = inLong(4, 2);
+const KILLS = inFull(4, 2);
 const BUDGET_MS = 1000;
 /** A call is good for five seconds, the last try included. */
 const TRIED_MS_MAX = 3900;

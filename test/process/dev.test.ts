@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { isRunning } from '../../bench/servers/is-running.js';
-import { IS_LONG, inLong } from '../support/long.js';
+import { IS_LONG, inFull } from '../support/long.js';
 import { close, freeBasePort, freePorts, HOST, isFree, listen } from './ports.js';
 import { type Program, run, startProgram, until } from './program.js';
 
-const NODES = inLong(5, 3);
+const NODES = inFull(5, 3);
 const STOP_MS_MAX = 5000;
 const BYTES = Uint8Array.from({ length: 100_000 }, (_, i) => (i * 7 + (i >> 8)) & 0xff);
 

@@ -1,25 +1,25 @@
 /**
- * A cluster of real nodes grows and shrinks while clients of both protocols write and read, from three to five and back, in the long form
+ * A cluster of real nodes grows and shrinks while clients of both protocols write and read, from three to five and back, in the full form
  * from five to eight to four: nothing fails, no read is wrong, and nothing is lost.
  */
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
 import { connect, type KvClient } from '../../src/client/index.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { run, until } from './program.js';
 import { countRecords, stopAndCompare, untilInSync } from './replica-data.js';
 import { type Store, Writers } from './writers.js';
 
 /** Each test program shares the machine with others. */
-const MOVE_MS_MAX = inLong(300_000, 90_000);
-const FIRST = inLong(5, 3);
-const JOINING = inLong(['n6', 'n7', 'n8'], ['n4', 'n5']);
-const LEAVING = inLong(['n2', 'n3', 'n4'], ['n2']);
+const MOVE_MS_MAX = inFull(300_000, 90_000);
+const FIRST = inFull(5, 3);
+const JOINING = inFull(['n6', 'n7', 'n8'], ['n4', 'n5']);
+const LEAVING = inFull(['n2', 'n3', 'n4'], ['n2']);
 const LOAD = { writers: 4, keysEach: 50, deleteEvery: 11, pauseMs: 20 };
 /** So many that the first new node gets its share part by part, and the others theirs in one piece. */
-const KEPT = Array.from({ length: inLong(50_000, 2500) }, (_, i): [string, string] => [
+const KEPT = Array.from({ length: inFull(50_000, 2500) }, (_, i): [string, string] => [
   `kept:${i}`,
   `value ${i}`,
 ]);

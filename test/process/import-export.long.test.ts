@@ -9,13 +9,13 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { type Program, run, startProgram } from './program.js';
 
 const RECORDS_MIN = 100_000;
 /** Of them, what is imported. */
-const RECORDS_MAX = inLong(Number.POSITIVE_INFINITY, 20_000);
+const RECORDS_MAX = inFull(Number.POSITIVE_INFINITY, 20_000);
 const SAMPLE = 2000;
 const SPOT_CHECKS = 5;
 const TRANSFER_MS_MAX = 120_000;

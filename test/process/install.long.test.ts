@@ -30,9 +30,10 @@ const TARBALL_BYTES_MAX = 2_300_000;
 /** From a git URL, npm installs what the tests need as well, and compiles. */
 const INSTALL_MS_MAX = 600_000;
 
+const tarball = pack(makeFolder(t));
+
 t.test('a packed tarball has what it needs and nothing else', async (t) => {
   const folder = makeFolder(t);
-  const tarball = pack(folder);
   const paths = execFileSync('tar', ['tzf', tarball], { encoding: 'utf8' }).split('\n');
   t.strictSame(
     paths.filter((path) => /\.map$|\/test\/|\/bench\//.test(path) && !/\.(md|svg)$/.test(path)),
@@ -54,9 +55,9 @@ t.test('a packed tarball has what it needs and nothing else', async (t) => {
 
 if (IS_LONG) {
   const ways: [name: string, install: (folder: string) => string[]][] = [
-    ['a tarball', (folder) => [pack(folder)]],
+    ['a tarball', () => [tarball]],
     ['a git URL', () => [`git+file://${ROOT}`]],
-    ['a tarball, globally', (folder) => ['-g', '--prefix', folder, pack(folder)]],
+    ['a tarball, globally', (folder) => ['-g', '--prefix', folder, tarball]],
   ];
   for (const [name, install] of ways) {
     t.test(`npm installs it from ${name}`, { timeout: INSTALL_MS_MAX }, async (t) => {

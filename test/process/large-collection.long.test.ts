@@ -11,10 +11,11 @@ import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
 import type { KvClient } from '../../src/client/index.js';
 import { PAGES_LEVEL } from '../../src/membership/config/feature-level.js';
+import { inFull } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { run, until } from './program.js';
 
-const MIB = Number(process.env.LARGE_COLLECTION_MIB ?? 20);
+const MIB = Number(process.env.LARGE_COLLECTION_MIB ?? inFull(20, 8));
 const FIELDS = MIB * 2048;
 const FIELDS_PER_CALL = 1024;
 const BOUND_MS = 60_000 + MIB * 2000;

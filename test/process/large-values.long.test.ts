@@ -4,11 +4,11 @@ import t from 'tap';
 import type { KvBatchError } from '../../src/client/batch.js';
 import { encodeCommand, RespClient } from '../clients/resp-client.js';
 import { show } from '../clients/resp-reply.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
 
 const MIB = 1024 * 1024;
-const VALUES = inLong(400, 32);
+const VALUES = inFull(400, 64);
 const AT_ONCE = 16;
 
 t.test(`${AT_ONCE} sets of 1 MiB at a time: none is late`, async (t) => {
@@ -30,7 +30,7 @@ t.test(`${AT_ONCE} sets of 1 MiB at a time: none is late`, async (t) => {
 t.test('128 pipelined EXPIREs of 1 MiB values per connection all succeed', async (t) => {
   const cluster = await RealCluster.start(t, 3);
   const client = await cluster.client({ inFlightMax: AT_ONCE });
-  const keys = Array.from({ length: 128 * inLong(3, 1) }, (_, i) => `large:${i}`);
+  const keys = Array.from({ length: 128 * inFull(3, 1) }, (_, i) => `large:${i}`);
   const value = Buffer.alloc(MIB, 'x');
   await client.setMany(keys.map((key) => [key, value] as const));
   const expireAll = async (part: readonly string[]) => {

@@ -5,14 +5,14 @@
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import t, { type Test } from 'tap';
 import { type KvClient, KvError } from '../../src/client/index.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 import { RealCluster, type RealNode } from '../support/real-cluster.js';
 import { until } from './program.js';
 import { stopAndCompare, untilInSync } from './replica-data.js';
 import { Writers } from './writers.js';
 
 /** So many that a sync, which holds back, can be watched. */
-const KEYS = Array.from({ length: inLong(6000, 3000) }, (_, i) => `key:${i}`);
+const KEYS = Array.from({ length: inFull(6000, 3000) }, (_, i) => `key:${i}`);
 const SYNC_MS_MAX = 120_000;
 const LOOKS_MIN = 10;
 const CALLED_HOME_MS_MAX = 60_000;

@@ -1,9 +1,11 @@
 /**
- * BullMQ and a consumer group run every acknowledged job, while each node in turn is killed, paused and replaced.
+ * BullMQ and a consumer group run every acknowledged job, while nodes are killed, paused and replaced. Each node suffers one of these
+ * faults, and in the full form all of them.
  *
  * @runsAlone a busy machine would exceed the clients' timeouts, and move them before the fault.
  */
 import t, { type Test } from 'tap';
+import { inFull } from '../support/long.js';
 import { RealCluster, type RealNode } from '../support/real-cluster.js';
 import { run, until } from './program.js';
 import { Ledger, startBullmq, startConsumerGroup } from './queue-applications.js';
@@ -67,8 +69,8 @@ async function startLoad(t: Test, sentinels: readonly string[]): Promise<void> {
 
 t.test('queues in Sentinel mode', async (t) => {
   const cluster = await RealCluster.start(t, 3, ['--disconnect-when-cut-off']);
-  for (const [fault, apply] of Object.entries(FAULTS))
-    for (const node of cluster.nodes) {
+  for (const [i, [fault, apply]] of Object.entries(FAULTS).entries())
+    for (const node of inFull(cluster.nodes, [cluster.nodes[i]!])) {
       await t.test(`${node.name} is ${fault}`, async (t) => {
         await startLoad(t, [node.address, ...othersOf(node, cluster)]);
         await apply(node, cluster, t);

@@ -7,7 +7,7 @@ import { buildRing, type Ring } from '../../src/ring/ring.js';
 import { openEngine } from '../../src/server/open-engine.js';
 import { hintRange, keyOfEngineKey, slotOfEngineKey, slotRange } from '../../src/storage/keyspace.js';
 import { checkRecord, isTombstone } from '../../src/version/record.js';
-import { IS_LONG } from '../support/long.js';
+import { IS_FULL } from '../support/long.js';
 import type { RealCluster } from '../support/real-cluster.js';
 import { until } from './program.js';
 
@@ -40,11 +40,11 @@ interface Round {
 
 /**
  * Waits until every node serves, none has a hint for another, and each pair of nodes that share slots has compared them
- * since this was called, and found no difference. Nothing may be writing. In the short form of a test they are asked to compare, which
- * they would do by themselves within a minute.
+ * since this was called, and found no difference. Nothing may be writing.
+ * @param asksToCompare saves waiting until they compare by themselves, which takes up to a minute.
  * @returns how long that took, in ms.
  */
-export async function untilInSync(cluster: RealCluster): Promise<number> {
+export async function untilInSync(cluster: RealCluster, { asksToCompare = !IS_FULL } = {}): Promise<number> {
   const startMs = performance.now();
   const sinceMs = Date.now();
   const names = cluster.nodes.map(({ name }) => name).sort();
@@ -52,7 +52,7 @@ export async function untilInSync(cluster: RealCluster): Promise<number> {
   const client = await cluster.client();
   const isInSync = async (): Promise<true> => {
     for (const name of names) {
-      if (!IS_LONG) {
+      if (asksToCompare) {
         const { peers, problems, slotsDiffering } = await client.repair(name);
         const areEqual = slotsDiffering === 0 && problems.length === 0;
         if (areEqual) for (const peer of peers) differing.delete(pairOf(name, peer));

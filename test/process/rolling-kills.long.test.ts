@@ -1,18 +1,18 @@
 /**
  * Nodes under load, of which one after the other is killed with kill −9 and started again as a supervisor would: two of
- * them, or in the long form each of five twice. Nothing that was acknowledged is lost, nothing fails that the library can repeat, and at the end all replicas
+ * them, or in the full form each of five twice. Nothing that was acknowledged is lost, nothing fails that the library can repeat, and at the end all replicas
  * hold the same. `QUORAL_KILLS` sets the number of kills; SEED repeats the times between the kills.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { stopAndCompare, untilInSync } from './replica-data.js';
 import { Writers } from './writers.js';
 
-const NODES = inLong(5, 3);
-const KILLS = Number(process.env.QUORAL_KILLS ?? inLong(2 * NODES, 2));
+const NODES = inFull(5, 4);
+const KILLS = Number(process.env.QUORAL_KILLS ?? inFull(2 * NODES, 2));
 /** What is deleted is collected while nodes come and go. */
 const OPTIONS = ['--tombstone-grace', '15'];
 const LOAD = { writers: 16, keysEach: 60, deleteEvery: 7, pauseMs: 5 };
@@ -66,7 +66,9 @@ t.test('nodes are killed in turn', async (t) => {
     `${writers.failures.length} writes failed: none but those on a connection to the node that was killed`,
   );
 
-  t.comment(`in sync ${(await untilInSync(cluster)).toFixed()} ms after the last write`);
+  t.comment(
+    `in sync ${(await untilInSync(cluster, { asksToCompare: false })).toFixed()} ms after the last write`,
+  );
   const statuses = await Promise.all(names.map((name) => cluster.status(name)));
   const collected = statuses.map(({ tombstones }) => (tombstones as { collected: number }).collected);
   t.comment(`tombstones collected since the last starts: ${collected.join(' ')}`);

@@ -2,16 +2,16 @@
 import t from 'tap';
 import { connect, type Member } from '../../src/client/index.js';
 import { GET, VALUE } from '../../src/wire/message-type.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
 import { BOUND_MS, until } from './program.js';
 import { RawClient } from './raw-client.js';
 import { stopAndCompare, untilInSync } from './replica-data.js';
 import { Writers } from './writers.js';
 
-const NODES = inLong(5, 3);
-/** The short form is over when the others have given the node up. */
-const PAUSE_MS = inLong(30_000, 0);
+const NODES = inFull(5, 3);
+/** Except in the full form, the pause ends when the others have given the node up. */
+const PAUSE_MS = inFull(30_000, 0);
 const WRITERS = 10;
 
 t.test(`one of ${NODES} nodes pauses under load until it is declared faulty, or longer`, async (t) => {

@@ -11,12 +11,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 import { skip } from '../support/skip.js';
 import { CRASH_ENGINES, crashEngine } from './fixtures/crash-engine.js';
 import { crashCounter, crashKey } from './fixtures/storage-crash-data.js';
 
-const ROUNDS = Number(process.env.ROUNDS ?? inLong(20, 4));
+const ROUNDS = Number(process.env.ROUNDS ?? inFull(20, 6));
 const writer = fileURLToPath(new URL('./fixtures/storage-writer.js', import.meta.url));
 const seed = Number(process.env.SEED ?? 1);
 t.comment(`SEED=${seed}`);

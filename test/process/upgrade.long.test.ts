@@ -1,4 +1,7 @@
-/** Rolling upgrades from earlier releases to this build, and back, under load. */
+/**
+ * Rolling upgrades from earlier releases to this build, and back, under load: from the last release, and from the oldest protocol.
+ * The full form adds the releases between them.
+ */
 
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
@@ -6,6 +9,7 @@ import t, { type Test } from 'tap';
 import { SOFTWARE } from '../../src/base/software.js';
 import { versionOf } from '../../src/gateway/redis/redis-version.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
+import { IS_FULL, inFull } from '../support/long.js';
 import { projectRoot } from '../support/project-root.js';
 import { type Launch, ProxiedCluster } from '../support/proxied-cluster.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
@@ -19,6 +23,9 @@ import { Writers } from './writers.js';
 const NAMES = ['n1', 'n2', 'n3'];
 const CURRENT: Launch = { program: 'kvd', options: [] };
 const HOLDING: Launch = { program: 'kvd', options: ['--hold-feature-level'] };
+/** The releases with transactions, each with its highest feature level. */
+const LEVELS = { '0.4.0': 7, '0.3.0': 6 };
+const RECENT_RELEASES = inFull<readonly (keyof typeof LEVELS)[]>(['0.4.0', '0.3.0'], ['0.4.0']);
 const LEVEL_6_COMMANDS = [
   'HSET hash f v',
   'SADD set m',
@@ -37,7 +44,7 @@ await testWithRelease(
     await untilLevel(cluster, 7);
     await restartEach(cluster, load, HOLDING, NAMES);
     t.strictSame(await levelsOf(cluster, NAMES), [7, 7, 7], 'the level is held');
-    await restartEach(cluster, load, launchOf(release), NAMES);
+    await restartEach(cluster, load, launchOf(release), inFull(NAMES, ['n3']));
     await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
     t.strictSame(await levelsOf(cluster, NAMES), [7, 7, 7], 'the level stays while a released node runs');
     const address = cluster.real.node('n1').address;
@@ -52,48 +59,50 @@ await testWithRelease(
   },
 );
 
-await testWithRelease(
-  t,
-  '0.3.0',
-  'an upgrade from 0.3.0 counts every increment once and raises the feature level',
-  async (t, release) => {
-    const { cluster, load } = await startUnderLoad(t, release);
-    await untilLevel(cluster, 6);
-    for (const name of NAMES) {
-      t.strictSame(await levelsOf(cluster, NAMES), [6, 6, 6], 'the level stays while a released node runs');
-      await restartEach(cluster, load, CURRENT, [name]);
-      await setBoth(cluster, name);
-      await send(cluster, ['RPUSH', 'upgraded', name]);
-    }
-    await untilLevel(cluster, FEATURE_LEVEL_MAX);
-    await load.progress();
-    t.strictSame(await send(cluster, ['LRANGE', 'upgraded', '0', '-1']), NAMES);
-    t.equal(await send(cluster, ['EXISTS', ...NAMES.flatMap((name) => [`${name}:1`, `${name}:2`])]), 6);
-    await load.verify(t);
-    await refusesDowngrade(t, cluster, release);
-  },
-);
+if (IS_FULL)
+  await testWithRelease(
+    t,
+    '0.3.0',
+    'an upgrade from 0.3.0 counts every increment once and raises the feature level',
+    async (t, release) => {
+      const { cluster, load } = await startUnderLoad(t, release);
+      await untilLevel(cluster, 6);
+      for (const name of NAMES) {
+        t.strictSame(await levelsOf(cluster, NAMES), [6, 6, 6], 'the level stays while a released node runs');
+        await restartEach(cluster, load, CURRENT, [name]);
+        await setBoth(cluster, name);
+        await send(cluster, ['RPUSH', 'upgraded', name]);
+      }
+      await untilLevel(cluster, FEATURE_LEVEL_MAX);
+      await load.progress();
+      t.strictSame(await send(cluster, ['LRANGE', 'upgraded', '0', '-1']), NAMES);
+      t.equal(await send(cluster, ['EXISTS', ...NAMES.flatMap((name) => [`${name}:1`, `${name}:2`])]), 6);
+      await load.verify(t);
+      await refusesDowngrade(t, cluster, release);
+    },
+  );
 
-await testWithRelease(
-  t,
-  '0.3.0',
-  'an upgrade under contended transfers keeps the total',
-  async (t, release) => {
-    const cluster = await startCluster(t, release);
-    await untilLevel(cluster, 6);
-    const transfers = new TransferLoad(
-      t,
-      NAMES.map((name) => cluster.real.node(name).address),
-    );
-    await transfers.progress();
-    // The arbiter is n1, so a new node meets an old arbiter, and then an old node a new one.
-    await restartEach(cluster, transfers, CURRENT, ['n2', 'n1', 'n3']);
-    await untilLevel(cluster, FEATURE_LEVEL_MAX);
-    await transfers.progress();
-    await transfers.progress();
-    await transfers.verify(t);
-  },
-);
+for (const version of RECENT_RELEASES)
+  await testWithRelease(
+    t,
+    version,
+    `an upgrade from ${version} under contended transfers keeps the total`,
+    async (t, release) => {
+      const cluster = await startCluster(t, release);
+      await untilLevel(cluster, LEVELS[version]);
+      const transfers = new TransferLoad(
+        t,
+        NAMES.map((name) => cluster.real.node(name).address),
+      );
+      await transfers.progress();
+      // The arbiter is n1, so a new node meets an old arbiter, and then an old node a new one.
+      await restartEach(cluster, transfers, CURRENT, ['n2', 'n1', 'n3']);
+      await untilLevel(cluster, FEATURE_LEVEL_MAX);
+      await transfers.progress();
+      await transfers.progress();
+      await transfers.verify(t);
+    },
+  );
 
 await testWithRelease(
   t,
@@ -129,59 +138,61 @@ await testWithRelease(
   },
 );
 
-await testWithRelease(
-  t,
-  '0.3.0',
-  'a rollback under --hold-feature-level counts every increment once',
-  async (t, release) => {
-    const { cluster, load } = await startUnderLoad(t, release);
-    await untilLevel(cluster, 6);
-    await restartEach(cluster, load, HOLDING, NAMES);
-    await load.progress();
-    t.strictSame(await levelsOf(cluster, NAMES), [6, 6, 6], 'the level is held');
-    await restartEach(cluster, load, launchOf(release), NAMES);
-    await load.verify(t);
-  },
-);
+if (IS_FULL)
+  await testWithRelease(
+    t,
+    '0.3.0',
+    'a rollback to 0.3.0 under --hold-feature-level counts every increment once',
+    async (t, release) => {
+      const { cluster, load } = await startUnderLoad(t, release);
+      await untilLevel(cluster, 6);
+      await restartEach(cluster, load, HOLDING, NAMES);
+      await load.progress();
+      t.strictSame(await levelsOf(cluster, NAMES), [6, 6, 6], 'the level is held');
+      await restartEach(cluster, load, launchOf(release), NAMES);
+      await load.verify(t);
+    },
+  );
 
-await testWithRelease(
-  t,
-  '0.3.0',
-  'a released node joins during an upgrade, and no plain write is lost',
-  async (t, release) => {
-    const { program } = launchOf(release);
-    const cluster = await RealCluster.start(t, 3, [], program);
-    const client = await cluster.client();
-    const writers = new Writers({
-      client,
-      writers: 8,
-      keysEach: 30,
-      deleteEvery: 7,
-      prefix: 'load',
-      pauseMs: 10,
-    });
-    await writers.progress(10);
-    for (const name of NAMES) {
-      const { address, data } = cluster.node(name);
-      await cluster.node(name).end('SIGTERM');
-      await (await cluster.add({ name, address, data })).up();
-      await cluster.agree();
+for (const version of RECENT_RELEASES)
+  await testWithRelease(
+    t,
+    version,
+    `a node of ${version} joins during an upgrade, and no plain write is lost`,
+    async (t, release) => {
+      const { program } = launchOf(release);
+      const cluster = await RealCluster.start(t, 3, [], program);
+      const client = await cluster.client();
+      const writers = new Writers({
+        client,
+        writers: 8,
+        keysEach: 30,
+        deleteEvery: 7,
+        prefix: 'load',
+        pauseMs: 10,
+      });
       await writers.progress(10);
-      if (name !== 'n1') continue;
-      await (await cluster.add({ name: 'n4', join: [address], program })).up();
-      await cluster.agree();
-    }
-    await writers.stop();
-    t.strictSame(
-      [writers.wrong, writers.failedReads, writers.failures],
-      [[], [], []],
-      `${writers.rounds} rounds`,
-    );
-    await untilInSync(cluster);
-    const data = await stopAndCompare(cluster, await client.ring());
-    t.strictSame([data.problems, data.hints], [[], 0], `all replicas agree on ${data.keys} keys`);
-  },
-);
+      for (const name of NAMES) {
+        const { address, data } = cluster.node(name);
+        await cluster.node(name).end('SIGTERM');
+        await (await cluster.add({ name, address, data })).up();
+        await cluster.agree();
+        await writers.progress(10);
+        if (name !== 'n1') continue;
+        await (await cluster.add({ name: 'n4', join: [address], program })).up();
+        await cluster.agree();
+      }
+      await writers.stop();
+      t.strictSame(
+        [writers.wrong, writers.failedReads, writers.failures],
+        [[], [], []],
+        `${writers.rounds} rounds`,
+      );
+      await untilInSync(cluster);
+      const data = await stopAndCompare(cluster, await client.ring());
+      t.strictSame([data.problems, data.hints], [[], 0], `all replicas agree on ${data.keys} keys`);
+    },
+  );
 
 function launchOf(release: string): Launch {
   return { program: join(release, 'dist/cli/kvd.js') as ProgramName, options: [] };

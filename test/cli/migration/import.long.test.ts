@@ -1,13 +1,13 @@
-/** A real Redis with 200,000 mixed keys in two databases is imported by kvcli into a real node, and compared. */
+/** A real Redis with thousands of mixed keys in two databases is imported by kvcli into a real node, and compared. */
 
 import t from 'tap';
 import { testWith } from '../../clients/tools.js';
 import { Program } from '../../process/program.js';
-import { inLong } from '../../support/long.js';
+import { inFull } from '../../support/long.js';
 import { RealCluster } from '../../support/real-cluster.js';
 import { type Command, differingKeys, dump, send, startSource } from './rig.js';
 
-const KEYS = inLong(50_000, 5000);
+const KEYS = inFull(50_000, 5000);
 const BATCH_KEYS = 2500;
 
 /** Half of the keys are strings. Some keys and elements are binary, a third expire, and a few collections are long. */

@@ -4,12 +4,12 @@
  */
 import t, { type Test } from 'tap';
 import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
-import { inLong } from '../../support/long.js';
+import { inFull } from '../../support/long.js';
 import { encodeCommand, RespClient } from '../resp-client.js';
 import { show } from '../resp-reply.js';
 import { onEachServer, openAs, openEach, openEmptied, PROTOCOLS, type Server } from './tables.js';
 
-const PIPELINED = inLong(10_000, 1000);
+const PIPELINED = inFull(10_000, 2000);
 const LINE_BYTES_MAX = 64 * 1024;
 
 type Exact = readonly [sent: string, inResp2: string, inResp3?: string];

@@ -1,11 +1,11 @@
 /** Wherever a write or an fsync fails, the log loses only an unsynced suffix, and reports no damage. See `fault-run.ts`. */
 import t from 'tap';
-import { inLong } from '../../support/long.js';
+import { inFull, inLong } from '../../support/long.js';
 import { FUZZ_SEED } from '../../support/seeds.js';
 import { FaultRun } from './fault-run.js';
 
 const { SEED, SEEDS: COUNT } = process.env;
-const SEEDS = Number(COUNT ?? inLong(200, 20));
+const SEEDS = Number(COUNT ?? inFull(200, inLong(60, 20)));
 const FIRST = Number(SEED ?? FUZZ_SEED);
 
 t.test('failed writes, failed fsyncs, kills and power losses cost only an unsynced suffix', async (t) => {
