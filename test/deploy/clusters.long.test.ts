@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap';
 import { testWith } from '../clients/tools.js';
 import { until } from '../process/program.js';
+import { inFull } from '../support/long.js';
 import { DeployedCluster } from './deployed-cluster.js';
 import { composeLaunches, kubernetesLaunches, printed, unitLaunch } from './printed.js';
 
@@ -84,7 +85,7 @@ for (const [name, setUp] of Object.entries(DEPLOYMENTS)) {
       t.equal(await cluster.httpStatus(0, '/v1/kv/a'), 401);
       t.equal(await cluster.httpStatus(0, '/metrics'), 401);
 
-      for (const node of NODES) {
+      for (const node of inFull(NODES, [2])) {
         t.equal(await cluster.stop(node), 0);
         await write(cluster, (node + 1) % 3, `written without node ${node}`);
         await cluster.start(node).says(/ serves on /);

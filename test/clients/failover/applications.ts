@@ -10,6 +10,7 @@ import { createSentinel } from 'redis';
 import type { Test } from 'tap';
 import { splitAddress } from '../../../src/ports/network.js';
 import { codeBlocks, readPage } from '../../docs/pages.js';
+import { inFull } from '../../support/long.js';
 import { Tool } from '../tools.js';
 
 export interface Setup {
@@ -40,7 +41,7 @@ type Connect = (
 ) => Promise<Commands>;
 type SentinelOptions = Parameters<typeof createSentinel>[0];
 
-const PAUSE_MS = 25;
+const PAUSE_MS = inFull(25, 75);
 const ignore = (): void => {};
 
 const PYTHON = `
