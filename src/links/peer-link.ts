@@ -217,6 +217,13 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#channel?.connection.end();
   }
 
+  /** Closes the link because this node no longer serves. Frames that still arrive are ignored: its storage may be closed by then. */
+  stop(): void {
+    this.close();
+    if (this.#channel !== undefined)
+      this.#channel.consumer = { onFrame() {}, onClosed: (error) => this.onClosed(error) };
+  }
+
   /** Drops the connection, also during its handshake. The link then connects again. */
   disconnect(problem: string): void {
     if (this.#channel !== undefined) this.#drop(definite('CONNECTION_LOST', problem));

@@ -103,6 +103,6 @@ export class Peers implements MemberRpc {
 
   close(): void {
     this.#isClosed = true;
-    for (const link of this.#links.values()) link.close();
+    for (const link of this.#links.values()) link.stop();
   }
 }

@@ -254,6 +254,18 @@ t.test('a graceful shutdown under load leaves no request in flight and logs no c
   for (const name of ['a', 'c']) t.equal((await cluster.requests(name)).inFlight, 0);
 });
 
+t.test('a write that reaches a node after its storage has closed is not taken for corruption', async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.network.setDelay('a', 'b', [100, 100]);
+  await cluster.until(cluster.client('a').set('k', 'v'));
+  await cluster.stop('b', 200);
+  t.strictSame(cluster.storedValues('k'), ['v', '', 'v']);
+  t.strictSame(
+    cluster.log.filter((line) => line.includes('cannot be read')),
+    [],
+  );
+});
+
 t.test(
   'a key that is corrupt everywhere: refused, without the replicas asking each other for ever',
   async (t) => {
