@@ -4,7 +4,7 @@
  *
  * - `--fuzz` keeps only the fuzz and property tests.
  * - `--jobs N` uses N cores.
- * - `--record` stores the durations, by which later runs are scheduled.
+ * - `--record` stores the durations, by which later runs are scheduled, and names the files that are over their CPU budget.
  *
  * tap's own runner is not used, because it adds coverage hooks to every child process, which doubles the start time of a node.
  */
@@ -44,8 +44,7 @@ const batches = planBatches(files);
 const realTime = batches.filter(({ isRealTime }) => isRealTime);
 const cpuBound = batches.filter(({ isRealTime }) => !isRealTime);
 await Promise.all([runWithin(cores, realTime, run), runWithin(cores, cpuBound, run)]);
-if (values.record === true)
-  writeDurations(formFiles.map(({ name, cost }) => [name, costs.get(name) ?? cost]));
+if (values.record === true) record();
 printSummary();
 process.exitCode = runs.every(({ problem }) => problem === undefined) ? 0 : 1;
 
@@ -62,7 +61,8 @@ async function run({ files, isRealTime }: Batch): Promise<void> {
   console.log(`${result.problem === undefined ? 'ok  ' : 'FAIL'} ${times}  ${result.name}`);
 }
 
-function printSummary(): void {
+function record(): void {
+  writeDurations(formFiles.map(({ name, cost }) => [name, costs.get(name) ?? cost]));
   for (const { name } of formFiles) {
     const cpuMs = costs.get(name)?.cpuMs ?? 0;
     if (cpuMs > BUDGET_CPU_MS)
@@ -70,6 +70,9 @@ function printSummary(): void {
         `OVER BUDGET test/${name}.test.ts: ${seconds(cpuMs)} of ${seconds(BUDGET_CPU_MS)} CPU seconds`,
       );
   }
+}
+
+function printSummary(): void {
   const failed = runs.filter(({ problem }) => problem !== undefined);
   for (const { name, problem, failures } of failed) {
     console.log(`\nFAILED ${name}: ${problem}`);
