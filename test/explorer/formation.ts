@@ -36,7 +36,7 @@ export function formationOf(shape: Shape): Promise<Formation> {
 
 async function form({ nodes, engine, isLevelHeld }: Shape): Promise<Formation> {
   const names = Array.from({ length: nodes }, (_, i) => String.fromCharCode(97 + i));
-  const cluster = await Cluster.formed({
+  const cluster = await Cluster.joined({
     nodes: names,
     storage: engine,
     options: { fsync: 'always', holdFeatureLevel: isLevelHeld },

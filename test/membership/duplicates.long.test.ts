@@ -63,7 +63,7 @@ t.test('a copy that cannot reach the original learns of it from the peers', asyn
 });
 
 t.test('of two copies that start together, exactly one stays', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await cluster.stop('c');
   const copies = ['x', 'y'];
   for (const copy of copies) addCopy(cluster, 'c', copy);

@@ -15,7 +15,7 @@ const FORMED = FORK.join.join(' ');
 const configAt = (cluster: Cluster, machine: string) => cluster.machine(machine).node!.config!;
 
 t.test('copies form their own cluster, and never exchange a byte with the original', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await write(cluster, 'a', 'key', 'original');
   await cluster.stop('c');
   for (const name of NAMES) addCopy(cluster, name, `f${name}`, FORK);
@@ -50,7 +50,7 @@ t.test('copies form their own cluster, and never exchange a byte with the origin
 });
 
 t.test('copies from different times form one cluster, from the newest configuration and data', async (t) => {
-  const cluster = await Cluster.formed({ options: { tombstoneGraceMs: 15_000 } });
+  const cluster = await Cluster.joined({ options: { tombstoneGraceMs: 15_000 } });
   for (const key of ['changed', 'deleted']) await write(cluster, 'a', key, 'old');
   await cluster.run(1000);
   for (const name of ['a', 'b']) await cluster.stop(name);
@@ -77,7 +77,7 @@ t.test('copies from different times form one cluster, from the newest configurat
 });
 
 t.test('a fork without a copy of one member forms once that member is removed', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await write(cluster, 'a', 'key', 'original');
   await cluster.run(100);
   for (const name of ['a', 'b']) addCopy(cluster, name, `f${name}`, FORK);
@@ -91,7 +91,7 @@ t.test('a fork without a copy of one member forms once that member is removed', 
 });
 
 t.test('a fork at an address that the original dials stays apart', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const cluster = await Cluster.joined({ nodes: ['a'] });
   await cluster.stop('a');
   addCopy(cluster, 'a', 'fa', { forkCluster: 'staging', join: [] });
   await startAll(cluster, ['a']);
@@ -107,7 +107,7 @@ t.test('a fork at an address that the original dials stays apart', async (t) => 
 });
 
 t.test('a fork that dials a single original does not make it rejoin', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const cluster = await Cluster.joined({ nodes: ['a'] });
   await write(cluster, 'a', 'key', 'value');
   const toIdentity = configAt(cluster, 'a').members[0]!.identity;
   const sender = { clusterId: `staging-${'0'.repeat(32)}`, name: 'b', identity: 'b', address: 'fb:7400' };

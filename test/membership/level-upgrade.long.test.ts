@@ -55,7 +55,7 @@ function restartAs(cluster: Cluster, name: string, version: Partial<NodeOptions>
 
 /** A cluster at level 1 that only the version of `c` keeps from rising. */
 async function heldBackByC(version: Partial<NodeOptions>, options: ClusterOptions = {}): Promise<Cluster> {
-  const cluster = await Cluster.formed({ ...options, options: version });
+  const cluster = await Cluster.joined({ ...options, options: version });
   for (const name of ['a', 'b']) await restartAs(cluster, name, NEW);
   await cluster.linked();
   return cluster;
@@ -127,7 +127,7 @@ t.test('one held member keeps the level down, and every member can be rolled bac
 });
 
 t.test('a member guards its storage at LEVEL_PREPARE, unless it is held or lacks the level', async (t) => {
-  const cluster = await Cluster.formed({ options: HELD });
+  const cluster = await Cluster.joined({ options: HELD });
   const prepare = async (level: unknown) =>
     brief(await cluster.until((await impostor(cluster)).call(LEVEL_PREPARE.type, { level })));
   cluster.crash('c');
@@ -194,7 +194,7 @@ t.test('an older node that joins during the rise is either refused or keeps the 
 });
 
 t.test('a replaced disk is refused with an older version, and guarded with this one', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   cluster.loseDisk('c');
   await t.rejects(restartAs(cluster, 'c', OLD), {
     code: 'JOIN_REFUSED',
@@ -259,7 +259,7 @@ t.test('a founder that lost its disk and returns to a cluster at level 1 can be 
 });
 
 t.test('an acceptor refuses a configuration that drops the level or the acceptors', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   cluster.crash('c');
   const base = storedConfig(cluster, 'a')!;
   const peer = await impostor(cluster);
@@ -274,7 +274,7 @@ t.test('an acceptor refuses a configuration that drops the level or the acceptor
 });
 
 t.test('the level survives every kind of configuration change', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd'] });
+  const cluster = await Cluster.joined({ nodes: ['a', 'b', 'c', 'd'] });
   const changes: [string, Body][] = [
     ['weight', { name: 'b', weight: 2 }],
     ['abort', {}],

@@ -28,7 +28,7 @@ async function stateOf(cluster: Cluster, name: string): Promise<unknown> {
 
 /** All have the old values on disk; the new ones are with a and c only, and c has not synced them. */
 async function newValuesAtAAndC(): Promise<Cluster> {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await setAll(cluster, 'a', 'old', 3);
   await cluster.run(3000);
   cluster.pause('b');
@@ -73,7 +73,7 @@ t.test('a loss of power is remembered by the start after one that was killed at 
 });
 
 t.test('a loss from a corrupt log is remembered across failed starts', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await setAll(cluster, 'a', 'old', 3);
   await cluster.run(3000);
   await cluster.restart('c');
@@ -129,7 +129,7 @@ t.test('a replica that reopens an empty log is non-voting, also after a restart'
 });
 
 t.test('damage that was recovered does not cost the vote again after a kill', async (t) => {
-  const cluster = await Cluster.formed({ storage: 'log' });
+  const cluster = await Cluster.joined({ storage: 'log' });
   await setAll(cluster, 'a', 'v', 3);
   while ((await stateOf(cluster, 'c')) === 'serving') {
     await cluster.stop('c');
@@ -142,7 +142,7 @@ t.test('damage that was recovered does not cost the vote again after a kill', as
 });
 
 t.test('a founder whose log is gone still knows its cluster after a restart', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   const { epoch } = await cluster.status('a');
   const disk = cluster.disk('a');
   disk.damageLog(true);
@@ -176,7 +176,7 @@ t.test('a replica that lost its disk does not trust the report of one with a tru
 });
 
 t.test('a founder that loses its disk and then its power rejoins as non-voting', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   const { epoch } = await cluster.status('a');
   await setAll(cluster, 'c', 'v');
   cluster.crash('a');
@@ -199,7 +199,7 @@ t.test('a founder that loses its disk and then its power rejoins as non-voting',
 });
 
 t.test('a corrupt record on a peer does not block recovery from a lost disk forever', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await setAll(cluster, 'a', 'v', 3);
   await cluster.run(3000);
   cluster.crash('a');
@@ -217,7 +217,7 @@ t.test('a corrupt record on a peer does not block recovery from a lost disk fore
 });
 
 t.test('when two disks are lost together, both recover from the third', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await setAll(cluster, 'a', 'v', 3);
   for (const name of ['b', 'c']) {
     cluster.crash(name);
@@ -232,7 +232,7 @@ t.test('when two disks are lost together, both recover from the third', async (t
 });
 
 t.test('a record that is corrupt on disk but intact in memory is rewritten', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await setAll(cluster, 'a', 'v', 3);
   await cluster.run(3000);
   cluster.disk('a').corrupt(cluster.engineKey('key-7'), 8);
@@ -244,7 +244,7 @@ t.test('a record that is corrupt on disk but intact in memory is rewritten', asy
 });
 
 t.test('a recovery that waits for a dead node completes once that node is replaced', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await setAll(cluster, 'a', 'v', 3);
   cluster.loseDisk('c');
   cluster.network.setDelay('a', 'c', [300, 300]);

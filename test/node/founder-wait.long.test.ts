@@ -13,7 +13,7 @@ for (const nodes of NAME_ORDERS) {
   for (const downMs of [0, 700, 4100, 25_300]) {
     const [founder, other] = nodes;
     t.test(`founder ${founder} rejoins after ${downMs} ms, and acknowledges nothing before`, async (t) => {
-      const cluster = await Cluster.formed({ nodes });
+      const cluster = await Cluster.joined({ nodes });
       const { clusterId } = await cluster.status(other);
       await cluster.until(cluster.client(other).set('lock', 'held'));
       cluster.crash(founder);
@@ -36,7 +36,7 @@ for (const nodes of NAME_ORDERS) {
 }
 
 t.test('a bootstrap node rejoins through another member if the first to dial it dies', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd', 'e'] });
+  const cluster = await Cluster.joined({ nodes: ['a', 'b', 'c', 'd', 'e'] });
   const { clusterId } = await cluster.status('b');
   cluster.crash('a');
   cluster.disk('a').lose();
@@ -62,7 +62,7 @@ t.test('a new founder serves after 2 s, and then answers the requests that arriv
 });
 
 t.test('a founder does not wait when it has its data, or when the wait is 0', async (t) => {
-  const restarted = await Cluster.formed({ nodes: ['a'] });
+  const restarted = await Cluster.joined({ nodes: ['a'] });
   await restarted.stop('a');
   await t.resolves(restarted.until(restarted.start('a'), 500));
   const impatient = new Cluster({ nodes: ['a'], options: { founderWaitMs: 0 } });

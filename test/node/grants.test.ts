@@ -29,7 +29,7 @@ const CASES: readonly [name: string, level: number, change: (content: Content) =
 
 for (const [name, featureLevelMax, change, state] of CASES) {
   t.test(name, async (t) => {
-    const cluster = await Cluster.formed({ nodes: ['a', 'b'], options: { featureLevelMax } });
+    const cluster = await Cluster.joined({ nodes: ['a', 'b'], options: { featureLevelMax } });
     await cluster.stop('b');
     change(cluster.disk('b').content);
     await cluster.restart('b');

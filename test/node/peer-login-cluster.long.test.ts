@@ -83,7 +83,7 @@ for (const [name, first, second, outcome] of PAIRS) {
     };
 
     t.test(`link, ${title}: ${outcome}`, async (t) => {
-      const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
+      const cluster = await Cluster.joined({ nodes: ['a', 'b'] });
       configureBoth(cluster);
       for (const node of cluster.names) cluster.crash(node);
       await cluster.until(Promise.all(cluster.names.map((node) => cluster.start(node))));
@@ -198,7 +198,7 @@ t.test('a node joins over a slow network, although the login adds round trips', 
 
 t.test('a new secret applies to the next login, and keeps the links that exist', async (t) => {
   const credentials = credentialsOf([SECRET]);
-  const cluster = await Cluster.formed({ credentials });
+  const cluster = await Cluster.joined({ credentials });
   const from = cluster.log.length;
   Object.assign(credentials, credentialsOf([OTHER_SECRET]));
   await cluster.run(3000);
@@ -215,7 +215,7 @@ t.test('a new secret applies to the next login, and keeps the links that exist',
 });
 
 t.test('failed logins are logged with the address, ever more rarely', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b'], credentials: credentialsOf([SECRET]) });
+  const cluster = await Cluster.joined({ nodes: ['a', 'b'], credentials: credentialsOf([SECRET]) });
   configure(cluster, 'a', [OTHER_SECRET]);
   await cluster.restart('a');
   await cluster.run(30_000);

@@ -55,7 +55,7 @@ for (const [kind, how, restore] of CASES) {
     t.test(
       `a rolled-back node is non-voting until it has recovered: ${kind}, ${how}, ${storage}`,
       async (t) => {
-        const cluster = await Cluster.formed({ storage });
+        const cluster = await Cluster.joined({ storage });
         await setAll(cluster, 'a', 'old', 3);
         await cluster.run(5000);
         if (kind === 'backup') await cluster.stop('c');
@@ -90,7 +90,7 @@ for (const [kind, how, restore] of CASES) {
 }
 
 t.test('a killed node is not mistaken for a rolled-back one', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   for (let i = 0; i < 10; i++) {
     await setAll(cluster, 'a', `v${i}`);
     await cluster.run(500 * i);

@@ -8,7 +8,7 @@ import { sessionAt, WatchRecorder } from '../support/watch-recorder.js';
 
 /** @returns what the watcher shows before the commit and long after it, and the write's outcome. */
 export async function lateCommit(seed: number, pattern: string): Promise<string[]> {
-  const cluster = await Cluster.formed({
+  const cluster = await Cluster.joined({
     seed,
     nodes: ['a', 'b', 'c', 'w'],
     optionsOf: (name) => ({ weight: name === 'w' ? 0 : 1 }),

@@ -19,7 +19,7 @@ export async function joinAfterOverflow(seed: number): Promise<string | undefine
 }
 
 async function watchedCluster(options: ClusterOptions): Promise<Cluster> {
-  const cluster = await Cluster.formed({
+  const cluster = await Cluster.joined({
     ...options,
     optionsOf: (name) => ({ weight: name === 'w' ? 0 : 1 }),
   });

@@ -28,7 +28,7 @@ import { VirtualNetwork } from './virtual-network.js';
 
 export interface ClusterOptions {
   readonly seed?: number;
-  /** Names; the first one founds the cluster. */
+  /** Names; `a`, `b` and `c` by default. */
   readonly nodes?: readonly string[];
   /** What all nodes are told, where it differs from the usual. */
   readonly options?: Partial<NodeOptions>;
@@ -95,8 +95,19 @@ export class Cluster {
     for (const name of options.nodes ?? ['a', 'b', 'c']) this.add(name);
   }
 
-  /** A cluster whose nodes all serve and are linked to each other. */
+  /** A cluster whose nodes all serve and are linked to each other. They found it together, as with `--bootstrap-expect`. */
   static async formed(options: ClusterOptions = {}): Promise<Cluster> {
+    if (options.nodes?.length === 1) return Cluster.joined(options);
+    const cluster = new Cluster(options);
+    const founders = { join: cluster.names.map(addressOf), bootstrapExpect: cluster.names.length };
+    await cluster.until(Promise.all(cluster.names.map((name) => cluster.machine(name).start(founders))));
+    await cluster.linked();
+    await cluster.settled();
+    return cluster;
+  }
+
+  /** The same with a history, at several times the cost: the first node founds it, the others join, and slots move to them. */
+  static async joined(options: ClusterOptions = {}): Promise<Cluster> {
     const cluster = new Cluster(options);
     for (const name of cluster.names) await cluster.until(cluster.start(name));
     await cluster.linked();

@@ -60,12 +60,16 @@ export class VirtualMachine {
     this.clock = this.#newClock();
   }
 
-  /** Resolves when the node serves. */
-  async start(): Promise<void> {
+  /**
+   * Resolves when the node serves.
+   * @param overrides apply to this start only.
+   */
+  async start(overrides: Partial<NodeOptions> = {}): Promise<void> {
     assert(this.node === undefined, `${this.#name} runs already`);
     const { random, log, hasher } = this.#environment;
     this.clock = this.#newClock();
-    const node = new QuoralNode(this.options, {
+    const options = { ...this.options, ...overrides };
+    const node = new QuoralNode(options, {
       clock: this.clock,
       random: new SeededRandom(random.u32()),
       network: this.#network(),

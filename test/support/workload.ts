@@ -72,7 +72,7 @@ const DISK_MS = [0.05, 0.5] as const;
 
 export async function runWorkload(options: WorkloadOptions): Promise<Outcome> {
   const { durationMs = 10_000, clients = 6, faults = ALL_FAULTS, quietMs = QUIET_MS } = options;
-  const cluster = await Cluster.formed(options);
+  const cluster = await Cluster.joined(options);
   cluster.believeOwnClocks();
   const run = new Run(cluster, options, durationMs);
   const names = cluster.names;

@@ -15,7 +15,7 @@ const RETRY_MS = 100;
 
 /** @returns the violation, if the history is not linearizable. */
 export async function runFallBack(seed: number): Promise<string[]> {
-  const run = new FallBack(await Cluster.formed({ seed }));
+  const run = new FallBack(await Cluster.joined({ seed }));
   return isLinearizable(await run.history()) ? [] : [`no order explains the operations on ${KEY}`];
 }
 

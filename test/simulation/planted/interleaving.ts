@@ -45,7 +45,7 @@ const SWEEP_MS = 20_000;
 
 export function interleaved(script: (run: Interleaving) => Promise<void>): Finder {
   const run = async (seed: number): Promise<string[]> => {
-    const interleaving = new Interleaving(await Cluster.formed({ seed }));
+    const interleaving = new Interleaving(await Cluster.joined({ seed }));
     const restore = interleaving.intercept();
     try {
       await script(interleaving);

@@ -65,7 +65,7 @@ const rewriteSplit: PlantedBug = {
 
 /** The engine reports a loss, which has taken the last journal entry but not its record. */
 const afterLostJournal = finder('script', async (seed) => {
-  const cluster = await Cluster.formed({ seed });
+  const cluster = await Cluster.joined({ seed });
   await cluster.until(cluster.client('a').set('k', 'v', { quorum: 3 }));
   await cluster.stop('c');
   const disk = cluster.disk('c');
@@ -94,7 +94,7 @@ async function listK(cluster: Cluster, at: string): Promise<string[]> {
 const votesDuringBuild: PlantedBug = {
   name: 'ordered keys: a replica lists from an index that it is still building',
   run: finder('script', async (seed) => {
-    const cluster = await Cluster.formed({ seed, nodes: ['a'] });
+    const cluster = await Cluster.joined({ seed, nodes: ['a'] });
     await cluster.until(cluster.client('a').set('k', 'v'));
     await cluster.stop('a');
     cluster.disk('a').content.delete(latin1(leafKey(0)));
@@ -127,7 +127,7 @@ const minorityListed: PlantedBug = {
 
 /** Replicas `a` and `c` have `k`, and `b` cannot reach them. Node `w` stores nothing, and reaches all. */
 async function writeMissedByB(seed: number): Promise<Cluster> {
-  const cluster = await Cluster.formed({
+  const cluster = await Cluster.joined({
     seed,
     nodes: ['a', 'b', 'c', 'w'],
     optionsOf: (name) => ({ weight: name === 'w' ? 0 : 1 }),
@@ -154,7 +154,7 @@ const recoveringVotes: PlantedBug = {
 
 /** `b` has missed the deletes of so many keys that the other replicas list none of their tombstones. */
 const afterMissedDeletes = finder('script', async (seed) => {
-  const cluster = await Cluster.formed({ seed });
+  const cluster = await Cluster.joined({ seed });
   const keys = Array.from({ length: 40 }, (_, i) => `k${i}`);
   const client = cluster.client('a');
   await cluster.until(Promise.all(keys.map((key) => client.set(key, 'v', { quorum: 3 }))));
