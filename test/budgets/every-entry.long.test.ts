@@ -1,10 +1,12 @@
 /**
  * Runs every Redis command and HTTP route with its largest input, and checks both budgets. Two measures do not depend on the budgets' own
  * counters, so that an entry that bypasses them fails: the loop iterations that V8 counts, and the bytes that the sockets hold.
+ * Every command runs alone. Only the full form also runs each in all the other modes, such as pipelined; the long form samples those.
  */
 // @ownProcess because V8 counts blocks only in code that is loaded later.
 import t from 'tap';
 import type { CommandContext } from '../../src/gateway/redis/execution/command-context.js';
+import { inFull } from '../support/long.js';
 import { hottestBlock } from './executed-blocks.js';
 import type { Words } from './rig.js';
 
@@ -32,6 +34,8 @@ const FEWER_CLIENTS: Readonly<Record<string, number>> = {
   '/v1/repair': 1,
 };
 const PAUSE_MS = 300;
+/** Each mode but the first runs one command in so many. */
+const MODE_EVERY = inFull(1, 16);
 
 const rig = await budgetRig(['a'], { workLimits: WORK_LIMITS }, 'level');
 const { cluster, admin, memory, work } = rig;
@@ -90,7 +94,8 @@ async function send(connections: number, commands: readonly Words[]): Promise<st
   return [...errors.slice(0, 1), ...(uncounted > 0 ? [`left ${uncounted} bytes uncounted`] : [])];
 }
 
-async function problemsOf(words: Words, group: string): Promise<string[]> {
+/** @param position of the command among all, which selects its modes; all modes without it. */
+async function problemsOf(words: Words, group: string, position?: number): Promise<string[]> {
   const modes = {
     alone: () => metered(words.join(' ').length, () => send(1, [words])),
     pipelined: () =>
@@ -103,7 +108,8 @@ async function problemsOf(words: Words, group: string): Promise<string[]> {
     'from many connections': () => send(FEWER_CLIENTS[words.join(' ')] ?? CONNECTIONS, [words]),
   };
   const problems: string[] = [];
-  for (const [mode, run] of Object.entries(modes)) {
+  for (const [i, [mode, run]] of Object.entries(modes).entries()) {
+    if (i > 0 && position !== undefined && (position + i) % MODE_EVERY !== 0) continue;
     await seed(group);
     problems.push(...(await withinBudgets(run)).map((problem) => `${mode}: ${problem}`));
   }
@@ -111,9 +117,9 @@ async function problemsOf(words: Words, group: string): Promise<string[]> {
 }
 
 t.test('every Redis command stays within the budgets', async (t) => {
-  for (const [name, { group, table, arity }] of BY_NAME)
+  for (const [position, [name, { group, table, arity }]] of [...BY_NAME].entries())
     if ((table === undefined || arity === -1) && !NOT_RUN.includes(name))
-      t.strictSame(await problemsOf(largestCommand(name), group), [], name);
+      t.strictSame(await problemsOf(largestCommand(name), group, position), [], name);
 });
 
 t.test('every HTTP route stays within the budgets', async (t) => {
