@@ -1,13 +1,13 @@
 /** The configuration agreement under lost messages, crashes and lost disks: fixed scenarios and seeded random runs. */
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { IS_LONG } from '../support/long.js';
+import { inFull, inLong } from '../support/long.js';
 import { AcceptorWorld } from './acceptors/acceptor-world.js';
 import { agree, agreeDuringUpgrade } from './acceptors/agree.js';
 import type { Machine } from './acceptors/machine.js';
 
 const NAMES = ['a', 'b', 'c', 'd', 'e'] as const;
-const RUNS = IS_LONG ? 1000 : 20;
+const RUNS = inFull(1000, inLong(250, 10));
 const ALL = () => true;
 
 function worldOf(memberCount: number): {

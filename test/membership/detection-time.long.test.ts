@@ -1,12 +1,12 @@
 /** How long the failure detector takes, over many seeds: until the first member declares the failure, and until all do. */
 import t, { type Test } from 'tap';
 import { Cluster } from '../support/cluster.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
-const SEEDS = Number(process.env.QUORAL_DETECTION_SEEDS ?? inLong(50, 15));
+const SEEDS = Number(process.env.QUORAL_DETECTION_SEEDS ?? inFull(50, 15));
 /** Of few seeds the median says less. */
-const MEDIAN_MS_MAX = inLong(3000, 4000);
+const MEDIAN_MS_MAX = inFull(3000, 4000);
 const TIMEOUT_MS = 60_000;
 
 interface Detection {

@@ -2,11 +2,11 @@
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { Cluster } from '../support/cluster.js';
-import { inLong } from '../support/long.js';
+import { inFull } from '../support/long.js';
 import { accusations, states } from '../support/member-states.js';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
-const SEEDS = inLong(5, 1);
+const SEEDS = inFull(5, 2);
 
 interface Judgement {
   readonly by: string;

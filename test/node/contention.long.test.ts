@@ -3,7 +3,7 @@ import t from 'tap';
 import { show } from '../clients/resp-reply.js';
 import { Cluster } from '../support/cluster.js';
 import { type Contention, contend, MIX_NAMES, type Mix } from '../support/contention.js';
-import { inLong } from '../support/long.js';
+import { inFull, inLong } from '../support/long.js';
 import { RespClient } from '../support/resp-client.js';
 
 const ALL = ['a', 'b', 'c'];
@@ -108,7 +108,7 @@ t.test('when any node pauses under load, no client waits for a second', async (t
 });
 
 t.test('increments through all nodes of a new cluster are all acknowledged, and counted once', async (t) => {
-  for (const seed of inLong([1, 2, 3, 4, 5, 6, 7, 8, 15, 24], [1, 2, 15])) {
+  for (const seed of inFull([1, 2, 3, 4, 5, 6, 7, 8, 15, 24], [1, 2, 15])) {
     const cluster = new Cluster({ seed, delayMs: [0.1, 2] });
     for (const name of ALL) await cluster.until(cluster.start(name));
     const [result] = await load(cluster, ALL, ['INCR'], () => cluster.settled(), 3);

@@ -3,10 +3,10 @@
  * explained by one register per key. `QUORAL_SEEDS` sets how many runs, `QUORAL_SEED` where they begin.
  */
 import t from 'tap';
-import { inLong } from '../support/long.js';
+import { inFull, inLong, sampleOf } from '../support/long.js';
 import { ALL_FAULTS, type Outcome, runWorkload, type WorkloadOptions } from '../support/workload.js';
 
-const SEEDS = Number(process.env.QUORAL_SEEDS ?? inLong(30, 6));
+const SEEDS = Number(process.env.QUORAL_SEEDS ?? inFull(30, inLong(12, 6)));
 const FIRST_SEED = Number(process.env.QUORAL_SEED ?? 1);
 
 /** Long delays, one key and busy clients: many writes overtake each other. */
@@ -36,7 +36,7 @@ function describe(seed: number, { illegal, events, histories }: Outcome): string
   return `seed ${seed}: ${illegal.join()}\n${events.join('\n')}\n${shown.join('\n')}`;
 }
 
-for (const [name, profile] of PROFILES) {
+for (const [name, profile] of sampleOf(PROFILES, 4)) {
   t.test(`linearizable: ${name}`, async (t) => {
     const count = Math.max(1, Math.round(SEEDS / PROFILES.length));
     let operations = 0;

@@ -1,4 +1,4 @@
-/** Every scenario, under the seed that is its own; in the short form every fourth. */
+/** Every scenario, under the seed that is its own; in the short form a sample. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -28,7 +28,7 @@ t.test('a failed expectation fails the scenario, with the reason', async (t) => 
   t.equal(await runScenario('no-such-scenario'), undefined);
 });
 
-for (const { name, story } of sampleOf([...SCENARIOS.values()], 8)) {
+for (const { name, story } of sampleOf([...SCENARIOS.values()], 24)) {
   t.test(`${name}: ${story}`, async (t) => {
     const outcome = await runScenario(name);
     t.equal(outcome?.failure, undefined, `${outcome?.checks} expectations`);

@@ -1,14 +1,11 @@
 /** Runs the simulator on fixed seeds. Each kind of run has its own test file, so that they can run in parallel. */
 import type { Test } from 'tap';
 import { inLong } from '../support/long.js';
-import { fixedSeeds } from '../support/seeds.js';
 import { FAULT_NAMES } from './faults.js';
 import type { GivenOptions } from './options.js';
 import { failureText, Report } from './report.js';
 import { simulate } from './simulator.js';
 
-/** Those of `simulator.txt`; the short form has only the first. */
-export const SEEDS = fixedSeeds('simulator').slice(0, inLong(undefined, 1));
 export const LENGTH: GivenOptions = inLong({}, { virtualSeconds: 20 });
 export const ALL_FAULTS: GivenOptions = { ...LENGTH, faults: FAULT_NAMES };
 /** What a run has at least, whatever goes wrong in it: less would say that it tests nothing. */

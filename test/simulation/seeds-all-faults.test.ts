@@ -1,8 +1,9 @@
 /** Runs of the simulator with the seeds of `simulator.txt` and all faults. */
 import t from 'tap';
 import { IS_LONG } from '../support/long.js';
+import { sampledSeeds } from '../support/seeds.js';
 import { FAULT_NAMES } from './faults.js';
-import { ALL_FAULTS, runAll, SEEDS } from './seed-runs.js';
+import { ALL_FAULTS, runAll } from './seed-runs.js';
 
 /** Faults that lose data have preconditions, which other faults often spoil. One that strikes less often gets its own run. */
 const STRIKES_MIN = 3;
@@ -16,7 +17,7 @@ const OWN_RUN = {
 };
 
 t.test('fixed seeds, all faults', async (t) => {
-  const strikes = await runAll(t, SEEDS, ALL_FAULTS);
+  const strikes = await runAll(t, sampledSeeds('simulator'), ALL_FAULTS);
   if (!IS_LONG) return;
   for (const fault of FAULT_NAMES.filter((name) => (strikes.get(name) ?? 0) < STRIKES_MIN)) {
     // Some faults strike only a node that has restarted.

@@ -1,7 +1,7 @@
 /** Runs beyond the tolerated faults, with the seeds of `beyond.txt`; the short form has only the first. */
 import t from 'tap';
-import { IS_LONG, inLong } from '../support/long.js';
-import { fixedSeeds } from '../support/seeds.js';
+import { IS_LONG } from '../support/long.js';
+import { sampledSeeds } from '../support/seeds.js';
 import { checkedShare, runBeyondSeeds } from './beyond/report.js';
 
 const FAULTS = [
@@ -28,7 +28,7 @@ const CHECKED_SHARE_MIN = 2 / 3;
 const CHECKED_PER_RUN_MIN = 10;
 
 t.test('fixed seeds return the right value or an error, apart from the stated exceptions', async (t) => {
-  const seeds = fixedSeeds('beyond').slice(0, inLong(undefined, 1));
+  const seeds = sampledSeeds('beyond');
   const { failed, reads, faults } = await runBeyondSeeds(seeds, (line) => t.comment(line));
   t.strictSame(failed, [], 'seeds that failed');
   t.ok(reads.checked >= CHECKED_PER_RUN_MIN * seeds.length, `${reads.checked} values were checked`);

@@ -1,11 +1,10 @@
 /** Expiry against the true time, while a minority of the clocks is wrong. */
 import t from 'tap';
-import { sampleOf } from '../support/long.js';
-import { fixedSeeds } from '../support/seeds.js';
+import { sampledSeeds } from '../support/seeds.js';
 import { play } from './scenario.js';
 import { wrongClocksExpireNothing } from './scenarios/wrong-clocks-expire-nothing.js';
 
-for (const seed of sampleOf(fixedSeeds('clocks'), 12)) {
+for (const seed of sampledSeeds('clocks', 4)) {
   t.test(`seed ${seed}`, async (t) => {
     const { failure, lines } = await play(wrongClocksExpireNothing, seed);
     t.equal(failure, undefined, lines.at(-1)!);

@@ -1,7 +1,6 @@
 /** Runs of the simulator with listings, with the seeds of `ordered.txt`; the short form has only the first. */
 import t from 'tap';
-import { inLong } from '../support/long.js';
-import { fixedSeeds } from '../support/seeds.js';
+import { sampledSeeds } from '../support/seeds.js';
 import { FAULT_NAMES } from './faults.js';
 import type { GivenOptions } from './options.js';
 import { failureText } from './report.js';
@@ -9,7 +8,7 @@ import { simulate } from './simulator.js';
 
 const LISTINGS_MIN = 10;
 
-for (const seed of fixedSeeds('ordered').slice(0, inLong(undefined, 1)))
+for (const seed of sampledSeeds('ordered'))
   t.test(`listings, seed ${seed}`, async (t) => {
     const given: GivenOptions = {
       ordered: true,

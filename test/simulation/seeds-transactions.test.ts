@@ -1,13 +1,13 @@
 /** Runs of the simulator with transactions: with the seeds of `transactions.txt` in the long form, and without faults. */
 import t from 'tap';
 import { IS_LONG, inLong } from '../support/long.js';
-import { fixedSeeds } from '../support/seeds.js';
+import { sampledSeeds } from '../support/seeds.js';
 import type { GivenOptions } from './options.js';
 import { ALL_FAULTS, runAll } from './seed-runs.js';
 import { simulate } from './simulator.js';
 
 if (IS_LONG) {
-  const seeds = fixedSeeds('transactions');
+  const seeds = sampledSeeds('transactions', 1);
   t.test('transactions, some faults each', (t) => runAll(t, seeds, { transactions: true }));
   t.test('transactions, all faults', (t) => runAll(t, seeds, { ...ALL_FAULTS, transactions: true }));
 }

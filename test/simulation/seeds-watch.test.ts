@@ -1,10 +1,9 @@
 /** Runs of the simulator with watchers, with the seeds of `watch.txt`; the short form has only the first. */
 import t from 'tap';
-import { inLong } from '../support/long.js';
-import { fixedSeeds } from '../support/seeds.js';
+import { sampledSeeds } from '../support/seeds.js';
 import { runAll } from './seed-runs.js';
 
-for (const seed of fixedSeeds('watch').slice(0, inLong(undefined, 1)))
+for (const seed of sampledSeeds('watch'))
   t.test(`watches, seed ${seed}`, (t) =>
     runAll(t, [seed], {
       watch: true,

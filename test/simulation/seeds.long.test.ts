@@ -1,10 +1,11 @@
 /** Runs of the simulator with the seeds of `simulator.txt` and the faults that they draw, and one run without faults. */
 import t from 'tap';
+import { sampledSeeds } from '../support/seeds.js';
 import type { GivenOptions } from './options.js';
-import { LENGTH, runAll, SEEDS } from './seed-runs.js';
+import { LENGTH, runAll } from './seed-runs.js';
 import { simulate } from './simulator.js';
 
-t.test('fixed seeds, some faults each', (t) => runAll(t, SEEDS, LENGTH));
+t.test('fixed seeds, some faults each', (t) => runAll(t, sampledSeeds('simulator', 2), LENGTH));
 
 t.test('no faults: nothing fails', async (t) => {
   // Requests have enough time, no table is full, and no operator asks a node to repair what it does not keep.

@@ -1,6 +1,7 @@
 /** The fixed seeds in `test/seeds/`, which make every test run draw the same inputs. Only `npm run soak` draws fresh ones. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { inFull, inLong } from './long.js';
 import { projectRoot } from './project-root.js';
 
 export type SeedFile =
@@ -28,16 +29,28 @@ export function fixedSeeds(file: SeedFile): number[] {
   return fixedRuns(file).map(({ seed }) => seed);
 }
 
+/**
+ * The seeds that this form of the suite runs. The short form takes the first one. The long form takes every single seed, which once found a
+ * bug, and the first `perRange` of each range. The full form takes all.
+ */
+export function sampledSeeds(file: SeedFile, perRange?: number): number[] {
+  const seeds = linesOf(file).flatMap((line) => parseSeeds(line).slice(0, inFull(undefined, perRange)));
+  return seeds.slice(0, inLong(undefined, 1));
+}
+
 /** Each seed with the options that follow it on its line. */
 export function fixedRuns(file: SeedFile): { seed: number; args: string[] }[] {
-  const text = readFileSync(join(projectRoot(), 'test/seeds', `${file}.txt`), 'utf8');
-  return text.split('\n').flatMap((line) => {
+  return linesOf(file).flatMap((line) => {
     const [seeds, options] = line
       .replace(/#.*/, '')
       .trim()
       .split(/ (--.*)/);
     return parseSeeds(seeds!).map((seed) => ({ seed, args: options?.split(/ +/) ?? [] }));
   });
+}
+
+function linesOf(file: SeedFile): string[] {
+  return readFileSync(join(projectRoot(), 'test/seeds', `${file}.txt`), 'utf8').split('\n');
 }
 
 /**

@@ -6,10 +6,10 @@ import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { Cluster } from '../../support/cluster.js';
 import { findViolation, type Operation } from '../../support/linearizability.js';
-import { inLong } from '../../support/long.js';
+import { inFull, inLong } from '../../support/long.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
 
-const SEEDS = inLong(12, 3);
+const SEEDS = inFull(12, inLong(6, 1));
 const KEYS = ['x', 'y', 'z'];
 const DURATION_MS = 6000;
 
