@@ -2,6 +2,7 @@
 import t from 'tap';
 import type { Body } from '../../src/wire/body.js';
 import { Cluster } from '../support/cluster.js';
+import { sampleOf } from '../support/long.js';
 import { interruptible, kvcli } from './virtual-kvcli.js';
 
 const OFFERS_ABORT = /"kvcli cluster abort" (cancels|undoes)/;
@@ -24,7 +25,7 @@ async function weightsAfterResume(cluster: Cluster): Promise<string> {
   return members.map(({ name, weight }) => `${name}${weight}`).join(' ');
 }
 
-for (const change of ['leave d', 'replace d e', 'weight d 2', 'replicas 4'])
+for (const change of sampleOf(['leave d', 'replace d e', 'weight d 2', 'replicas 4'], 4))
   t.test(`"${change}" offers abort, which cancels it`, async (t) => {
     const cluster = await paused(['a', 'b', 'c', 'd', 'e']);
     t.matchStrict((await kvcli(cluster, 'a', 'cluster', ...change.split(' '))).text, OFFERS_ABORT);
@@ -35,7 +36,7 @@ for (const change of ['leave d', 'replace d e', 'weight d 2', 'replicas 4'])
     t.equal((await cluster.status('a')).replicas, 3);
   });
 
-for (const change of ['remove d', 'replace d e --dead'])
+for (const change of sampleOf(['remove d', 'replace d e --dead'], 2))
   t.test(`"${change}" says that the removal is permanent, and so does abort`, async (t) => {
     const cluster = await paused(['a', 'b', 'c', 'd', 'e'], 'd');
     const { text } = await kvcli(cluster, 'a', 'cluster', ...change.split(' '));

@@ -2,6 +2,7 @@
 import t from 'tap';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
+import { longTest } from '../support/long-test.js';
 import { kvcli } from './virtual-kvcli.js';
 
 const keysOf = (howMany: number) => Array.from({ length: howMany }, (_, i) => `key-${i}`);
@@ -65,7 +66,7 @@ t.test('repair of one slot; a second one is refused; a peer that is down is name
   t.matchStrict(part.text, /partially repaired: 4,096 slots compared with a in .*\n.*\n {2}! c is down/);
 });
 
-t.test('status shows a dead node and its hints until it returns', async (t) => {
+longTest('status shows a dead node and its hints until it returns', async (t) => {
   const cluster = await Cluster.formed();
   const before = await kvcli(cluster, 'a', 'status');
   t.matchStrict(before.text, /^a at a:7400 is serving\ncluster /, before.text);
@@ -100,7 +101,7 @@ t.test('a node that is still joining has a status and a log level, and refuses t
   await cluster.until(starting);
 });
 
-t.test('a node that lost its disk reports syncing until it has recovered', async (t) => {
+longTest('a node that lost its disk reports syncing until it has recovered', async (t) => {
   const cluster = await Cluster.formed();
   await writeAll(cluster, keysOf(300));
   cluster.crash('c');

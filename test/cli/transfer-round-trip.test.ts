@@ -3,6 +3,7 @@ import { deepStrictEqual } from 'node:assert';
 import { gzipSync } from 'node:zlib';
 import { test } from 'tap';
 import { fc } from '../support/fast-check.js';
+import { inLong } from '../support/long.js';
 import { AutoClock } from './auto-clock.js';
 import { FakeClient } from './fake-client.js';
 import { kvcli } from './kvcli-run.js';
@@ -90,7 +91,7 @@ test('any text is imported exactly from any dialect, and lines are counted right
       const expected = table.split(/\r\n|\r|\n/).length - (dialect.endsWithNewline ? 1 : 0);
       deepStrictEqual({ lines, failed }, { lines: expected, failed: 0 });
     }),
-    { numRuns: 300 },
+    { numRuns: inLong(300, 50) },
   );
 });
 
@@ -105,7 +106,7 @@ test('any bytes survive an export and an import in any format', async (t) => {
         const { client, exitCode } = await kvcli(['import', `${dir}/${name}`]);
         deepStrictEqual([await contents(client), exitCode], [await contents(source), 0]);
       }),
-      { numRuns: 25 },
+      { numRuns: inLong(25, 5) },
     );
   }
 });

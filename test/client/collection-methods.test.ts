@@ -1,6 +1,7 @@
 /** Unusual and invalid arguments of the methods on collections, alone and in a transaction. */
 import t from 'tap';
 import { Cluster } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import type { Methods } from './collection-cases.js';
 import { connected, outcome } from './on-cluster.js';
 
@@ -77,7 +78,7 @@ for (const [way, run] of Object.entries(WAYS)) {
     });
   });
 
-  t.test(`${way}: a command takes more elements than a function call can`, async (t) => {
+  longTest(`${way}: a command takes more elements than a function call can`, async (t) => {
     t.equal(await run((c) => c.listPush(l, Array(150_000).fill(BINARY))), 150_000);
   });
 

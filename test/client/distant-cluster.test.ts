@@ -2,6 +2,7 @@
 import t from 'tap';
 import { defaultTimeoutMs } from '../../src/base/limits.js';
 import { Cluster } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import { connected, outcome } from './on-cluster.js';
 
 const ROUND_TRIP_MS = 300;
@@ -33,7 +34,7 @@ t.test('a transaction with four sequential reads commits beside a plain writer',
   await cluster.until(writing);
 });
 
-t.test('only a node that reaches a majority shortens the timeouts', async (t) => {
+longTest('only a node that reaches a majority shortens the timeouts', async (t) => {
   const { cluster, kv } = await distantCluster();
   const shortestTimeoutMs = async () => {
     let shortestMs = kv.timeoutMs;

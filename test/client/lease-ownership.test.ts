@@ -5,6 +5,7 @@ import { Request } from '../../src/replication/coordinator/request.js';
 import { Snapshot } from '../../src/transactions/snapshot.js';
 import { Transactions } from '../../src/transactions/transactions.js';
 import { TRANSACT } from '../../src/wire/message-type.js';
+import { longTest } from '../support/long-test.js';
 import { RespClient } from '../support/resp-client.js';
 import { endOf, leaseRig, TTL_MS } from './lease-rig.js';
 import { Follower } from './watch-rig.js';
@@ -66,7 +67,7 @@ t.test('ownership outlasts rewrites, and transactions that do not write the key'
   }
 });
 
-t.test('ownership outlasts slot moves and the crash of a node', async (t) => {
+longTest('ownership outlasts slot moves and the crash of a node', async (t) => {
   const { cluster, kv, other, see } = await leaseRig();
   const lease = await kv.lease({ ttlMs: TTL_MS });
   const keys = [...'abcdefgh'];

@@ -5,6 +5,7 @@ import { openRedis } from '../../cli/redis/connection.js';
 import { toBytes } from '../../src/base/bytes.js';
 import type { KvClient } from '../../src/client/kv-client.js';
 import { Cluster } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import { connected, outcome } from './on-cluster.js';
 
 const KEYS = Array.from({ length: 30 }, (_, i) => `key ${i}`);
@@ -59,7 +60,7 @@ t.test('a silent node does not turn a refusal into a timeout', async (t) => {
   });
 });
 
-t.test('nodes that refuse the password fail no request while a slower one accepts it', async (t) => {
+longTest('nodes that refuse the password fail no request while a slower one accepts it', async (t) => {
   const { cluster, setPassword, disconnect } = await secured();
   setPassword('new', 0, 1);
   cluster.network.setDelay('library', 'c', [100, 100]);
@@ -116,7 +117,7 @@ t.test('a node that cannot load the users is not a refusal', async (t) => {
   await t.rejects(attempt(), { code: 'AUTH_FAILED' }, 'the other nodes are asked');
 });
 
-t.test('a client logs in again after its user was disabled and enabled', async (t) => {
+longTest('a client logs in again after its user was disabled and enabled', async (t) => {
   const { cluster } = await secured();
   await cluster.run(10_000);
   const network = cluster.network.host('admin');

@@ -12,6 +12,7 @@ import {
   VALUE,
   WELCOME,
 } from '../../src/wire/message-type.js';
+import { inLong } from '../support/long.js';
 import { rawFrame } from '../support/wire.js';
 import { type Received, ScriptedCluster } from './scripted-cluster.js';
 
@@ -310,7 +311,7 @@ t.test('an invalid ring is a malformed reply', async (t) => {
 });
 
 t.test('random bytes never do more than end a connection', async (t) => {
-  for (let seed = 1; seed <= 60; seed++) {
+  for (let seed = 1; seed <= inLong(60, 15); seed++) {
     const cluster = new ScriptedCluster({ nodes: 2, seed });
     const kv = await cluster.connect({ timeoutMs: 400 });
     for (const node of cluster.nodes) {

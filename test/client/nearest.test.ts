@@ -3,6 +3,7 @@ import t from 'tap';
 import type { KvClient } from '../../src/client/kv-client.js';
 import { Cluster } from '../support/cluster.js';
 import { countTraffic, dispersedCluster } from '../support/distances.js';
+import { longTest } from '../support/long-test.js';
 import { connected } from './on-cluster.js';
 
 const NODES = ['ap1', 'eu1', 'us1'];
@@ -59,7 +60,7 @@ t.test('a zone overrides the distance, unless no member has it', async (t) => {
   }
 });
 
-t.test('requests and watches fail over to the next nearest node, and back', async (t) => {
+longTest('requests and watches fail over to the next nearest node, and back', async (t) => {
   const cluster = await dispersedCluster({ nodes: NODES }, APPS);
   const kv = await connected(cluster, 'us-app');
   await cluster.run(1000);
@@ -87,7 +88,7 @@ t.test('requests and watches fail over to the next nearest node, and back', asyn
   t.equal(await cluster.until(kv.increment('n')), 1, 'a near node without a quorum fails no request');
 });
 
-t.test('clients in all regions that contend for a key meet at one node', async (t) => {
+longTest('clients in all regions that contend for a key meet at one node', async (t) => {
   const cluster = await dispersedCluster({ nodes: NODES }, APPS);
   const clients: KvClient[] = [];
   for (const app of APPS) clients.push(await connected(cluster, app));

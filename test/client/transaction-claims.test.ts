@@ -6,6 +6,7 @@ import { pause } from '../../src/ports/pause.js';
 import { HELLO, TRANSACT } from '../../src/wire/message-type.js';
 import { SecuredRig } from '../gateway/redis/secured-rig.js';
 import { Cluster } from '../support/cluster.js';
+import { sampleOf } from '../support/long.js';
 import { add, bytes, type Session, sessionOn } from '../transactions/rig.js';
 import { connected, outcome } from './on-cluster.js';
 
@@ -24,7 +25,7 @@ const CALLBACKS: Record<string, (tx: Transaction) => Promise<unknown>> = {
   'only reads': (tx) => tx.getMany(['hot', 'copy']),
 };
 
-for (const [name, write] of Object.entries(WRITES))
+for (const [name, write] of sampleOf(Object.entries(WRITES), 3))
   t.test(
     `a transaction commits beside continuous ${name} on all nodes, and none of those fails`,
     async (t) => {

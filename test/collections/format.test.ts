@@ -19,6 +19,7 @@ import { NO_VERSION } from '../../src/version/version.js';
 import { codeBlocks, readPage } from '../docs/pages.js';
 import { COLLECTION_EXAMPLES } from '../support/collection-examples.js';
 import { fc } from '../support/fast-check.js';
+import { longTest } from '../support/long-test.js';
 
 const TYPES = ['hash', 'set', 'zset', 'list'] as const;
 const fromHex = (hex: string): Uint8Array => Uint8Array.from(Buffer.from(hex.replace(/\s/g, ''), 'hex'));
@@ -148,7 +149,7 @@ t.test(
   },
 );
 
-t.test('a command on one element of 20,000 decodes one page of each section that it needs', async (t) => {
+longTest('a command on one element of 20,000 decodes one page of each section that it needs', async (t) => {
   const stored = Object.fromEntries(TYPES.map((type) => [type, numbered(type, 20_000).encode()]));
   const decoded = new Set<StoredPage>();
   const { strings } = StoredPage.prototype;

@@ -41,12 +41,13 @@ import {
 } from '../../src/wire/replica-messages.js';
 import * as s from '../../src/wire/schema.js';
 import { decodeRecord } from '../support/decoded-record.js';
+import { inLong } from '../support/long.js';
 import { FUZZ_SEED } from '../support/seeds.js';
 import { concat, FrameLog, written } from '../support/wire.js';
 import { EXAMPLES } from '../wire/format-examples.js';
 
 const SEED = FUZZ_SEED;
-const ROUNDS = Number(process.env.QUORAL_FUZZ_ROUNDS ?? 10_000);
+const ROUNDS = Number(process.env.QUORAL_FUZZ_ROUNDS ?? inLong(10_000, 3000));
 /** Small, so that mutated lengths are often within it. */
 const FRAME_BYTES_MAX = 4096;
 /** Array memory that may be in use at any time, garbage that was not collected yet included. */

@@ -4,6 +4,7 @@ import { COMMANDS } from '../../src/gateway/redis/commands/all.js';
 import { COMMAND, SCAN, WATCH } from '../../src/wire/message-type.js';
 import { COLLECTION_EXAMPLES } from '../support/collection-examples.js';
 import { brief } from '../support/frame-client.js';
+import { longTest } from '../support/long-test.js';
 import { RespClient } from '../support/resp-client.js';
 import { EXAMPLES } from './http/every-route.js';
 import { HttpRig } from './http/rig.js';
@@ -36,7 +37,7 @@ cluster.start('joining').catch(() => {});
 await cluster.run(1000);
 
 for (const node of ['joining', 'left']) {
-  t.test(`${node}: Redis commands`, async (t) => {
+  longTest(`${node}: Redis commands`, async (t) => {
     const client = await RespClient.connect(cluster, node);
     for (const line of LINES)
       t.matchStrict(await client.lines(line, 'RESET'), [/^-NOT_A_MEMBER/, '+RESET'], line);

@@ -9,6 +9,7 @@ import { OWNERS, RING } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { codeOf } from '../support/code-of.js';
 import { brief } from '../support/frame-client.js';
+import { longTest } from '../support/long-test.js';
 
 async function members(cluster: Cluster, name: string): Promise<string[]> {
   const answer = await cluster.until(cluster.client(name).call(RING, {}));
@@ -17,7 +18,7 @@ async function members(cluster: Cluster, name: string): Promise<string[]> {
 }
 
 t.test('a founder is a cluster of its own', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const cluster = await Cluster.joined({ nodes: ['a'] });
   const client = cluster.client('a');
   t.equal(brief(await cluster.until(client.set('k', 'v'))), 'done');
   t.equal(brief(await cluster.until(client.get('k'))), 'v');
@@ -33,7 +34,7 @@ t.test('a founder is a cluster of its own', async (t) => {
 });
 
 t.test('two nodes: both replicas for everything, one cannot write alone', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
+  const cluster = await Cluster.joined({ nodes: ['a', 'b'] });
   t.equal(brief(await cluster.until(cluster.client('a').set('k', 'v'))), 'done');
   t.strictSame(cluster.storedValues('k'), ['v', 'v']);
   t.matchStrict(await cluster.status('b'), {
@@ -65,7 +66,7 @@ t.test('as soon as all nodes are members, every key has N owners', async (t) => 
   }
 });
 
-t.test('joins at the same moment, asked of different members, all take effect', async (t) => {
+longTest('joins at the same moment, asked of different members, all take effect', async (t) => {
   for (let seed = 0; seed < 8; seed++) {
     const cluster = new Cluster({ seed, nodes: ['a', 'b'], delayMs: [0.1, 40] });
     await cluster.until(cluster.start('a'));
@@ -89,7 +90,7 @@ t.test('two names with the same hash are two nodes: they never issue the same ve
   const names = ['kv-11284', 'kv-34221'];
   const hasher = await loadKeyHasher();
   t.equal(versionNode(hasher.hash32(names[0]!)), versionNode(hasher.hash32(names[1]!)));
-  const cluster = await Cluster.formed({ nodes: names });
+  const cluster = await Cluster.joined({ nodes: names });
   const issued = names.map(async (name) => {
     t.equal(brief(await cluster.client(name).set(name, 'value')), 'done');
     return cluster.stored(name, name)!.version.node;
@@ -99,7 +100,7 @@ t.test('two names with the same hash are two nodes: they never issue the same ve
 });
 
 t.test('the answer to a JOIN is lost: asked again, it is the same member', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
+  const cluster = await Cluster.joined({ nodes: ['a', 'b'] });
   cluster.add('c');
   cluster.network.cutOneWay('a', 'c');
   const starting = cluster.start('c');
@@ -112,7 +113,7 @@ t.test('the answer to a JOIN is lost: asked again, it is the same member', async
 });
 
 t.test('a late JOIN does not replace a member that was admitted since', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   cluster.crash('c');
   await cluster.run(8000);
   const { epoch } = await cluster.status('a');
@@ -127,7 +128,7 @@ t.test('a late JOIN does not replace a member that was admitted since', async (t
 });
 
 t.test('a node that crashes while it joins comes back as the same member', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
+  const cluster = await Cluster.joined({ nodes: ['a', 'b'] });
   cluster.add('c');
   cluster.network.setDelay('a', 'c', [100, 100]);
   cluster.start('c').catch(() => undefined);
@@ -142,7 +143,7 @@ t.test('a node that crashes while it joins comes back as the same member', async
 t.test(
   'a name is refused while its member runs, and admitted as a replacement once it is gone',
   async (t) => {
-    const cluster = await Cluster.formed();
+    const cluster = await Cluster.joined();
     const { epoch } = await cluster.status('a');
     cluster.add('c2', { name: 'c' });
     t.equal(await cluster.until(codeOf(cluster.start('c2'))), 'JOIN_REFUSED');
@@ -157,7 +158,7 @@ t.test(
 );
 
 t.test('the founder can be replaced while a majority of the acceptors is up', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   const { epoch } = await cluster.status('b');
   cluster.crash('a');
   cluster.disk('a').content.clear();
@@ -173,14 +174,14 @@ t.test('the founder can be replaced while a majority of the acceptors is up', as
 });
 
 t.test('a disk that belongs to another name is refused', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
+  const cluster = await Cluster.joined({ nodes: ['a', 'b'] });
   cluster.add('x');
   for (const [key, value] of cluster.disk('b').content) cluster.disk('x').content.set(key, value);
   t.equal(await cluster.until(codeOf(cluster.start('x'))), 'NOT_A_MEMBER');
 });
 
 t.test('members that restart take their places, all at once too', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await cluster.until(cluster.client('a').set('k', 'v'));
   await cluster.run(50);
   for (const name of cluster.names) cluster.crash(name);
@@ -190,7 +191,7 @@ t.test('members that restart take their places, all at once too', async (t) => {
 });
 
 t.test('one of two members is down: joining waits for it, and then succeeds', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
+  const cluster = await Cluster.joined({ nodes: ['a', 'b'] });
   cluster.crash('a');
   cluster.add('c', { join: ['b:7400'] });
   const starting = cluster.start('c');
@@ -202,7 +203,7 @@ t.test('one of two members is down: joining waits for it, and then succeeds', as
 });
 
 t.test('a returning node learns the configuration from any member, even an unknown one', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   cluster.crash('b');
   cluster.add('d');
   await cluster.until(cluster.start('d'));
@@ -214,7 +215,7 @@ t.test('a returning node learns the configuration from any member, even an unkno
 });
 
 t.test('the configuration reaches a member that was down when it changed', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c'] });
+  const cluster = await Cluster.joined({ nodes: ['a', 'b', 'c'] });
   cluster.crash('c');
   cluster.add('d');
   await cluster.until(cluster.start('d'));

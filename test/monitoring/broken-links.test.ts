@@ -7,6 +7,7 @@ import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.
 import { kvcli } from '../cli/virtual-kvcli.js';
 import { HttpRig } from '../gateway/http/rig.js';
 import { addressOf, Cluster } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import { OTHER_SECRET, SECRET } from '../support/peer-login.js';
 
 async function healthAt(cluster: Cluster, name: string): Promise<[number, string]> {
@@ -19,7 +20,7 @@ async function samplesOf(rig: HttpRig, metric: string): Promise<string[]> {
   return text.split('\n').flatMap((line) => (line.startsWith(metric) ? line.slice(metric.length) : []));
 }
 
-t.test('health fails at every member until a cut has healed', async (t) => {
+longTest('health fails at every member until a cut has healed', async (t) => {
   const cluster = await Cluster.formed();
   const cuts: [cut: () => void, forMs: number, line: string][] = [
     [() => cluster.isolate('c'), 15_000, 'c cannot reach a, b'],

@@ -7,10 +7,11 @@ import { Backups } from '../../src/service/cluster/backups.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { BackupClient } from '../support/backup-client.js';
 import { Cluster } from '../support/cluster.js';
+import { sampleOf } from '../support/long.js';
 import { writeOnly } from '../support/unfinished-writes.js';
 import { backupsOf, clusterWith, isSame, LARGE, SMALL, viewsOf, writeAll } from './backup-rig.js';
 
-for (const storage of ['level', 'log'] as const)
+for (const storage of sampleOf(['log', 'level'] as const, 2))
   t.test(`${storage}: later writes, tombstone GC, a join and a crash do not change a backup`, async (t) => {
     const cluster = await clusterWith(LARGE, { storage, options: { tombstoneGraceMs: 1000 } });
     const backup = await new BackupClient(cluster, 'a').begin();

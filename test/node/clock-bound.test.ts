@@ -1,6 +1,7 @@
 /** A node that returns from a crash starts its clock at its stored bound, which takes its peers' clocks past theirs. */
 import t from 'tap';
 import { Cluster } from '../support/cluster.js';
+import { sampleOf } from '../support/long.js';
 import { RespClient } from '../support/resp-client.js';
 
 const WRITES = [
@@ -15,7 +16,7 @@ async function withSlowDisk(syncMs: number) {
   return { cluster, client: await RespClient.connect(cluster, 'a') };
 }
 
-for (const write of WRITES) {
+for (const write of sampleOf(WRITES, 3)) {
   t.test(`${write[0]} succeeds while another node returns from a crash`, async (t) => {
     const { cluster, client } = await withSlowDisk(50);
     const errors: string[] = [];

@@ -1,6 +1,7 @@
 /** One wrong clock of three moves no expiry, on a virtual cluster. */
 import t from 'tap';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import { sampleOf } from '../support/long.js';
 import { RespClient } from '../support/resp-client.js';
 
 const HOUR_MS = 3_600_000;
@@ -55,7 +56,7 @@ async function timeErrorMs(cluster: Cluster, node: string): Promise<number> {
   return seconds! * 1000 + us! / 1000 - cluster.clock.wallMs();
 }
 
-for (const hours of [2, -2, 72]) {
+for (const hours of sampleOf([2, -2, 72], 3)) {
   for (const isRestarted of [true, false]) {
     const title = `a clock that is ${hours} hours off ${isRestarted ? 'from its start' : 'after a jump'}`;
     const broken = async (down?: string): Promise<Cluster> => {
@@ -125,7 +126,7 @@ t.test('a new member with a wrong clock uses the cluster time', async (t) => {
   t.strictSame(await ttlsSetAt(cluster, 'd'), [30, 30, 30, 30]);
 });
 
-for (const hours of [2, -2]) {
+for (const hours of sampleOf([2, -2], 2)) {
   t.test(`the cluster follows a majority whose clocks move by ${hours} hours`, async (t) => {
     for (const nodes of [['a'], ['a', 'b', 'c']]) {
       const cluster = await Cluster.formed({ nodes });

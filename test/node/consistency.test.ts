@@ -3,6 +3,7 @@ import t from 'tap';
 import { OWNERS } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
+import { longTest } from '../support/long-test.js';
 import { VIRTUAL_START_MS } from '../support/virtual-clock.js';
 
 const HOUR_MS = 3_600_000;
@@ -111,7 +112,7 @@ t.test('a write under a version that is too low is sent again', async (t) => {
   t.equal(seen.size, 1, [...seen].join());
 });
 
-t.test('a key that one client saw expired is never read again', async (t) => {
+longTest('a key that one client saw expired is never read again', async (t) => {
   for (let seed = 0; seed < 20; seed++) {
     const cluster = await Cluster.formed({ seed });
     cluster.believeOwnClocks();

@@ -3,6 +3,7 @@ import t from 'tap';
 import { OWNERS } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
+import { longTest } from '../support/long-test.js';
 
 t.test('create, read, update and delete, through every coordinator', async (t) => {
   const cluster = await Cluster.formed();
@@ -55,7 +56,7 @@ t.test('W and R of a request are the numbers of replicas that answered for it', 
   }
 });
 
-t.test('a long value is appended to when no node has it in memory any more', async (t) => {
+longTest('a long value is appended to when no node has it in memory any more', async (t) => {
   const cluster = await Cluster.formed();
   const client = cluster.client('a');
   const long = 'x'.repeat(20_000);

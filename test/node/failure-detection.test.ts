@@ -9,6 +9,7 @@ import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import * as type from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { brief, type FrameClient } from '../support/frame-client.js';
+import { longTest } from '../support/long-test.js';
 import { accusations, membersSeenBy, states } from '../support/member-states.js';
 import { FrameLog, rawFrame } from '../support/wire.js';
 
@@ -224,7 +225,7 @@ t.test('malformed messages are answered, and change nothing', async (t) => {
   peer.close();
 });
 
-t.test('five idle nodes: messages and bytes of the failure detector', async (t) => {
+longTest('five idle nodes: messages and bytes of the failure detector', async (t) => {
   const cluster = await Cluster.formed({ nodes: NODES });
   await cluster.run(5000);
   const { RESULT } = type;

@@ -4,6 +4,7 @@ import { SlotIntake } from '../../src/replication/moving/slot-intake.js';
 import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
+import { sampleOf } from '../support/long.js';
 
 /** Keeps moves between their cutover and their end, until the returned function is called. */
 function holdMoves(): () => void {
@@ -22,15 +23,18 @@ function crashAfterNextConfig(cluster: Cluster, name: string): void {
   };
 }
 
-for (const { name, isRunning, crashes } of [
-  { name: 'the move has ended', isRunning: false, crashes: false },
-  { name: 'the move is still running', isRunning: true, crashes: false },
-  { name: 'it crashes on learning of the move', isRunning: false, crashes: true },
-]) {
+for (const { name, isRunning, crashes } of sampleOf(
+  [
+    { name: 'the move has ended', isRunning: false, crashes: false },
+    { name: 'the move is still running', isRunning: true, crashes: false },
+    { name: 'it crashes on learning of the move', isRunning: false, crashes: true },
+  ],
+  3,
+)) {
   t.test(
     `a node that loses its log back to its join does not vote on the lost writes: ${name}`,
     async (t) => {
-      const cluster = await Cluster.formed({ nodes: ['a', 'b'] });
+      const cluster = await Cluster.joined({ nodes: ['a', 'b'] });
       if (isRunning) t.teardown(holdMoves());
       cluster.add('c');
       await cluster.until(cluster.start('c'));

@@ -2,11 +2,12 @@
 import t from 'tap';
 import { Scheduler } from '../../src/scheduling/scheduler.js';
 import { Cluster } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import { RespClient } from '../support/resp-client.js';
 
 const KEYS = 4000;
 
-t.test('after a crash of all nodes the key count is an estimate, then exact', async (t) => {
+longTest('after a crash of all nodes the key count is an estimate, then exact', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c'] });
   const writer = cluster.client('a');
   await cluster.until(Promise.all(Array.from({ length: KEYS }, (_, i) => writer.set(`k${i}`, 'v'))));

@@ -3,6 +3,7 @@ import t from 'tap';
 import { SCAN } from '../../src/wire/message-type.js';
 import type { Cluster } from '../support/cluster.js';
 import { countTraffic, dispersedCluster } from '../support/distances.js';
+import { longTest } from '../support/long-test.js';
 
 const KEYS = Array.from({ length: 200 }, (_, i) => `item:${i}`);
 const VALUE = 'the-payload';
@@ -64,7 +65,7 @@ t.test('reads and scans ask the nearest replicas', async (t) => {
   t.strictSame(await reads('us2', 1), { us1: 100 }, 'the nearest takes over again');
 });
 
-t.test('a join and a rebuild copy each record from its nearest replica', async (t) => {
+longTest('a join and a rebuild copy each record from its nearest replica', async (t) => {
   const cluster = await filled(['ap1', 'eu1', 'us1'], ['eu2']);
   cluster.add('eu2');
   const joined = await countTraffic(cluster, { to: 'eu2', text: VALUE }, async () => {
@@ -78,7 +79,7 @@ t.test('a join and a rebuild copy each record from its nearest replica', async (
   t.equal(storedOn(cluster, 'us1'), KEYS.length);
 });
 
-t.test('in a rebuild, far peers with few slots do not overtake the near peer', async (t) => {
+longTest('in a rebuild, far peers with few slots do not overtake the near peer', async (t) => {
   const cluster = await filled(['ap1', 'ap2', 'eu1', 'us1']);
   const rebuilt = await countTraffic(cluster, { to: 'us1', text: VALUE }, () => rebuild(cluster, 'us1'));
   t.strictSame(rebuilt, { eu1: KEYS.length });

@@ -3,8 +3,9 @@ import t, { type Test } from 'tap';
 import { Cluster } from '../support/cluster.js';
 import type { Answer } from '../support/frame-client.js';
 import { brief } from '../support/frame-client.js';
+import { sampleOf } from '../support/long.js';
 
-for (const seed of [1, 2, 7])
+for (const seed of sampleOf([1, 2, 7], 3))
   t.test(`an overloaded node refuses requests that would time out, and soon recovers (seed ${seed})`, (t) =>
     overload(t, seed),
   );

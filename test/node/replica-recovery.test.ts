@@ -2,6 +2,7 @@
 import t from 'tap';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
+import { longTest } from '../support/long-test.js';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `key-${i}`);
 
@@ -70,7 +71,7 @@ t.test('a recovering replica does not count towards a majority', async (t) => {
   t.strictSame(await readAll(cluster, 'b'), ['v'], 'b and c have it now');
 });
 
-t.test('recovery resumes after a crash', async (t) => {
+longTest('recovery resumes after a crash', async (t) => {
   for (let step = 1; step <= 6; step++) {
     const cluster = await Cluster.formed({ seed: step, delayMs: [1, 20] });
     await setAll(cluster, 'a', 'v');
@@ -144,7 +145,7 @@ t.test('no recovery is needed after kill -9, or with fsync=always', async (t) =>
   t.equal(await slotsLeft(stopped, 'c'), 0, 'nor a loss of power after a stop in good order');
 });
 
-t.test('when all machines lost their power two of three are enough to go on', async (t) => {
+longTest('when all machines lost their power two of three are enough to go on', async (t) => {
   const cluster = await Cluster.formed();
   await setAll(cluster, 'a', 'v', 3);
   await cluster.run(3000);
@@ -183,7 +184,7 @@ t.test('a single-node cluster logs the possible loss and serves at once', async 
 });
 
 t.test('the founder lost its disk: the next member lets it in', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await setAll(cluster, 'b', 'v');
   cluster.crash('a');
   cluster.add('a2', { name: 'a', join: ['b:7400'] });
@@ -194,7 +195,7 @@ t.test('the founder lost its disk: the next member lets it in', async (t) => {
 });
 
 t.test('a founder that lost its disk and bootstrapped a new cluster rejoins the original', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   const { epoch } = await cluster.status('a');
   await setAll(cluster, 'b', 'v');
   cluster.crash('a');
@@ -209,7 +210,7 @@ t.test('a founder that lost its disk and bootstrapped a new cluster rejoins the 
 });
 
 t.test('a founder that holds records of a new cluster by then refuses everything', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.joined();
   await setAll(cluster, 'b', 'v');
   cluster.crash('a');
   cluster.disk('a').content.clear();

@@ -5,6 +5,7 @@ import { writeGet, writeSet } from '../../src/wire/client-messages.js';
 import { PING, REPAIR, typeName } from '../../src/wire/message-type.js';
 import { connected, outcome } from '../client/on-cluster.js';
 import { Cluster } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import { RespClient } from '../support/resp-client.js';
 
 t.test('a node that is stopped during a tick schedules no further tick', async (t) => {
@@ -31,7 +32,7 @@ t.test('a node stops though a peer has not answered what it was asked', async (t
   t.ok(cluster.clock.monotonicMs() - startedMs < 5000, 'it does not wait for the answer');
 });
 
-t.test('a member that was replaced while it owed an answer holds nothing up', async (t) => {
+longTest('a member that was replaced while it owed an answer holds nothing up', async (t) => {
   const cluster = await Cluster.formed();
   cluster.cut('b', 'c');
   void cluster.client('b').call(REPAIR, {});

@@ -4,6 +4,7 @@ import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
 import { DueIndex } from '../../src/storage/due-index.js';
 import { Cluster } from '../support/cluster.js';
+import { sampleOf } from '../support/long.js';
 
 const MIB = 1024 * 1024;
 const GRACE_MS = 4000;
@@ -62,12 +63,15 @@ async function filled(t: Test, size: number, nodes: readonly string[]) {
 }
 
 // Each of two replicas is short in turn, so once the leader and once the other.
-for (const [size, nodes, short] of [
-  [200, ['a'], 'a'],
-  [2000, ['a'], 'a'],
-  [2000, ['a', 'b'], 'a'],
-  [2000, ['a', 'b'], 'b'],
-] as const) {
+for (const [size, nodes, short] of sampleOf(
+  [
+    [200, ['a'], 'a'],
+    [2000, ['a'], 'a'],
+    [2000, ['a', 'b'], 'a'],
+    [2000, ['a', 'b'], 'b'],
+  ] as const,
+  4,
+)) {
   t.test(`reads per tombstone are bounded: ${size} keys on ${nodes}, ${short} is short`, async (t) => {
     const { counts, use, deleteBatches, tombstones } = await filled(t, size, nodes);
     await use(short, 97);

@@ -5,6 +5,7 @@ import { CLOCK_KEY } from '../../src/storage/keyspace.js';
 import { COUNTER_LIMIT, timeToWallMs, VERSION_TIME_MAX } from '../../src/version/version.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
+import { longTest } from '../support/long-test.js';
 
 const YEAR_MS = 366 * 86_400_000;
 
@@ -55,7 +56,7 @@ t.test('a node with an exhausted clock reports it, and blocks no peer', async (t
   t.equal(await set(cluster, 'a', 'k'), 'done', 'nor after a restart');
 });
 
-t.test('a cluster whose clocks are all exhausted recovers node by node', async (t) => {
+longTest('a cluster whose clocks are all exhausted recovers node by node', async (t) => {
   const cluster = await Cluster.formed();
   t.equal(await set(cluster, 'a', 'k', 'kept'), 'done');
   await cluster.run(3000);

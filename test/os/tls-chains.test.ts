@@ -5,6 +5,7 @@ import t, { type Test } from 'tap';
 import { issueCertificate, validFor } from '../../cli/tls/certificates.js';
 import type { NodePem } from '../../src/os/tls/settings.js';
 import { until } from '../process/program.js';
+import { longTest } from '../support/long-test.js';
 import { type CertificateSpec, EXPIRED, writePem } from '../support/tls.js';
 import { type Authority, authority } from './tls-chains.js';
 import { dial, FastClock, fingerprintOf, listenOn, openFiles } from './tls-rig.js';
@@ -61,7 +62,7 @@ t.test('a set that fails a handshake warns at startup, and never replaces a work
   }
 });
 
-t.test('a set that serves only clients can be renewed, but not made worse', async (t) => {
+longTest('a set that serves only clients can be renewed, but not made worse', async (t) => {
   const foreign = { trusted: [unrelated] };
   const cases: [ChainSpec, ChainSpec, boolean][] = [
     [foreign, foreign, true],
@@ -78,7 +79,7 @@ t.test('a set that serves only clients can be renewed, but not made worse', asyn
   }
 });
 
-t.test('a certificate from an authority whose clock is ahead is used once it is valid', async (t) => {
+longTest('a certificate from an authority whose clock is ahead is used once it is valid', async (t) => {
   const validity = { ...validFor(9), notBefore: new Date(Date.now() + 1500) };
   const early = await issuedBy(middle, { validity });
   const started = await openFiles(t, early);

@@ -1,6 +1,7 @@
 /** A connection that was opened below feature level 2 has no clock. Its requests must still be safe once the nodes have receipts. */
 import t from 'tap';
 import { CHANGE } from '../../src/wire/message-type.js';
+import { longTest } from '../support/long-test.js';
 import { CLIENT, KEY, outcomeOf, RetryRig } from './retry-rig.js';
 
 /** The library's connections to the key's replicas predate the rise of the level. */
@@ -29,7 +30,7 @@ t.test('an append is applied once when its first attempt is held for 12 s', asyn
   t.equal(await rig.finalValue(), 'X');
 });
 
-t.test('an append is applied once when its first two attempts are held for 12 s', async (t) => {
+longTest('an append is applied once when its first two attempts are held for 12 s', async (t) => {
   const rig = await upgradedRig();
   for (const node of [rig.a, rig.b]) rig.cluster.network.cutOneWay(CLIENT, node);
   t.matchStrict(await rig.outcome(rig.kv.append(KEY, 'X')), /^unknown: APPEND "key" may have taken effect/);

@@ -3,6 +3,7 @@ import t from 'tap';
 import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { packTime } from '../../src/version/version.js';
 import { CHANGE } from '../../src/wire/message-type.js';
+import { longTest } from '../support/long-test.js';
 import { CLIENT, KEY, outcomeOf, RetryRig } from './retry-rig.js';
 
 const roundsOf = (rig: RetryRig, action: () => Promise<unknown>) =>
@@ -55,7 +56,7 @@ t.test('a thousand pipelined increments whose replies are all lost count once ea
   t.equal(await rig.finalValue(), '1000');
 });
 
-t.test('the largest value still fits beside receipts', async (t) => {
+longTest('the largest value still fits beside receipts', async (t) => {
   const rig = await RetryRig.start({});
   await rig.outcome(rig.kv.append(KEY, new Uint8Array(VALUE_BYTES_MAX), { timeoutMs: 10_000 }));
   t.equal(

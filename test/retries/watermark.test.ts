@@ -5,6 +5,7 @@
 import t from 'tap';
 import { type Body, frameBody } from '../../src/wire/body.js';
 import { CHANGE } from '../../src/wire/message-type.js';
+import { sampleOf } from '../support/long.js';
 import { withFrame } from '../support/wire.js';
 import { CLIENT, KEY, RetryRig } from './retry-rig.js';
 
@@ -48,7 +49,7 @@ const AFTERWARDS: Readonly<Record<string, (rig: RetryRig) => Promise<void>>> = {
   },
 };
 
-for (const [event, happen] of Object.entries(AFTERWARDS))
+for (const [event, happen] of sampleOf(Object.entries(AFTERWARDS), 3))
   t.test(`a late first attempt is refused after all nodes lose power and ${event}`, async (t) => {
     const rig = await RetryRig.start({ tombstoneGraceMs: 100 });
     const { cluster } = rig;

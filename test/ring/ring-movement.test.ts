@@ -8,6 +8,7 @@ import { SeededRandom } from '../../src/base/seeded-random.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { RingMember } from '../../src/ring/ring.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
+import { longTest } from '../support/long-test.js';
 import { equalMembers, membersInZones, movedReplicas } from './clusters.js';
 
 const hasher = await loadKeyHasher();
@@ -25,7 +26,7 @@ test('a join moves at most 1.1 of the ideal share', async (t) => {
   }
 });
 
-test('a leave moves at most 1.1 of the ideal share, whichever member leaves', async (t) => {
+longTest('a leave moves at most 1.1 of the ideal share, whichever member leaves', async (t) => {
   for (const count of [4, 5, 6, 10, 20, 30]) {
     for (const left of [0, Math.floor(count / 2), count - 1]) {
       const members = equalMembers(count);

@@ -5,6 +5,7 @@ import { loadKeyHasher } from '../../src/ring/hash.js';
 import { buildRing, MEMBERS_MAX, type Ring, type RingMember, WEIGHT_MAX } from '../../src/ring/ring.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import { fc } from '../support/fast-check.js';
+import { inLong } from '../support/long.js';
 import {
   anyMembers,
   equalMembers,
@@ -33,7 +34,7 @@ test('the ring does not depend on the order of the members', async (t) => {
       const names = ownerNames(buildRing(members, replicas, hasher), members);
       t.strictSame(ownerNames(buildRing(others, replicas, hasher), others), names);
     }),
-    { numRuns: 30 },
+    { numRuns: inLong(30, 8) },
   );
 });
 
@@ -57,7 +58,7 @@ test('every slot has N different owners of weight above 0, or all of them', asyn
           t.fail(`slot ${slot}: ${owners}`);
       }
     }),
-    { numRuns: 50 },
+    { numRuns: inLong(50, 10) },
   );
 });
 
@@ -124,7 +125,7 @@ test('no member holds more than 1.05 of its fair share, or the next whole slot',
         );
       }
     }),
-    { numRuns: 60 },
+    { numRuns: inLong(60, 15) },
   );
 });
 
@@ -225,7 +226,7 @@ test('in any zones whose fair shares allow it every slot is in as many zones as 
         if (fits) t.equal(slotsSharingZones(ring, members), 0, `zones of ${sizes}, ${n} replicas`);
       },
     ),
-    { numRuns: 60 },
+    { numRuns: inLong(60, 15) },
   );
 });
 

@@ -13,6 +13,7 @@ import { beginMigration } from '../../src/storage/engine-migration.js';
 import { LevelEngine } from '../../src/storage/level-engine.js';
 import { LogEngine } from '../../src/storage/log/log-engine.js';
 import { damageTables } from '../support/level-damage.js';
+import { longTest } from '../support/long-test.js';
 
 const clock = new SystemClock();
 const SILENT: Log = { level: 'error', debug() {}, info() {}, warn() {}, audit() {}, error() {} };
@@ -60,7 +61,7 @@ t.test('migration is refused before it starts if a log-engine folder already exi
   t.equal(readFileSync(join(data, 'CURRENT'), 'utf8'), current);
 });
 
-t.test('a resumed migration still reports the slots that it could not read', async (t) => {
+longTest('a resumed migration still reports the slots that it could not read', async (t) => {
   const data = await levelData(t);
   const copy = new LogEngine({
     directory: lockedDirectory(join(data, 'log-engine.new')),
@@ -80,7 +81,7 @@ t.test('a resumed migration still reports the slots that it could not read', asy
   await engine.close();
 });
 
-t.test('migrating corrupt LevelDB tables loses only the unreadable slots', async (t) => {
+longTest('migrating corrupt LevelDB tables loses only the unreadable slots', async (t) => {
   const path = join(t.testdir(), 'data');
   const level = new LevelEngine({ path, writeBufferBytes: 256 * 1024, fileBytesMax: 256 * 1024 });
   const random = new SeededRandom(1);

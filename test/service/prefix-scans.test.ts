@@ -13,6 +13,7 @@ import { connected } from '../client/on-cluster.js';
 import { HttpRig } from '../gateway/http/rig.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
 import { IS_LONG, inLong } from '../support/long.js';
+import { longTest } from '../support/long-test.js';
 import { RespClient } from '../support/resp-client.js';
 import { sessionAt, WatchRecorder } from '../support/watch-recorder.js';
 
@@ -143,7 +144,7 @@ for (const featureLevelMax of [ORDERED_KEYS_LEVEL - 1, ORDERED_KEYS_LEVEL])
     for (const [name, run] of Object.entries(await operationsOn(cluster))) t.equal(await run(), 10, name);
   });
 
-t.test('a scan returns each key once if the indexes fail for any one page', async (t) => {
+longTest('a scan returns each key once if the indexes fail for any one page', async (t) => {
   const keys = [
     ...KEYS,
     'p:',

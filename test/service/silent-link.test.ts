@@ -11,7 +11,7 @@ const ALL_SILENCES = Object.keys(SILENCES) as Silence[];
 /** Longer than a request's default timeout. */
 const SILENT_MS = 2500;
 
-for (const silence of ALL_SILENCES)
+for (const silence of sampleOf(ALL_SILENCES, 4))
   t.test(`DEL succeeds beside plain writes, on a link that is silent ${silence}`, async (t) => {
     const { cluster, kv, key } = await clusterWithKey(DISTANT);
     const [a, b] = [await RespClient.connect(cluster, 'a'), await RespClient.connect(cluster, 'b')];
@@ -35,7 +35,7 @@ const CASES = Object.entries(WORKLOADS).flatMap(([name, count]) =>
   ALL_SILENCES.map((silence) => ({ name, count, silence })),
 );
 
-for (const { name, count, silence } of sampleOf(CASES, 4))
+for (const { name, count, silence } of sampleOf(CASES, 8))
   t.test(`${name}: each takes effect once, on a link that falls silent ${silence}`, async (t) => {
     const { errors, sums, total } = await countThrough(
       await clusterWithKey(DISTANT),

@@ -8,6 +8,7 @@ import { TableMemory } from '../../src/storage/table-memory.js';
 import { YoungHashes } from '../../src/storage/young-hashes.js';
 import { encodeRecord, recordTime } from '../../src/version/record.js';
 import { fc } from '../support/fast-check.js';
+import { longTest } from '../support/long-test.js';
 
 const NONE = new Uint8Array(0);
 const STEP = 16;
@@ -24,7 +25,7 @@ function ids(keys: readonly KeyRef[]): string[] {
   return keys.map((key) => key.id()).sort();
 }
 
-t.test('a table holds exactly the keys that are due before its cutoff, within its bound', async (t) => {
+longTest('a table holds exactly the keys that are due before its cutoff, within its bound', async (t) => {
   let trimmed = 0;
   const run = (seed: number, bytesMax: number) => {
     const random = new SeededRandom(seed);

@@ -9,6 +9,7 @@ import { HintHashes } from '../../src/storage/hint-hashes.js';
 import { type HintedKey, HintStore } from '../../src/storage/hint-store.js';
 import { hintKey, hintPrefix, parseHintKey } from '../../src/storage/keyspace.js';
 import { fc } from '../support/fast-check.js';
+import { inLong } from '../support/long.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
 import { RecordedLog } from './fixtures/recorded-log.js';
@@ -256,7 +257,9 @@ t.test('random operations neither lose nor resurrect a hint', async (t) => {
     );
     t.strictSame(stored.sort(), [...model].sort());
   };
-  await fc.assert(fc.asyncProperty(fc.array(action, { maxLength: 60, size: 'max' }), run), { numRuns: 150 });
+  await fc.assert(fc.asyncProperty(fc.array(action, { maxLength: 60, size: 'max' }), run), {
+    numRuns: inLong(150, 30),
+  });
 });
 
 t.test('the hash set agrees with a Set', async (t) => {

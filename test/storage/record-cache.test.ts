@@ -5,6 +5,8 @@ import { RecordCache } from '../../src/storage/record-cache.js';
 import { RECORD_PREFIX_BYTES } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { fc } from '../support/fast-check.js';
+import { inLong } from '../support/long.js';
+import { longTest } from '../support/long-test.js';
 
 /** A key with the hash it is given: tests choose which keys collide. */
 interface Key {
@@ -327,7 +329,7 @@ t.test('the cache agrees with a map in arenas that wrap and evict constantly', a
         total.refusals += model.refusals;
       },
     ),
-    { numRuns: 150 },
+    { numRuns: inLong(150, 25) },
   );
   t.ok(total.evictions > 1000 && total.refusals > 1000, JSON.stringify(total));
 });
@@ -364,7 +366,7 @@ t.test('a cache larger than an arena can be is capped', async (t) => {
   t.ok(put(cache, keyOf('a'), bytesOf('one')));
 });
 
-t.test('a long run with few queued entries, as in service', async (t) => {
+longTest('a long run with few queued entries, as in service', async (t) => {
   const seed = Number(process.env.SEED ?? 20260101);
   const random = new SeededRandom(seed);
   const cache = new RecordCache({ bytes: 30_000, recordBytesMax: RECORD_BYTES_MAX });

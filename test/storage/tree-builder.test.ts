@@ -15,6 +15,7 @@ import { loadCheckpoint, writeCheckpoint } from '../../src/storage/tree-checkpoi
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { fc } from '../support/fast-check.js';
+import { inLong } from '../support/long.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
 import { RecordedLog } from './fixtures/recorded-log.js';
@@ -211,7 +212,7 @@ t.test('writes during a rebuild: the trees are those of the final content', asyn
         return differing(rig.trees, await rig.expected()).length === 0;
       },
     ),
-    { numRuns: 60 },
+    { numRuns: inLong(60, 10) },
   );
 });
 

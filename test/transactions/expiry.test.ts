@@ -5,6 +5,7 @@ import { recordMark } from '../../src/version/record.js';
 import { show } from '../clients/resp-reply.js';
 import { Interleaving } from '../simulation/planted/interleaving.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import { RespClient } from '../support/resp-client.js';
 import { bytes, sessionOn } from './rig.js';
 
@@ -35,7 +36,7 @@ async function start(t: Test, options: ClusterOptions = {}) {
   return { cluster, run, a, b, delayed };
 }
 
-t.test('a writing MULTI finds all or none of 300 keys that share an expiry', async (t) => {
+longTest('a writing MULTI finds all or none of 300 keys that share an expiry', async (t) => {
   const { cluster, a, delayed } = await start(t);
   const keys = Array.from({ length: 300 }, (_, i) => `k${i}`);
   const expiryMs = Math.floor(cluster.clock.wallMs()) + TTL_MS;

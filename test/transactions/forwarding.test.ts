@@ -5,6 +5,8 @@ import { runConditional } from '../../src/service/conditional-transaction.js';
 import { Steps } from '../../src/transactions/steps.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
+import { sampleOf } from '../support/long.js';
+import { longTest } from '../support/long-test.js';
 import { bytes, countersOn, get, type Session, sessionOn, transfer } from './rig.js';
 
 const ROUND_TRIP_MS = 150;
@@ -56,7 +58,7 @@ t.test('a transaction takes four round trips, three on its own keys, and six wit
   );
 });
 
-for (const hasReaders of [false, true])
+for (const hasReaders of sampleOf([false, true], 2))
   t.test(`12 clients in three regions share two keys${hasReaders ? ', beside readers' : ''}`, async (t) => {
     const cluster = await distantCluster();
     const stop = startClients(cluster, 'abc'.repeat(4));
@@ -79,7 +81,7 @@ t.test('below its feature level, the nodes take turns instead', async (t) => {
   t.equal(countersOn(cluster, 'b').forwarded + countersOn(cluster, 'c').forwarded, 0);
 });
 
-t.test('a node stops forwarding when the contention has ended', async (t) => {
+longTest('a node stops forwarding when the contention has ended', async (t) => {
   const cluster = await distantCluster();
   const [stop, stopOthers] = [startClients(cluster, 'bb'), startClients(cluster, 'ac')];
   await cluster.run(10_000);
@@ -92,7 +94,7 @@ t.test('a node stops forwarding when the contention has ended', async (t) => {
   t.equal(countersOn(cluster, 'b').forwarded, forwarded);
 });
 
-for (const step of ['lock', 'commit', 'release'] as const)
+for (const step of sampleOf(['lock', 'commit', 'release'] as const, 3))
   for (const fault of ['crash', 'pause'] as const)
     t.test(`each transaction runs once after a ${fault} of the arbiter at its ${step}`, async (t) => {
       const cluster = await distantCluster();

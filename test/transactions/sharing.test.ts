@@ -12,6 +12,7 @@ import { Steps } from '../../src/transactions/steps.js';
 import type { TransactionView } from '../../src/transactions/view.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import { add, bytes, countersOn, get, sessionOn, snapshot, text, transfer } from './rig.js';
 
 const cluster = await Cluster.formed();
@@ -167,7 +168,7 @@ for (const { name, expected, also, more, plant } of TROUBLES)
     t.equal(await cluster.until(get(b, name)), expected === 3 ? '3' : '2');
   });
 
-t.test('writes that fit in a record only separately get separate attempts', async (t) => {
+longTest('writes that fit in a record only separately get separate attempts', async (t) => {
   const started = ['left', 'right'].map((key) => count('large', key, {}, writing(key, 0.5)));
   t.strictSame(await together(started), { results: [1, 2], attempts: 2 });
 });

@@ -12,6 +12,7 @@ import { Locks } from '../../src/transactions/sharing/locks.js';
 import { Steps } from '../../src/transactions/steps.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import { add, bytes, get, sessionOn, snapshot, text, transfer } from './rig.js';
 
 const sum = (values: readonly unknown[]) =>
@@ -114,7 +115,7 @@ t.test('on a healthy cluster', async (t) => {
   });
 });
 
-t.test('30 clients on 6 accounts all progress, beside readers', async (t) => {
+longTest('30 clients on 6 accounts all progress, beside readers', async (t) => {
   const cluster = await Cluster.formed();
   const accounts = ['0', '1', '2', '3', '4', '5'];
   const endMs = cluster.clock.monotonicMs() + 2500;

@@ -14,6 +14,7 @@ import { USERS_KEY } from '../../../src/base/system-keys.js';
 import { encodeValue } from '../../../src/collections/collection.js';
 import { systemCrypto } from '../../../src/os/system-crypto.js';
 import { fc } from '../../support/fast-check.js';
+import { longTest } from '../../support/long-test.js';
 import { backupBytes, backupParts, KEY, ORIGIN, record, recordsIn, streamOf } from './backup-files.js';
 
 const PAGES = [[record('a', '1'), record('b', '', 1_900_000_000_000)], [record(USERS_KEY, 'users')]];
@@ -105,7 +106,7 @@ t.test('any pages are read back, in chunks of any size', async (t) => {
   await t.resolves(fc.assert(readsBack, { numRuns: 30 }));
 });
 
-t.test('the largest record fits, even if it does not compress', async (t) => {
+longTest('the largest record fits, even if it does not compress', async (t) => {
   const largest = record(Buffer.alloc(KEY_BYTES_MAX, 1), systemCrypto.randomBytes(VALUE_BYTES_MAX));
   const [read] = await recordsIn(streamOf(await backupBytes([[largest]], KEY)), KEY);
   t.equal(Buffer.compare(encodeValue(read!.value), encodeValue(largest.value)), 0);
@@ -141,7 +142,7 @@ t.test('a file that is cut anywhere is reported as truncated', async (t) => {
     t.matchStrict(await refusalOf(Buffer.concat(parts.slice(0, count)), KEY), /^f is truncated/);
 });
 
-t.test(
+longTest(
   'a flipped bit in any byte is reported as damage, never as a wrong key or a newer format',
   async (t) => {
     const wrong: string[] = [];

@@ -10,6 +10,7 @@ import { RespClient } from '../../clients/resp-client.js';
 import { testWith } from '../../clients/tools.js';
 import { freePorts, HOST } from '../../process/ports.js';
 import { until } from '../../process/program.js';
+import { inLong } from '../../support/long.js';
 import {
   differingKeys,
   dump,
@@ -36,6 +37,7 @@ function test(name: string, body: (t: Test) => Promise<void>): Promise<void> {
   });
 }
 
+const longTest = inLong(test, async () => {});
 const keysIn = async (address: string) => [...(await dump(address)).contents.keys()].sort();
 const listed = (failures: readonly Record<string, unknown>[]) =>
   failures.map(({ db, key, reason }) => `${reason} ${db}/${String(key).slice(0, 12)}`);
@@ -104,68 +106,71 @@ await test('--verify lists each kind of difference, and repairs none', async (t)
   t.strictSame([run.exitCode, run.json().matching, await dump(target)], [1, SAMPLE_KEYS - 6, before]);
 });
 
-await test('keys that cannot be copied are listed, and the source never sends a value that is too large', async (t) => {
-  const source = await sourceWith(
-    t,
-    [
-      ['SET', 'fine', 'x'],
-      ['XADD', 'big:stream', '*', 'a', 'x'.repeat(50_001)],
-      ['SET', '', 'x'],
-      ['SET', 'k'.repeat(8193), 'x'],
-      ['SETRANGE', 'big:string', VALUE_BYTES_MAX, 'x'],
-      ['HSET', 'big:field', 'a', 'x'.repeat(2_000_000)],
-      ['EVAL', "for i = 1, 2000 do redis.call('RPUSH', KEYS[1], string.rep('x', 1000)) end", 1, 'big:list'],
-      ['SADD', 'big:set', 'x'.repeat(50_001)],
-      ['SET', 'late', 'x', 'PXAT', 2 ** 43],
-      ['FUNCTION', 'LOAD', "#!lua name=lib\nredis.register_function('f', function() return 1 end)"],
-      ['SELECT', 1],
-      ['SET', 'k'.repeat(8190), 'x'],
-      ['SELECT', 20],
-      ['SET', 'high', 'x'],
-    ],
-    ...['--databases', '32'],
-  );
-  const expected = [
-    'database 20/high',
-    'expiry 0/late',
-    'key 0/',
-    'key 0/kkkkkkkkkkkk',
-    'key 1/kkkkkkkkkkkk',
-    ...['field', 'list', 'set', 'stream', 'string'].map((name) => `size 0/big:${name}`),
-  ];
-  const world = withLimits({ collectionBytesMax: 50_000 });
-  const dry = await kvcli(target, ['import', `redis://${source}`, '--dry-run', '--json'], world);
-  t.strictSame([dry.exitCode, dry.json().storable, listed(dry.json().failures)], [1, 1, expected]);
-  t.matchStrict(String(dry.json().warnings), /1 function library/);
-  t.strictSame(await keysIn(target), []);
+await longTest(
+  'keys that cannot be copied are listed, and the source never sends a value that is too large',
+  async (t) => {
+    const source = await sourceWith(
+      t,
+      [
+        ['SET', 'fine', 'x'],
+        ['XADD', 'big:stream', '*', 'a', 'x'.repeat(50_001)],
+        ['SET', '', 'x'],
+        ['SET', 'k'.repeat(8193), 'x'],
+        ['SETRANGE', 'big:string', VALUE_BYTES_MAX, 'x'],
+        ['HSET', 'big:field', 'a', 'x'.repeat(2_000_000)],
+        ['EVAL', "for i = 1, 2000 do redis.call('RPUSH', KEYS[1], string.rep('x', 1000)) end", 1, 'big:list'],
+        ['SADD', 'big:set', 'x'.repeat(50_001)],
+        ['SET', 'late', 'x', 'PXAT', 2 ** 43],
+        ['FUNCTION', 'LOAD', "#!lua name=lib\nredis.register_function('f', function() return 1 end)"],
+        ['SELECT', 1],
+        ['SET', 'k'.repeat(8190), 'x'],
+        ['SELECT', 20],
+        ['SET', 'high', 'x'],
+      ],
+      ...['--databases', '32'],
+    );
+    const expected = [
+      'database 20/high',
+      'expiry 0/late',
+      'key 0/',
+      'key 0/kkkkkkkkkkkk',
+      'key 1/kkkkkkkkkkkk',
+      ...['field', 'list', 'set', 'stream', 'string'].map((name) => `size 0/big:${name}`),
+    ];
+    const world = withLimits({ collectionBytesMax: 50_000 });
+    const dry = await kvcli(target, ['import', `redis://${source}`, '--dry-run', '--json'], world);
+    t.strictSame([dry.exitCode, dry.json().storable, listed(dry.json().failures)], [1, 1, expected]);
+    t.matchStrict(String(dry.json().warnings), /1 function library/);
+    t.strictSame(await keysIn(target), []);
 
-  const rejects = join(await scratchDirectory(t), 'rejects');
-  const run = await kvcli(target, ['import', `redis://${source}`, '--rejects', rejects], world);
-  t.matchStrict(
-    run.text,
-    /^db 0 "big:string": the string has .*\nstored 1 key .*; 10 not copied \(database 1, /m,
-  );
-  const lines = (await readFile(rejects, 'utf8')).trim().split('\n');
-  t.strictSame(listed(lines.map((line) => JSON.parse(line))).sort(), expected);
-  t.strictSame([run.exitCode, await keysIn(target)], [2, ['0/fine']]);
-  const sent = /total_net_output_bytes:(\d+)/.exec(wordsOf((await send(source, [['INFO']]))[0])[0]!)![1];
-  t.ok(Number(sent) < 1_000_000, `the source sent ${sent} bytes`);
+    const rejects = join(await scratchDirectory(t), 'rejects');
+    const run = await kvcli(target, ['import', `redis://${source}`, '--rejects', rejects], world);
+    t.matchStrict(
+      run.text,
+      /^db 0 "big:string": the string has .*\nstored 1 key .*; 10 not copied \(database 1, /m,
+    );
+    const lines = (await readFile(rejects, 'utf8')).trim().split('\n');
+    t.strictSame(listed(lines.map((line) => JSON.parse(line))).sort(), expected);
+    t.strictSame([run.exitCode, await keysIn(target)], [2, ['0/fine']]);
+    const sent = /total_net_output_bytes:(\d+)/.exec(wordsOf((await send(source, [['INFO']]))[0])[0]!)![1];
+    t.ok(Number(sent) < 1_000_000, `the source sent ${sent} bytes`);
 
-  const strict = await kvcli(target, [
-    'import',
-    `redis://${source}`,
-    '--strict',
-    '--concurrency',
-    '1',
-    '--json',
-  ]);
-  t.strictSame(
-    [strict.exitCode, strict.json().failed, strict.json().stopped],
-    [2, 1, 'a key has a problem (--strict)'],
-  );
-  await kvcli(target, ['--db', '2', 'import', `redis://${source}/20`]);
-  t.ok((await keysIn(target)).includes('2/high'));
-});
+    const strict = await kvcli(target, [
+      'import',
+      `redis://${source}`,
+      '--strict',
+      '--concurrency',
+      '1',
+      '--json',
+    ]);
+    t.strictSame(
+      [strict.exitCode, strict.json().failed, strict.json().stopped],
+      [2, 1, 'a key has a problem (--strict)'],
+    );
+    await kvcli(target, ['--db', '2', 'import', `redis://${source}/20`]);
+    t.ok((await keysIn(target)).includes('2/high'));
+  },
+);
 
 await test("the URL's database is the only one read, and --db names the one that receives it", async (t) => {
   const source = await sourceWith(t, [
@@ -197,116 +202,131 @@ await test('a source that is out of memory is copied', async (t) => {
   t.strictSame([run.exitCode, differingKeys(await dump(source), await dump(target))], [0, []], run.text);
 });
 
-await test('a replica without INFO, CONFIG and MEMORY is copied by a user that may only read', async (t) => {
-  const primary = await sourceWith(t, SAMPLE, '--repl-diskless-sync-delay', '0');
-  const disabled = ['INFO', 'CONFIG', 'MEMORY'].flatMap((name) => ['--rename-command', name, '']);
-  const source = await startSource(t, '--replicaof', ...primary.split(':'), ...disabled);
-  await until(
-    'the replica has the keys',
-    async () => (await keysIn(source).catch(() => [])).length === SAMPLE_KEYS,
-  );
-  await send(source, [
-    ['ACL', 'SETUSER', 'reader', 'on', '>p@ss:/%', '~*', '+@read', '+select'],
-    ['ACL', 'SETUSER', 'narrow', 'on', '>pw', '~text', '+@read'],
-  ]);
-  const unlisted = await kvcli(target, ['import', `redis://narrow:pw@${source}`]);
-  t.matchStrict(unlisted.notes, /cannot list the databases of the source.*redis:\/\/HOST\/0/);
-  const narrow = await kvcli(target, ['import', `redis://narrow:pw@${source}/0`, '--json']);
-  t.strictSame(
-    [narrow.exitCode, narrow.json().reasons, await keysIn(target)],
-    [2, { source: 6 }, ['0/text']],
-  );
-  const run = await kvcli(target, ['import', `redis://reader:${encodeURIComponent('p@ss:/%')}@${source}`]);
-  t.strictSame([run.exitCode, differingKeys(await dump(primary), await dump(target))], [0, []], run.notes);
-});
-
-await test('a source with TLS takes its own certificates and password, and no message shows the password', async (t) => {
-  const directory = await scratchDirectory(t);
-  const password = 'hunter2secret';
-  for (const [name, text] of Object.entries({ ...(await makeTrialCertificates([HOST])), password }))
-    await writeFile(join(directory, name), text);
-  const path = (name: string) => join(directory, name);
-  const [port] = await freePorts(1);
-  const files = [
-    '--tls-cert-file',
-    path('cert'),
-    '--tls-key-file',
-    path('key'),
-    '--tls-ca-cert-file',
-    path('ca'),
-  ];
-  const commands = [
-    ['AUTH', password],
-    ['HSET', 'h', 'a', 1],
-  ];
-  const plain = await sourceWith(t, commands, '--requirepass', password, '--tls-port', `${port}`, ...files);
-  const secure = `${HOST}:${port}`;
-  const ca = ['--source-tls-ca', path('ca')];
-  const tls = [...ca, '--source-tls-cert', path('cert'), '--source-tls-key', path('key')];
-  const refusals: [args: string[], message: RegExp][] = [
-    [[`rediss://:${password}@${secure}`], /not signed by a trusted authority; .*--source-tls-ca/],
-    [[`rediss://:${password}@${secure}`, ...ca], /--source-tls-cert/],
-    [[`redis://:${password}@${secure}`], /use rediss:\/\//],
-    [[`rediss://${secure}`, ...tls], /requires a password; .*QUORAL_SOURCE_PASSWORD/],
-    [[`redis://:${password}x@${plain}`], /refused the login \(WRONGPASS\)/],
-    [[`redis://:${password}`], /invalid source URL/],
-    [[`redis:/:${password}@${plain}`], /invalid source URL/],
-    [[`redis://${plain}?password=${password}`], /invalid source URL/],
-  ];
-  for (const [args, message] of refusals) {
-    const { exitCode, notes, text } = await kvcli(target, ['import', ...args]);
-    t.matchStrict(notes, message);
-    t.strictSame([exitCode, (notes + text).includes(password)], [2, false]);
-  }
-  const logins: [args: string[], env: Record<string, string>][] = [
-    [[`rediss://${password}@${secure}`], {}],
-    [[`rediss://default@${secure}`], { QUORAL_SOURCE_PASSWORD: password }],
-    [[`rediss://${secure}`, '--source-password-file', path('password')], { QUORAL_SOURCE_PASSWORD: 'other' }],
-  ];
-  for (const [args, env] of logins)
-    t.matchStrict(
-      (await kvcli(target, ['import', ...args, ...tls], { env })).text,
-      /^stored 1 key \(hash 1\)/,
+await longTest(
+  'a replica without INFO, CONFIG and MEMORY is copied by a user that may only read',
+  async (t) => {
+    const primary = await sourceWith(t, SAMPLE, '--repl-diskless-sync-delay', '0');
+    const disabled = ['INFO', 'CONFIG', 'MEMORY'].flatMap((name) => ['--rename-command', name, '']);
+    const source = await startSource(t, '--replicaof', ...primary.split(':'), ...disabled);
+    await until(
+      'the replica has the keys',
+      async () => (await keysIn(source).catch(() => [])).length === SAMPLE_KEYS,
     );
-});
+    await send(source, [
+      ['ACL', 'SETUSER', 'reader', 'on', '>p@ss:/%', '~*', '+@read', '+select'],
+      ['ACL', 'SETUSER', 'narrow', 'on', '>pw', '~text', '+@read'],
+    ]);
+    const unlisted = await kvcli(target, ['import', `redis://narrow:pw@${source}`]);
+    t.matchStrict(unlisted.notes, /cannot list the databases of the source.*redis:\/\/HOST\/0/);
+    const narrow = await kvcli(target, ['import', `redis://narrow:pw@${source}/0`, '--json']);
+    t.strictSame(
+      [narrow.exitCode, narrow.json().reasons, await keysIn(target)],
+      [2, { source: 6 }, ['0/text']],
+    );
+    const run = await kvcli(target, ['import', `redis://reader:${encodeURIComponent('p@ss:/%')}@${source}`]);
+    t.strictSame([run.exitCode, differingKeys(await dump(primary), await dump(target))], [0, []], run.notes);
+  },
+);
 
-await test('a node of a Redis Cluster is refused, also if it hides INFO and HELLO, unless --shard is given', async (t) => {
-  for (const hidden of [[], ['INFO'], ['INFO', 'HELLO']]) {
-    const [busPort] = await freePorts(1);
-    const disabled = hidden.flatMap((name) => ['--rename-command', name, '']);
-    const cluster = ['--cluster-enabled', 'yes', '--cluster-port', `${busPort}`];
-    const source = await sourceWith(t, [['CLUSTER', 'ADDSLOTSRANGE', 0, 16_383]], ...cluster, ...disabled);
-    for (const path of ['', '/0'])
+await longTest(
+  'a source with TLS takes its own certificates and password, and no message shows the password',
+  async (t) => {
+    const directory = await scratchDirectory(t);
+    const password = 'hunter2secret';
+    for (const [name, text] of Object.entries({ ...(await makeTrialCertificates([HOST])), password }))
+      await writeFile(join(directory, name), text);
+    const path = (name: string) => join(directory, name);
+    const [port] = await freePorts(1);
+    const files = [
+      '--tls-cert-file',
+      path('cert'),
+      '--tls-key-file',
+      path('key'),
+      '--tls-ca-cert-file',
+      path('ca'),
+    ];
+    const commands = [
+      ['AUTH', password],
+      ['HSET', 'h', 'a', 1],
+    ];
+    const plain = await sourceWith(t, commands, '--requirepass', password, '--tls-port', `${port}`, ...files);
+    const secure = `${HOST}:${port}`;
+    const ca = ['--source-tls-ca', path('ca')];
+    const tls = [...ca, '--source-tls-cert', path('cert'), '--source-tls-key', path('key')];
+    const refusals: [args: string[], message: RegExp][] = [
+      [[`rediss://:${password}@${secure}`], /not signed by a trusted authority; .*--source-tls-ca/],
+      [[`rediss://:${password}@${secure}`, ...ca], /--source-tls-cert/],
+      [[`redis://:${password}@${secure}`], /use rediss:\/\//],
+      [[`rediss://${secure}`, ...tls], /requires a password; .*QUORAL_SOURCE_PASSWORD/],
+      [[`redis://:${password}x@${plain}`], /refused the login \(WRONGPASS\)/],
+      [[`redis://:${password}`], /invalid source URL/],
+      [[`redis:/:${password}@${plain}`], /invalid source URL/],
+      [[`redis://${plain}?password=${password}`], /invalid source URL/],
+    ];
+    for (const [args, message] of refusals) {
+      const { exitCode, notes, text } = await kvcli(target, ['import', ...args]);
+      t.matchStrict(notes, message);
+      t.strictSame([exitCode, (notes + text).includes(password)], [2, false]);
+    }
+    const logins: [args: string[], env: Record<string, string>][] = [
+      [[`rediss://${password}@${secure}`], {}],
+      [[`rediss://default@${secure}`], { QUORAL_SOURCE_PASSWORD: password }],
+      [
+        [`rediss://${secure}`, '--source-password-file', path('password')],
+        { QUORAL_SOURCE_PASSWORD: 'other' },
+      ],
+    ];
+    for (const [args, env] of logins)
       t.matchStrict(
-        (await kvcli(target, ['import', `redis://${source}${path}`])).notes,
-        /Redis Cluster.*--shard/,
+        (await kvcli(target, ['import', ...args, ...tls], { env })).text,
+        /^stored 1 key \(hash 1\)/,
       );
-    if (hidden.length < 2) continue;
-    await until('the cluster is up', () =>
-      send(source, [['SADD', 's', 1]]).then(
-        () => true,
-        () => false,
-      ),
-    );
-    const run = await kvcli(target, ['import', `redis://${source}`, '--shard']);
-    t.strictSame([run.exitCode, await keysIn(target)], [0, ['0/s']], run.notes);
-  }
-});
+  },
+);
 
-await test('a cluster below level 6 is refused before any write, unless the source has only strings of database 0', async (t) => {
-  const strings = Array.from({ length: 700 }, (_, i) => ['SET', `k${i}`, i]);
-  const source = await sourceWith(t, [...strings, ['HSET', 'h', 'a', 1]]);
-  const run = () => kvcli(target, ['import', `redis://${source}`], withLimits({ anyType: false }));
-  t.matchStrict((await run()).notes, /need cluster feature level 6; nothing was written/);
-  await send(source, [
-    ['DEL', 'h'],
-    ['MOVE', 'k0', 1],
-  ]);
-  t.matchStrict((await run()).notes, /need cluster feature level 6/);
-  t.strictSame(await keysIn(target), []);
-  await send(source, [['SELECT', 1], ['FLUSHDB']]);
-  t.matchStrict((await run()).text, /^stored 699 keys/);
-});
+await longTest(
+  'a node of a Redis Cluster is refused, also if it hides INFO and HELLO, unless --shard is given',
+  async (t) => {
+    for (const hidden of [[], ['INFO'], ['INFO', 'HELLO']]) {
+      const [busPort] = await freePorts(1);
+      const disabled = hidden.flatMap((name) => ['--rename-command', name, '']);
+      const cluster = ['--cluster-enabled', 'yes', '--cluster-port', `${busPort}`];
+      const source = await sourceWith(t, [['CLUSTER', 'ADDSLOTSRANGE', 0, 16_383]], ...cluster, ...disabled);
+      for (const path of ['', '/0'])
+        t.matchStrict(
+          (await kvcli(target, ['import', `redis://${source}${path}`])).notes,
+          /Redis Cluster.*--shard/,
+        );
+      if (hidden.length < 2) continue;
+      await until('the cluster is up', () =>
+        send(source, [['SADD', 's', 1]]).then(
+          () => true,
+          () => false,
+        ),
+      );
+      const run = await kvcli(target, ['import', `redis://${source}`, '--shard']);
+      t.strictSame([run.exitCode, await keysIn(target)], [0, ['0/s']], run.notes);
+    }
+  },
+);
+
+await longTest(
+  'a cluster below level 6 is refused before any write, unless the source has only strings of database 0',
+  async (t) => {
+    const strings = Array.from({ length: 700 }, (_, i) => ['SET', `k${i}`, i]);
+    const source = await sourceWith(t, [...strings, ['HSET', 'h', 'a', 1]]);
+    const run = () => kvcli(target, ['import', `redis://${source}`], withLimits({ anyType: false }));
+    t.matchStrict((await run()).notes, /need cluster feature level 6; nothing was written/);
+    await send(source, [
+      ['DEL', 'h'],
+      ['MOVE', 'k0', 1],
+    ]);
+    t.matchStrict((await run()).notes, /need cluster feature level 6/);
+    t.strictSame(await keysIn(target), []);
+    await send(source, [['SELECT', 1], ['FLUSHDB']]);
+    t.matchStrict((await run()).text, /^stored 699 keys/);
+  },
+);
 
 await test('a key that is rewritten during the import is copied in a state that it had', async (t) => {
   // A string never has a TTL, and a hash always has one. The writer can fall into step with the import, and a key that changes its type at

@@ -1,6 +1,7 @@
 /** HEAD is safe on every route, and with every Redis command. */
 import t from 'tap';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
+import { longTest } from '../../support/long-test.js';
 import { EXAMPLES } from './every-route.js';
 import { HttpRig } from './rig.js';
 
@@ -26,7 +27,7 @@ t.test('HEAD changes nothing on any route', async (t) => {
   t.strictSame(rig.defects, []);
 });
 
-t.test('HEAD runs only the Redis commands that change nothing', async (t) => {
+longTest('HEAD runs only the Redis commands that change nothing', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a'] });
   await rig.ask('PUT /v1/kv/k', { body: '100' });
   const before = await stateOf(rig);

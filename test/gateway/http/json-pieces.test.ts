@@ -6,6 +6,7 @@ import { listPieces, stringPieces, valueFields } from '../../../src/gateway/http
 import { parseCommands } from '../../../src/gateway/http/redis-json.js';
 import { RedisResults } from '../../../src/gateway/http/redis-result.js';
 import { fc } from '../../support/fast-check.js';
+import { longTest } from '../../support/long-test.js';
 
 const parsed = (pieces: Iterable<string>) => JSON.parse([...pieces].join(''));
 
@@ -23,7 +24,7 @@ const unit = fc.oneof(
   fc.uint8Array({ minLength: 1 }).map((bytes) => Buffer.from(bytes)),
 );
 
-t.test('long strings, wherever their characters are split', async (t) => {
+longTest('long strings, wherever their characters are split', async (t) => {
   const property = fc.property(unit, (bytes) => {
     const value = Buffer.alloc(bytes.length * Math.ceil(80_000 / bytes.length), bytes);
     return isSame(value) && parsed(stringPieces(value, false)) === value.toString();

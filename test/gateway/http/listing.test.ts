@@ -2,6 +2,7 @@
 
 import t from 'tap';
 import { TestHttpClient } from '../../support/http-client.js';
+import { longTest } from '../../support/long-test.js';
 import { type Answered, HttpRig } from './rig.js';
 
 type Line = Record<string, unknown>;
@@ -72,7 +73,7 @@ t.test('a JSON page is bounded, whatever the requested limit', async (t) => {
   t.type(big.cursor, 'string');
 });
 
-t.test('among many tombstones, a JSON page returns early with a cursor', async (t) => {
+longTest('among many tombstones, a JSON page returns early with a cursor', async (t) => {
   const { rig, keys } = await filled(1200);
   const client = rig.cluster.client('a');
   await rig.cluster.until(Promise.all(keys.map((key) => client.delete(key))));

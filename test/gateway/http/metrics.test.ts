@@ -6,6 +6,7 @@ import { fullName } from '../../../src/gateway/http/metrics/exposition.js';
 import { FEATURE_LEVEL_MAX } from '../../../src/membership/config/feature-level.js';
 import { runTool, testWith } from '../../clients/tools.js';
 import { readPage } from '../../docs/pages.js';
+import { longTest } from '../../support/long-test.js';
 import { HttpRig } from './rig.js';
 
 const SCRAPE_BYTES_MAX = 100_000;
@@ -94,7 +95,7 @@ t.test('a counter has its series before its first event, so that rate() sees tha
   );
 });
 
-t.test('a slow replica or disk shows even if no request waits for it', async (t) => {
+longTest('a slow replica or disk shows even if no request waits for it', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
   cluster.network.setDelay('a', 'c', [10, 20]);
@@ -118,7 +119,7 @@ t.test('a slow replica or disk shows even if no request waits for it', async (t)
   t.equal(numberIn(text, 'quoral_keys_estimate'), 50);
 });
 
-t.test('incoming slots are reported as moving until the move ends', async (t) => {
+longTest('incoming slots are reported as moving until the move ends', async (t) => {
   const rig = await HttpRig.formed();
   const { cluster } = rig;
   for (let i = 0; i < 50; i++) await rig.ask(`PUT /v1/kv/${i}`, { body: 'x' });
@@ -178,7 +179,7 @@ t.test('the page lists exactly the metrics in the metric table', async (t) => {
   t.equal(listed, ['| Metric | Type | Labels | Description |', '|---|---|---|---|', ...rows].join('\n'));
 });
 
-t.test('the feature level is shown with the members that hold it back', async (t) => {
+longTest('the feature level is shown with the members that hold it back', async (t) => {
   const rig = await HttpRig.formed({ optionsOf: (name) => ({ holdFeatureLevel: name === 'a' }) });
   const { text } = await rig.askNode('b', 'GET /metrics');
   t.strictSame(

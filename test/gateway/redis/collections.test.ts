@@ -3,6 +3,7 @@ import t from 'tap';
 import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { COLLECTION_EXAMPLES, creatingLines } from '../../support/collection-examples.js';
+import { longTest } from '../../support/long-test.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
 import { SecuredRig } from './secured-rig.js';
 
@@ -113,7 +114,7 @@ t.test('below feature level 6, writes are refused and reads find nothing', async
   t.equal(await client.run('EXISTS', 'k', 'other'), ':0');
 });
 
-t.test('costs that the size of a collection does not bound', async (t) => {
+longTest('costs that the size of a collection does not bound', async (t) => {
   const { client, transact } = await start({ options: { workLimits: { atomicSteps: ATOMIC_STEPS } } });
   await client.lines(`HSET h f ${MB}`, `SADD s ${MB}`, `ZADD z 1 ${MB}`, 'SADD small a');
 

@@ -3,6 +3,7 @@ import t from 'tap';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
 import { slotOf } from '../../../src/ring/slot.js';
 import { Cluster } from '../../support/cluster.js';
+import { longTest } from '../../support/long-test.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
 
 async function setUp(options: Parameters<typeof Cluster.formed>[0] = {}) {
@@ -160,7 +161,7 @@ t.test('SCAN returns every key once, through any nodes, at any COUNT', async (t)
   t.equal(await client.run('SCAN', '18446744073709551615'), '["0", []]');
 });
 
-t.test('a slot with very many keys is cut, and still every key comes once', async (t) => {
+longTest('a slot with very many keys is cut, and still every key comes once', async (t) => {
   const { cluster, client } = await setUp({ nodes: ['a'] });
   const hasher = await loadKeyHasher();
   const keys: string[] = [];

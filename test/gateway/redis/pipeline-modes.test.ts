@@ -3,6 +3,7 @@ import t from 'tap';
 import type { PipelineMode } from '../../../src/options/redis-modes.js';
 import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
 import { Cluster } from '../../support/cluster.js';
+import { longTest } from '../../support/long-test.js';
 import { RespClient } from '../../support/resp-client.js';
 
 const ABORTED = /^-ABORTED not executed, .* unknown$/;
@@ -162,7 +163,7 @@ t.test('a client that never stops sending gets its error, and its later commands
   t.equal(client.replies.at(-1), '"mine"');
 });
 
-t.test('strict: reads of two keys see the writes of another pipeline in order', async (t) => {
+longTest('strict: reads of two keys see the writes of another pipeline in order', async (t) => {
   const results = await readWhileWritten('strict', [...'yxyxxyxy']);
   // x and y are written in turn, so x ≥ y ≥ x − 1 at every instant.
   const isInOrder = (values: number[]) =>

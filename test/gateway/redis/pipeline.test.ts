@@ -3,10 +3,11 @@ import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { Cluster } from '../../support/cluster.js';
 import { brief } from '../../support/frame-client.js';
-import { inLong } from '../../support/long.js';
+import { inFull, inLong } from '../../support/long.js';
+import { longTest } from '../../support/long-test.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
 
-const SEEDS = inLong(25, 5);
+const SEEDS = inFull(25, inLong(10, 2));
 const KEYS = ['k0', 'k1', 'k2', 'k3', 'k4'];
 
 /** A random command, and its reply if commands run one after the other. */
@@ -142,7 +143,7 @@ t.test('unknown commands and wrong arguments are answered in turn, and the conne
   t.equal(await client.run('GET', 'k'), '$-1', 'none of them did anything');
 });
 
-t.test('a client that asks and does not read is paused, and then disconnected', async (t) => {
+longTest('a client that asks and does not read is paused, and then disconnected', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });
   const client = await RespClient.connect(cluster, 'a');
   t.equal(await client.run('SET', 'big', 'x'.repeat(200_000)), '+OK');
@@ -179,7 +180,7 @@ t.test('without a quorum the error says so, and whether it may have happened', a
   t.matchStrict(await client.run('QUORAL', 'GET', 'k', 'R', '2'), /^-QUORUM_UNAVAILABLE /);
 });
 
-t.test('a pipeline is never refused for its own load, however slow the cluster is', async (t) => {
+longTest('a pipeline is never refused for its own load, however slow the cluster is', async (t) => {
   const cluster = await Cluster.formed({ seed: 1, delayMs: [200, 300] });
   const client = await RespClient.connect(cluster, 'a');
   const commands = Array.from({ length: 3000 }, (_, i) => encodeCommand(['SET', `slow:${i}`, `${i}`]));

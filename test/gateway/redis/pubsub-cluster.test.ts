@@ -4,13 +4,14 @@ import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level
 import { PUBLISH } from '../../../src/service/pubsub/rpcs.js';
 import { SUBSCRIBER_BYTES_MAX } from '../../../src/service/pubsub/topics.js';
 import { Cluster } from '../../support/cluster.js';
+import { longTest } from '../../support/long-test.js';
 import { RespClient } from '../../support/resp-client.js';
 import { formCluster, pipeline, pubsubOf, sendAll, subscriber, takePayloads } from './pubsub-rig.js';
 
 const numbers = (count: number, from = 0): string[] =>
   Array.from({ length: count }, (_, i) => String(from + i));
 
-t.test('a healthy cluster', async (t) => {
+longTest('a healthy cluster', async (t) => {
   const cluster = await formCluster();
   const publisher = await RespClient.connect(cluster, 'a');
 
@@ -244,7 +245,7 @@ t.test('a cluster with failures', async (t) => {
   });
 });
 
-t.test(
+longTest(
   'a subscriber that reads nothing for a minute is disconnected while messages keep arriving',
   async (t) => {
     const cluster = await formCluster({ nodes: ['a'] });

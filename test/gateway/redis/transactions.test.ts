@@ -4,6 +4,7 @@ import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
 import { show } from '../../clients/resp-reply.js';
 import { Cluster } from '../../support/cluster.js';
 import { inLong } from '../../support/long.js';
+import { longTest } from '../../support/long-test.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
 
 const NO_INTEGER = '-ERR value is not an integer or out of range';
@@ -185,7 +186,7 @@ for (const [name, cases] of Object.entries(TABLES)) {
   });
 }
 
-t.test('every command on keys can be in a transaction, on one key or on several', async (t) => {
+longTest('every command on keys can be in a transaction, on one key or on several', async (t) => {
   const cluster = await Cluster.formed();
   const client = await RespClient.connect(cluster, cluster.names[0]!);
   const all = COMMANDS.commands.flatMap((command) => [
@@ -261,7 +262,7 @@ t.test('no update is lost between WATCH and EXEC', async (t) => {
 });
 
 t.test('no update is lost while nodes crash and links are cut', async (t) => {
-  for (let seed = 1; seed <= inLong(6, 2); seed++) {
+  for (let seed = 1; seed <= inLong(6, 1); seed++) {
     const cluster = await Cluster.formed({ seed, delayMs: [0.1, 15] });
     const { clock, names } = cluster;
     const endMs = clock.monotonicMs() + 6000;
@@ -319,7 +320,7 @@ t.test('a pipeline goes on after EXEC, and a closed connection leaves nothing', 
   t.equal(await other.run('GET', 'k'), '"3"');
 });
 
-t.test('CLIENT LIST shows a queued transaction, whose size is limited', async (t) => {
+longTest('CLIENT LIST shows a queued transaction, whose size is limited', async (t) => {
   const cluster = await Cluster.formed();
   const client = await RespClient.connect(cluster, cluster.names[0]!);
   const other = await RespClient.connect(cluster, cluster.names[0]!);

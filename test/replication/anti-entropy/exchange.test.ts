@@ -11,6 +11,7 @@ import type { Slot } from '../../../src/ring/slot.js';
 import { encodeRecord } from '../../../src/version/record.js';
 import type { Body } from '../../../src/wire/body.js';
 import { fc } from '../../support/fast-check.js';
+import { longTest } from '../../support/long-test.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 import { ALL_SLOTS, engineKeyOf, refOf, Side, slotOfKey } from './anti-entropy-rig.js';
 
@@ -82,7 +83,7 @@ t.test('only what differs is moved, and a second exchange moves nothing', async 
   t.strictSame(there.asked, ['TREE_DIGEST']);
 });
 
-t.test('two peers that repair a third from opposite ends do not duplicate work', async (t) => {
+longTest('two peers that repair a third from opposite ends do not duplicate work', async (t) => {
   const clock = new VirtualClock();
   const behind = await Side.open('behind', clock);
   const helpers = [await Side.open('one', clock), await Side.open('two', clock)];
@@ -134,7 +135,7 @@ t.test('slots without a tree are skipped, or listed when that is asked for', asy
   }
 });
 
-t.test('many keys come page by page, on either side', async (t) => {
+longTest('many keys come page by page, on either side', async (t) => {
   for (const isOurs of [true, false]) {
     const [here, there, settle] = await pair();
     const keys = keysOf(2600);

@@ -6,6 +6,7 @@ import { isIndexUnavailable } from '../../../src/replication/ranges/errors.js';
 import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
+import { longTest } from '../../support/long-test.js';
 import { leaveCommitted, leavePending } from '../../transactions/readers/rig.js';
 import { sessionOn, text } from '../../transactions/rig.js';
 import { listerOn, numberedKeys } from './rig.js';
@@ -63,7 +64,7 @@ t.test('a replica that missed writes and deletes does not change the result', as
   t.ok((await cluster.requests('c')).reads! >= KEYS.length, 'the replicas still differed');
 });
 
-t.test('a listing commits the expiries that it sees, and passes many in few pages', async (t) => {
+longTest('a listing commits the expiries that it sees, and passes many in few pages', async (t) => {
   const { cluster, write, pages } = await filled();
   await write(numberedKeys('e', 300), 'value', Math.floor(cluster.clock.wallMs()) + 20_000);
   cluster.believeOwnClocks();

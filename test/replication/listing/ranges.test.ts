@@ -6,11 +6,13 @@ import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
 import { recordKeptVersion } from '../../../src/version/record.js';
 import { AccessRig } from '../../service/access/rig.js';
 import { Cluster } from '../../support/cluster.js';
+import { inLong } from '../../support/long.js';
+import { longTest } from '../../support/long-test.js';
 import { transact } from '../../transactions/readers/rig.js';
 import { bytes, sessionOn, text } from '../../transactions/rig.js';
 import { listerOn, numberedKeys, type Query } from './rig.js';
 
-for (const nodes of ['ab', 'abc', 'abcde'])
+for (const nodes of inLong(['ab', 'abc', 'abcde'], ['abc']))
   t.test(`${nodes.length} nodes list ranges in both directions, in pages of any size`, async (t) => {
     const { write, keys, pages } = listerOn(await Cluster.formed({ nodes: [...nodes] }));
     const all = ['\0', 'k', 'k\0', ...numberedKeys('k', 20), 'k\xff', 'k\xff\xff', 'l', '\xff\xff'];
@@ -41,7 +43,7 @@ for (const nodes of ['ab', 'abc', 'abcde'])
     );
   });
 
-t.test('pages of the longest keys and of large values stay within 1 MiB', async (t) => {
+longTest('pages of the longest keys and of large values stay within 1 MiB', async (t) => {
   const { write, keys, pages } = listerOn(await Cluster.formed());
   const long = numberedKeys('k', 135).map((key) => key.padEnd(KEY_BYTES_MAX, '.'));
   await write(long);
@@ -131,7 +133,7 @@ t.test('a listed version satisfies a condition, also if a transaction has kept i
   t.strictSame(await entries({ to: 'x' }), []);
 });
 
-t.test('ten keys cost ten lookups on two replicas, whatever else is stored or deleted', async (t) => {
+longTest('ten keys cost ten lookups on two replicas, whatever else is stored or deleted', async (t) => {
   const cluster = await Cluster.formed();
   const { write, keys } = listerOn(cluster);
   const lookUps = () =>

@@ -9,6 +9,7 @@ import { Lister } from '../../../src/service/watch/lister.js';
 import { lateCommit } from '../../simulation/late-commit.js';
 import { joinAfterOverflow, joinBeforeNotification } from '../../simulation/late-join.js';
 import { Cluster } from '../../support/cluster.js';
+import { longTest } from '../../support/long-test.js';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
 
 /** Far less than a tick, so that a test shows that nothing waited for one. */
@@ -154,7 +155,7 @@ t.test('a healthy cluster', async (t) => {
   });
 });
 
-t.test('small limits', async (t) => {
+longTest('small limits', async (t) => {
   const watchLimits = {
     watchesMax: 3,
     deletesMax: 2,
@@ -313,7 +314,7 @@ t.test('a further watcher of a prefix does not list a key that expired in a cloc
   t.strictSame((await watch('k*', 'a', false)).take(), ['reset', 'synced']);
 });
 
-t.test('prefix watches scan no slots, for any node or prefix, or after lost links', async (t) => {
+longTest('prefix watches scan no slots, for any node or prefix, or after lost links', async (t) => {
   const { cluster, watch, set } = await rig();
   await set('k:old', 'v');
   const recorder = await watch('k:*');
