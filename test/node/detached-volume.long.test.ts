@@ -19,19 +19,25 @@ async function unsyncedAtC(options: ClusterOptions): Promise<{ cluster: Cluster;
   return { cluster, rollBack };
 }
 
+/** A torn log may keep an unsynced write by chance, so the disk is also put back. */
+function detach(cluster: Cluster, rollBack: () => void): void {
+  cluster.detachVolume('c');
+  rollBack();
+}
+
 /** Ways in which c loses the new value. Afterwards c runs. */
 const LOSSES: Record<string, (cluster: Cluster, rollBack: () => void) => Promise<void>> = {
-  'the node is killed': async (cluster) => {
-    cluster.detachVolume('c');
+  'the node is killed': async (cluster, rollBack) => {
+    detach(cluster, rollBack);
     await cluster.restart('c');
   },
-  'the node restarts in a new container': async (cluster) => {
-    cluster.detachVolume('c');
+  'the node restarts in a new container': async (cluster, rollBack) => {
+    detach(cluster, rollBack);
     cluster.machine('c').counters.clear();
     await cluster.restart('c');
   },
-  'the first restart fails': async (cluster) => {
-    cluster.detachVolume('c');
+  'the first restart fails': async (cluster, rollBack) => {
+    detach(cluster, rollBack);
     cluster.takePort('c');
     await cluster.restart('c').catch(() => {});
     cluster.takePort('c', false);

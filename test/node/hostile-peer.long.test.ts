@@ -46,7 +46,7 @@ async function sinceOf(cluster: Cluster, key: string): Promise<number> {
   const answer = await cluster.until(cluster.client('a').call(RING, {}));
   const config = parseConfig(answer.kind === 'result' ? answer.body : undefined)!;
   hasher.hash(new TextEncoder().encode(key));
-  return config.since![partOf(slotOf(hasher.hi))]!;
+  return config.since?.[partOf(slotOf(hasher.hi))] ?? config.epoch;
 }
 
 /** The assigned numbers of the peer range. */
