@@ -5,7 +5,7 @@ import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
 import { fillingCommands, randomCommand } from '../clients/differential/collections/random-commands.js';
-import { inLong } from '../support/long.js';
+import { longTest } from '../support/long-test.js';
 import { CommandRunner } from './command-runner.js';
 import { loading } from './page-shelf.js';
 
@@ -20,9 +20,9 @@ function contentsOf({ values }: CommandRunner): unknown {
   ]);
 }
 
-t.test('a tree replies like a flat collection', async (t) => {
+longTest('a tree replies like a flat collection', async (t) => {
   const onTrees = new Set<string>();
-  for (const pageBytes of inLong([16, 40, 200], [16])) {
+  for (const pageBytes of [16, 40, 200]) {
     const random = new SeededRandom(pageBytes);
     const [flat, paged] = [new CommandRunner(Number.POSITIVE_INFINITY), new CommandRunner(pageBytes)];
     const commands = [
