@@ -329,7 +329,7 @@ t.test('the cache agrees with a map in arenas that wrap and evict constantly', a
         total.refusals += model.refusals;
       },
     ),
-    { numRuns: inLong(150, 25) },
+    { numRuns: inLong(150, 75) },
   );
   t.ok(total.evictions > 1000 && total.refusals > 1000, JSON.stringify(total));
 });
