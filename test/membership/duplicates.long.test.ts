@@ -63,16 +63,24 @@ t.test('a copy that cannot reach the original learns of it from the peers', asyn
 });
 
 t.test('of two copies that start together, exactly one stays', async (t) => {
-  const cluster = await Cluster.joined();
-  await cluster.stop('c');
-  const copies = ['x', 'y'];
-  for (const copy of copies) addCopy(cluster, 'c', copy);
-  const epoch = epochAt(cluster);
-  await startAll(cluster, copies);
-  await cluster.run(15_000);
-  const staying = copies.filter((copy) => removalOf(cluster, copy) === undefined);
-  t.equal(addressesAt(cluster, 'a'), `a:7400 b:7400 ${staying.join()}:7400`);
-  t.equal(epochAt(cluster), epoch + 1);
+  for (let seed = 1; seed <= 8; seed++) {
+    const cluster = await Cluster.formed({ seed });
+    await cluster.stop('c');
+    const copies = ['x', 'y'];
+    for (const copy of copies) addCopy(cluster, 'c', copy);
+    const epoch = epochAt(cluster);
+    // Each copy is the first to reach one of the peers.
+    if (seed % 2 === 0) {
+      cluster.network.setDelay('x', 'b', [20, 30]);
+      cluster.network.setDelay('y', 'a', [20, 30]);
+    }
+    await cluster.until(Promise.allSettled(copies.map((copy) => cluster.start(copy))));
+    await cluster.run(20_000);
+    const staying = copies.filter((copy) => removalOf(cluster, copy) === undefined);
+    for (const peer of ['a', 'b'])
+      t.equal(addressesAt(cluster, peer), `a:7400 b:7400 ${staying.join()}:7400`, `seed ${seed}: ${peer}`);
+    t.equal(epochAt(cluster), epoch + 1);
+  }
 });
 
 t.test('a copy that advertises the address of the original gives way', async (t) => {

@@ -16,7 +16,7 @@ export interface AddressUpdateOptions
   readonly address: () => string;
   /** The node advertises an address that it has not bound, so a copy may advertise the same one. */
   readonly isIndirect: boolean;
-  /** Another process with this node's identity runs at the configured address. */
+  /** Another process with this node's identity runs at this address, and has precedence. */
   readonly onDuplicate: (address: string) => void;
 }
 
@@ -31,6 +31,8 @@ export class AddressUpdate implements BackgroundTask {
   #mustCheck = false;
   /** Since when peers have reported, without a break, that they are connected to another process. */
   #reportedSinceMs: number | undefined;
+  /** When a peer first replied without having a link with this process. A link that cannot come up must not block the move for good. */
+  #unlinkedSinceMs: number | undefined;
   #hasEnded = false;
 
   constructor(options: AddressUpdateOptions) {
@@ -63,16 +65,22 @@ export class AddressUpdate implements BackgroundTask {
     const { clock, address, onDuplicate } = this.#options;
     const hasMoved = configured !== address();
     const startMs = clock.monotonicMs();
-    const [holder, isReported] = await Promise.all([
+    const [holder, claims] = await Promise.all([
       this.#locator.ask(configured),
-      hasMoved && this.#isReportedAt(configured),
+      hasMoved ? this.#claims() : [],
     ]);
     if (this.#hasEnded) return;
-    this.#reportedSinceMs = isReported ? (this.#reportedSinceMs ?? clock.monotonicMs()) : undefined;
-    if (this.#isDuplicate(holder) || startMs - (this.#reportedSinceMs ?? startMs) >= REPORTED_MS) {
+    const rivals = claims.filter((claim) => claim !== undefined && claim !== address());
+    // Of two copies that have both moved, the one with the lower address stays.
+    const winner = rivals.find((rival) => rival === configured || rival! < address());
+    this.#reportedSinceMs = winner === undefined ? undefined : (this.#reportedSinceMs ?? clock.monotonicMs());
+    if (claims.length > 0) this.#unlinkedSinceMs ??= clock.monotonicMs();
+    const awaitsLinks = claims.length > 0 && startMs - this.#unlinkedSinceMs! < REPORTED_MS;
+    const isDuplicate = this.#isDuplicate(holder);
+    if (isDuplicate || startMs - (this.#reportedSinceMs ?? startMs) >= REPORTED_MS) {
       this.#hasEnded = true;
-      onDuplicate(configured);
-    } else if (hasMoved && !isReported) await this.#relocate(configured);
+      onDuplicate(isDuplicate ? configured : winner!);
+    } else if (hasMoved && rivals.length === 0 && !awaitsLinks) await this.#relocate(configured);
   }
 
   /** The old address may also lead to this very process. */
@@ -81,16 +89,19 @@ export class AddressUpdate implements BackgroundTask {
     return this.#knowsThisNode(holder) && holder.name === state.identity.name && holder.run !== history.run;
   }
 
-  /** Whether a peer that has no link with this process has one with its identity at the configured address. */
-  async #isReportedAt(configured: string): Promise<boolean> {
+  /**
+   * For each peer that replies but has no link with this process, the address of its link with this identity, if it has one. A copy votes
+   * as the same acceptor, so two copies that proposed with different peers would each have a majority.
+   */
+  async #claims(): Promise<(string | undefined)[]> {
     const { state, peers } = this.#options;
-    const reports = [...peers.links()].map(async (link) => {
-      if (link.isUp) return false;
+    const claims = [...peers.links()].map(async (link) => {
+      if (link.isUp) return [];
       const peer = await this.#locator.ask(link.address);
-      if (!this.#knowsThisNode(peer) || peers.get(peer.name)?.isUp !== false) return false;
-      return peer.running.get(state.identity.name) === configured;
+      if (!this.#knowsThisNode(peer) || peers.get(peer.name)?.isUp !== false) return [];
+      return [peer.running.get(state.identity.name)];
     });
-    return (await Promise.all(reports)).includes(true);
+    return (await Promise.all(claims)).flat();
   }
 
   #knowsThisNode(sighting: Sighting | undefined): sighting is Sighting {
