@@ -1,7 +1,6 @@
 /** One question over a connection of its own: answered, refused, unanswered, and connected too late. */
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
 import { PeerAuth } from '../../src/links/peer-auth.js';
 import { requestOnce } from '../../src/links/request-once.js';
 import { JOIN } from '../../src/membership/rpcs.js';
@@ -17,7 +16,7 @@ const QUESTION = { address: 'node:1', type: JOIN.type, body: {} };
 
 function setUp() {
   const clock = new VirtualClock();
-  const network = new VirtualNetwork({ clock, random: new SeededRandom(1) });
+  const network = new VirtualNetwork({ clock, seed: 1 });
   const identity = () => ({ name: 'asker', id: '1' });
   const auth = new PeerAuth({
     crypto: systemCrypto,

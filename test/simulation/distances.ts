@@ -1,4 +1,5 @@
 /** Spreads the hosts of a run with `--latency` over regions. */
+import type { Random } from '../../src/ports/random.js';
 import type { Regions } from '../support/regions.js';
 
 /**
@@ -8,8 +9,8 @@ import type { Regions } from '../support/regions.js';
 export function distancesOf(regions: Regions, nodes: readonly string[], seed: number) {
   const numberOf = (host: string) =>
     seed % 2 === 1 && /^[ct]\d+$/.test(host) ? Number(host.slice(1)) : nodes.indexOf(host);
-  return (from: string, to: string): number => {
+  return (from: string, to: string, random: Random): number => {
     const [sender, receiver] = [numberOf(from), numberOf(to)];
-    return sender < 0 || receiver < 0 ? 0 : regions.delayMs(sender, receiver);
+    return sender < 0 || receiver < 0 ? 0 : regions.delayMs(sender, receiver, random);
   };
 }

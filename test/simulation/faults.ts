@@ -6,6 +6,8 @@
  * time, and unless `fsync` is `always` one machine at a time loses its power or its disk. Whole majorities may be cut off, stopped
  * or without disk: then operations fail, but what is answered is right.
  */
+import type { SeededRandom } from '../../src/base/seeded-random.js';
+import { randomStream } from '../support/random-stream.js';
 import { type Fault, fault, type Stage, type Struck, shuffled, someNode } from './fault.js';
 import { FORGETTING_FAULTS, startAgain } from './forgetting-faults.js';
 import { pickWeighted } from './weighted.js';
@@ -228,6 +230,8 @@ export const FAULT_NAMES: readonly string[] = FAULTS.map(({ name }) => name);
 export class Nemesis {
   readonly #stage: Stage;
   readonly #faults: readonly Fault[];
+  /** Draws the times and kinds, which therefore do not depend on the state that the faults meet. */
+  readonly #schedule: SeededRandom;
   readonly #everyMs: number;
   readonly #forMs: number;
   readonly #active = new Map<number, Struck>();
@@ -241,6 +245,7 @@ export class Nemesis {
   constructor(stage: Stage, faults: readonly string[], everyMs: number, forMs: number) {
     this.#stage = stage;
     this.#faults = FAULTS.filter(({ name }) => faults.includes(name));
+    this.#schedule = randomStream(stage.cluster.seed, 'fault schedule');
     this.#everyMs = everyMs;
     this.#forMs = forMs;
   }
@@ -264,8 +269,7 @@ export class Nemesis {
   }
 
   #plan(): void {
-    const { cluster, random } = this.#stage;
-    cluster.clock.setTimer(random.next() * 2 * this.#everyMs, () => {
+    this.#stage.cluster.clock.setTimer(this.#schedule.next() * 2 * this.#everyMs, () => {
       if (this.#isOver) return;
       this.#strike(this.#pick());
       this.#plan();
@@ -273,9 +277,9 @@ export class Nemesis {
   }
 
   #strike(fault: Fault): void {
-    const { cluster, random } = this.#stage;
+    const { cluster } = this.#stage;
     const struck = fault.strike(this.#stage);
-    const durationMs = random.next() * 2 * this.#forMs;
+    const durationMs = this.#schedule.next() * 2 * this.#forMs;
     if (struck === undefined) return;
     this.struck.set(fault.name, (this.struck.get(fault.name) ?? 0) + 1);
     this.strikes.push({ fault: fault.name, atMs: cluster.clock.monotonicMs() });
@@ -295,6 +299,6 @@ export class Nemesis {
   }
 
   #pick(): Fault {
-    return pickWeighted(this.#faults, this.#stage.random);
+    return pickWeighted(this.#faults, this.#schedule);
   }
 }

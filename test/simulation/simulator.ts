@@ -4,7 +4,6 @@
  * and the checkers look at what is left.
  */
 
-import { SeededRandom } from '../../src/base/seeded-random.js';
 import { slotOfEngineKey } from '../../src/storage/keyspace.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import { OWNERS } from '../../src/wire/message-type.js';
@@ -12,6 +11,7 @@ import { Cluster } from '../support/cluster.js';
 import type { DecodedRecord } from '../support/decoded-record.js';
 import type { FrameClient } from '../support/frame-client.js';
 import type { Operation } from '../support/linearizability.js';
+import { randomStream } from '../support/random-stream.js';
 import { Regions } from '../support/regions.js';
 import { Admin } from './admin.js';
 import { BackupTaker } from './backup-taker.js';
@@ -352,7 +352,7 @@ class Simulation {
     const options = this.#options;
     const stage: Stage = {
       cluster,
-      random: new SeededRandom(options.seed + 7),
+      random: randomStream(options.seed, 'faults'),
       keys: this.#keys.stored,
       isSynced: options.fsync === 'always',
       owners: (key) => this.#owners.get(key)!,
@@ -387,7 +387,7 @@ class Simulation {
         ...[...clients, operator, admin, ...others].map((each) => each.run()),
         ...(options.ordered ? this.#stressIndexes(stage, context.endMs) : []),
         ...(this.#pages && options.faults.includes('bit-flip')
-          ? [this.#pages.harmUntil(stage, context.endMs)]
+          ? [this.#pages.harmUntil(apart(stage, 'pages'), context.endMs)]
           : []),
       ]),
       timeoutMs,
@@ -399,9 +399,9 @@ class Simulation {
     const { upgrade, faults } = this.#options;
     return [
       this.#indexes.runUntil(endMs),
-      ...(upgrade ? [upgradeNodes(stage, this.#endMs / 2)] : []),
+      ...(upgrade ? [upgradeNodes(apart(stage, 'upgrade'), this.#endMs / 2)] : []),
       ...(faults.includes('bit-flip')
-        ? [flipIndexBits(stage, endMs, (name) => this.#flipped.add(name))]
+        ? [flipIndexBits(apart(stage, 'indexes'), endMs, (name) => this.#flipped.add(name))]
         : []),
     ];
   }
@@ -568,6 +568,11 @@ class Simulation {
   get #now(): number {
     return this.#cluster.clock.monotonicMs();
   }
+}
+
+/** The same stage, for a source of faults with its own random stream. */
+function apart(stage: Stage, name: string): Stage {
+  return { ...stage, random: randomStream(stage.cluster.seed, name) };
 }
 
 /** With the name of its value in the place of the value. */

@@ -20,6 +20,7 @@ import { brief, FrameClient } from './frame-client.js';
 import { LogDisk } from './log-disk.js';
 import { Losses } from './losses.js';
 import { believeOwnClock } from './own-clock.js';
+import { randomStream } from './random-stream.js';
 import { remembering } from './remembering-hasher.js';
 import { VirtualClock } from './virtual-clock.js';
 import { VirtualDisk } from './virtual-disk.js';
@@ -81,11 +82,7 @@ export class Cluster {
     this.seed = options.seed ?? 1;
     this.random = new SeededRandom(this.seed);
     const delayMs = options.delayMs ?? [0.1, 1];
-    this.network = new VirtualNetwork({
-      clock: this.clock,
-      random: new SeededRandom(this.seed + 1),
-      delayMs,
-    });
+    this.network = new VirtualNetwork({ clock: this.clock, seed: this.seed, delayMs });
     this.#overrides = (name) => ({ ...options.options, ...options.optionsOf?.(name) });
     this.#storage = options.storage ?? 'level';
     this.#pageCacheShare = options.pageCacheShare ?? 0;
@@ -134,10 +131,11 @@ export class Cluster {
       ...overrides,
     };
     const Disk = this.#storage === 'log' ? LogDisk : VirtualDisk;
-    const disk = new Disk(new SeededRandom(this.random.u32()));
+    const disk = new Disk(randomStream(this.seed, `disk ${name}`));
     if (disk instanceof LogDisk) disk.setPageCacheShare(this.#pageCacheShare);
     disk.onOpened = (hasDroppedWrites) => this.losses.onOpened(name, hasDroppedWrites);
-    const { clock, network, random } = this;
+    const { clock, network } = this;
+    const random = randomStream(this.seed, `machine ${name}`);
     const environment = { clock, network, random, hasher: keyHasher, log: this.#logOf(name) };
     this.#machines.set(name, new VirtualMachine(name, options, disk, environment));
     this.machine(name).credentials = this.#credentials;

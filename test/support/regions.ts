@@ -1,5 +1,6 @@
 /** Three regions with unequal, asymmetric and jittery links, for the simulator and the torture test. */
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import type { Random } from '../../src/ports/random.js';
 
 const REGIONS = 3;
 /** The shortest link, as a share of the longest. */
@@ -32,7 +33,7 @@ export class Regions {
   }
 
   /** Draws the one-way delay of a message. */
-  delayMs(from: number, to: number): number {
-    return this.#delaysMs[from % REGIONS]![to % REGIONS]! * (1 - JITTER * this.#random.next());
+  delayMs(from: number, to: number, random: Random = this.#random): number {
+    return this.#delaysMs[from % REGIONS]![to % REGIONS]! * (1 - JITTER * random.next());
   }
 }

@@ -1,6 +1,5 @@
 /** The virtual network: bytes arrive in order or not at all, cuts hold them, ends and resets follow them. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { Connection } from '../../src/ports/network.js';
 import { networkContract } from '../contract/network.js';
 import { VirtualClock } from './virtual-clock.js';
@@ -29,7 +28,7 @@ class End {
 
 async function pair(seed = 1) {
   const clock = new VirtualClock();
-  const network = new VirtualNetwork({ clock, random: new SeededRandom(seed) });
+  const network = new VirtualNetwork({ clock, seed });
   const near = new End();
   const far = new End();
   const listener = await network.host('b').listen('b:1', (connection) => {
@@ -184,7 +183,7 @@ t.test('data and closes wait while a host is stalled', async (t) => {
 t.test('the network contract holds', async (t) =>
   networkContract(t, async () => {
     const clock = new VirtualClock();
-    const network = new VirtualNetwork({ clock, random: new SeededRandom(1) });
+    const network = new VirtualNetwork({ clock, seed: 1 });
     network.cut('a', 'silent');
     return {
       network: network.host('a'),

@@ -1,6 +1,7 @@
 /**
  * A network in memory, on a virtual clock: byte streams between named hosts, with delays, cuts and resets. Bytes arrive
- * in order, split where a real network could split them; everything follows from the seed of `random`.
+ * in order, split where a real network could split them; everything follows from the seed. Each direction between two hosts
+ * has its own random stream, so traffic on one link does not change the delays of another.
  *
  * A cut works as a lost cable does: nothing arrives, neither end notices, and what was sent arrives when the cut is healed,
  * unless the connection was given up meanwhile. An end and a reset travel like bytes, behind those already sent.
@@ -16,11 +17,12 @@ import type {
   Network,
 } from '../../src/ports/network.js';
 import type { Random } from '../../src/ports/random.js';
+import { randomStream } from './random-stream.js';
 import { VirtualPipe } from './virtual-pipe.js';
 
 export interface VirtualNetworkOptions {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly seed: number;
   /** Bounds of the delay of each piece of a stream, in milliseconds. */
   readonly delayMs?: readonly [min: number, max: number];
 }
@@ -37,11 +39,12 @@ const CONNECT_TIMEOUT_MS = 10_000;
 
 export class VirtualNetwork {
   readonly clock: Clock;
-  readonly random: Random;
   /** Bytes of one stream that may be on their way; more wait with the sender. */
   windowBytes = 1024 * 1024;
   /** Largest piece in which bytes arrive; 0 for whole writes. */
   pieceBytesMax = 4096;
+  readonly #seed: number;
+  readonly #linkRandoms = new Map<string, Random>();
   readonly #delayMs: readonly [number, number];
   readonly #linkDelays = new Map<string, readonly [number, number]>();
   /** Other addresses of listeners, as names of machines are. */
@@ -63,12 +66,12 @@ export class VirtualNetwork {
   /** Sees everything that is written to a connection. */
   onWrite: ((socket: VirtualSocket, bytes: Uint8Array) => void) | undefined;
   /** Added to every delay, also to one that {@link setDelay} has set. */
-  distanceMs: ((from: string, to: string) => number) | undefined;
+  distanceMs: ((from: string, to: string, random: Random) => number) | undefined;
   #nextPort = FIRST_PORT;
 
   constructor(options: VirtualNetworkOptions) {
     this.clock = options.clock;
-    this.random = options.random;
+    this.#seed = options.seed;
     this.#delayMs = options.delayMs ?? [0.1, 1];
   }
 
@@ -164,10 +167,18 @@ export class VirtualNetwork {
     else this.#linkDelays.set(link, delayMs);
   }
 
-  delay(from: string, to: string): number {
+  /** The random stream of what `from` sends to `to`. */
+  randomOf(from: string, to: string): Random {
+    const link = linkName(from, to);
+    if (!this.#linkRandoms.has(link)) this.#linkRandoms.set(link, randomStream(this.#seed, link));
+    return this.#linkRandoms.get(link)!;
+  }
+
+  /** @param random the link's stream, if the caller has it at hand. */
+  delay(from: string, to: string, random = this.randomOf(from, to)): number {
     const own = this.#linkDelays.size === 0 ? undefined : this.#linkDelays.get(linkName(from, to));
     const [min, max] = own ?? this.#delayMs;
-    return min + this.random.next() * (max - min) + (this.distanceMs?.(from, to) ?? 0);
+    return min + random.next() * (max - min) + (this.distanceMs?.(from, to, random) ?? 0);
   }
 
   /** Breaks every connection between two hosts; both sides notice. */

@@ -1,4 +1,5 @@
 /** One direction of a virtual connection: pieces on their way, in order, and what waits with the sender. */
+import type { Random } from '../../src/ports/random.js';
 import { pooledCopy } from './pooled-copy.js';
 import type { VirtualNetwork, VirtualSocket } from './virtual-network.js';
 
@@ -10,6 +11,7 @@ interface Piece {
 export class VirtualPipe {
   readonly #network: VirtualNetwork;
   readonly #from: VirtualSocket;
+  readonly #random: Random;
   #onTheWay: Piece[] = [];
   #onTheWayBytes = 0;
   #waiting: Uint8Array[] = [];
@@ -25,6 +27,7 @@ export class VirtualPipe {
   constructor(network: VirtualNetwork, from: VirtualSocket) {
     this.#network = network;
     this.#from = from;
+    this.#random = network.randomOf(from.host, from.peerHost);
   }
 
   /** Takes a copy of the bytes. False when they do not fit into the window: `onDrain` follows. */
@@ -46,7 +49,7 @@ export class VirtualPipe {
     if (kind === 'reset') {
       this.#waiting = [];
       this.waitingBytes = 0;
-      if (this.#network.random.below(2) === 0) this.#dropOnTheWay();
+      if (this.#random.below(2) === 0) this.#dropOnTheWay();
     }
     this.#arm();
   }
@@ -84,12 +87,12 @@ export class VirtualPipe {
 
   /** Most writes arrive whole, some in pieces: a piece for every few kilobytes, and now and then a cut anywhere. */
   #split(bytes: Uint8Array): Uint8Array[] {
-    const { random, pieceBytesMax } = this.#network;
+    const { pieceBytesMax } = this.#network;
     if (pieceBytesMax === 0) return [bytes];
     const parts: Uint8Array[] = [];
     for (let at = 0; at < bytes.length; ) {
       const most = Math.min(bytes.length - at, pieceBytesMax);
-      const length = random.below(4) === 0 ? 1 + random.below(most) : most;
+      const length = this.#random.below(4) === 0 ? 1 + this.#random.below(most) : most;
       parts.push(bytes.subarray(at, at + length));
       at += length;
     }
@@ -123,7 +126,7 @@ export class VirtualPipe {
   }
 
   #tear(peer: VirtualSocket, bytes: Uint8Array): void {
-    const half = bytes.subarray(0, 1 + this.#network.random.below(bytes.length - 1));
+    const half = bytes.subarray(0, 1 + this.#random.below(bytes.length - 1));
     this.#network.onPiece?.(this.#from.host, this.#from.peerHost, half);
     handOut(peer, half);
     const error = new Error('the connection was reset');
@@ -151,7 +154,7 @@ export class VirtualPipe {
   }
 
   #delay(): number {
-    return this.#network.delay(this.#from.host, this.#from.peerHost);
+    return this.#network.delay(this.#from.host, this.#from.peerHost, this.#random);
   }
 }
 

@@ -2,11 +2,12 @@
  * Clients that read, write and delete a few keys of a virtual cluster while things go wrong with it, and the history of
  * each key, as the clients saw it.
  */
-import { SeededRandom } from '../../src/base/seeded-random.js';
+import type { SeededRandom } from '../../src/base/seeded-random.js';
 import { markOf } from './appends.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import type { Answer, FrameClient } from './frame-client.js';
 import { isLinearizable, type Operation } from './linearizability.js';
+import { randomStream } from './random-stream.js';
 
 export interface WorkloadOptions extends ClusterOptions {
   readonly seed: number;
@@ -86,11 +87,23 @@ export async function runWorkload(options: WorkloadOptions): Promise<Outcome> {
   return { histories: run.histories, illegal, events: run.events, answers: run.answers, cluster };
 }
 
+interface Caller {
+  readonly client: FrameClient;
+  /** Its name in the history. */
+  readonly by: string;
+  readonly random: SeededRandom;
+}
+
+function budgetOf(random: SeededRandom): number {
+  return 300 + random.below(1500);
+}
+
 class Run {
   readonly histories = new Map<string, Operation[]>();
   readonly events: string[] = [];
   readonly answers = new Map<string, number>();
   readonly #cluster: Cluster;
+  /** Of the faults. Each client has its own. */
   readonly #random: SeededRandom;
   readonly #endMs: number;
   readonly #keys: string[];
@@ -109,7 +122,7 @@ class Run {
     this.#faultEveryMs = faultEveryMs;
     this.#diskMs = diskMs;
     this.#ttlMs = ttlMs;
-    this.#random = new SeededRandom(seed + 2);
+    this.#random = randomStream(seed, 'faults');
     this.#endMs = cluster.clock.monotonicMs() + durationMs;
     this.#keys = Array.from({ length: keys }, (_, i) => `key${i}`);
     for (const key of this.#keys) this.histories.set(key, []);
@@ -118,16 +131,18 @@ class Run {
 
   async client(number: number, name: string): Promise<void> {
     const client = this.#cluster.client(name);
+    const caller = this.#caller(client, `c${number}@${name}`);
     while (!this.#isOver) {
-      await this.#operate(client, this.#pick(this.#keys), `c${number}@${name}`);
-      await this.#pause(this.#random.next() * this.#thinkMs);
+      await this.#operate(caller, this.#pick(this.#keys, caller.random));
+      await this.#pause(caller.random.next() * this.#thinkMs);
     }
     client.close();
   }
 
   async readAll(name: string): Promise<void> {
     const client = this.#cluster.client(name);
-    for (const key of this.#keys) await this.#cluster.until(this.#read(client, key, `last@${name}`));
+    const caller = this.#caller(client, `last@${name}`);
+    for (const key of this.#keys) await this.#cluster.until(this.#read(caller, key));
     client.close();
   }
 
@@ -141,27 +156,31 @@ class Run {
     this.#mend();
   }
 
-  async #operate(client: FrameClient, key: string, by: string): Promise<void> {
-    if (this.#appends > 0 && this.#random.below(10) < this.#appends) return this.#append(client, key, by);
-    const choice = this.#random.below(10);
-    if (choice < 5) return this.#read(client, key, by);
-    const value = choice < 9 ? `v${this.#values++}` : '';
-    await this.#write(client, key, value, by);
+  #caller(client: FrameClient, by: string): Caller {
+    return { client, by, random: randomStream(this.#cluster.seed, by) };
   }
 
-  async #read(client: FrameClient, key: string, by: string): Promise<void> {
+  async #operate(caller: Caller, key: string): Promise<void> {
+    if (caller.random.below(10) < this.#appends) return this.#append(caller, key);
+    const choice = caller.random.below(10);
+    if (choice < 5) return this.#read(caller, key);
+    const value = choice < 9 ? `v${this.#values++}` : '';
+    await this.#write(caller, key, value);
+  }
+
+  async #read({ client, by, random }: Caller, key: string): Promise<void> {
     const calledAt = this.#now;
-    const answer = await client.get(key, { budgetMs: this.#budget() });
+    const answer = await client.get(key, { budgetMs: budgetOf(random) });
     this.#count('get', answer);
     if (answer.kind !== 'value' && answer.kind !== 'absent') return;
     const value = answer.kind === 'value' ? answer.value : '';
     this.histories.get(key)!.push({ kind: 'read', value, calledAt, returnedAt: this.#now, by });
   }
 
-  async #write(client: FrameClient, key: string, value: string, by: string): Promise<void> {
+  async #write({ client, by, random }: Caller, key: string, value: string): Promise<void> {
     const calledAt = this.#now;
-    const budgetMs = this.#budget();
-    const ttlMs = this.#ttlMs > 0 && this.#random.below(2) === 0 ? 1 + this.#random.below(this.#ttlMs) : 0;
+    const budgetMs = budgetOf(random);
+    const ttlMs = this.#ttlMs > 0 && random.below(2) === 0 ? 1 + random.below(this.#ttlMs) : 0;
     const answer = await (value === ''
       ? client.delete(key, { budgetMs })
       : client.set(key, value, { budgetMs, ttlMs }));
@@ -172,10 +191,10 @@ class Run {
     this.histories.get(key)!.push({ kind: 'write', value, calledAt, returnedAt, mayExpire, by });
   }
 
-  async #append(client: FrameClient, key: string, by: string): Promise<void> {
+  async #append({ client, by, random }: Caller, key: string): Promise<void> {
     const calledAt = this.#now;
     const value = markOf(String(this.#values++));
-    const answer = await client.append(key, value, { budgetMs: this.#budget() });
+    const answer = await client.append(key, value, { budgetMs: budgetOf(random) });
     this.#count('append', answer);
     if (answer.kind === 'error' && answer.definite) return;
     const append = { kind: 'append', value, calledAt, by } as const;
@@ -264,12 +283,8 @@ class Run {
     this.answers.set(name, (this.answers.get(name) ?? 0) + 1);
   }
 
-  #budget(): number {
-    return 300 + this.#random.below(1500);
-  }
-
-  #pick<T>(items: readonly T[]): T {
-    return items[this.#random.below(items.length)]!;
+  #pick<T>(items: readonly T[], random = this.#random): T {
+    return items[random.below(items.length)]!;
   }
 
   #pause(ms: number): Promise<void> {
