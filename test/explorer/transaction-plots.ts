@@ -223,8 +223,10 @@ function interruptedOffer(point: string, interruption: Interruption): Plot {
       `until reading:${coordinator}`,
       `stall ${coordinator}`,
       transactStep(other, 'multi', updateOf(world, random, cast)),
-      `until forwarding-transaction:${other}:${coordinator}`,
+      // The sender meets the conflict, but cannot forward before the arbiter has opened a session.
+      'pass 5',
       `wake ${coordinator}`,
+      `until forwarding-transaction:${other}:${coordinator}`,
       ...[other, coordinator].flatMap((at) => updatesAt(at, world, random, cast)),
       `until offering:${coordinator}:${other}`,
       `point ${point} offering:${coordinator}:${other}`,
