@@ -23,7 +23,8 @@ export const USAGE = `npm run sim -- [options]
   --beyond                losses beyond the tolerated faults, on 1 to 5 nodes; takes only --nodes, --engine and --trace
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
   --explore [--runs 10000] explorations of the order of messages; with --seed 42 that one, with --minutes 10 for so long
-  --planted [--name PART] runs the planted bugs, or those with PART in their names, and replaces stale seeds
+  --planted [--name PART] runs the planted bugs, or those with PART in their names, and renews their hints;
+                          with --seeds 1..20, counts the seeds that catch each
   --sizes 10,30,100       what a member costs in clusters of these sizes; 100 take some minutes
   --list                  the scenarios with their stories, and the faults
   --trace                 the transcript: time, who, what

@@ -6,7 +6,7 @@ import { exploreSeeds } from '../explorer/report.js';
 import { collectGarbage } from '../support/collect-garbage.js';
 import { runBeyondSeeds } from './beyond/report.js';
 import { type CommandLine, commandOf, freshSeed, parseCommandLine, USAGE } from './command-line.js';
-import { recordSeeds } from './planted/known-seeds.js';
+import { measureShares, recordSeeds } from './planted/known-seeds.js';
 import { failureText, line, listText, Report } from './report.js';
 import { runScenario, SCENARIOS } from './scenarios/index.js';
 import { simulate } from './simulator.js';
@@ -96,7 +96,9 @@ async function main(): Promise<void> {
     return;
   }
   if (planted !== undefined) {
-    process.exitCode = (await recordSeeds(planted)) ? 0 : 1;
+    const isRange = 'from' in seeds && seeds.to > seeds.from;
+    const isCaught = await (isRange ? measureShares(planted, [...seedsOf(seeds)]) : recordSeeds(planted));
+    process.exitCode = isCaught ? 0 : 1;
     return;
   }
   const report = new Report(() => performance.now());

@@ -1,5 +1,6 @@
 /** What counts as catching a planted bug. */
 import t from 'tap';
+import { findSeed } from './known-seeds.js';
 import { patch, type Trial, tryBug } from './planted-bug.js';
 
 class Store {
@@ -55,4 +56,23 @@ t.test('a patched getter runs on the instance', async (t) => {
     }),
   );
   t.equal(new Store().current, 'newer');
+});
+
+t.test('a stale hint leads to a search, which ends if no seed catches the bug', async (t) => {
+  const search = async (catching: readonly number[], hint: number) => {
+    const tried: number[] = [];
+    const problems = async (seed: number) => {
+      tried.push(seed);
+      return [catching.includes(seed) ? 'found old' : 'another violation'];
+    };
+    const run = { kind: 'script', id: problems, problems } as const;
+    const { verdict, seed } = await findSeed(
+      { name: '', run, violation: /old/, plant: () => () => {} },
+      hint,
+    );
+    return [verdict, seed, tried.length];
+  };
+  t.strictSame(await search([3, 7], 7), ['caught', 7, 1]);
+  t.strictSame(await search([3, 7], 2), ['caught', 3, 3]);
+  t.strictSame(await search([], 2), ['missed', 2, 100]);
 });
