@@ -24,6 +24,8 @@ const STEPS = 500;
 const FAULTS_MAX = 6;
 /** Enough for a node to start and to poll the others. */
 const PLOT_STEPS = 120;
+/** Many polls of the other founders. */
+const OUTAGE_MS = 10_000;
 /** How long the nodes may take to serve once the faults have ended, in virtual time. */
 const CALM_MS_MAX = 60_000;
 
@@ -42,6 +44,11 @@ interface Step {
 
 export function exploreForming(seed: number): Promise<FormingResult> {
   return new FormingExploration(seed).run();
+}
+
+/** A script: the cluster forms, and then all founders but one lose their disks while that one is down. */
+export function wipeMostFounders(seed: number): Promise<FormingResult> {
+  return new FormingExploration(seed).wipeMost();
 }
 
 class FormingExploration {
@@ -90,6 +97,27 @@ class FormingExploration {
     }
     if (this.#problems.length === 0) await this.#requireService();
     return { problems: this.#problems, story: this.#story };
+  }
+
+  async wipeMost(): Promise<FormingResult> {
+    await this.#requireService();
+    const [down, ...wiped] = this.#sites.slice(0, FOUNDERS.length);
+    this.#crash(down!, 'crash');
+    for (const site of wiped) this.#crash(site, 'disk');
+    for (const site of wiped) this.#start(site);
+    const untilMs = this.#time.nowMs + OUTAGE_MS;
+    await this.#finishStep();
+    while (this.#time.nowMs < untilMs && this.#problems.length === 0) {
+      this.#takeCalmStep();
+      await this.#finishStep();
+    }
+    return { problems: this.#problems, story: this.#story };
+  }
+
+  #takeCalmStep(): void {
+    const [step] = this.#steps();
+    if (step === undefined) this.#runTimer();
+    else step.take();
   }
 
   #takeRandomStep(): void {
@@ -217,9 +245,7 @@ class FormingExploration {
         );
       }
       await this.#finishStep();
-      const [step] = this.#steps();
-      if (step === undefined) this.#runTimer();
-      else step.take();
+      this.#takeCalmStep();
     }
   }
 

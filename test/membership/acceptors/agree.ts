@@ -1,6 +1,5 @@
 /** One seeded run of the acceptor world: injects random changes and faults, then checks the invariants. */
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { nextStep } from '../../../src/membership/changes/next-step.js';
 import { type ClusterConfig, memberNamed } from '../../../src/membership/config/cluster-config.js';
 import { acceptorsOf } from '../../../src/membership/config/config-acceptors.js';
 import { raiseLevel } from '../../../src/membership/config/config-changes.js';
@@ -15,9 +14,6 @@ const STEPS = 200;
 const EVENT_RATE = 0.15;
 /** A node asks again until it is let in. */
 const JOINS_MAX = 20;
-
-/** No member holds any data. */
-const DONE = { isUp: () => true, copied: () => 0, voted: () => 0, isEmpty: () => true, isSmall: () => true };
 
 /** What may happen. Each run has a liking for some of it. */
 const EVENTS: readonly ((run: Run) => void)[] = [
@@ -43,16 +39,19 @@ const UPGRADE_EVENTS: readonly ((run: Run) => void)[] = [
 const ZONES = ['x', 'x', 'y', 'z', 'x', 'y'] as const;
 const LIKINGS = [0, 1, 2, 5] as const;
 
-/** @returns what is wrong, a sentence each. */
-export async function agree(seed: number): Promise<readonly string[]> {
-  return new Run(new SeededRandom(seed)).run();
+/**
+ * @param plot how the run begins; by default the seed decides.
+ * @returns what is wrong, a sentence each.
+ */
+export async function agree(seed: number, plot?: Plot): Promise<readonly string[]> {
+  return new Run(new SeededRandom(seed), plot).run();
 }
 
 /** The same for a cluster in three zones, with old and new versions, which goes from feature level 3 to 4. */
-export async function agreeDuringUpgrade(seed: number): Promise<readonly string[]> {
+export async function agreeDuringUpgrade(seed: number, plot?: Plot): Promise<readonly string[]> {
   const random = new SeededRandom(seed);
   const old = NAMES.filter(() => random.below(3) === 0);
-  return new Run(random, { zones: ZONES, old }).run();
+  return new Run(random, plot, { zones: ZONES, old }).run();
 }
 
 class Run {
@@ -68,11 +67,11 @@ class Run {
   readonly #isUpgrade: boolean;
   #rate = 1000;
 
-  constructor(random: SeededRandom, upgrade?: Upgrade) {
+  constructor(random: SeededRandom, plot: Plot | undefined, upgrade?: Upgrade) {
     this.#random = random;
     this.#isUpgrade = upgrade !== undefined;
     const plots = this.#isUpgrade ? [askedOnBothSides] : PLOTS;
-    this.#plot = random.below(4) === 0 ? plots[random.below(plots.length)] : undefined;
+    this.#plot = plot ?? (random.below(4) === 0 ? plots[random.below(plots.length)] : undefined);
     const fewest = this.#isUpgrade ? 4 : 2;
     const memberCount = this.#plot === undefined ? fewest + random.below(6 - fewest) : 4;
     this.#world = new AcceptorWorld(random, NAMES, memberCount, upgrade);
@@ -194,8 +193,7 @@ class Run {
 
   /** Who leaves goes. */
   onward(): void {
-    const { agreement } = this.#pick(this.#members())?.program ?? {};
-    agreement?.change((config) => nextStep(config, DONE, () => []).config).catch(() => {});
+    this.#pick(this.#members())?.onward();
   }
 
   upgrade(): void {

@@ -1,8 +1,10 @@
 /** One machine of the acceptor world: a disk, and a process with only the components of the configuration agreement. */
+
 import { type KvError, messageOf } from '../../../src/base/errors.js';
 import { Handshake } from '../../../src/links/handshake.js';
 import { Agreement, type MemberRpc } from '../../../src/membership/agreement.js';
 import { Admission } from '../../../src/membership/changes/admission.js';
+import { nextStep } from '../../../src/membership/changes/next-step.js';
 import { ClusterState } from '../../../src/membership/cluster-state.js';
 import {
   type ClusterConfig,
@@ -32,6 +34,9 @@ export interface Program {
   readonly admission: Admission;
   readonly handshake: Handshake;
 }
+
+/** No member holds any data. */
+const DONE = { isUp: () => true, copied: () => 0, voted: () => 0, isEmpty: () => true, isSmall: () => true };
 
 export class Machine {
   readonly name: string;
@@ -129,6 +134,11 @@ export class Machine {
     this.crash();
     this.#disk = new Map();
     this.#disks++;
+  }
+
+  /** Proposes the next step of the changes in progress. */
+  onward(): void {
+    this.program?.agreement.change((config) => nextStep(config, DONE, () => []).config).catch(() => {});
   }
 
   /** It looks for a newer configuration than its own, as members do all the time. */

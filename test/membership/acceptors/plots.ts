@@ -9,9 +9,10 @@ export type Plot = (world: AcceptorWorld) => Promise<void>;
 
 const CHANGE = { change: 'throttle', bytesPerSecond: 5000 };
 const OTHER_CHANGE = { change: 'throttle', bytesPerSecond: 6000 };
+const LEAVE_STEPS_MAX = 10;
 
 /** b accepts a change of a's, and crashes before that is in its log; c, who has not heard of it, asks b for another one. */
-const acceptedAndForgotten: Plot = async (world) => {
+export const acceptedAndForgotten: Plot = async (world) => {
   const [a, b, c] = world.machines as [Machine, Machine, Machine];
   void a.change(CHANGE);
   // Its promise comes into the log.
@@ -24,7 +25,7 @@ const acceptedAndForgotten: Plot = async (world) => {
 };
 
 /** a and b decide on a change, tell d, and are lost for good before c hears of it; c is asked to do without them. */
-const decidedByTheLost: Plot = async (world) => {
+export const decidedByTheLost: Plot = async (world) => {
   const [a, b, c] = world.machines as [Machine, Machine, Machine];
   void a.change(CHANGE);
   await world.pass((step) => !concerns(step, 'c'));
@@ -34,7 +35,7 @@ const decidedByTheLost: Plot = async (world) => {
 };
 
 /** a and b decide on a change, and b loses its disk before c hears of it; c asks the b of now for another one. */
-const decidedAndForgotten: Plot = async (world) => {
+export const decidedAndForgotten: Plot = async (world) => {
   const [a, b, c] = world.machines as [Machine, Machine, Machine];
   void a.change(CHANGE);
   await world.pass((step) => !concerns(step, 'c'));
@@ -53,4 +54,36 @@ export const askedOnBothSides: Plot = async (world) => {
   await world.pass((step) => isOn(step, 'a', 'b') !== isOn(step, 'c', 'd'));
 };
 
-export const PLOTS: readonly Plot[] = [acceptedAndForgotten, decidedByTheLost, decidedAndForgotten];
+/** Only a accepts its change. Then b and c decide on another, which only c learns, and a tries again with b. */
+export const acceptedOnBothSides: Plot = async (world) => {
+  const [a, b, c, d] = world.machines as [Machine, Machine, Machine, Machine];
+  void a.change(CHANGE);
+  await world.pass((step) => !concerns(step, 'c') && step !== 'message b a');
+  await world.pass((step) => !concerns(step, 'c') && step !== 'message a b');
+  for (const other of [b, c]) world.lose(a, other);
+  void c.change(OTHER_CHANGE);
+  await world.pass((step) => !concerns(step, 'a') && c.config!.epoch === 1);
+  for (const other of [a, b, d]) world.lose(c, other);
+  await world.pass((step) => !concerns(step, 'c'));
+};
+
+/** The newest member leaves, and another machine joins. */
+export const newestReplaced: Plot = async (world) => {
+  const [a, d, e] = ['a', 'd', 'e'].map((name) => world.machine(name)) as [Machine, Machine, Machine];
+  void a.change({ change: 'leave', name: d.name, force: true });
+  for (let i = 0; i < LEAVE_STEPS_MAX && d.isIn(a.config); i++) {
+    await world.pass(() => true);
+    a.onward();
+  }
+  e.start();
+  e.join(a).catch(() => {});
+  await world.pass(() => true);
+};
+
+export const PLOTS: readonly Plot[] = [
+  acceptedAndForgotten,
+  decidedByTheLost,
+  decidedAndForgotten,
+  acceptedOnBothSides,
+  newestReplaced,
+];

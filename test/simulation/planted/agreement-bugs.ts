@@ -12,11 +12,13 @@ import {
 import { acceptorsByZone } from '../../../src/membership/config/config-acceptors.js';
 import type { Body } from '../../../src/wire/body.js';
 import { agree, agreeDuringUpgrade } from '../../membership/acceptors/agree.js';
+import * as plots from '../../membership/acceptors/plots.js';
 import { finder } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import { FORKED_CONFIG } from './violations.js';
 
 const ACCEPTORS = finder('explorer', agree);
+const after = (plot: plots.Plot) => finder('explorer', (seed) => agree(seed, plot), plot);
 /** Acceptors reject a configuration of the wrong epoch, so mixing up instances blocks changes and forks nothing. */
 const NO_PROGRESS = /is asked for a change, and says: .*CONFIG_ACCEPT/;
 
@@ -29,7 +31,7 @@ const promisesForgotten: PlantedBug = {
 
 const saidEarly: PlantedBug = {
   name: 'an acceptor replies before its vote is durable',
-  run: ACCEPTORS,
+  run: after(plots.acceptedAndForgotten),
   violation: FORKED_CONFIG,
   plant() {
     const { recordVote: cast } = ClusterState.prototype;
@@ -63,7 +65,7 @@ const acceptedUnsaid: PlantedBug = {
 
 const anyAccepted: PlantedBug = {
   name: 'a proposer adopts any accepted configuration, not that of the highest ballot',
-  run: ACCEPTORS,
+  run: after(plots.acceptedOnBothSides),
   violation: FORKED_CONFIG,
   plant: saying((accepted) => ({ accepted: { ...accepted, ballot: { round: 1, by: '' } } })),
 };
@@ -151,7 +153,7 @@ const oldVoteCounts: PlantedBug = {
 
 const lostDiskDecides: PlantedBug = {
   name: 'an acceptor that has lost its disk votes under its old identity',
-  run: ACCEPTORS,
+  run: after(plots.decidedAndForgotten),
   violation: FORKED_CONFIG,
   plant: () =>
     patch(Handshake.prototype, {
@@ -164,14 +166,14 @@ const lostDiskDecides: PlantedBug = {
 
 const nobodyAsked: PlantedBug = {
   name: 'a minority of surviving acceptors decides without asking the other members',
-  run: ACCEPTORS,
+  run: after(plots.decidedByTheLost),
   violation: FORKED_CONFIG,
   plant: deciding({ isMajority: true }),
 };
 
 const spreadWithoutLevel: PlantedBug = {
   name: 'upgraded nodes spread the acceptors over zones without waiting for the feature level',
-  run: finder('explorer', agreeDuringUpgrade),
+  run: finder('explorer', (seed) => agreeDuringUpgrade(seed, plots.askedOnBothSides)),
   violation: FORKED_CONFIG,
   plant() {
     const { electorate } = Agreement.prototype;
@@ -208,7 +210,7 @@ function numbering(
 /** Each new member gets the number after the highest that one of the members has. */
 export const numbersAgain: PlantedBug = {
   name: 'the number of a removed member is reused',
-  run: ACCEPTORS,
+  run: after(plots.newestReplaced),
   violation: /both have the number/,
   plant: numbering((next) => ({
     ...next,

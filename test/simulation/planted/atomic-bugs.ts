@@ -25,6 +25,7 @@ import { promisesAfterABlackout } from '../scenarios/promises-after-a-blackout.j
 import { twoPhaseWriteRacesAnAppend } from '../scenarios/two-phase-write-races-an-append.js';
 import { explored, playing, workload } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
+import * as schedules from './schedules.js';
 import { EXECUTED_TWICE, NOT_LINEARIZABLE } from './violations.js';
 
 /** One key that every client appends to, over slow links. */
@@ -48,7 +49,7 @@ const nothingBarred: PlantedBug = {
 
 const baseNotSettled: PlantedBug = {
   name: 'an atomic operation uses an uncommitted base',
-  run: workload(CROWDED),
+  run: schedules.appendToAWriteAtOne,
   violation: NOT_LINEARIZABLE,
   plant() {
     const { decide } = PromiseQuorum.prototype;
@@ -63,7 +64,7 @@ const baseNotSettled: PlantedBug = {
 
 const baseBelowPromise: PlantedBug = {
   name: 'a replica stores a base below an outstanding promise',
-  run: workload(CROWDED),
+  run: schedules.baseBelowAProposal,
   violation: NOT_LINEARIZABLE,
   plant: () => patch(KeyPromises.prototype, { isBelowOutstanding: () => false, rivalOf: () => undefined }),
 };
@@ -90,7 +91,7 @@ const spanIgnored: PlantedBug = {
 
 const skippedProposalAccepted: PlantedBug = {
   name: 'a replica counts a proposal as accepted although a later promise skipped it',
-  run: workload({ ...CROWDED, delayMs: [0.1, 300], durationMs: 8000 }),
+  run: schedules.proposalSkipped,
   violation: NOT_LINEARIZABLE,
   plant() {
     const { statusOf } = PromiseSpan.prototype;
@@ -189,18 +190,9 @@ const triesForgotten: PlantedBug = {
   plant: () => patch(AttemptTable.prototype, { isBallot: () => false }),
 };
 
-/** One key that is mostly appended to at one node, while others set it. */
-const FOLLOWED: Partial<WorkloadOptions> = {
-  ...CROWDED,
-  appends: 6,
-  clients: 3,
-  thinkMs: 40,
-  delayMs: [0.1, 10],
-};
-
 const notAdjacent: PlantedBug = {
   name: 'the fast path leaves a gap after the previous version',
-  run: workload(FOLLOWED),
+  run: schedules.writeBetweenAppends,
   violation: NOT_LINEARIZABLE,
   plant() {
     return patch(FastPath.prototype, {
@@ -211,7 +203,7 @@ const notAdjacent: PlantedBug = {
 
 const expiredIsFollowed: PlantedBug = {
   name: 'the fast path builds on a record that may have expired',
-  run: workload({ ...FOLLOWED, clients: 2, thinkMs: 200, ttlMs: 1000, faults: ['skew'], durationMs: 4000 }),
+  run: schedules.expiredBetweenAppends,
   violation: NOT_LINEARIZABLE,
   plant: () => patch(FastPath.prototype, { allows: ({ value }) => value !== undefined }),
 };

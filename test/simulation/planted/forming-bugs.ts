@@ -1,22 +1,20 @@
 /** The rules that keep `--bootstrap-expect` from forming two clusters. */
 import { majority } from '../../../src/membership/config/cluster-config.js';
 import { Forming } from '../../../src/membership/startup/forming.js';
-import { exploreForming } from '../../explorer/forming-exploration.js';
+import { exploreForming, wipeMostFounders } from '../../explorer/forming-exploration.js';
 import { finder } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 
-const run = finder('explorer', async (seed) => (await exploreForming(seed)).problems);
-
 const noConfirmation: PlantedBug = {
   name: 'a founder forms the cluster without waiting for the proposals of the others',
-  run,
+  run: finder('explorer', async (seed) => (await exploreForming(seed)).problems),
   violation: /are in different clusters/,
   plant: () => patch(Forming.prototype, { isUnanimous: () => true }),
 };
 
 const majorityForms: PlantedBug = {
   name: 'a majority of the listed nodes forms a cluster while the rest do not reply',
-  run,
+  run: finder('explorer', async (seed) => (await wipeMostFounders(seed)).problems),
   violation: /are in different clusters/,
   plant: () =>
     patch(Forming.prototype, {

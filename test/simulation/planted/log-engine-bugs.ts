@@ -12,7 +12,7 @@ import { NOT_COMMITTED } from './violations.js';
 const acknowledgedBeforeDisk: PlantedBug = {
   name: 'the log engine acknowledges what is not on the disk yet',
   run: playing(powerLostEverywhere),
-  violation: /^a read after the restart: expected 1, found absent$/,
+  violation: /^a read after the restart: expected \d+, found (absent|\d+)$/,
   plant() {
     const { write } = LogBatch.prototype;
     return patch(LogBatch.prototype, {

@@ -9,10 +9,11 @@ import { Reply } from '../../../src/replication/reply.js';
 import { ReplicaScan } from '../../../src/service/cluster/replica-scan.js';
 import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/record-store.js';
 import { compareVersions, EXPIRED_BIT } from '../../../src/version/version.js';
-import { CRASHES, ORDER_ONLY } from '../../explorer/exploration.js';
+import { ORDER_ONLY } from '../../explorer/exploration.js';
 import { writeOfAnOldEpoch } from '../scenarios/write-of-an-old-epoch.js';
 import { explored, playing } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
+import * as schedules from './schedules.js';
 import { NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.js';
 
 /** Coordinators that are no replicas, and much at once on one key. */
@@ -21,7 +22,7 @@ const CROWDED = { nodes: 5, keys: ['k1'], clients: 6, budgetMs: 2000, steps: 600
 /** Every replica that has answered a read counts for the newest version when it accepts an older one. */
 const acceptsUnderAnotherName: PlantedBug = {
   name: 'a write-back counts for a version that was reported after it was sent',
-  run: explored({ ...CROWDED, strategy: 'around write-backs', weights: ORDER_ONLY }),
+  run: schedules.newerReportedDuringWriteBack,
   violation: NOT_COMMITTED,
   plant() {
     const { onVersion: hear, reset } = ReadQuorum.prototype;
@@ -44,11 +45,7 @@ const acceptsUnderAnotherName: PlantedBug = {
 
 const failedWriteBackCounts: PlantedBug = {
   name: 'a write-back that failed counts as accepted',
-  run: explored({
-    ...CROWDED,
-    strategy: 'around write-backs',
-    weights: { ...CRASHES, crash: 0.2, fail: 0.2 },
-  }),
+  run: schedules.writeBackLost,
   violation: NOT_COMMITTED,
   plant() {
     const { onReply } = ReadRequest.prototype;
@@ -65,7 +62,7 @@ const failedWriteBackCounts: PlantedBug = {
 
 const expiredFormCounts: PlantedBug = {
   name: 'an expired record counts as its tombstone',
-  run: explored({ clients: 6, skewMs: 50, isChanging: false }),
+  run: schedules.expiredForOneReader,
   violation: NOT_LINEARIZABLE,
   plant() {
     const { adopt, onVersion: hear, reset } = ReadQuorum.prototype;
@@ -161,12 +158,9 @@ const votelessScanned: PlantedBug = {
   },
 };
 
-/** Many reads, most of them of what two replicas hold: those are asked about together. */
-const READING = { nodes: 3, clients: 6, isChanging: false, strategy: 'chance', steps: 600 };
-
 const comparedBeforeLog: PlantedBug = {
   name: 'a shared read reports a version that is not durable yet',
-  run: explored({ ...READING, weights: { ...CRASHES, crash: 0.3 } }),
+  run: schedules.readBeforeAnyLog,
   violation: NOT_COMMITTED,
   plant: () => patch(HeldVersions.prototype, { isInLog: () => true }),
 };

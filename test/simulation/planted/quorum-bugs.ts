@@ -7,6 +7,7 @@ import type { WorkloadOptions } from '../../support/workload.js';
 import { readNeverGoesBack } from '../scenarios/read-never-goes-back.js';
 import { playing, workload } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
+import * as schedules from './schedules.js';
 import { NOT_LINEARIZABLE } from './violations.js';
 
 const BUSY: Partial<WorkloadOptions> = { durationMs: 4000, quietMs: 2000, keys: 1, thinkMs: 30 };
@@ -17,24 +18,6 @@ const DIVIDED: Partial<WorkloadOptions> = {
   nodes: ['a', 'b', 'c', 'd', 'e'],
   faults: ['skew', 'cut', 'slow'],
   faultEveryMs: 200,
-};
-
-/**
- * Links become slow one by one, and one of four nodes is not among the key's three replicas: what it writes comes late
- * to some of them, after a read's write-back, or after something higher. A replica's memory of write-backs matters only
- * to such a coordinator: of the three answers to one that is a replica, two come from those that have it from itself.
- */
-const LATE_APPLIES: Partial<WorkloadOptions> = {
-  nodes: ['a', 'b', 'c', 'd'],
-  options: { twoPhaseAfterConflictsMs: 0 },
-  delayMs: [0.1, 10],
-  clients: 12,
-  keys: 1,
-  thinkMs: 20,
-  durationMs: 3000,
-  quietMs: 500,
-  faults: ['slow'],
-  faultEveryMs: 100,
 };
 
 export const readsAskOne: PlantedBug = {
@@ -98,7 +81,7 @@ export const nothingWrittenBack: PlantedBug = {
 
 const olderAfterStale: PlantedBug = {
   name: 'a reader keeps the older record after a STALE write-back',
-  run: workload(LATE_APPLIES),
+  run: schedules.writeBackOvertaken,
   violation: NOT_LINEARIZABLE,
   plant() {
     const { onReply } = ReadRequest.prototype;
@@ -112,7 +95,7 @@ const olderAfterStale: PlantedBug = {
 
 const resentAtFirstStale: PlantedBug = {
   name: 'a write is sent again at the first STALE',
-  run: workload(LATE_APPLIES),
+  run: schedules.writeArrivesAfterItsRead,
   violation: NOT_LINEARIZABLE,
   plant() {
     const { decide } = WriteQuorum.prototype;
@@ -127,7 +110,7 @@ const resentAtFirstStale: PlantedBug = {
 
 const writtenBackForgotten: PlantedBug = {
   name: 'replicas forget which versions a write-back had brought',
-  run: workload(LATE_APPLIES),
+  run: schedules.writeArrivesAfterItsRead,
   violation: NOT_LINEARIZABLE,
   plant: () => patch(RecentRepairs.prototype, { has: () => false }),
 };
