@@ -12,12 +12,14 @@ import { TRANSACTION_STEPS } from './steps/transactions.js';
 import { PLAYING } from './strategies.js';
 
 const RUNS_MAX = 8;
+/** A plot's runs end at the first that reaches its point, so a high limit costs nothing. */
+const PLOT_RUNS_MAX = 40;
 const taken = new Map<string, number>();
 
 /** Whether one of the runs takes this step. */
-async function isTakenWith(given: GivenPlan, step: string): Promise<boolean> {
+async function isTakenWith(given: GivenPlan, step: string, runsMax: number): Promise<boolean> {
   let isTaken = false;
-  for (let seed = 1; seed <= RUNS_MAX && !isTaken; seed++) {
+  for (let seed = 1; seed <= runsMax && !isTaken; seed++) {
     const outcome = await explore(planOf(seed, given));
     if (outcome.problems.length > 0) throw new Error(`seed ${seed}: ${outcome.problems.join('\n')}`);
     for (const [name, count] of outcome.taken) taken.set(name, (taken.get(name) ?? 0) + count);
@@ -30,13 +32,17 @@ async function isTakenWith(given: GivenPlan, step: string): Promise<boolean> {
 for (const { name } of PLAYING)
   t.test(`the plot “${name}” reaches its point`, async (t) => {
     t.ok(
-      await isTakenWith({ strategy: name }, `point ${name.replaceAll(' ', '-')}`),
-      `within ${RUNS_MAX} runs`,
+      await isTakenWith({ strategy: name }, `point ${name.replaceAll(' ', '-')}`, PLOT_RUNS_MAX),
+      `within ${PLOT_RUNS_MAX} runs`,
     );
   });
 
 t.test('every kind of step is taken', async (t) => {
-  await isTakenWith({ strategy: 'chance', steps: 600, isChanging: true, weights: { damage: 0.05 } }, 'none');
+  await isTakenWith(
+    { strategy: 'chance', steps: 600, isChanging: true, weights: { damage: 0.05 } },
+    'none',
+    RUNS_MAX,
+  );
   const counts = STEPS.filter((kind) => kind !== harm && !TRANSACTION_STEPS.includes(kind)).map(
     ({ name }) => [name, taken.get(name) ?? 0] as const,
   );

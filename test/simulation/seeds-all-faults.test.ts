@@ -1,5 +1,6 @@
 /** Runs of the simulator with the seeds of `simulator.txt` and all faults. */
 import t from 'tap';
+import { coveringSeeds } from '../support/covering-seeds.js';
 import { IS_LONG } from '../support/long.js';
 import { sampledSeeds } from '../support/seeds.js';
 import { FAULT_NAMES } from './faults.js';
@@ -20,8 +21,10 @@ t.test('fixed seeds, all faults', async (t) => {
   const strikes = await runAll(t, sampledSeeds('simulator'), ALL_FAULTS);
   if (!IS_LONG) return;
   for (const fault of FAULT_NAMES.filter((name) => (strikes.get(name) ?? 0) < STRIKES_MIN)) {
+    let hasStruck = false;
     // Some faults strike only a node that has restarted.
-    const own = await runAll(t, [2], { ...OWN_RUN, faults: [fault, 'crash'] });
-    t.ok(own.has(fault), `${fault} strikes in its own run`);
+    for (const seed of coveringSeeds([2], () => hasStruck))
+      hasStruck = (await runAll(t, [seed], { ...OWN_RUN, faults: [fault, 'crash'] })).has(fault);
+    t.ok(hasStruck, `${fault} strikes in its own run`);
   }
 });

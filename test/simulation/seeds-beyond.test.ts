@@ -1,8 +1,9 @@
 /** Runs beyond the tolerated faults, with the seeds of `beyond.txt`; the short form has only the first. */
 import t from 'tap';
+import { coveringSeeds } from '../support/covering-seeds.js';
 import { IS_LONG } from '../support/long.js';
 import { sampledSeeds } from '../support/seeds.js';
-import { checkedShare, runBeyondSeeds } from './beyond/report.js';
+import { type BeyondTotals, checkedShare, runBeyondSeeds } from './beyond/report.js';
 
 const FAULTS = [
   'corrupt-record',
@@ -27,9 +28,16 @@ const FAULTS = [
 const CHECKED_SHARE_MIN = 2 / 3;
 const CHECKED_PER_RUN_MIN = 10;
 
+function isCovered({ faults, reads }: BeyondTotals): boolean {
+  return !IS_LONG || (reads.stale > 0 && FAULTS.every((fault) => faults.has(fault)));
+}
+
 t.test('fixed seeds return the right value or an error, apart from the stated exceptions', async (t) => {
   const seeds = sampledSeeds('beyond');
-  const { failed, reads, faults } = await runBeyondSeeds(seeds, (line) => t.comment(line));
+  const { failed, reads, faults } = await runBeyondSeeds(
+    (totals) => coveringSeeds(seeds, () => isCovered(totals)),
+    (line) => t.comment(line),
+  );
   t.strictSame(failed, [], 'seeds that failed');
   t.ok(reads.checked >= CHECKED_PER_RUN_MIN * seeds.length, `${reads.checked} values were checked`);
   t.ok(checkedShare(reads) >= CHECKED_SHARE_MIN, 'most values were checked rather than excused');

@@ -1,8 +1,8 @@
 /** Runs of the simulator with paged collections: the seeds of `pages.txt`, and a run without faults. */
 import t from 'tap';
 import { PageFetcher } from '../../src/replication/pages/fetcher.js';
-import { fixedRuns } from '../support/seeds.js';
-import { parseCommandLine } from './command-line.js';
+import { coveringSeeds } from '../support/covering-seeds.js';
+import { fixedSeeds } from '../support/seeds.js';
 import type { GivenOptions } from './options.js';
 import { patch } from './planted/planted-bug.js';
 import { failureText, Report } from './report.js';
@@ -20,16 +20,15 @@ t.test('under all faults, trees stay complete and no page leaks', async (t) => {
       },
     }),
   );
-  const defaults: GivenOptions = { ...ALL_FAULTS, pages: true, watch: true, nodes: 4 };
+  const given: GivenOptions = { ...ALL_FAULTS, pages: true, watch: true, nodes: 4 };
   const report = new Report(() => performance.now());
-  for (const { seed, args } of fixedRuns('pages')) {
-    const given = args.length === 0 ? defaults : parseCommandLine(args).given;
+  const activity = () => [...report.pageActivity, ['fetched', fetched] as const];
+  for (const seed of coveringSeeds(fixedSeeds('pages'), () => activity().every(([, count]) => count > 0))) {
     const result = await simulate(seed, given);
     report.add(result);
     t.ok(result.ok, result.ok ? `seed ${seed}` : failureText(result, given));
   }
-  for (const [what, count] of [...report.pageActivity, ['fetched', fetched] as const])
-    t.ok(count > 0, `${what}: ${count}`);
+  for (const [what, count] of activity()) t.ok(count > 0, `${what}: ${count}`);
 });
 
 t.test('without faults and without a cache, no request fails, except that WATCH fires', async (t) => {

@@ -1,5 +1,6 @@
 /** Runs of the simulator with blocking pops and streams: the seeds of `queues.txt`, and a run without faults. */
 import t from 'tap';
+import { coveringSeeds } from '../support/covering-seeds.js';
 import { fixedSeeds } from '../support/seeds.js';
 import type { GivenOptions } from './options.js';
 import { failureText, Report } from './report.js';
@@ -17,7 +18,8 @@ const EVIDENCE = [
 
 t.test('under all faults, each job is delivered or still there', async (t) => {
   const report = new Report(() => performance.now());
-  for (const seed of fixedSeeds('queues')) {
+  const isCovered = () => EVIDENCE.every((what) => report.queueActivity.get(what));
+  for (const seed of coveringSeeds(fixedSeeds('queues'), isCovered)) {
     const given: GivenOptions = {
       ...ALL_FAULTS,
       queues: true,

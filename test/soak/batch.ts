@@ -6,7 +6,7 @@ import { projectRoot } from '../support/project-root.js';
 import { type Command, commandText, type Instrument } from './instruments.js';
 
 export interface Failure {
-  /** A seed, or the range of a batch that crashed or hung without naming one. Either is a line for a file in `test/seeds/`. */
+  /** A seed, or the range of a batch that crashed or hung without naming one. */
   readonly seeds: string;
   /** The shell command that repeats it. */
   readonly repeat: string;

@@ -10,7 +10,7 @@ export interface Command {
 
 export interface Instrument {
   readonly name: string;
-  /** The file in `test/seeds/` that takes its failing seeds. */
+  /** The file in `test/seeds/` with its fixed seeds. */
   readonly seedFile: SeedFile;
   /** Its share of the time, relative to the others. */
   readonly weight: number;

@@ -31,7 +31,7 @@ t.test('a failing seed fails the soak, and is printed with its command and its f
   t.equal(isOk, false);
   t.matchStrict(
     text,
-    /bad (\d+)\n.*FAIL b seed \1\n {2}repeat it with: node -e .* \1\n {2}add it to test\/seeds\/explorer.txt/s,
+    /bad (\d+)\n.*FAIL b seed \1\n {2}repeat it with: node -e .* \1\n {2}write a named test/s,
   );
   t.matchStrict(text, /\n3 passed, 1 failed$/);
 });

@@ -71,8 +71,8 @@ function weightOf(tallies: readonly Tally[]): number {
   return tallies.reduce((sum, { instrument }) => sum + instrument.weight, 0);
 }
 
-function failureText({ name, seedFile }: Instrument, { seeds, repeat }: Failure): string {
-  return `FAIL ${name} seed ${seeds}\n  repeat it with: ${repeat}\n  add it to test/seeds/${seedFile}.txt with the fix`;
+function failureText({ name }: Instrument, { seeds, repeat }: Failure): string {
+  return `FAIL ${name} seed ${seeds}\n  repeat it with: ${repeat}\n  write a named test with the fix`;
 }
 
 function summary(tallies: readonly Tally[], elapsedMs: number): string {

@@ -16,8 +16,9 @@ export interface BeyondTotals {
 const FAILURES_MAX = 5;
 const COLLECT_EVERY = 5;
 
+/** @param seeds as a function, it gets the running totals. */
 export async function runBeyondSeeds(
-  seeds: Iterable<number>,
+  seeds: Iterable<number> | ((totals: BeyondTotals) => Iterable<number>),
   print: LineSink,
   given: Pick<GivenOptions, 'nodes' | 'engine'> = {},
   isTraced = false,
@@ -26,7 +27,8 @@ export async function runBeyondSeeds(
   const reads: ReadCounts = { checked: 0, excused: 0, stale: 0, failed: 0 };
   const [faults, exceptions] = [new Map<string, number>(), new Map<string, number>()];
   let runs = 0;
-  for (const seed of seeds) {
+  const totals = { failed, reads, faults, exceptions };
+  for (const seed of typeof seeds === 'function' ? seeds(totals) : seeds) {
     const result = await runBeyond(seed, given, isTraced ? print : undefined);
     const { shape, violations, hash } = result;
     for (const kind of Object.keys(reads) as (keyof ReadCounts)[]) reads[kind] += result.reads[kind];
@@ -43,7 +45,7 @@ export async function runBeyondSeeds(
   print(`${runs - failed.length} of ${runs} runs passed; ${readsText(reads)}`);
   print(`${Math.round(100 * checkedShare(reads))} % of the values were checked rather than excused`);
   print(`faults: ${countsText(faults)}\nexceptions, by key and round: ${countsText(exceptions)}`);
-  return { failed, reads, faults, exceptions };
+  return totals;
 }
 
 export function checkedShare({ checked, excused }: ReadCounts): number {

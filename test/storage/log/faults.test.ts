@@ -3,6 +3,7 @@ import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { SystemClock } from '../../../src/os/system-clock.js';
 import { IDENTITY_KEY, LOSS_KEY, UNSYNCED_KEY } from '../../../src/storage/keyspace.js';
+import { LogBatch } from '../../../src/storage/log/log-batch.js';
 import { LogEngine } from '../../../src/storage/log/log-engine.js';
 import { sumOf } from '../../../src/storage/log/log-entry.js';
 import { Dropped, ManifestFiles } from '../../../src/storage/log/manifest.js';
@@ -132,6 +133,32 @@ t.test('vital metadata that only a corrupt log holds is copied again', async (t)
   await mending.close();
 
   log.bytes[Buffer.from(log.bytes.buffer).indexOf('who it is')]! ^= 1;
+  const last = engineOn(disk);
+  await last.open();
+  t.equal(Buffer.from(last.getSync(IDENTITY_KEY) ?? []).toString(), 'who it is');
+  await last.close();
+});
+
+t.test('the identity survives a missing data file, although the first start is killed', async (t) => {
+  const disk = new VirtualFiles(random);
+  const first = engineOn(disk);
+  await first.open();
+  const batch = first.batch();
+  batch.put(IDENTITY_KEY, Buffer.from('who it is'));
+  await new Promise((resolve) => batch.write(true, resolve));
+  await first.close();
+  disk.files.delete('00000001.data');
+
+  // The start has recorded the loss, and is about to restore the identity in the log.
+  await new Promise<void>((resolve) => {
+    const { restore } = t.capture(LogBatch.prototype, 'write', () => {
+      restore();
+      resolve();
+    });
+    void engineOn(disk).open();
+  });
+  disk.kill();
+
   const last = engineOn(disk);
   await last.open();
   t.equal(Buffer.from(last.getSync(IDENTITY_KEY) ?? []).toString(), 'who it is');
