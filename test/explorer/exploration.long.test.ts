@@ -73,3 +73,29 @@ t.test('a write is not resent when the one replica that accepted it becomes the 
     [],
   );
 });
+
+t.test(
+  'a crashed node whose join is agreed at the very end is restarted before the last reads',
+  async (t) => {
+    const plan = planOf(1, {
+      nodes: 3,
+      keys: ['k1'],
+      engine: 'level',
+      isChanging: true,
+      isAtomic: true,
+      isSettled: true,
+      skewMs: 0,
+      strategy: 'chance',
+    });
+    const steps = [
+      'pass 600',
+      'call x k1 append v1',
+      'hold a b',
+      'hold a c',
+      'join z',
+      'pass 100',
+      'crash z stored',
+    ];
+    t.strictSame(await replay(plan, steps), []);
+  },
+);
