@@ -5,6 +5,7 @@ import { WaitedKey } from '../../../src/service/blocking/waited-keys.js';
 import { Waiter } from '../../../src/service/blocking/waiter.js';
 import { simulated } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
+import * as scripts from './queue-scripts.js';
 
 const SMALL = {
   queues: true,
@@ -22,15 +23,6 @@ const SMALL = {
 const HEALTHY = simulated({ ...SMALL, faults: [], virtualSeconds: 4 });
 /** With one replica, no other makes up for a lost message. */
 const RESET = simulated({ ...SMALL, replicas: 1, faults: ['reset'], faultEveryMs: 300 });
-const PARTITIONED = simulated({
-  ...SMALL,
-  replicas: 1,
-  nodes: 4,
-  faults: ['one-way'],
-  faultEveryMs: 1000,
-  faultForMs: 15_000,
-  virtualSeconds: 20,
-});
 const STILL_BLOCKED = /^queues: .* is still blocked /;
 const LOST_JOB = /^queues: \w+: job\d+ is lost/;
 
@@ -56,13 +48,13 @@ export const QUEUE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'queues: a pop with an unknown outcome is not delivered',
-    run: PARTITIONED,
+    run: scripts.partitionDuringPop,
     violation: LOST_JOB,
     plant: () => patch(Waiter.prototype, { onDoubt: () => undefined }),
   },
   {
     name: 'queues: a node pops for a client that has gone',
-    run: HEALTHY,
+    run: scripts.pushAfterClientLeft,
     violation: LOST_JOB,
     plant() {
       const { cancel } = Waiter.prototype;
@@ -75,7 +67,7 @@ export const QUEUE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'queues: an element is not put back if its client left during the commit',
-    run: simulated({ ...SMALL, faults: [] }),
+    run: scripts.clientLeavesDuringPop,
     violation: LOST_JOB,
     plant: () => patch(Returns.prototype, { async add() {} }),
   },

@@ -1,19 +1,30 @@
 /** What the clients of queues share, and how they report a reply. */
-import type { SeededRandom } from '../../../src/base/seeded-random.js';
+import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { type Reply, show } from '../../clients/resp-reply.js';
 import { brief } from '../../support/frame-client.js';
 import type { Failure } from '../transactions/port.js';
 import type { WorkloadContext } from '../workload.js';
-import type { DoubtWatch } from './doubt-watch.js';
-import { type Jobs, withoutPadding } from './jobs.js';
+import { DoubtWatch } from './doubt-watch.js';
+import { Jobs, withoutPadding } from './jobs.js';
 import type { Call } from './records.js';
-import type { WireTap } from './wire-tap.js';
+import { WireTap } from './wire-tap.js';
 
 export interface QueueContext extends WorkloadContext {
   readonly random: SeededRandom;
   readonly jobs: Jobs;
   readonly tap: WireTap;
   readonly doubtWatch: DoubtWatch;
+}
+
+export function queueContextOf(context: WorkloadContext): QueueContext {
+  const { options, cluster } = context;
+  return {
+    ...context,
+    random: new SeededRandom(options.seed + 37),
+    jobs: new Jobs(),
+    tap: new WireTap(cluster.network),
+    doubtWatch: new DoubtWatch(cluster),
+  };
 }
 
 export type Words = readonly string[];

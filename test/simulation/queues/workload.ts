@@ -1,14 +1,11 @@
 /** The producers and consumers of a run with `--queues`. */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { pause, within } from '../../../src/ports/pause.js';
 import { pick } from '../fault.js';
 import { roundTripMs } from '../options.js';
 import type { WorkloadContext } from '../workload.js';
 import { type Consumer, INTERRUPTIONS, type WaitPlan } from './consumer.js';
-import type { QueueContext } from './context.js';
-import { DoubtWatch } from './doubt-watch.js';
+import { type QueueContext, queueContextOf } from './context.js';
 import { findPolling } from './idle-waiters.js';
-import { Jobs } from './jobs.js';
 import { LAYOUTS } from './layout.js';
 import { LibraryConsumer } from './library-consumer.js';
 import { PopQueue } from './pop-queue.js';
@@ -16,7 +13,6 @@ import type { Queue } from './queue.js';
 import { RedisConsumer } from './redis-consumer.js';
 import { Sender } from './sender.js';
 import { StreamQueue } from './stream-queue.js';
-import { WireTap } from './wire-tap.js';
 
 /** Of each shared queue. */
 const PRODUCERS = 2;
@@ -46,14 +42,7 @@ export class QueueWorkload {
 
   /** @param recoveryMs how long after the last fault a client may still be waiting for a job that is there, or for its timeout. */
   constructor(context: WorkloadContext, recoveryMs: number) {
-    const random = new SeededRandom(context.options.seed + 37);
-    this.#context = {
-      ...context,
-      random,
-      jobs: new Jobs(),
-      tap: new WireTap(context.cluster.network),
-      doubtWatch: new DoubtWatch(context.cluster),
-    };
+    this.#context = queueContextOf(context);
     this.#recoveryMs = recoveryMs;
     this.#queues = LAYOUTS.map(
       (layout) => new (layout.type === 'stream' ? StreamQueue : PopQueue)(layout, this.#context),
