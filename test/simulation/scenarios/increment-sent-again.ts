@@ -9,16 +9,13 @@ export const incrementSentAgain: Scenario = {
   story:
     'Node a crashes after the replicas accept an increment but before it replies, and the client retries with the same request id at nodes b and c. Every retry returns the original result without incrementing again, even after another client overwrites the counter. Reusing the id for another key is rejected.',
   async run(world) {
-    const { network } = await world.formed();
-    for (const other of ['b', 'c']) network.setDelayOneWay('a', other, [10, 10]);
+    const { network, clock } = await world.formed();
+    for (const other of ['b', 'c']) network.setDelay('a', other, [10, 10]);
     const first = increment(world, 'a', 'n', 0);
-    await world.quiet(15);
-    for (const other of ['b', 'c']) network.cutOneWay(other, 'a');
-    await world.quiet(10);
+    await clock.runUntil(world.nowMs + 1000, () => world.stored(['n'])['1'] === 3);
     world.equal(world.disks('n'), { a: '1', b: '1', c: '1' }, 'on the disks');
     world.crash('a');
     world.equal(await world.until(first), 'CONNECTION_LOST?', 'its answer');
-    world.cluster.heal();
     world.equal(await world.until(increment(world, 'b', 'n', 100)), '1', 'sent again to b');
     const others = [count(world, 'b'), increment(world, 'b', 'n', 150), count(world, 'b')];
     world.equal(await world.until(Promise.all(others)), ['2', '1', '3'], 'and again, while others count');

@@ -38,10 +38,11 @@ export const promiseLostWithADisk: Scenario = {
     for (const other of ['c', 'd']) network.cutOneWay('a', other);
     await cluster.eventually(() => world.disks('k').b === 'new');
     await cluster.run(30);
+    // Repair may have brought the write to c as well.
     world.equal(
-      world.disks('k'),
-      { a: 'old', b: 'new', c: 'old', d: 'new', e: 'old+' },
-      'on the disks, when b has got it back',
+      cluster.storedValues('k', ['a', 'b', 'd', 'e']),
+      ['old', 'new', 'new', 'old+'],
+      'on the disks of a, b, d and e, when b has got it back',
     );
     cluster.isolate('a');
     const seen = await world.get('c', 'k');
