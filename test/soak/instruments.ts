@@ -1,6 +1,5 @@
 /** The randomized tests that `npm run soak` runs, and the command line of each for a seed. */
 import { LATENCY_MS_MAX } from '../../cli/dev/latency.js';
-import type { SeedFile } from '../support/seeds.js';
 
 export interface Command {
   /** Arguments of `node`, run from the project's root. */
@@ -10,8 +9,6 @@ export interface Command {
 
 export interface Instrument {
   readonly name: string;
-  /** The file in `test/seeds/` with its fixed seeds. */
-  readonly seedFile: SeedFile;
   /** Its share of the time, relative to the others. */
   readonly weight: number;
   /** Runs with nothing beside it, because CPU load would change its error rate. */
@@ -31,7 +28,6 @@ const REGIONS = ['--latency', `${LATENCY_MS_MAX}ms`];
 function simulator(name: string, ...options: string[]): Instrument {
   return {
     name,
-    seedFile: options.includes('--transactions') ? 'transactions' : 'simulator',
     weight: 2,
     batch: 4,
     failingSeed: /^FAIL seed (\d+)/gm,
@@ -45,7 +41,6 @@ function seedOptions(first: number, last: number): string[] {
 
 const EXPLORER: Instrument = {
   name: 'explorer',
-  seedFile: 'explorer',
   weight: 4,
   batch: 40,
   failingSeed: /^FAIL exploration (\d+)/gm,
@@ -55,20 +50,17 @@ const EXPLORER: Instrument = {
 const EXPLORER_TRANSACTIONS: Instrument = {
   ...EXPLORER,
   name: 'explorer-transactions',
-  seedFile: 'explorer-transactions',
   command: (first, last) => ({ args: [SIM, '--explore', '--transactions', ...seedOptions(first, last)] }),
 };
 
 const EXPLORER_PAGES: Instrument = {
   ...EXPLORER,
   name: 'explorer-pages',
-  seedFile: 'explorer-pages',
   command: (first, last) => ({ args: [SIM, '--explore', '--pages', ...seedOptions(first, last)] }),
 };
 
 const CLOCKS: Instrument = {
   name: 'clocks',
-  seedFile: 'clocks',
   weight: 1,
   batch: 1,
   command: (seed) => ({ args: [SIM, '--scenario', 'wrong-clocks-expire-nothing', '--seed', `${seed}`] }),
@@ -76,7 +68,6 @@ const CLOCKS: Instrument = {
 
 const DIFFERENTIAL: Instrument = {
   name: 'differential',
-  seedFile: 'differential',
   weight: 1,
   batch: 1,
   command: (seed) => ({
@@ -87,7 +78,6 @@ const DIFFERENTIAL: Instrument = {
 
 export const FUZZ: Instrument = {
   name: 'fuzz',
-  seedFile: 'fuzz',
   weight: 1,
   batch: 1,
   command: (seed) => ({
@@ -98,7 +88,6 @@ export const FUZZ: Instrument = {
 
 export const TORTURE: Instrument = {
   name: 'torture',
-  seedFile: 'torture',
   weight: 5,
   runsAlone: true,
   batch: 1,
@@ -110,7 +99,6 @@ export const TORTURE: Instrument = {
 export const TORTURE_REGIONS: Instrument = {
   ...TORTURE,
   name: 'torture-regions',
-  seedFile: 'torture-regions',
   weight: 3,
   command: (seed) => ({ args: [...TORTURE.command(seed, seed).args, ...REGIONS] }),
 };
@@ -120,22 +108,16 @@ export const INSTRUMENTS: readonly Instrument[] = [
   simulator('simulator-all-faults', '--faults', 'all'),
   simulator('simulator-transactions', '--transactions'),
   simulator('simulator-transactions-all-faults', '--transactions', '--faults', 'all'),
-  { ...simulator('simulator-watch', '--watch'), seedFile: 'watch' },
-  { ...simulator('simulator-ordered', '--ordered', '--faults', 'all'), seedFile: 'ordered' },
-  {
-    ...simulator('simulator-ordered-transactions', '--ordered', '--transactions', '--watch'),
-    seedFile: 'ordered',
-  },
-  { ...simulator('simulator-pages', '--pages', '--faults', 'all'), seedFile: 'pages' },
-  { ...simulator('simulator-pages-watch', '--pages', '--watch', '--ordered'), seedFile: 'pages' },
-  { ...simulator('simulator-queues', '--queues'), seedFile: 'queues' },
-  { ...simulator('simulator-queues-pages', '--queues', '--pages', '--faults', 'all'), seedFile: 'queues' },
-  { ...simulator('simulator-regions', ...REGIONS), seedFile: 'regions' },
-  {
-    ...simulator('simulator-regions-transactions', '--transactions', '--watch', ...REGIONS),
-    seedFile: 'regions',
-  },
-  { ...simulator('simulator-beyond', '--beyond'), seedFile: 'beyond', weight: 8, batch: 10 },
+  simulator('simulator-watch', '--watch'),
+  simulator('simulator-ordered', '--ordered', '--faults', 'all'),
+  simulator('simulator-ordered-transactions', '--ordered', '--transactions', '--watch'),
+  simulator('simulator-pages', '--pages', '--faults', 'all'),
+  simulator('simulator-pages-watch', '--pages', '--watch', '--ordered'),
+  simulator('simulator-queues', '--queues'),
+  simulator('simulator-queues-pages', '--queues', '--pages', '--faults', 'all'),
+  simulator('simulator-regions', ...REGIONS),
+  simulator('simulator-regions-transactions', '--transactions', '--watch', ...REGIONS),
+  { ...simulator('simulator-beyond', '--beyond'), weight: 8, batch: 10 },
   CLOCKS,
   EXPLORER,
   EXPLORER_TRANSACTIONS,

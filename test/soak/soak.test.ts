@@ -1,14 +1,14 @@
 /** The soak runner, on stand-in instruments that pass, fail, crash or hang. */
 import t from 'tap';
-import { fixedSeeds, parseSeeds } from '../support/seeds.js';
+import { parseSeeds } from '../support/seeds.js';
 import { runBatch } from './batch.js';
-import { INSTRUMENTS, type Instrument } from './instruments.js';
+import type { Instrument } from './instruments.js';
 import { soak } from './soak.js';
 
 /** Runs `script` with the first seed of the batch as its argument. */
 function scripted(name: string, script: string, runsAlone = false): Instrument {
   const command = (first: number) => ({ args: ['-e', script, `${first}`] });
-  return { name, seedFile: 'explorer', weight: 1, runsAlone, batch: 3, failingSeed: /^bad (\d+)/gm, command };
+  return { name, weight: 1, runsAlone, batch: 3, failingSeed: /^bad (\d+)/gm, command };
 }
 
 const PASSES = '0';
@@ -47,5 +47,4 @@ t.test('a file of seeds has seeds, ranges and comments, and nothing else', async
   t.strictSame(parseSeeds('# why\n1..3\n\n70 # a bug\n'), [1, 2, 3, 70]);
   for (const line of ['3..1', '1, 2', 'seed 4'])
     t.throws(() => parseSeeds(line), /neither a seed nor a range/);
-  for (const { seedFile } of INSTRUMENTS) t.doesNotThrow(() => fixedSeeds(seedFile), seedFile);
 });

@@ -26,27 +26,16 @@ export type SeedFile =
 export const FUZZ_SEED = Number(process.env.QUORAL_FUZZ_SEED ?? fixedSeeds('fuzz')[0]);
 
 export function fixedSeeds(file: SeedFile): number[] {
-  return fixedRuns(file).map(({ seed }) => seed);
+  return linesOf(file).flatMap(parseSeeds);
 }
 
 /**
- * The seeds that this form of the suite runs. The short form takes the first one. The long form takes every single seed, which once found a
- * bug, and the first `perRange` of each range. The full form takes all.
+ * The seeds that this form of the suite runs. The short form takes the first one. The long form takes the first `perRange` of
+ * each line. The full form takes all.
  */
 export function sampledSeeds(file: SeedFile, perRange?: number): number[] {
   const seeds = linesOf(file).flatMap((line) => parseSeeds(line).slice(0, inFull(undefined, perRange)));
   return seeds.slice(0, inLong(undefined, 1));
-}
-
-/** Each seed with the options that follow it on its line. */
-export function fixedRuns(file: SeedFile): { seed: number; args: string[] }[] {
-  return linesOf(file).flatMap((line) => {
-    const [seeds, options] = line
-      .replace(/#.*/, '')
-      .trim()
-      .split(/ (--.*)/);
-    return parseSeeds(seeds!).map((seed) => ({ seed, args: options?.split(/ +/) ?? [] }));
-  });
 }
 
 function linesOf(file: SeedFile): string[] {
