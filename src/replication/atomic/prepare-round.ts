@@ -47,8 +47,8 @@ export class PrepareRound {
   #isReleased = false;
   /** A replica holds or has promised another version that is in the way. */
   #hasConflict = false;
-  /** A bit for each replica that had to copy the pages of the base. */
-  #copying = 0;
+  /** A bit for each replica that has refused temporarily. A new owner, or one that copies the base's pages, can take seconds. */
+  #deferring = 0;
 
   /** @param onSize called with the size of the key's record, as soon as it is known. */
   constructor(
@@ -130,11 +130,10 @@ export class PrepareRound {
         this.#objections.raise(reply);
         break;
       case 'refused':
-        if (this.quorum.sentBase.time !== 0 && awaitsPages(reply.code, this.base)) {
-          this.#copying |= 1 << replica;
+        if (this.#isTemporary(reply.code)) {
+          this.#deferring |= 1 << replica;
           this.#states[replica] = DEFERRED;
-        } else if (this.#request.isTransient(reply.code)) this.#states[replica] = DEFERRED;
-        else this.#onRefusal(replica, reply.code, reply.message);
+        } else this.#onRefusal(replica, reply.code, reply.message);
         break;
       case 'lost':
       case 'applied':
@@ -184,15 +183,21 @@ export class PrepareRound {
     return this.#request.owners.filter(({ isLive }, i) => isLive && this.#states[i] !== REFUSED).length;
   }
 
-  /** After a conflict, a new ballot gets a majority sooner than a stalled or copying replica would complete this one. */
+  #isTemporary(code: ErrorCode): boolean {
+    return (
+      this.#request.isTransient(code) || (this.quorum.sentBase.time !== 0 && awaitsPages(code, this.base))
+    );
+  }
+
+  /** After a conflict, a new ballot gets a majority sooner than a stalled or deferring replica would complete this one. */
   #countStalled(): number {
     let stalled = 0;
     for (const [i, { replyTimes }] of this.#request.owners.entries()) {
-      const isCopying = (this.#copying & (1 << i)) !== 0;
-      if (isCopying && this.#states[i] === DEFERRED) stalled++;
+      const isDeferring = (this.#deferring & (1 << i)) !== 0;
+      if (isDeferring && this.#states[i] === DEFERRED) stalled++;
       if (this.#states[i] !== PENDING) continue;
       replyTimes.onAsked();
-      if (isCopying || replyTimes.isStalled) stalled++;
+      if (isDeferring || replyTimes.isStalled) stalled++;
     }
     return stalled;
   }
@@ -236,7 +241,7 @@ export class PrepareRound {
     const { owners } = this.#request;
     this.#context.renew(this.#request);
     this.#hasConflict = false;
-    this.#copying = 0;
+    this.#deferring = 0;
     this.quorum.restart(owners.length, sentBase);
     resetArray(this.#states, owners.length, IDLE);
     let self = -1;
