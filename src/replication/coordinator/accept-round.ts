@@ -35,6 +35,8 @@ const UNDECIDED_ROUND_TRIPS = 8;
 /** Longer than a heartbeat interval, so that the round keeps waiting for a replica that is slow but running. */
 const SILENT_MS_MIN = 600;
 const SILENT_ROUND_TRIPS = 4;
+/** How long a replica's objection stands before it is asked again, while other replies are on their way. */
+const OBJECTION_ROUND_TRIPS = 2;
 /** A longer time between two sweeps is this node's own stall, and is not held against a replica. */
 const SWEEP_GAP_MS_MAX = 50;
 
@@ -62,6 +64,8 @@ export class AcceptRound {
   /** How long a conflict has left the round undecided, as of the last sweep. */
   #undecidedMs = FLOAT_ZERO;
   #sweptAtMs = FLOAT_ZERO;
+  /** Until when the latest objection waits for the other replies (monotonic). */
+  #objectionEndsAtMs = FLOAT_ZERO;
   /** When the previous replicas' time to reply ends (monotonic); 0 unless the round is crossing a move. */
   #crossingEndsAtMs = FLOAT_ZERO;
   /** A bit for each replica that was sent the record and failed. Slow replicas are not included. */
@@ -200,6 +204,7 @@ export class AcceptRound {
    * @returns whether one of them is down, which can change the decision.
    */
   resend(): boolean {
+    if (this.#awaitsOtherReplies()) return false;
     let hasFailure = false;
     for (let i = 0; i < this.#states.length && this.#isOpen; i++) {
       if (this.#states[i] === BLOCKED) {
@@ -218,6 +223,18 @@ export class AcceptRound {
       }
     }
     return hasFailure;
+  }
+
+  /**
+   * Asking a replica again withdraws its objection, and a version is dead only if enough objections stand at once. Distant replicas
+   * that were each asked again as soon as they replied would never meet that condition.
+   */
+  #awaitsOtherReplies(): boolean {
+    return (
+      this.quorum.passed + this.quorum.blocked > 0 &&
+      this.#states.includes(PENDING) &&
+      this.#context.clock.monotonicMs() < this.#objectionEndsAtMs
+    );
   }
 
   /** Whether the key's replica set has changed since the record was sent. */
@@ -279,6 +296,8 @@ export class AcceptRound {
 
   #onConflict(reply: Reply): void {
     this.#objections.raise(reply);
+    const { clock, roundTrips } = this.#context;
+    this.#objectionEndsAtMs = clock.monotonicMs() + roundTrips.waitMs(0, OBJECTION_ROUND_TRIPS);
     const { key } = this.#request;
     const isPlain = !isInChain(recordNode(this.record.bytes, this.record.start));
     // Proposers never leave each other's fast path undecided: they write the base back first.
