@@ -44,11 +44,16 @@ async function verdict(rig: ReplicaRig, time: number): Promise<string> {
 }
 
 /** Requests a promise, with a base record of the time `base` if given. */
-async function promised(rig: ReplicaRig, ballot: number, base = 0): Promise<string> {
+async function promised(rig: ReplicaRig, ballot: number, base = 0, node = 2): Promise<string> {
   const brought = base === 0 ? undefined : record(base, `v${base}`);
-  rig.replica.acceptor.promise(rig.key('k'), ballot, 2, base, base === 0 ? 0 : 2, brought, rig.client, 1);
+  rig.replica.acceptor.promise(rig.key('k'), ballot, node, base, base === 0 ? 0 : 2, brought, rig.client, 1);
   await rig.settle();
   return rig.client.take();
+}
+
+/** The same for another proposer. The ballot 30 is that of node 3. */
+function promisedToRival(rig: ReplicaRig, ballot: number): Promise<string> {
+  return promised(rig, ballot, 0, ballot / 10);
 }
 
 t.test('a promise blocks all lower versions until a higher one is stored', async (t) => {
@@ -69,34 +74,42 @@ t.test('a low ballot is rejected, and a rival ballot is blocked briefly', async 
   t.equal(await promised(rig, 20), '1 record 10.2 v10');
   t.equal(await promised(rig, 20), '1 record 10.2 v10', 'the same again');
   t.equal(await promised(rig, 19), '1 stale 20.2');
-  t.equal(await promised(rig, 30), '', 'it waits');
+  t.equal(await promisedToRival(rig, 30), '', 'it waits');
   rig.clock.advance(1000);
   t.equal(rig.client.take(), '1 barred 20.2');
-  t.equal(await promised(rig, 30), '1 record 10.2 v10', 'the first one seems to be abandoned');
-  t.equal(await applied(rig, 20), '1 barred 30.2');
+  t.equal(await promisedToRival(rig, 30), '1 record 10.2 v10', 'the first one seems to be abandoned');
+  t.equal(await applied(rig, 20), '1 barred 30.3');
+});
+
+t.test('a proposer does not wait for its own earlier ballot, which stays outstanding', async (t) => {
+  const rig = await replicaRig();
+  await promised(rig, 20);
+  t.equal(await promised(rig, 30), '1 same');
+  rig.replica.acceptor.release(rig.key('k'), 30, 2);
+  t.equal(await applied(rig, 15), '1 barred 20.2');
 });
 
 t.test('waiting ballots are promised in ascending order, each when the one before has ended', async (t) => {
   const rig = await replicaRig();
   const release = async (ballot: number) => {
-    rig.replica.acceptor.release(rig.key('k'), ballot, 2);
+    rig.replica.acceptor.release(rig.key('k'), ballot, ballot / 10);
     await rig.settle();
     return rig.client.take();
   };
   await promised(rig, 20);
-  for (const ballot of [50, 30, 40]) t.equal(await promised(rig, ballot), '');
+  for (const ballot of [50, 30, 40]) t.equal(await promisedToRival(rig, ballot), '');
   t.equal(await release(40), '', 'a released ballot stops waiting');
   t.equal(await applied(rig, 20), '1 applied; 1 record 20.2 v20');
-  t.equal(await applied(rig, 25), '1 barred 30.2');
+  t.equal(await applied(rig, 25), '1 barred 30.3');
   t.equal(await release(30), '1 record 20.2 v20');
-  t.equal(await applied(rig, 45), '1 barred 50.2');
+  t.equal(await applied(rig, 45), '1 barred 50.5');
 });
 
 t.test('a ballot that has waited is not promised once the slot has other owners', async (t) => {
   const rig = await replicaRig();
   rig.promises.onPlacement(since(1));
   await promised(rig, 20);
-  await promised(rig, 30);
+  await promisedToRival(rig, 30);
   rig.promises.onPlacement(since(2));
   t.equal(await applied(rig, 20), '1 barred 20.2; 1 applied');
 });

@@ -41,7 +41,7 @@ export class Acceptor {
   readonly #gates: Gates;
   readonly #waiting: WaitingPrepares;
   readonly #mustWait = ({ key, ballot }: Prepare): boolean =>
-    this.#parts.promises.rivalOf(key.hashHi, key.hashLo, ballot.time, ballot.node) !== undefined;
+    this.#parts.promises.rivalOf(key.hashHi, key.hashLo, ballot.node) !== undefined;
 
   constructor(parts: ReplicaOptions, records: LocalRecords, replier: Replier, gates: Gates) {
     this.#gates = gates;
@@ -87,7 +87,7 @@ export class Acceptor {
     const higher = promises.blockerOf(hashHi, hashLo, ballotTime, ballotNode);
     if (higher !== undefined)
       return client.onReply(id, replier.reply.named('stale', higher.time, higher.node));
-    const rival = promises.rivalOf(hashHi, hashLo, ballotTime, ballotNode);
+    const rival = promises.rivalOf(hashHi, hashLo, ballotNode);
     if (rival !== undefined) {
       const prepare = {
         key: key.copy(),

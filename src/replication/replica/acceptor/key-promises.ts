@@ -234,13 +234,13 @@ export class KeyPromises {
   }
 
   /**
-   * A recent outstanding promise to another ballot. It is protected briefly; otherwise two proposers could keep
-   * preempting each other.
+   * A recent outstanding promise to another proposer. It is protected briefly; otherwise two proposers could keep
+   * preempting each other. A proposer runs one ballot per key at a time, so it has given up its own earlier one.
    */
-  rivalOf(hashHi: number, hashLo: number, time: number, node: number): KeyPromise | undefined {
+  rivalOf(hashHi: number, hashLo: number, node: number): KeyPromise | undefined {
     const promise = this.#entries.get(hashHi, hashLo);
     if (promise === undefined || promise.hasEnded || this.isAbandoned(promise)) return undefined;
-    return promise.hasBallot(time, node) ? undefined : promise;
+    return promise.node === node ? undefined : promise;
   }
 
   /** Whether a version is below an outstanding promise, ignoring the promise to the given ballot. */
