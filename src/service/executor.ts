@@ -56,7 +56,7 @@ export interface Execution extends Partial<Payer> {
   readonly order?: WriteOrder | undefined;
 }
 
-/** Takes over a write that lost to another coordinator before it had any effect. Undefined leaves it with this node. */
+/** Takes over a write on a contended key before it has had any effect. Undefined leaves it with this node. */
 export type Reroute = (key: Uint8Array) => Promise<Executed> | undefined;
 
 /** The attempt did not run, because the key's record cannot show whether another attempt with its request id did. */

@@ -139,6 +139,8 @@ export class Forwarding {
 
   async #drain(name: string, key: Uint8Array, queue: Waiting[]): Promise<void> {
     this.#queues.set(name, queue);
+    // The writes of a local batch are handed over one by one. If the first left alone, the rest would wait for its reply.
+    await Promise.resolve();
     while (queue.length > 0) {
       const nowMs = this.#executor.clock.monotonicMs();
       const taken = queue.splice(0, batchLength(queue));

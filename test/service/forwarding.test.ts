@@ -148,13 +148,14 @@ t.test(
       answers,
       [1, 2, 3].map(() => ({ value: 'increment' })),
     );
+    await write();
     const sent = bodies.map((body) => ({
       size: (body.changes as Body[]).length,
       ...parse(requestIdSchema, body.request),
     }));
     t.matchStrict(sent, [
-      { size: 1, sequence: 1, acknowledged: 1, stamp: 100_000, isRetry: false },
-      { size: 2, sequence: 2, acknowledged: 2, stamp: 500, isRetry: false },
+      { size: 3, sequence: 1, acknowledged: 1, stamp: 100_000, isRetry: false },
+      { size: 1, sequence: 2, acknowledged: 2, stamp: 500, isRetry: false },
     ]);
     t.strictSame(operations, []);
   },
@@ -256,14 +257,25 @@ t.test(
   },
 );
 
+t.test(
+  'writes that are handed over together leave together, and later ones wait for the reply',
+  async (t) => {
+    const { sender, sizes } = await pair();
+    const together = [sender.write(), sender.write(), sender.write()];
+    await Promise.resolve();
+    await Promise.all([...together, sender.write(), sender.write()]);
+    t.strictSame(sizes, [3, 2]);
+  },
+);
+
 t.test('a write that needs its own version ends its batch', async (t) => {
   const { sender, target, sizes } = await pair();
   await Promise.all([false, false, true, false].map((wantsVersion) => sender.write(COUNT, { wantsVersion })));
   t.strictSame(
     [sizes, target.operations.map(({ wantsVersion }) => wantsVersion)],
     [
-      [1, 2, 1],
-      [false, true, false],
+      [3, 1],
+      [true, false],
     ],
   );
 });
@@ -271,7 +283,8 @@ t.test('a write that needs its own version ends its batch', async (t) => {
 t.test('a version condition fails after an earlier write of the same batch', async (t) => {
   const { sender } = await pair();
   const swap = { op: 'set', value: Uint8Array.of(57), if: [VERSION.time, VERSION.node] } as const;
-  const [, ...results] = await Promise.all([sender.write(), sender.write(swap), sender.write(swap)]);
+  await sender.write();
+  const results = await Promise.all([sender.write(swap), sender.write(swap)]);
   t.strictSame(results, [{ done: true }, { done: false }]);
 });
 
@@ -286,7 +299,7 @@ t.test(
       [results.map(({ length }) => length), sizes],
       [
         [7001, 7002, 7003, 7004],
-        [1, 3, 1],
+        [4, 2],
       ],
     );
     await target.write({ op: 'set', value: new Uint8Array(20_000) });
@@ -305,6 +318,7 @@ t.test('each write times out at its own deadline, even if the target never repli
     );
   };
   ask('first', 5000);
+  await silent.clock.advanceAsync(0);
   ask('second', 300);
   t.equal(silent.clock.pendingTimers, 2, 'one sweep, and one check of the target');
   await silent.clock.advanceAsync(290);

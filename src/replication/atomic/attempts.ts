@@ -51,14 +51,20 @@ export class Attempts {
     this.#hasNotedConflict = true;
   }
 
-  /** An attempt has lost. On a contended key, the operations that can be forwarded leave the batch. */
+  /** An attempt has lost. */
   onLost(batch: AtomicBatch): void {
     const { contended, counters } = this.#context;
     const { key } = this.#request;
     counters.resends++;
     // A proposer that keeps losing never finishes a batch, so counting once per batch would never detect its starvation.
     if (this.count > IMMEDIATE_RETRIES) contended.note(key);
-    if (!this.mayHaveBeenSeen && contended.has(key)) batch.reroute(key.key());
+    this.reroute(batch);
+  }
+
+  /** On a contended key, the operations that can be forwarded leave the batch. Call it only while no attempt is in flight. */
+  reroute(batch: AtomicBatch): void {
+    const { key } = this.#request;
+    if (!this.mayHaveBeenSeen && this.#context.contended.has(key)) batch.reroute(key.key());
   }
 
   /** Starts a jittered exponential backoff. @returns false if the next attempt may start at once instead. */

@@ -20,7 +20,7 @@ export interface AtomicOperation {
   /** This attempt did not run, because the record cannot show whether another attempt did. */
   onRefused?(): void;
   /**
-   * Offers the operation to another node, after a conflict in which it had no effect. @returns true if it was
+   * Offers the operation to another node, before its first attempt or after one that had no effect. @returns true if it was
    * forwarded.
    */
   reroute?(key: Uint8Array): boolean;

@@ -100,6 +100,10 @@ export class Proposer extends Request {
     this.#attempts.reset();
     this.#objections.reset();
     this.#committedAtMs = undefined;
+    this.#phase = 'new';
+    // The key may have become contended while the operations were queued.
+    this.#attempts.reroute(batch);
+    if (batch.isEmpty) return this.#abandon();
     this.#legacy = this.#shared.legacyCheck?.(batch, this.#onLegacyReply);
     this.#startOver();
   }
