@@ -93,7 +93,7 @@ const LARGER_REQUESTS: Record<string, readonly Send[]> = {
 };
 
 /** Their allocations vary by up to a fifth with the seed. */
-const UNSTABLE_HEAP = ['redis incr', 'native incr'];
+const UNSTABLE_HEAP = ['redis incr', 'native incr', 'one hash, redis hget', 'one hash, native hget'];
 
 /** Repeats the request, so that heartbeats and other periodic work can be left out. */
 async function measure(steps: readonly Send[], keys: readonly string[], withHeap: boolean): Promise<Row> {
