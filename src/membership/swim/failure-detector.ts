@@ -64,6 +64,8 @@ interface Relay {
 const ROUNDING_MS = 0.001;
 /** A failed exchange is not retried, because the next one covers it. */
 const EXCHANGE_TIMEOUT_MS = 5000;
+/** A new member needs a few round trips for its first link, and its distance is unknown until then. */
+const FIRST_LINK_MS = 2000;
 
 export class FailureDetector {
   readonly handlers = [
@@ -79,6 +81,8 @@ export class FailureDetector {
   readonly #gossiping: Rotation;
   readonly #probes = new Map<string, Probe>();
   readonly #relays = new Set<Relay>();
+  /** Members that joined while this node ran, and until when they are not probed without a link. */
+  readonly #newcomers = new Map<string, number>();
   #timer: Timer | undefined;
   #timerDueMs = 0;
   /** The total time for which this node was stalled, and the end of the last stall that was counted. */
@@ -132,8 +136,12 @@ export class FailureDetector {
 
   /** Applies the member list of a configuration, which may include this node. */
   update(members: readonly { readonly name: string; readonly identity: string }[]): void {
+    const known = new Set(this.#view.names());
     for (const name of this.#view.update(members)) this.#probes.delete(name);
     const names = this.#view.names();
+    for (const name of this.#newcomers.keys()) if (!names.includes(name)) this.#newcomers.delete(name);
+    for (const name of names)
+      if (this.#isRunning && !known.has(name)) this.#newcomers.set(name, this.#nowMs() + FIRST_LINK_MS);
     this.#probing.update(names);
     this.#gossiping.update(names);
   }
@@ -249,9 +257,11 @@ export class FailureDetector {
 
   #probeNext(now: number): void {
     this.#nextProbeMs = now + timing.probeIntervalMs(this.health.multiplier);
-    // Skip faulty members without a link. The link keeps redialing, and reports when it is up.
+    // Skip faulty and new members without a link. The link keeps redialing, and reports when it is up.
+    const needsLink = (name: string) =>
+      this.#stateOf(name) === 'faulty' || now < (this.#newcomers.get(name) ?? 0);
     const target = this.#probing.next(
-      (name) => !this.#probes.has(name) && (this.#stateOf(name) !== 'faulty' || this.#isUp(name)),
+      (name) => !this.#probes.has(name) && (!needsLink(name) || this.#isUp(name)),
     );
     if (target !== undefined) this.#probeNow(target);
   }
