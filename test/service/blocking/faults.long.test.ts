@@ -44,13 +44,13 @@ for (const [title, { strike, raises, raisesOnSeveralKeys = raises }] of Object.e
     t.test(`${title} during BLPOP ${earlierKeys}key`, async (t) => {
       const rig = await Rig.formed({ delayMs: [DELAY_MS, DELAY_MS] });
       const raised = new Set<string>();
-      for (let step = 0; step < roundTrips; step++) {
+      for (let step = 0; step < 2 * roundTrips; step++) {
         await rig.cluster.run(2000);
         await rig.write(`rpush q${step} ${ELEMENT} next`);
         const { counts } = rig.service().blocking;
         const doubts = counts.inDoubt;
         const waiter = rig.start(`blpop ${earlierKeys}q${step} 0`);
-        await rig.cluster.run((2 * step + 0.5) * DELAY_MS);
+        await rig.cluster.run((step + 0.5) * DELAY_MS);
         await strike(rig, waiter);
         await rig.cluster.until(waiter.ended);
         await rig.cluster.run(100);
