@@ -63,6 +63,8 @@ export class Changes {
   length = 0;
   count = 0;
   liveCount = 0;
+  /** The removals, and how many of them are short forms. */
+  removalCount = 0;
   shortCount = 0;
 
   add(source: Uint8Array, at: number): void {
@@ -71,8 +73,10 @@ export class Changes {
     copyRange(this.bytes, this.length, source, at, size);
     this.length += size;
     this.count++;
-    if (stateAt(source, at) === LIVE) this.liveCount++;
-    else if (isShortFormAt(source, at)) this.shortCount++;
+    const state = stateAt(source, at);
+    if (state === LIVE) this.liveCount++;
+    else if (state !== TOMBSTONE) this.removalCount++;
+    if (isShortFormAt(source, at)) this.shortCount++;
   }
 
   /** The offset of each key's last change, in key order. It omits the short forms. */

@@ -23,7 +23,65 @@ export interface Entry {
   readonly shared: number;
 }
 
-const ENTRY_HEADER_BYTES_MAX = 4;
+export const ENTRY_HEADER_BYTES_MAX = 4;
+
+/** @param rest the length of the part that is not shared. */
+export function headerBytes(shared: number, rest: number): number {
+  return (shared < 0x80 ? 1 : 2) + (rest < 0x40 ? 1 : 2);
+}
+
+/** @returns the offset after the header. */
+export function writeHeader(
+  bytes: Uint8Array,
+  at: number,
+  shared: number,
+  rest: number,
+  state: number,
+): number {
+  return writeNumber(bytes, writeNumber(bytes, at, shared), (rest << 1) | state);
+}
+
+function writeNumber(bytes: Uint8Array, start: number, value: number): number {
+  let at = start;
+  if (value >= 0x80) bytes[at++] = 0x80 | (value >>> 8);
+  bytes[at] = value;
+  return at + 1;
+}
+
+/** Walks through the headers of a content. */
+export class EntryCursor {
+  bytes: Uint8Array = new Uint8Array(0);
+  /** The offsets of the current entry. After the last one, `start` is the end of the content. */
+  start = 0;
+  restStart = 0;
+  end = 0;
+  /** Exactly this many bytes equal those of the entry before. */
+  shared = 0;
+  state: KeyState = LIVE;
+  #contentEnd = 0;
+
+  open(bytes: Uint8Array, length = bytes.length): void {
+    this.bytes = bytes;
+    this.end = 0;
+    this.#contentEnd = length;
+  }
+
+  next(): boolean {
+    const { bytes } = this;
+    let at = this.end;
+    this.start = at;
+    if (at === this.#contentEnd) return false;
+    let shared = bytes[at++]!;
+    if (shared >= 0x80) shared = ((shared & 0x7f) << 8) | bytes[at++]!;
+    let tagged = bytes[at++]!;
+    if (tagged >= 0x80) tagged = ((tagged & 0x7f) << 8) | bytes[at++]!;
+    this.shared = shared;
+    this.state = (tagged & 1) as KeyState;
+    this.restStart = at;
+    this.end = at + (tagged >>> 1);
+    return true;
+  }
+}
 
 export class LeafReader implements Entry {
   readonly key = new Uint8Array(POSITION_BYTES_MAX);
@@ -31,29 +89,20 @@ export class LeafReader implements Entry {
   length = 0;
   state: KeyState = LIVE;
   shared = 0;
-  #bytes: Uint8Array = this.key;
-  #at = 0;
+  readonly cursor = new EntryCursor();
 
   open(bytes: Uint8Array): void {
-    this.#bytes = bytes;
-    this.#at = 0;
+    this.cursor.open(bytes);
   }
 
   next(): boolean {
-    if (this.#at === this.#bytes.length) return false;
-    this.shared = this.#number();
-    const tagged = this.#number();
-    const rest = tagged >>> 1;
-    this.state = (tagged & 1) as KeyState;
-    this.length = this.shared + rest;
-    copyRange(this.key, this.shared, this.#bytes, this.#at, rest);
-    this.#at += rest;
+    if (!this.cursor.next()) return false;
+    const { bytes, restStart, end, shared, state } = this.cursor;
+    this.shared = shared;
+    this.state = state;
+    this.length = shared + end - restStart;
+    copyRange(this.key, shared, bytes, restStart, end - restStart);
     return true;
-  }
-
-  #number(): number {
-    const first = this.#bytes[this.#at++]!;
-    return first < 0x80 ? first : ((first & 0x7f) << 8) | this.#bytes[this.#at++]!;
   }
 }
 
@@ -73,14 +122,23 @@ export class LeafWriter {
     while (shared < end && last[shared] === key[start + shared]) shared++;
     const rest = length - shared;
     this.#bytes = withRoom(this.#bytes, this.#at + ENTRY_HEADER_BYTES_MAX + rest);
-    this.#number(shared);
-    this.#number((rest << 1) | state);
+    this.#at = writeHeader(this.#bytes, this.#at, shared, rest, state);
     copyRange(this.#bytes, this.#at, key, start + shared, rest);
     copyRange(last, shared, key, start + shared, rest);
     this.#at += rest;
     this.#lastLength = length;
     this.#count++;
     if (state === LIVE) this.#liveCount++;
+  }
+
+  /** Ends the content with entries that are encoded against the last one added, and then does as {@link finish}. */
+  finishWith({ bytes, count, liveCount }: LeafContent): LeafContent {
+    this.#bytes = withRoom(this.#bytes, this.#at + bytes.length);
+    this.#bytes.set(bytes, this.#at);
+    this.#at += bytes.length;
+    this.#count += count;
+    this.#liveCount += liveCount;
+    return this.finish();
   }
 
   /** Returns the entries added so far, and starts anew. */
@@ -92,11 +150,6 @@ export class LeafWriter {
     };
     this.#at = this.#count = this.#liveCount = this.#lastLength = 0;
     return content;
-  }
-
-  #number(value: number): void {
-    if (value >= 0x80) this.#bytes[this.#at++] = 0x80 | (value >>> 8);
-    this.#bytes[this.#at++] = value;
   }
 }
 
@@ -111,14 +164,19 @@ export function joinContents(left: LeafContent, right: LeafContent): LeafContent
 
 /** Splits two or more entries. `fence` is the shortest position above the left ones that is not above any right one. */
 export function splitContent(content: LeafContent): { left: LeafContent; fence: string; right: LeafContent } {
-  const leftCount = splitPoint(content);
-  reader.open(content.bytes);
-  for (let i = 0; reader.next() && i < leftCount; i++) writer.add(reader);
-  const left = writer.finish();
-  const fence = latin1(reader.key, 0, reader.shared + 1);
-  do writer.add(reader);
-  while (reader.next());
-  return { left, fence, right: writer.finish() };
+  const { bytes } = content;
+  const count = splitPoint(content);
+  let liveCount = 0;
+  reader.open(bytes);
+  for (let i = 0; reader.next() && i < count; i++) if (reader.state === LIVE) liveCount++;
+  const left = { bytes: copyContent(bytes.subarray(0, reader.cursor.start)), count, liveCount };
+  writer.add(reader);
+  const right = writer.finishWith({
+    bytes: bytes.subarray(reader.cursor.end),
+    count: content.count - count - 1,
+    liveCount: content.liveCount - liveCount - Number(reader.state === LIVE),
+  });
+  return { left, fence: latin1(reader.key, 0, reader.shared + 1), right };
 }
 
 /** The entry near the middle that gives the shortest fence, because fences stay in memory. */
@@ -127,9 +185,10 @@ function splitPoint({ bytes, count }: LeafContent): number {
   const reach = count >>> 3;
   let best = middle;
   let bestCost = Infinity;
-  reader.open(bytes);
-  for (let i = 0; i <= middle + reach && reader.next(); i++) {
-    const cost = reader.shared * count + Math.abs(i - middle);
+  const { cursor } = reader;
+  cursor.open(bytes);
+  for (let i = 0; i <= middle + reach && cursor.next(); i++) {
+    const cost = cursor.shared * count + Math.abs(i - middle);
     if (i < middle - reach || cost >= bestCost) continue;
     best = i;
     bestCost = cost;

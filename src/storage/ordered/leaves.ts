@@ -17,6 +17,8 @@ import {
 } from './changes.js';
 import type { Journal } from './journal.js';
 import { joinContents, type LeafContent, LeafWriter, splitContent } from './leaf-content.js';
+import { recycleContent } from './leaf-memory.js';
+import { LeafSplicer } from './leaf-splice.js';
 import { type Leaf, LeafStore } from './leaf-store.js';
 import { MergedEntries } from './merged-entries.js';
 import { Removals } from './removals.js';
@@ -39,6 +41,7 @@ const PENDING_OBJECT_BYTES = 250;
 
 const entries = new MergedEntries();
 const writer = new LeafWriter();
+const splicer = new LeafSplicer();
 
 interface Piece {
   readonly fence: string;
@@ -107,9 +110,7 @@ export class Leaves {
 
   /** The result is valid until the next call of any method. */
   entriesOf(leaf: Leaf): MergedEntries {
-    const content = this.#store.read(leaf);
-    this.workBytes += Math.max(content.length, leaf.count * ENTRY_BYTES_MIN) + (leaf.pending?.length ?? 0);
-    return entries.open(content, this.#removals, leaf.pending);
+    return entries.open(this.#read(leaf), this.#removals, leaf.pending);
   }
 
   /** Whether a leaf has pending changes, or is nearly empty, as after a join of two empty ones. */
@@ -150,8 +151,19 @@ export class Leaves {
     return count * length <= HASHED_LEAVES_MAX * this.leafBytes;
   }
 
+  #read(leaf: Leaf): Uint8Array {
+    const content = this.#store.read(leaf);
+    this.workBytes += Math.max(content.length, leaf.count * ENTRY_BYTES_MIN) + (leaf.pending?.length ?? 0);
+    return content;
+  }
+
+  /** Only removals need the keys decoded: long keys must be hashed to find their short forms, and short ones cost little. */
   #contentOf(index: number): LeafContent {
-    for (const merged = this.entriesOf(this.all[index]!); merged.next(); ) writer.add(merged);
+    const leaf = this.all[index]!;
+    const { pending, count, liveCount } = leaf;
+    if (pending?.removalCount === 0)
+      return splicer.splice({ bytes: this.#read(leaf), count, liveCount }, pending);
+    for (const merged = this.entriesOf(leaf); merged.next(); ) writer.add(merged);
     return writer.finish();
   }
 
@@ -170,6 +182,7 @@ export class Leaves {
   #split(fence: string, content: LeafContent): Piece[] {
     if (content.count < 2 || this.#sizeOf(content) <= this.leafBytes) return [{ fence, content }];
     const halves = splitContent(content);
+    recycleContent(content.bytes);
     return [...this.#split(fence, halves.left), ...this.#split(halves.fence, halves.right)];
   }
 
