@@ -79,6 +79,11 @@ export class Changes {
     if (isShortFormAt(source, at)) this.shortCount++;
   }
 
+  /** Keeps the buffer. */
+  clear(): void {
+    this.length = this.count = this.liveCount = this.removalCount = this.shortCount = 0;
+  }
+
   /** The offset of each key's last change, in key order. It omits the short forms. */
   sorted(): number[] {
     const { bytes } = this;

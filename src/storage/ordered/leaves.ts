@@ -4,17 +4,10 @@
  *
  * Every method that reads a leaf can throw `UnreadableIndex`.
  */
-import { latin1 } from '../../base/bytes.js';
 import { crc32 } from '../../base/crc32.js';
 import type { GroupCommitter } from '../group-committer.js';
-import {
-  CHANGE_HEADER_BYTES,
-  Changes,
-  changeBytesAt,
-  positionLengthAt,
-  REMOVED,
-  stateAt,
-} from './changes.js';
+import { Changes, changeBytesAt, positionLengthAt, REMOVED, stateAt } from './changes.js';
+import { indexOfChange, indexOfPosition } from './fences.js';
 import type { Journal } from './journal.js';
 import { joinContents, type LeafContent, LeafWriter, splitContent } from './leaf-content.js';
 import { recycleContent } from './leaf-memory.js';
@@ -31,6 +24,8 @@ const LEAF_BYTES = 16 * 1024;
  */
 const ENTRY_BYTES_MIN = 8;
 const ENTRY_BYTES_MAX = 512;
+/** Changes are routed to their leaves in bulk, while the fences are in the CPU's cache: once they have the size of this many leaves. */
+const UNROUTED_LEAVES = 4;
 /** The removal of a longer position waits in its short form. */
 const WHOLE_REMOVAL_BYTES_MAX = 32;
 /** Each read of the leaf then hashes its keys of that length, which may add up to this many leaves. Shared prefixes can make it more. */
@@ -49,16 +44,18 @@ interface Piece {
 }
 
 export class Leaves {
-  /** In key order. The first one's fence is empty. */
-  all: Leaf[] = [];
   readonly leafBytes: number;
   /** The entries of all stored contents. */
   entryCount = 0;
-  memoryBytes = 0;
-  /** The size of all contents read or written so far, by which callers bound their steps. */
+  /** The size of all contents read or written and all changes routed so far, by which callers bound their steps. */
   workBytes = 0;
   /** By how much the short forms of all removals so far were smaller than their changes in the journal. */
   savedBytes = 0;
+  #all: Leaf[] = [];
+  #memoryBytes = 0;
+  readonly #unrouted = new Changes();
+  /** The leaves whose pending changes exceed a leaf's size. */
+  readonly #full = new Set<Leaf>();
   readonly #removals: Removals;
   readonly #committer: GroupCommitter;
   readonly #store: LeafStore;
@@ -72,39 +69,61 @@ export class Leaves {
     this.#removals = new Removals(storage.random);
   }
 
+  /**
+   * In key order; the first one's fence is empty. This is the only way to a leaf, and it routes first: a read would miss an unrouted
+   * change, and a rewrite would lose it by advancing `journalFrom`.
+   */
+  get all(): readonly Leaf[] {
+    this.route();
+    return this.#all;
+  }
+
   create(): void {
     this.#replace(0, 0, [{ fence: '', content: writer.finish() }]);
   }
 
   async load(): Promise<void> {
-    this.all = await this.#store.load();
+    this.#all = await this.#store.load();
     for (const leaf of this.all) this.#account(leaf, 1);
+  }
+
+  memoryBytes(): number {
+    return this.#memoryBytes + this.#unrouted.bytes.length;
   }
 
   queuedBytes(): number {
     return this.#store.queuedBytes;
   }
 
-  /** The index of the leaf that covers a position. */
-  indexOf(position: string): number {
-    const { all } = this;
-    let low = 0;
-    for (let high = all.length - 1; low < high; ) {
-      const middle = (low + high + 1) >>> 1;
-      if (all[middle]!.fence <= position) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+  unroutedBytes(): number {
+    return this.#unrouted.length;
   }
 
+  /** The index of the leaf that covers a position. */
+  indexOf(position: string): number {
+    return indexOfPosition(this.all, position);
+  }
+
+  /** Rewrites one leaf at most. */
   add(change: Uint8Array): void {
-    const index = this.#indexOfChange(change, 0);
-    if (this.#addPending(this.all[index]!, change, 0).length > this.leafBytes) this.rewrite(index);
+    this.#unrouted.add(change, 0);
+    if (this.#unrouted.length > UNROUTED_LEAVES * this.leafBytes) this.route();
+    if (this.#full.size > 0) this.rewrite(this.indexOf(this.#full.values().next().value!.fence));
+  }
+
+  /** Passes the recent changes to their leaves. It reads and writes no leaf, so a listing may do it. */
+  route(): void {
+    const { bytes, length } = this.#unrouted;
+    if (length === 0) return;
+    for (let at = 0; at < length; at += changeBytesAt(bytes, at))
+      this.#addPending(this.#all[indexOfChange(this.#all, bytes, at)]!, bytes, at);
+    this.workBytes += length;
+    this.#unrouted.clear();
   }
 
   /** Adds a change from the journal entry with this number, unless its leaf has it already. Writes nothing. */
   replay(changes: Uint8Array, at: number, number: number): void {
-    const leaf = this.all[this.#indexOfChange(changes, at)]!;
+    const leaf = this.#all[indexOfChange(this.#all, changes, at)]!;
     if (number >= leaf.journalFrom) this.#addPending(leaf, changes, at);
   }
 
@@ -129,11 +148,7 @@ export class Leaves {
     else this.#join(index - 1, this.#contentOf(index - 1), content);
   }
 
-  #indexOfChange(changes: Uint8Array, at: number): number {
-    return this.indexOf(latin1(changes, at + CHANGE_HEADER_BYTES, positionLengthAt(changes, at)));
-  }
-
-  #addPending(leaf: Leaf, changes: Uint8Array, at: number): Changes {
+  #addPending(leaf: Leaf, changes: Uint8Array, at: number): void {
     const before = pendingMemoryOf(leaf);
     leaf.pending ??= new Changes();
     if (this.#takesShortForm(leaf, changes, at)) {
@@ -141,8 +156,8 @@ export class Leaves {
       this.savedBytes += changeBytesAt(changes, at) - shortForm.length;
       leaf.pending.add(shortForm, 0);
     } else leaf.pending.add(changes, at);
-    this.memoryBytes += pendingMemoryOf(leaf) - before;
-    return leaf.pending;
+    this.#memoryBytes += pendingMemoryOf(leaf) - before;
+    if (leaf.pending.length > this.leafBytes) this.#full.add(leaf);
   }
 
   #takesShortForm({ count }: Leaf, changes: Uint8Array, at: number): boolean {
@@ -201,8 +216,11 @@ export class Leaves {
         pending: undefined,
       }),
     );
-    this.all.splice(index, replacedCount, ...leaves);
-    for (const leaf of replaced) this.#account(leaf, -1);
+    this.#all.splice(index, replacedCount, ...leaves);
+    for (const leaf of replaced) {
+      this.#account(leaf, -1);
+      this.#full.delete(leaf);
+    }
     for (const leaf of leaves) this.#account(leaf, 1);
     for (const { content } of pieces) this.workBytes += content.bytes.length;
     this.#committer.together(() => {
@@ -214,7 +232,7 @@ export class Leaves {
 
   #account(leaf: Leaf, sign: 1 | -1): void {
     this.entryCount += sign * leaf.count;
-    this.memoryBytes += sign * (LEAF_OBJECT_BYTES + leaf.fence.length + pendingMemoryOf(leaf));
+    this.#memoryBytes += sign * (LEAF_OBJECT_BYTES + leaf.fence.length + pendingMemoryOf(leaf));
   }
 }
 

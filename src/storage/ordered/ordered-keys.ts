@@ -162,7 +162,7 @@ export class OrderedKeys {
       state: this.isComplete() ? 'complete' : this.#isEnabled ? 'building' : 'off',
       percent: build === undefined ? null : Math.floor((100 * build.slotsRead) / SLOT_COUNT),
       builds: this.#builds,
-      memoryBytes: index?.leaves.memoryBytes ?? 0,
+      memoryBytes: index?.leaves.memoryBytes() ?? 0,
     };
   }
 

@@ -107,6 +107,7 @@ export class StoredIndex {
   /** Replaces a running pass. @returns whether the new one is still running. */
   beginPass(): () => boolean {
     const { next, totalBytes } = this.journal;
+    this.leaves.route();
     this.#pass = {
       position: '',
       journalEnd: next,
@@ -160,10 +161,11 @@ export class StoredIndex {
     this.#storage.committer.put(ORDERED_HEAD_KEY, withChecksum(ORDERED_HEAD_KEY, head));
   }
 
+  /** A change counts once it is routed, because only then is it known whether it takes a short form. */
   #journalBytes(): number {
     const { savedBytes, entryCount } = this.leaves;
     const exemptBytes = Math.min(savedBytes - this.#deletedSavedBytes, entryCount * SAVED_BYTES_PER_KEY);
-    return this.journal.totalBytes - this.#deletedBytes - exemptBytes;
+    return this.journal.totalBytes - this.#deletedBytes - exemptBytes - this.leaves.unroutedBytes();
   }
 
   #journalLimit(): number {

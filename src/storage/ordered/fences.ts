@@ -1,0 +1,40 @@
+/** Finds the leaf that covers a position: the last one whose fence is not above it. */
+import { KEY_LOOP_BYTES_MAX, latin1 } from '../../base/bytes.js';
+import { CHANGE_HEADER_BYTES, positionLengthAt } from './changes.js';
+import type { Leaf } from './leaf-store.js';
+
+export function indexOfPosition(leaves: readonly Leaf[], position: string): number {
+  let low = 0;
+  for (let high = leaves.length - 1; low < high; ) {
+    const middle = (low + high + 1) >>> 1;
+    if (leaves[middle]!.fence <= position) low = middle;
+    else high = middle - 1;
+  }
+  return low;
+}
+
+/** Makes no string of a short position, which would cost more than the search. */
+export function indexOfChange(leaves: readonly Leaf[], changes: Uint8Array, at: number): number {
+  const start = at + CHANGE_HEADER_BYTES;
+  const length = positionLengthAt(changes, at);
+  if (length > KEY_LOOP_BYTES_MAX) return indexOfPosition(leaves, latin1(changes, start, length));
+  // A fence between two others shares with the position at least what both of them do.
+  let lowMatched = 0;
+  let highMatched = 0;
+  let low = 0;
+  for (let high = leaves.length - 1; low < high; ) {
+    const middle = (low + high + 1) >>> 1;
+    const { fence } = leaves[middle]!;
+    const end = Math.min(fence.length, length);
+    let i = Math.min(lowMatched, highMatched);
+    while (i < end && fence.charCodeAt(i) === changes[start + i]) i++;
+    if (i < end ? fence.charCodeAt(i) < changes[start + i]! : fence.length <= length) {
+      low = middle;
+      lowMatched = i;
+    } else {
+      high = middle - 1;
+      highMatched = i;
+    }
+  }
+  return low;
+}
