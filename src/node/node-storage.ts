@@ -69,6 +69,7 @@ export async function openStorage(
     onStateChange,
     reload: () => storeLosses(engine),
     limits: options.orderedLimits,
+    memoryLimitBytes: options.memoryLimitBytes,
     batchOpsMax: options.batchOpsMax,
   });
   const notes = metaStorage(engine, committer);

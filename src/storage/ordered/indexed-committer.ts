@@ -3,7 +3,9 @@ import { GroupCommitter, type GroupCommitterOptions } from '../group-committer.j
 import { OrderedKeys } from './ordered-keys.js';
 import type { IndexStorage } from './stored-values.js';
 
-export function indexedCommitter(options: GroupCommitterOptions & Pick<IndexStorage, 'limits' | 'random'>): {
+export function indexedCommitter(
+  options: GroupCommitterOptions & Pick<IndexStorage, 'limits' | 'memoryLimitBytes' | 'random'>,
+): {
   committer: GroupCommitter;
   orderedKeys: OrderedKeys;
 } {

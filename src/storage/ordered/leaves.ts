@@ -18,6 +18,8 @@ import { Removals } from './removals.js';
 import type { IndexStorage } from './stored-values.js';
 
 const LEAF_BYTES = 16 * 1024;
+/** Halfway between a leaf that has just been split and a full one. */
+const LEAF_FILL = 3 / 4;
 /**
  * The least and the most that an entry counts towards the size of a leaf. The first bounds the time to search a leaf of short
  * keys, and the second the number of leaves for long ones.
@@ -85,6 +87,11 @@ export class Leaves {
   async load(): Promise<void> {
     this.#all = await this.#store.load();
     for (const leaf of this.all) this.#account(leaf, 1);
+  }
+
+  /** An estimate, because a start reads no content, and the descriptors do not have its size. */
+  contentBytes(): number {
+    return this.#all.length * this.leafBytes * LEAF_FILL;
   }
 
   memoryBytes(): number {

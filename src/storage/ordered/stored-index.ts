@@ -9,12 +9,10 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { ORDERED_HEAD_KEY } from '../keyspace.js';
 import { changeBytesAt, encodeChange, type KeyState } from './changes.js';
 import { Journal } from './journal.js';
+import { journalLimit } from './journal-limit.js';
 import { Leaves } from './leaves.js';
 import { CRC_BYTES, type IndexStorage, isCorrupt, UnreadableIndex, withChecksum } from './stored-values.js';
 
-/** The journal's limit. It trades memory for the number of times that a leaf is rewritten. */
-const JOURNAL_BYTES_PER_KEY = 6;
-const JOURNAL_BYTES_MIN = 256 * 1024;
 /** Up to this much, the journal may exceed its limit by what short forms keep out of memory. A start reads all of it. */
 const SAVED_BYTES_PER_KEY = 256;
 /** From this multiple of the limit, writes advance the pass themselves, so that they cannot outrun it. */
@@ -169,7 +167,8 @@ export class StoredIndex {
   }
 
   #journalLimit(): number {
-    const byKeys = Math.max(JOURNAL_BYTES_MIN, this.leaves.entryCount * JOURNAL_BYTES_PER_KEY);
-    return this.#storage.limits?.journalBytes ?? byKeys;
+    const { limits, memoryLimitBytes = 0 } = this.#storage;
+    const { leaves } = this;
+    return limits?.journalBytes ?? journalLimit(leaves.entryCount, leaves.contentBytes(), memoryLimitBytes);
   }
 }

@@ -10,7 +10,7 @@ import type { GroupCommitter } from '../group-committer.js';
 export interface OrderedLimits {
   /** The size above which a leaf is split; 16 KiB by default. */
   readonly leafBytes?: number;
-  /** The size of the journal that starts a rewrite pass. By default it follows from the number of keys. */
+  /** The size of the journal that starts a rewrite pass. By default it follows from the size of the leaves. */
   readonly journalBytes?: number;
 }
 
@@ -20,6 +20,8 @@ export interface IndexStorage {
   readonly engine: StorageEngine;
   readonly committer: GroupCommitter;
   readonly limits?: OrderedLimits | undefined;
+  /** The node's limit; 0 or undefined for none. */
+  readonly memoryLimitBytes?: number | undefined;
 }
 
 export class UnreadableIndex extends Error {
