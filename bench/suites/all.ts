@@ -20,6 +20,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   transactions: 'transactions',
   regions: 'regions',
   listing: 'listing',
+  'new-keys': 'new-keys',
   tls: `compare tls ${TURNS}`,
   collections: 'collections --nodes 5 --duration 0.5 --sustain 30',
   queue: 'queue',

@@ -10,6 +10,7 @@ import { fullSuite } from './full.js';
 import { healingSuite } from './healing/suite.js';
 import { heavySuite } from './heavy/suite.js';
 import { httpSuite } from './http.js';
+import { newKeysSuite } from './listing/new-keys.js';
 import { listingSuite } from './listing/suite.js';
 import { movingSuite } from './moving/suite.js';
 import { overloadSuite } from './overload/suite.js';
@@ -32,6 +33,7 @@ const SUITES = [
   transactionsSuite,
   regionsSuite,
   listingSuite,
+  newKeysSuite,
   collectionsSuite,
   queueSuite,
   heavySuite,

@@ -1,6 +1,7 @@
-/** Runs `npm run bench -- listing` briefly. The benchmark itself checks every result. */
+/** Runs `npm run bench -- listing` and `new-keys` briefly. The benchmark itself checks every listing. */
 import t from 'tap';
 import { testWith } from '../clients/tools.js';
+import { testWithRelease } from '../support/released-build.js';
 import { Run } from './bench-run.js';
 
 testWith(t, ['etcd'], 'both stores answer every query at both sizes', async (t) => {
@@ -13,4 +14,13 @@ testWith(t, ['etcd'], 'both stores answer every query at both sizes', async (t) 
         4,
         `${store}, ${keys}`,
       );
+});
+
+await testWithRelease(t, '0.3.0', 'new keys are compared with a release without the index', async (t) => {
+  const run = await Run.start(t, 'new-keys --keys 1000'.split(' '));
+  t.equal(await run.exited, 0, run.stderr);
+  t.matchStrict(
+    run.stdout,
+    /no index +[\d.]+ µs +1\.00 .*\n0\.4\.0 +[\d.]+ µs .*\nthis build +[\d.]+ µs +\d+\.\d\d /,
+  );
 });

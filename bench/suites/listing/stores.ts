@@ -1,5 +1,6 @@
 /** Starts each store with three servers and one client. */
 import type { Host } from '../../harness/host.js';
+import { grouped } from '../../harness/table.js';
 import { EtcdClient } from '../../protocols/etcd-client.js';
 import { openLibrary } from '../../protocols/library.js';
 import type { ClusterOptions } from '../../servers/cluster.js';
@@ -8,6 +9,7 @@ import { ETCD, leaderOf, startEtcd } from '../../servers/etcd-group.js';
 const TIMEOUT_MS = 10_000;
 /** By default, etcd allows 128 operations in a transaction. */
 const ETCD_PUTS = 100;
+const KEYS_PER_TURN = 10_000;
 export const VALUE = Buffer.alloc(100, 'v');
 
 export interface Store {
@@ -19,6 +21,20 @@ export interface Store {
 }
 
 export const STORES = { quoral: startNodes, etcd: startMembers };
+
+/** Writes the same keys to the stores in turns. The order alternates, because a store's background work spills into the next turn. */
+export async function createKeys(
+  stores: readonly Store[],
+  count: number,
+  keyAt: (index: number) => string,
+  host: Host,
+): Promise<void> {
+  host.shell.say(`writing ${grouped(count)} keys`);
+  for (let at = 0, turn = 0; at < count; at += KEYS_PER_TURN, turn++) {
+    const keys = Array.from({ length: Math.min(KEYS_PER_TURN, count - at) }, (_, i) => keyAt(at + i));
+    for (const store of turn % 2 === 0 ? stores : stores.toReversed()) await store.create(keys);
+  }
+}
 
 async function startNodes(options: ClusterOptions, host: Host): Promise<Store> {
   const { addresses, pids } = await host.startCluster(options);

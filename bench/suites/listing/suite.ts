@@ -1,11 +1,10 @@
 /** `npm run bench -- listing` */
 
-import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../../src/ports/clock.js';
 import { pause } from '../../../src/ports/pause.js';
 import type { Host } from '../../harness/host.js';
 import { decimal, integer, type Values } from '../../harness/options.js';
-import { DATA, KVD, selection } from '../../harness/shared-options.js';
+import { DATA, selection } from '../../harness/shared-options.js';
 import { growthPer, median } from '../../harness/statistics.js';
 import { defineSuite } from '../../harness/suite.js';
 import { duration, grouped, shown, table } from '../../harness/table.js';
@@ -13,7 +12,7 @@ import { ETCD } from '../../servers/etcd-group.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
 import { programVersion } from '../../servers/server-process.js';
 import { QUERIES, runQuery, scatteredKey } from './queries.js';
-import { STORES, type Store } from './stores.js';
+import { createKeys, STORES, type Store } from './stores.js';
 
 const ROUNDS = 5;
 /** The nodes compile their code during the first listings. */
@@ -21,7 +20,6 @@ const WARM_UP_TURNS = 20;
 const IDLE_CHECK_MS = 100;
 const IDLE_CHECKS_MAX = 1200;
 const IDLE_CORES = 0.3;
-const KEYS_PER_TURN = 10_000;
 
 const OPTIONS = {
   Load: {
@@ -30,7 +28,6 @@ const OPTIONS = {
   },
   Servers: {
     stores: selection('LIST', 'store', Object.keys(STORES), 'run only these stores: quoral,etcd'),
-    kvd: { ...KVD, help: 'instead, compare the creation of keys with this dist/cli/kvd.js' },
     dataParent: DATA,
   },
 };
@@ -41,29 +38,22 @@ export const listingSuite = defineSuite({
   about: `
 Lists random prefixes, one request at a time, on three Quoral nodes and on three etcd members in turns.
 An error or a wrong result ends the run. Takes about seven minutes, most of them to write the keys.
-Requires etcd on the PATH, except with --only quoral or --kvd.`,
+Requires etcd on the PATH, except with --only quoral.`,
   options: OPTIONS,
 
   async run(values, host) {
-    if (values.kvd !== undefined) return { creations: await compareCreation(values, host) };
     const etcdVersion = values.stores.includes('etcd') ? programVersion(ETCD) : null;
     return { etcdVersion, listings: await compareListings(values, host) };
   },
 
-  report: ({ creations, listings }) =>
-    creations !== undefined
-      ? table(creations, [
-          ['CPU per new key', ({ kind }) => kind],
-          ['this build', ({ cpuUs }) => shown(cpuUs[0]!, duration)],
-          ['other build', ({ cpuUs }) => shown(cpuUs[1]!, duration)],
-        ])
-      : table(listings, [
-          [`Medians of ${ROUNDS} turns`, ({ title }) => title],
-          ['among', ({ keys }) => grouped(keys)],
-          ['store', ({ store }) => store],
-          ['latency', ({ latencyUs }) => shown(latencyUs, duration)],
-          ['CPU of all servers', ({ cpuUs }) => shown(cpuUs, duration)],
-        ]),
+  report: ({ listings }) =>
+    table(listings, [
+      [`Medians of ${ROUNDS} turns`, ({ title }) => title],
+      ['among', ({ keys }) => grouped(keys)],
+      ['store', ({ store }) => store],
+      ['latency', ({ latencyUs }) => shown(latencyUs, duration)],
+      ['CPU of all servers', ({ cpuUs }) => shown(cpuUs, duration)],
+    ]),
 });
 
 async function compareListings(values: Values<typeof OPTIONS>, host: Host) {
@@ -109,38 +99,6 @@ async function compareListings(values: Values<typeof OPTIONS>, host: Host) {
     }
   }
   return rows;
-}
-
-/** The times include the background work of the whole load, such as rewriting the index and merging. */
-async function compareCreation({ keys, kvd, dataParent }: Values<typeof OPTIONS>, host: Host) {
-  const kinds = { short: (i: number) => scatteredKey(i, 0, keys), random: () => `session:${randomUUID()}` };
-  const rows = [];
-  for (const [kind, keyAt] of Object.entries(kinds)) {
-    const cpuUs = await host.scoped(async () => {
-      const stores = [
-        await STORES.quoral({ dataParent }, host),
-        await STORES.quoral({ dataParent, kvd }, host),
-      ];
-      const beforeUs = stores.map(({ pids }) => preciseGroupCpuUs(pids));
-      await createKeys(stores, keys, keyAt, host);
-      return stores.map(({ pids }, i) => growthPer(beforeUs[i], preciseGroupCpuUs(pids), keys));
-    });
-    rows.push({ kind, cpuUs });
-  }
-  return rows;
-}
-
-async function createKeys(
-  stores: readonly Store[],
-  count: number,
-  keyAt: (index: number) => string,
-  host: Host,
-): Promise<void> {
-  host.shell.say(`writing ${grouped(count)} keys`);
-  for (let at = 0; at < count; at += KEYS_PER_TURN) {
-    const keys = Array.from({ length: Math.min(KEYS_PER_TURN, count - at) }, (_, i) => keyAt(at + i));
-    for (const store of stores) await store.create(keys);
-  }
 }
 
 /** Otherwise a turn would measure the scrub, which starts after five minutes, or etcd's garbage collector. */

@@ -1,0 +1,90 @@
+/** `npm run bench -- new-keys` */
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import { integer, oneOf } from '../../harness/options.js';
+import { DATA, KVD } from '../../harness/shared-options.js';
+import type { Shell } from '../../harness/shell.js';
+import { growthPer } from '../../harness/statistics.js';
+import { defineSuite } from '../../harness/suite.js';
+import { grouped, shown, table } from '../../harness/table.js';
+import { groupWrittenBytes, preciseGroupCpuUs } from '../../servers/process-cpu.js';
+import { RELEASES, releasedBuild } from '../../servers/releases.js';
+import { scatteredKey } from './queries.js';
+import { createKeys, STORES, type Store } from './stores.js';
+
+const WITHOUT_INDEX = '0.3.0';
+const PREVIOUS = '0.4.0';
+/** The nodes compile their code during the first keys. */
+const WARM_UP_SHARE = 1 / 10;
+
+export const newKeysSuite = defineSuite({
+  name: 'new-keys',
+  summary: 'what the ordered index adds to a new key',
+  about: `
+Writes the same new keys in turns to three nodes each of this build, of release ${PREVIOUS}, and of release
+${WITHOUT_INDEX}, which has no index. The figures cover all three nodes and their background work, such as
+rewriting the index and merging. Takes about a minute, once the releases are built from git and cached.`,
+  options: {
+    Load: {
+      keys: integer('keys', 300_000, [1000, 50_000_000], 'number of keys; the first tenth warms up'),
+      kind: oneOf(
+        'kind KIND',
+        'session',
+        ['session', 'short'],
+        'session (session:UUID) or short (user:NUMBER)',
+      ),
+    },
+    Servers: {
+      kvd: { ...KVD, help: `measure this dist/cli/kvd.js in place of release ${PREVIOUS}` },
+      dataParent: DATA,
+    },
+  },
+
+  async run({ keys, kind, kvd, dataParent }, host) {
+    const builds = [
+      { build: `${WITHOUT_INDEX}, no index`, kvd: await releasedKvd(WITHOUT_INDEX, host.shell) },
+      {
+        build: kvd === undefined ? PREVIOUS : 'other build',
+        kvd: kvd ?? (await releasedKvd(PREVIOUS, host.shell)),
+      },
+      { build: 'this build', kvd: undefined },
+    ];
+    const stores: Store[] = [];
+    for (const { kvd } of builds) stores.push(await STORES.quoral({ dataParent, kvd }, host));
+    const keyAt = (i: number) => (kind === 'short' ? scatteredKey(i, 0, keys) : `session:${randomUUID()}`);
+    const warmUpKeys = Math.round(keys * WARM_UP_SHARE);
+    const measuredKeys = keys - warmUpKeys;
+    await createKeys(stores, warmUpKeys, keyAt, host);
+    const before = stores.map(countersOf);
+    await createKeys(stores, measuredKeys, (i) => keyAt(warmUpKeys + i), host);
+    return {
+      builds: stores.map(countersOf).map(({ cpuUs, bytes }, i) => ({
+        build: builds[i]!.build,
+        cpuUs: growthPer(before[i]!.cpuUs, cpuUs, measuredKeys),
+        bytes: growthPer(before[i]!.bytes, bytes, measuredKeys),
+      })),
+    };
+  },
+
+  report({ builds }, { keys, kind }) {
+    const baseUs = builds[0]!.cpuUs;
+    return table(builds, [
+      [`Per new ${kind} key, up to ${grouped(keys)}`, ({ build }) => build],
+      ['CPU', ({ cpuUs }) => shown(cpuUs, (us) => `${us.toFixed(1)} µs`)],
+      ['÷ no index', ({ cpuUs }) => shown(cpuUs && baseUs && cpuUs / baseUs, (ratio) => ratio.toFixed(2))],
+      ['bytes sent and written', ({ bytes }) => shown(bytes, grouped)],
+    ]);
+  },
+});
+
+async function releasedKvd(version: keyof typeof RELEASES, shell: Shell): Promise<string> {
+  shell.say(`building release ${version}, unless it is cached`);
+  const root = await releasedBuild(RELEASES[version]);
+  if (root === undefined)
+    throw new Error(`release ${version} is not in the git history and cannot be fetched`);
+  return join(root, 'dist/cli/kvd.js');
+}
+
+function countersOf({ pids }: Store) {
+  return { cpuUs: preciseGroupCpuUs(pids), bytes: groupWrittenBytes(pids) };
+}
