@@ -2,7 +2,7 @@
  * Changes of keys in the order in which they happened, as the journal stores them and as a leaf keeps them until its next
  * rewrite. Each is `u16 (state << 14 | length) · position`.
  */
-import { copyRange } from '../../base/bytes.js';
+import { copyRange, KEY_LOOP_BYTES_MAX } from '../../base/bytes.js';
 import { DATABASE_PREFIX_BYTES, databaseOf } from '../../base/databases.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 
@@ -27,7 +27,7 @@ export function encodeChange(key: Uint8Array, start: number, length: number, sta
   encoded[0] = (state << 6) | (positionLength >>> 8);
   encoded[1] = positionLength;
   encoded[CHANGE_HEADER_BYTES] = database;
-  copyRange(encoded, CHANGE_HEADER_BYTES + 1, key, start + skipped, length - skipped);
+  copyKey(encoded, CHANGE_HEADER_BYTES + 1, key, start + skipped, length - skipped);
   return encoded;
 }
 
@@ -45,6 +45,25 @@ export function positionLengthAt(changes: Uint8Array, at: number): number {
 
 export function changeBytesAt(changes: Uint8Array, at: number): number {
   return CHANGE_HEADER_BYTES + positionLengthAt(changes, at);
+}
+
+/** Like `copyRange`, but allocates no view for a key of the usual lengths, which the index copies several times. */
+export function copyKey(
+  target: Uint8Array,
+  at: number,
+  source: Uint8Array,
+  from: number,
+  length: number,
+): void {
+  if (length > KEY_LOOP_BYTES_MAX) return copyRange(target, at, source, from, length);
+  let i = 0;
+  for (; i + 4 <= length; i += 4) {
+    target[at + i] = source[from + i]!;
+    target[at + i + 1] = source[from + i + 1]!;
+    target[at + i + 2] = source[from + i + 2]!;
+    target[at + i + 3] = source[from + i + 3]!;
+  }
+  for (; i < length; i++) target[at + i] = source[from + i]!;
 }
 
 /** `bytes`, or a larger copy if it is shorter than `length`. */
@@ -70,7 +89,7 @@ export class Changes {
   add(source: Uint8Array, at: number): void {
     const size = changeBytesAt(source, at);
     this.bytes = withRoom(this.bytes, this.length + size);
-    copyRange(this.bytes, this.length, source, at, size);
+    copyKey(this.bytes, this.length, source, at, size);
     this.length += size;
     this.count++;
     const state = stateAt(source, at);
@@ -90,18 +109,37 @@ export class Changes {
     const offsets: number[] = [];
     for (let at = 0; at < this.length; at += changeBytesAt(bytes, at))
       if (!isShortFormAt(bytes, at)) offsets.push(at);
-    offsets.sort((a, b) => compareChanges(bytes, a, b));
+    const from = CHANGE_HEADER_BYTES + commonPrefixLength(bytes, offsets);
+    offsets.sort((a, b) => compareChanges(bytes, a, b, from));
     return offsets.filter(
-      (at, i) => i + 1 === offsets.length || compareChanges(bytes, at, offsets[i + 1]!) !== 0,
+      (at, i) => i + 1 === offsets.length || compareChanges(bytes, at, offsets[i + 1]!, from) !== 0,
     );
   }
 }
 
-function compareChanges(bytes: Uint8Array, a: number, b: number): number {
+/** How many bytes from `a` on equal those from `b` on. */
+export function commonBytes(bytes: Uint8Array, a: number, b: number, max: number): number {
+  let count = 0;
+  while (count < max && bytes[a + count] === bytes[b + count]) count++;
+  return count;
+}
+
+/** The positions in one leaf tend to share a prefix, which a sort need not compare. */
+function commonPrefixLength(bytes: Uint8Array, offsets: readonly number[]): number {
+  let length = POSITION_BYTES_MAX;
+  for (const at of offsets) {
+    const max = Math.min(length, positionLengthAt(bytes, at));
+    length = commonBytes(bytes, offsets[0]! + CHANGE_HEADER_BYTES, at + CHANGE_HEADER_BYTES, max);
+  }
+  return length;
+}
+
+/** @param from the offset in each change at which they may first differ. */
+function compareChanges(bytes: Uint8Array, a: number, b: number, from: number): number {
   const aLength = positionLengthAt(bytes, a);
   const bLength = positionLengthAt(bytes, b);
   const end = CHANGE_HEADER_BYTES + Math.min(aLength, bLength);
-  for (let i = CHANGE_HEADER_BYTES; i < end; i++) {
+  for (let i = from; i < end; i++) {
     const difference = bytes[a + i]! - bytes[b + i]!;
     if (difference !== 0) return difference;
   }

@@ -2,11 +2,10 @@
  * The recent changes of the ordered index, from which a start restores the pending changes of the leaves. Each batch that
  * changes keys ends with one numbered entry, so the index and the records commit together.
  */
-import { copyRange } from '../../base/bytes.js';
 import type { EngineEntry } from '../../ports/storage-engine.js';
 import type { BatchTrailer } from '../group-committer.js';
 import { journalKey } from '../keyspace.js';
-import { changeBytesAt, withRoom } from './changes.js';
+import { changeBytesAt, copyKey, withRoom } from './changes.js';
 import {
   CRC_BYTES,
   type IndexStorage,
@@ -57,7 +56,7 @@ export class Journal implements BatchTrailer {
     const size = changeBytesAt(change, 0);
     const at = this.#length;
     this.#open = withRoom(this.#open, at + size);
-    copyRange(this.#open, at, change, 0, size);
+    copyKey(this.#open, at, change, 0, size);
     this.#length += size;
     if (at === CRC_BYTES) this.joinBatch(this.#storage);
   }

@@ -3,8 +3,8 @@
  * here looks at a shared prefix again for each entry, so the work follows the stored size even if keys are long.
  */
 
-import { copyRange, latin1 } from '../../base/bytes.js';
-import { type KeyState, LIVE, POSITION_BYTES_MAX, withRoom } from './changes.js';
+import { latin1 } from '../../base/bytes.js';
+import { copyKey, type KeyState, LIVE, POSITION_BYTES_MAX, withRoom } from './changes.js';
 import { copyContent } from './leaf-memory.js';
 
 export interface LeafContent {
@@ -101,7 +101,7 @@ export class LeafReader implements Entry {
     this.shared = shared;
     this.state = state;
     this.length = shared + end - restStart;
-    copyRange(this.key, shared, bytes, restStart, end - restStart);
+    copyKey(this.key, shared, bytes, restStart, end - restStart);
     return true;
   }
 }
@@ -123,8 +123,8 @@ export class LeafWriter {
     const rest = length - shared;
     this.#bytes = withRoom(this.#bytes, this.#at + ENTRY_HEADER_BYTES_MAX + rest);
     this.#at = writeHeader(this.#bytes, this.#at, shared, rest, state);
-    copyRange(this.#bytes, this.#at, key, start + shared, rest);
-    copyRange(last, shared, key, start + shared, rest);
+    copyKey(this.#bytes, this.#at, key, start + shared, rest);
+    copyKey(last, shared, key, start + shared, rest);
     this.#at += rest;
     this.#lastLength = length;
     this.#count++;

@@ -2,7 +2,14 @@
  * Applies pending changes to a leaf without decoding its keys. An entry that shares more with its predecessor than the next change
  * does is below that change, and one that shares less is above it. Most entries are thus passed by their header, and copied in blocks.
  */
-import { CHANGE_HEADER_BYTES, type Changes, positionLengthAt, stateAt, withRoom } from './changes.js';
+import {
+  CHANGE_HEADER_BYTES,
+  type Changes,
+  commonBytes,
+  positionLengthAt,
+  stateAt,
+  withRoom,
+} from './changes.js';
 import {
   ENTRY_HEADER_BYTES_MAX,
   EntryCursor,
@@ -115,10 +122,4 @@ export class LeafSplicer {
     this.#out += end - this.#copied;
     this.#copied = end;
   }
-}
-
-function commonBytes(bytes: Uint8Array, a: number, b: number, max: number): number {
-  let count = 0;
-  while (count < max && bytes[a + count] === bytes[b + count]) count++;
-  return count;
 }
