@@ -192,6 +192,26 @@ t.test('writes keep the journal short even if the background task never gets a t
   t.ok(next > 1900 && next - first < 200, `entries ${first} to ${next}`);
 });
 
+t.test('a read routes few changes and leaves the full leaves to later writes', async (t) => {
+  const leafBytes = 512;
+  const rig = await filled(3000, { limits: { leafBytes, journalBytes: Infinity } });
+  const { leaves } = rig.orderedKeys.index!;
+  const most = { readBytes: 0, pendingBytes: 0 };
+  const first = () => rig.orderedKeys.read(EVERYTHING, { ...FORWARD, limit: 1 });
+  first();
+  // First the reads do all the routing, and then they are rare.
+  for (let i = 3000; i < 6000; i++) {
+    rig.set(numbered(i));
+    if (i % (i < 4500 ? 10 : 700) !== 0) continue;
+    const [before, queuedBefore] = [leaves.workBytes, rig.committer.queuedBytes];
+    first();
+    assert.equal(rig.committer.queuedBytes, queuedBefore, 'the read writes nothing');
+    most.readBytes = Math.max(most.readBytes, leaves.workBytes - before);
+    most.pendingBytes = Math.max(most.pendingBytes, leaves.all.at(-1)!.pending?.length ?? 0);
+  }
+  t.ok(most.readBytes <= 6 * leafBytes && most.pendingBytes <= 5 * leafBytes, JSON.stringify(most));
+});
+
 t.test("a queue's deleted head is read only once, and its leaves go with its tombstones", async (t) => {
   const rig = await filled(3000, { limits: { leafBytes: 512 } }, (i) => numbered((i * 7919) % 3000));
   const { leaves } = rig.orderedKeys.index!;
