@@ -20,7 +20,7 @@ import type { BackgroundTasks } from './background/background-tasks.js';
 import type { NodeContext } from './compose.js';
 import { composeForming } from './compose-forming.js';
 import type { NodeParts } from './node-parts.js';
-import { EMPTY_PLACEMENT, MemberPlacement } from './placement.js';
+import { EMPTY_PLACEMENT, Placements } from './placement.js';
 import { ownFounder, ownMember } from './startup/bootstrap.js';
 import { duplicateProblem, markDuplicate } from './startup/duplicate-mark.js';
 import { pendingLoss } from './startup/loss-marker.js';
@@ -55,6 +55,7 @@ export class OwnMembership {
   readonly #bootstrapWaitMs: number;
   /** The addresses of the members of another cluster that have dialled this node as one of theirs. */
   readonly #formerPeers: string[] = [];
+  readonly #placements = new Placements();
   #forming: Forming | undefined;
   #isWaiting = false;
   #awaitsLaterConfig = false;
@@ -172,7 +173,7 @@ export class OwnMembership {
     parts.slots = slots;
     parts.peers.update(config, options.name, parts.links);
     const members = config.members.map((member): ReplicaPeer => parts.peers.get(member.name) ?? parts.self);
-    const placement = new MemberPlacement(config, slots, members);
+    const placement = this.#placements.of(config, slots, members);
     this.#background.intake.enter(placement);
     if (placement.epoch > 0) parts.promises.onPlacement(placement);
     const node = me.number === undefined ? undefined : numberedNode(me.number);

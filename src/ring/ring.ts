@@ -33,18 +33,22 @@ export interface RingMember {
   readonly zone: string;
 }
 
+/** By slot, a list of member indexes. Slots with equal lists share one array. */
+export type MemberLists = readonly (readonly number[])[];
+
 /** An immutable slot assignment, created by {@link buildRing}. Members are identified by their index in its input. */
 export class Ring {
   /** Owners per slot: N, or the number of members with a positive weight if that is smaller. */
   readonly replicas: number;
-  readonly #owners: readonly (readonly number[])[];
+  /** The preference lists. */
+  readonly lists: MemberLists;
   /** The number of slots that each member owns. Computed lazily. */
   #slotCounts: ReadonlyMap<number, number> | undefined;
 
   /** @param owners for each slot, `replicas` distinct member indexes. */
-  constructor(owners: readonly (readonly number[])[], replicas: number) {
+  constructor(owners: MemberLists, replicas: number) {
     this.replicas = replicas;
-    this.#owners = owners;
+    this.lists = owners;
   }
 
   /**
@@ -52,12 +56,12 @@ export class Ring {
    * slots with equal lists share one array. Validate untrusted slot numbers with `isSlot` first.
    */
   owners(slot: number): readonly number[] {
-    return this.#owners[slot]!;
+    return this.lists[slot]!;
   }
 
   /** The fraction of all slot replicas that the member holds. The shares of all members add up to 1. */
   share(memberIndex: number): number {
-    this.#slotCounts ??= countEach(this.#owners.flat());
+    this.#slotCounts ??= countEach(this.lists.flat());
     return (this.#slotCounts.get(memberIndex) ?? 0) / (SLOT_COUNT * Math.max(1, this.replicas));
   }
 }

@@ -3,7 +3,7 @@
  * their index in `config.members`.
  */
 import type { KeyHasher } from '../../ring/hash.js';
-import { buildRing, type Ring } from '../../ring/ring.js';
+import { buildRing, type MemberLists, type Ring } from '../../ring/ring.js';
 import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.js';
 import type { ClusterConfig } from './cluster-config.js';
 import { targetLayout } from './config-changes.js';
@@ -12,10 +12,19 @@ import { firstSlotOf, hasPart, PARTS, partOf } from './move.js';
 
 const NO_MEMBERS: readonly number[] = [];
 
+/** The tables that apply to the slots of one part. All configurations of a move choose among the same three. */
+export interface PartLists {
+  readonly owners: MemberLists;
+  /** Only between cutover and finalization. */
+  readonly previous: MemberLists | undefined;
+  /** Only before the cutover. */
+  readonly incoming: MemberLists | undefined;
+}
+
 /** What follows from the two rings of a move alone. Each field is computed on first use. */
 interface RingDifference {
   /** By slot, the members that gain it. */
-  gained?: readonly (readonly number[])[];
+  gained?: MemberLists;
   changes?: readonly PartChange[];
   gains?: { readonly target: Ring; readonly byMember: readonly SlotGains[] };
 }
@@ -25,13 +34,11 @@ const differences = new WeakMap<Ring, WeakMap<Ring, RingDifference>>();
 
 export class SlotOwners {
   readonly epoch: number;
+  readonly parts: readonly PartLists[];
   readonly #config: ClusterConfig;
   readonly #hasher: KeyHasher;
   readonly #current: Ring;
   readonly #next: Ring | undefined;
-  /** The move's part masks. Configurations vary in shape, which would deoptimize the loops over all slots. */
-  readonly #moved: number;
-  readonly #settling: number;
   readonly #difference: RingDifference;
   /** The ring after all pending changes. This and the field below are computed on first use. */
   #target: Ring | undefined;
@@ -44,26 +51,35 @@ export class SlotOwners {
     this.#hasher = hasher;
     this.#current = buildRing(config.members, config.replicas, hasher);
     this.#next = config.move === undefined ? undefined : ringOf(config, config.move.to, hasher);
-    this.#moved = config.move?.moved ?? 0;
-    this.#settling = config.move?.settling ?? 0;
     this.#difference = differenceOf(this.#current, this.#next ?? this.#current);
+    this.parts = Array.from({ length: PARTS }, (_, part) => this.#listsOf(part));
+  }
+
+  #listsOf(part: number): PartLists {
+    const { move } = this.#config;
+    const { lists } = this.#current;
+    if (move === undefined) return { owners: lists, previous: undefined, incoming: undefined };
+    const isMoved = hasPart(move.moved, part);
+    return {
+      owners: isMoved ? this.#next!.lists : lists,
+      previous: hasPart(move.settling, part) ? lists : undefined,
+      incoming: isMoved ? undefined : this.#gained(),
+    };
   }
 
   /** The preference list: the order in which clients should try the owners. */
   owners(slot: number): readonly number[] {
-    return (hasPart(this.#moved, partOf(slot)) ? this.#next! : this.#current).owners(slot);
+    return this.parts[partOf(slot)]!.owners[slot]!;
   }
 
   /** The previous owners, between cutover and finalization; undefined at any other time. */
   previous(slot: number): readonly number[] | undefined {
-    if (!hasPart(this.#settling, partOf(slot))) return undefined;
-    return this.#current.owners(slot);
+    return this.parts[partOf(slot)]!.previous?.[slot];
   }
 
   /** The members that gain the slot at its cutover. */
   incoming(slot: number): readonly number[] {
-    if (this.#next === undefined || hasPart(this.#moved, partOf(slot))) return NO_MEMBERS;
-    return this.#gained(slot);
+    return this.parts[partOf(slot)]!.incoming?.[slot] ?? NO_MEMBERS;
   }
 
   /** The owners at the start and at the end of the current move. They are the same if there is none. */
@@ -105,7 +121,7 @@ export class SlotOwners {
     const catchingUp = Array.from({ length: PARTS }, () => new Set<number>());
     const changed = new Array<boolean>(PARTS).fill(false);
     for (let slot = 0; slot < SLOT_COUNT && this.#next !== undefined; slot++) {
-      const gained = this.#gained(slot);
+      const gained = this.#gained()[slot]!;
       const [current, next] = [this.#current.owners(slot), this.#next.owners(slot)];
       for (const member of gained) gainers[partOf(slot)]!.add(member);
       for (const member of next)
@@ -139,7 +155,7 @@ export class SlotOwners {
     const gains = this.#config.members.map(() => ({ now: 0, later: 0 }));
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       const next = (this.#next ?? this.#current).owners(slot);
-      if (this.#next !== undefined) for (const index of this.#gained(slot)) gains[index]!.now++;
+      if (this.#next !== undefined) for (const index of this.#gained()[slot]!) gains[index]!.now++;
       for (const index of this.target(slot)) if (!next.includes(index)) gains[index]!.later++;
     }
     return gains;
@@ -151,9 +167,9 @@ export class SlotOwners {
     return held;
   }
 
-  #gained(slot: number): readonly number[] {
+  #gained(): MemberLists {
     this.#difference.gained ??= gainedBySlot(this.#current, this.#next!);
-    return this.#difference.gained[slot]!;
+    return this.#difference.gained;
   }
 }
 
@@ -185,7 +201,7 @@ export function mustCatchUp(
 }
 
 /** Equal lists share one array, as in a ring. */
-function gainedBySlot(current: Ring, next: Ring): readonly (readonly number[])[] {
+function gainedBySlot(current: Ring, next: Ring): MemberLists {
   const lists = new Map<string, readonly number[]>();
   return ALL_SLOTS.map((slot) => {
     const gained = next.owners(slot).filter((member) => !current.owners(slot).includes(member));
