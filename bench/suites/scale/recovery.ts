@@ -1,5 +1,6 @@
 /** The rows that measure how a node gets its data: hint replay, Merkle trees, a rebuild and a join. */
 import { rm } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
 import { KvError } from '../../../src/base/errors.js';
 import type { Address } from '../../../src/ports/network.js';
 import { duration, grouped } from '../../harness/table.js';
@@ -64,7 +65,10 @@ export const idleTime: CopyMeasure = async (store, copy) => {
   };
 };
 
-/** The p99 of gets and sets at half their peak rate during a copy, relative to the p99 just before it. */
+/**
+ * The p99 of gets and sets at half their peak rate during a copy, relative to the p99 just before it. Half the rate takes
+ * well over half the CPU, because fewer requests share a system call, so the note says how much was left for the copy.
+ */
 export const foregroundLatency: CopyMeasure = async (store, copy) => {
   // The third node is the one that is rebuilt.
   const addresses = store.cluster.addresses.slice(0, NODES - 1);
@@ -80,13 +84,20 @@ export const foregroundLatency: CopyMeasure = async (store, copy) => {
   return store.during(source, { ...shape, pipeline: 16, rate: peak / 2 }, async (load) => {
     await store.sleep(durationS / 2);
     load.takeWindow();
-    await store.sleep(2 * durationS);
+    const ownStart = process.cpuUsage();
+    const serversUs = await store.cpuOf(() => store.sleep(2 * durationS));
+    const { user, system } = process.cpuUsage(ownStart);
     const before = load.takeWindow();
     const seconds = await copy();
     const { p99Us, errors } = load.takeWindow();
     const latencies = `${duration(p99Us)} against ${duration(before.p99Us)} at ${grouped(peak / 2)}/s`;
     const took = seconds === undefined ? `more than ${rounded(waitS)}` : rounded(seconds);
-    return asRatio(p99Us / before.p99Us, `${latencies}, ${errors} errors; the copy took ${took} s`);
+    const busyCores = (serversUs + user + system) / 1e6 / before.seconds;
+    const cores = `${rounded(busyCores)} of ${availableParallelism()} cores were busy before it`;
+    return asRatio(
+      p99Us / before.p99Us,
+      `${latencies}, ${errors} errors; the copy took ${took} s, and ${cores}`,
+    );
   });
 };
 
