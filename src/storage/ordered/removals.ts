@@ -4,15 +4,14 @@
  *
  * The short form is never stored. Its hash has a secret key, as that of the log engine does.
  */
-import { copyRange, setU32At, u32At } from '../../base/bytes.js';
+import { setU32At, u32At } from '../../base/bytes.js';
 import type { Random } from '../../ports/random.js';
-import { KeyHash } from '../log/key-hash.js';
+import { SecretHash } from '../secret-hash.js';
 import {
   CHANGE_HEADER_BYTES,
   type Changes,
   changeBytesAt,
   isShortFormAt,
-  POSITION_BYTES_MAX,
   positionLengthAt,
   SHORT_FORM,
 } from './changes.js';
@@ -21,27 +20,24 @@ import type { Entry } from './leaf-content.js';
 /** The offsets of the fields in a change. */
 const AT = { length: 2, a: 4, b: 8, end: 12 };
 
-const words = new Int32Array(Math.ceil(POSITION_BYTES_MAX / 4));
-const wordBytes = new Uint8Array(words.buffer);
 const shortForm = new Uint8Array(AT.end);
 shortForm.set([SHORT_FORM << 6, AT.end - CHANGE_HEADER_BYTES]);
 
 export class Removals {
-  readonly #random: Random;
-  #hash: KeyHash | undefined;
+  readonly #hash: SecretHash;
   #changes: Uint8Array = shortForm;
   /** Of the open changes: the offsets of the short forms by half of their hash, and the lengths of their positions. */
   readonly #offsets = new Map<number, number[]>();
   readonly #lengths = new Set<number>();
 
   constructor(random: Random) {
-    this.#random = random;
+    this.#hash = new SecretHash(random);
   }
 
   /** The result is valid until the next call. */
   shorten(changes: Uint8Array, at: number): Uint8Array {
     const length = positionLengthAt(changes, at);
-    const { a, b } = this.#hashOf(changes, at + CHANGE_HEADER_BYTES, length);
+    const { a, b } = this.#hash.of(changes, at + CHANGE_HEADER_BYTES, length);
     shortForm[AT.length] = length >>> 8;
     shortForm[AT.length + 1] = length;
     setU32At(shortForm, AT.a, a);
@@ -67,16 +63,8 @@ export class Removals {
   /** @param changeAt the offset of the change that the entry comes from; −1 if it is stored. */
   removes({ key, start, length }: Entry, changeAt: number): boolean {
     if (!this.#lengths.has(length)) return false;
-    const { a, b } = this.#hashOf(key, start, length);
+    const { a, b } = this.#hash.of(key, start, length);
     const isLater = (at: number) => at > changeAt && (u32At(this.#changes, at + AT.b) | 0) === b;
     return this.#offsets.get(a)?.some(isLater) === true;
-  }
-
-  #hashOf(bytes: Uint8Array, start: number, length: number): KeyHash {
-    this.#hash ??= new KeyHash(this.#random.u32(), this.#random.u32());
-    words[(length - 1) >>> 2] = 0;
-    copyRange(wordBytes, 0, bytes, start, length);
-    this.#hash.of(words, 0, length);
-    return this.#hash;
   }
 }
