@@ -141,7 +141,7 @@ function onReplicaCompare(link: FrameLink, context: LinkNode, frame: Frame): voi
   if (!coordinator.admitsAll(epoch)) return;
   heldVersions.touch(hashLo, 0, count);
   for (let i = 0; i < count; i++)
-    if (heldVersions.findVersion(hashHi[i]!, hashLo[i]!, time[i]!, node[i]!)) markSame(link.outbox, bits, i);
+    if (heldVersions.confirms(hashHi[i]!, hashLo[i]!, time[i]!, node[i]!)) markSame(link.outbox, bits, i);
 }
 
 function onCompared(link: FrameLink, context: LinkNode, frame: Frame): void {

@@ -173,6 +173,8 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const parts = {
     ...held,
     memory,
+    cache: storage.cache,
+    versions: storage.versions,
     clock,
     hybridClock,
     isSound,

@@ -22,7 +22,9 @@ import type { WitnessedPositions } from '../replication/recovery/witnessed-posit
 import type { HeldVersions } from '../replication/replica/held-versions.js';
 import type { ClusterParts, ClusterPorts } from '../service/cluster/parts.js';
 import type { DiskWatch } from '../storage/disk-watch.js';
+import type { LoggedVersions } from '../storage/logged-versions.js';
 import type { MemoryMonitor } from '../storage/memory-monitor.js';
+import type { RecordCache } from '../storage/record-cache.js';
 import type { Flusher } from '../wire/outbox.js';
 import type { PageCopyParts } from './compose-pages.js';
 
@@ -54,6 +56,8 @@ export type RunningPorts = NodePorts & { readonly clock: CheckedClock; readonly 
 export interface NodeParts extends ClusterParts, PageCopyParts {
   readonly clock: CheckedClock;
   readonly memory: MemoryMonitor;
+  readonly cache: RecordCache;
+  readonly versions: LoggedVersions | undefined;
   readonly diskWatch: DiskWatch;
   /** This run has created the node's identity. */
   readonly isNew: boolean;

@@ -14,6 +14,7 @@ import type { RoundTrips } from '../replication/round-trips.js';
 import { horizonStep } from '../replication/tombstones/horizon.js';
 import { DueIndex } from '../storage/due-index.js';
 import { ACCEPTED_KEY, CLOCK_KEY } from '../storage/keyspace.js';
+import { LoggedVersions } from '../storage/logged-versions.js';
 import { indexedCommitter } from '../storage/ordered/indexed-committer.js';
 import { PageStore } from '../storage/pages/page-store.js';
 import { RecordCache } from '../storage/record-cache.js';
@@ -47,6 +48,8 @@ export interface NodeStorage
   /** The data directory was empty. */
   readonly isNew: boolean;
   readonly cache: RecordCache;
+  /** Only with the log engine. LevelDB is chosen to need no memory per key. */
+  readonly versions: LoggedVersions | undefined;
   readonly history: LogHistory;
 }
 
@@ -100,8 +103,13 @@ export async function openStorage(
     storedBound: readBound(engine.getSync(CLOCK_KEY)),
     persist: (bound, done) => committer.putDurable(CLOCK_KEY, encodeU64(bound), done),
   });
-  const cache = new RecordCache({ bytes: options.cacheBytes });
-  const store = new RecordStore({ clock, engine, committer, cache, log });
+  const versions = engine.use === undefined ? undefined : new LoggedVersions(random);
+  const cache = new RecordCache({
+    bytes: options.cacheBytes,
+    recordBytesMax: options.cachedRecordBytesMax,
+    onEvict: versions && ((key, bytes, start) => versions.set(key, bytes, start)),
+  });
+  const store = new RecordStore({ clock, engine, committer, cache, versions, log });
   const pages = new PageStore({ clock, engine, committer, cache });
   const accepted = new AcceptedBound(
     readBound(engine.getSync(ACCEPTED_KEY) ?? engine.getSync(CLOCK_KEY)),
@@ -115,6 +123,17 @@ export async function openStorage(
   orderedKeys.onStorageOpen();
   const promises = new KeyPromises(clock, committer, roundTrips);
   await promises.load(engine, hasher);
-  const parts = { committer, notes, identity, isNew, hybridClock, cache, store, pages, orderedKeys };
+  const parts = {
+    committer,
+    notes,
+    identity,
+    isNew,
+    hybridClock,
+    cache,
+    versions,
+    store,
+    pages,
+    orderedKeys,
+  };
   return { ...parts, gcWatermarks, accepted, history, promises, trees, dueIndex: new DueIndex(trees) };
 }

@@ -43,6 +43,8 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
    * oldest, and replies UNSURE to superseded writes that are no newer than those.
    */
   readonly rememberedMax?: number;
+  /** Of a larger record, only the header is cached. Tests raise it, so that a tiny cache holds whole records. */
+  readonly cachedRecordBytesMax?: number | undefined;
   /** Tests lower these. `queueBytesMax` limits the notifications that a replica keeps for one member. */
   readonly watchLimits?: Partial<WatchLimits & { readonly queueBytesMax: number }> | undefined;
   /** Tests lower these. */

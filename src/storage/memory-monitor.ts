@@ -1,6 +1,7 @@
 /**
  * Keeps a node within its memory limit and V8's heap limit (`src/docs/storage.md`). It sizes the record cache to the
- * room that everything else leaves. If that is not enough, it reports a shortage, and the node refuses new keys.
+ * room that everything else leaves, and the logged versions to the room that the cache leaves. If that is not enough, it reports a
+ * shortage, and the node refuses new keys.
  */
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
@@ -8,6 +9,7 @@ import type { MemoryUse, ProcessMemory } from '../ports/usage.js';
 import { ALL_SLOTS } from '../ring/slot.js';
 import type { DueIndex } from './due-index.js';
 import type { GroupCommitter } from './group-committer.js';
+import type { LoggedVersions } from './logged-versions.js';
 import type { RecordCache } from './record-cache.js';
 import type { SlotTrees } from './slot-trees.js';
 import type { Space, SpaceLevel } from './space.js';
@@ -21,6 +23,11 @@ const CACHE = { growBelow: 0.6, target: 0.7, shrinkAbove: 0.8 };
 const CACHE_BYTES_MIN = 2 * 1024 * 1024;
 /** Shrinking empties the cache, so it grows only into room that has stayed free for this long. */
 const GROW_AFTER_MS = 15_000;
+
+/** Dropped versions are read from the disk again, so garbage must not make them come and go. */
+const VERSIONS_PAUSE_MS = 60_000;
+/** Without a limit, nothing tells how much memory is spare. This holds about six million versions. */
+const VERSIONS_BYTES_UNLIMITED = 256 * 1024 * 1024;
 
 /** The young generation's share of the budget. V8 would let it take 32 to 128 MiB, whatever the limit. */
 const YOUNG_SHARE = 1 / 8;
@@ -64,6 +71,7 @@ export interface MemoryMonitorOptions {
   readonly limitBytes: number;
   readonly memory: ProcessMemory;
   readonly cache: RecordCache;
+  readonly versions: LoggedVersions | undefined;
   readonly committer: Pick<GroupCommitter, 'committedSeq'>;
   readonly trees: Pick<SlotTrees, 'recordsIn' | 'tombstonesIn'>;
   readonly dueIndex: DueIndex;
@@ -80,6 +88,7 @@ export class MemoryMonitor {
   #shortDataBytes = 0;
   #isLow = false;
   #warnAtMs = 0;
+  #versionsAtMs = 0;
   /** The last check collected garbage, so this one reads what is really in use. */
   #hasCollected = false;
   #collecting: Promise<void> | undefined;
@@ -96,13 +105,14 @@ export class MemoryMonitor {
   }
 
   onTick(): void {
-    const { memory, cache, space, clock, dueIndex } = this.#options;
+    const { memory, cache, versions, space, clock, dueIndex } = this.#options;
     if (this.#options.limitBytes > 0) memory.capYoungGeneration(this.#budgetBytes * YOUNG_SHARE);
     const use = memory.read();
-    const otherBytes = Math.max(0, use.usedBytes - cache.residentBytes);
+    const otherBytes = Math.max(0, use.usedBytes - cache.residentBytes - (versions?.bytes ?? 0));
     // Until the collection has run, a discarded arena would count as other use.
     if (this.#collecting !== undefined) return;
     const hasFreedCache = this.#sizeCache(otherBytes);
+    if (versions !== undefined) this.#sizeVersions(versions, otherBytes);
     const isShort = space.levelOf('memory') !== 'enough';
     this.#chooseShares(isShort, otherBytes);
     const reaches = (threshold: Threshold) => this.#reaches(threshold, use, otherBytes);
@@ -197,6 +207,20 @@ export class MemoryMonitor {
       this.#room = undefined;
     }
     return false;
+  }
+
+  /** They take nothing from the cache, and are gone long before the node refuses a key. */
+  #sizeVersions(versions: LoggedVersions, otherBytes: number): void {
+    const { cache, clock, limitBytes, log } = this.#options;
+    const roomAt = (share: number) => this.#budgetBytes * share - otherBytes - cache.limitBytes;
+    const now = clock.monotonicMs();
+    if (versions.bytes > Math.max(0, roomAt(CACHE.shrinkAbove))) {
+      log.info('dropped the versions of uncached records to fit the memory limit', { bytes: versions.bytes });
+      versions.clear();
+      this.#versionsAtMs = now + VERSIONS_PAUSE_MS;
+    }
+    const roomBytes = limitBytes === 0 ? VERSIONS_BYTES_UNLIMITED : roomAt(CACHE.target);
+    versions.limitBytes = now < this.#versionsAtMs ? 0 : roomBytes;
   }
 
   #fitCache(otherBytes: number): boolean {

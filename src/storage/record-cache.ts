@@ -27,6 +27,7 @@ import {
   KEY_LOOP_BYTES_MAX,
 } from '../base/bytes.js';
 import { discardBuffer, returnableBuffer } from '../base/returnable-memory.js';
+import { KeyRef } from '../ring/key-ref.js';
 import { RECORD_PREFIX_BYTES, recordNode, recordTime } from '../version/record.js';
 import { HashIndex } from './hash-index.js';
 
@@ -34,7 +35,9 @@ export interface RecordCacheOptions {
   /** Size of the arena, or 0 for no cache. At most 2 GiB are used. The operating system commits the memory on first use. */
   readonly bytes: number;
   /** Only the header of a larger record is cached. Default: 1/64 of the arena, at most 64 KiB. */
-  readonly recordBytesMax?: number;
+  readonly recordBytesMax?: number | undefined;
+  /** Receives each record, or header, that has to make room for another. It is in the log. Valid only during the call. */
+  readonly onEvict?: ((key: KeyRef, bytes: Uint8Array, start: number) => void) | undefined;
 }
 
 // Offsets of an entry's u32 fields, in words.
@@ -83,6 +86,8 @@ export class RecordCache {
   /** The furthest that the head had come when it last moved back. */
   #reached = 0;
   readonly #recordBytesMax: number;
+  readonly #onEvict: RecordCacheOptions['onEvict'];
+  readonly #evictedKey = new KeyRef();
   /** Maps the low half of a key's hash to the entry's offset / 8. */
   readonly #index = new HashIndex();
   /** Where the next entry is written. */
@@ -109,6 +114,7 @@ export class RecordCache {
     this.bytesMax = Math.min(options.bytes, ARENA_BYTES_MAX) & LENGTH_MASK;
     this.#capacity = this.bytesMax;
     this.#limit = this.bytesMax;
+    this.#onEvict = options.onEvict;
     this.#recordBytesMax =
       options.recordBytesMax ?? Math.min(Math.floor(options.bytes / 64), RECORD_BYTES_MAX);
     [this.bytes, this.view, this.#words, this.#doubles] = newArena(this.bytesMax);
@@ -354,6 +360,22 @@ export class RecordCache {
     this.#words[word]! &= LENGTH_MASK;
   }
 
+  #evict(handle: number): void {
+    this.#drop(handle);
+    if (this.#onEvict === undefined || this.recordLength(handle) === 0) return;
+    const words = this.#words;
+    const word = handle >>> 2;
+    const key = this.#evictedKey;
+    key.set(
+      this.bytes,
+      handle + HEADER_BYTES,
+      words[word + KEY_LENGTH]!,
+      words[word + HASH_HI]!,
+      words[word + HASH_LO]!,
+    );
+    this.#onEvict(key, this.bytes, this.recordStart(handle));
+  }
+
   /** Frees `length` contiguous bytes at the head. */
   #makeRoom(length: number, committedSeq: number): boolean {
     if (length > this.#capacity) return false;
@@ -381,7 +403,7 @@ export class RecordCache {
     const isQueued = (flags & LIVE) !== 0 && this.seq(tail) > committedSeq;
     if (isQueued && this.#queuedMovesLeft-- === 0) return false;
     const isMoving = isQueued || ((flags & REFERENCED) !== 0 && this.#chancesLeft-- > 0);
-    if ((flags & LIVE) !== 0 && !isMoving) this.#drop(tail);
+    if ((flags & LIVE) !== 0 && !isMoving) this.#evict(tail);
     const length = flags & LENGTH_MASK;
     this.#tail = tail + length === this.#capacity ? 0 : tail + length;
     this.#used -= length;

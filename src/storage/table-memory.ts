@@ -1,5 +1,5 @@
 /**
- * A slab allocator for the tables of the key index and the due index, which returns unused memory to the operating system.
+ * A slab allocator for the tables of the key index, the due index and the logged versions, which returns unused memory to the operating system.
  *
  * Thousands of tables of all sizes are allocated and freed. With malloc, fragmentation would keep that memory in the
  * process even after most keys are deleted. Each slab is a resizable ArrayBuffer, which V8 maps separately with no
@@ -71,6 +71,12 @@ export class TableMemory {
     slab.used -= count;
     this.#used -= count;
     if (slab.used === 0 && slab !== this.#current) this.#remove(slab);
+  }
+
+  /** Returns the last slab too. Every table must have been freed. */
+  release(): void {
+    if (this.#current !== undefined) this.#remove(this.#current);
+    this.#current = undefined;
   }
 
   /** Moves some tables out of the sparsest slab if too much memory is unused. Takes a fraction of a millisecond. */

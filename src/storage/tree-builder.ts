@@ -124,6 +124,8 @@ export class TreeBuilder {
     const { trees, committer, store, scheduler } = this.#options;
     for (const slot of slots) {
       this.#retryAtMs.delete(slot);
+      // The tree will lack a record whose key is unreadable, so an overwrite must not take that record's version out of it.
+      store.forgetLogged(slot);
       trees.beginBuilding(slot);
     }
     if (!(await committer.whenCommitted())) return this.#abandon(slots);

@@ -152,6 +152,11 @@ export function holdsRoot(bytes: Uint8Array, start = 0): boolean {
   return (bytes[start + FLAGS_OFFSET]! & FLAG_ROOT) !== 0;
 }
 
+/** Whether the record is a string or a tombstone, with nothing but an expiry beside it. */
+export function isPlain(bytes: Uint8Array, start = 0): boolean {
+  return (bytes[start + FLAGS_OFFSET]! & ~(FLAG_TOMBSTONE | FLAG_EXPIRY)) === 0;
+}
+
 /** A view of the root in a whole record. A root ends with its own length. */
 export function recordRoot(bytes: Uint8Array, start = 0, length = bytes.length): Uint8Array | undefined {
   if (!holdsRoot(bytes, start)) return undefined;
@@ -360,12 +365,16 @@ export function flagAsCollection({ bytes, start }: ByteSlice, isPaged = false): 
   bytes[start + FLAGS_OFFSET]! |= isPaged ? FLAG_COLLECTION | FLAG_ROOT : FLAG_COLLECTION;
 }
 
-/** Gives an otherwise complete record its version and its CRC. */
-export function sealRecordAs(record: ByteSlice, time: number, node: number, hashLo: number): void {
-  const { bytes, view, start, length } = record;
+/** Leaves the CRC as it is. */
+export function setRecordVersion({ view, start }: ByteSlice, time: number, node: number): void {
   writeU64(view, start + TIME_OFFSET, time);
   view.setUint32(start + NODE_OFFSET, node);
-  sealRecord(bytes, hashLo, start, length);
+}
+
+/** Gives an otherwise complete record its version and its CRC. */
+export function sealRecordAs(record: ByteSlice, time: number, node: number, hashLo: number): void {
+  setRecordVersion(record, time, node);
+  sealRecord(record.bytes, hashLo, record.start, record.length);
 }
 
 /** Computes and stores the CRC of a complete record. */

@@ -61,6 +61,6 @@ export async function complete(cluster: Cluster, replies: Promise<unknown>): Pro
   await cluster.run(AFTERMATH_MS);
 }
 
-function disksOf(cluster: Cluster): LogDisk[] {
+export function disksOf(cluster: Cluster): LogDisk[] {
   return cluster.names.map((name) => cluster.disk(name) as LogDisk);
 }

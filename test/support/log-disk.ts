@@ -74,6 +74,10 @@ export class LogDisk extends VirtualDisk {
     this.#disk.evictsAtOnce = true;
   }
 
+  get fileReads(): number {
+    return this.#disk.reads;
+  }
+
   get dataFiles(): number {
     return [...this.#disk.files.keys()].filter((name) => name.endsWith('.data')).length;
   }

@@ -22,6 +22,7 @@ import { keyOfEngineKey } from '../../storage/keyspace.js';
 import { IndexTask } from '../../storage/ordered/index-task.js';
 import { PageListing } from '../../storage/pages/page-listing.js';
 import { PageSweeper } from '../../storage/pages/page-sweeper.js';
+import { VersionLoader } from '../../storage/version-loader.js';
 import type { NodeParts, RunningPorts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { storedLoss } from '../startup/loss-marker.js';
@@ -76,7 +77,7 @@ export function createBackgroundTasks(
 ): BackgroundTasks {
   const { clock, engine, log, hasher, positionNote } = ports;
   const { name, tombstoneGraceMs: graceMs, autoRemoveAfterMs: afterMs = 0 } = options;
-  const { peers } = parts;
+  const { peers, versions } = parts;
   const { antiEntropy, handlers } = antiEntropyOf(parts, ports);
   const pageTasks = pageTasksOf(parts, ports, antiEntropy);
   const { verifier, treeRepair } = pageTasks;
@@ -165,6 +166,7 @@ export function createBackgroundTasks(
       detection,
       parts.memory,
       indexTask,
+      ...(versions === undefined ? [] : [new VersionLoader({ ...parts, versions, engine, hasher, log })]),
       new PageListing({ ...parts, log, engine, hasher }),
       new PageSweeper(parts),
       antiEntropy,

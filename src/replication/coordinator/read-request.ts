@@ -328,15 +328,7 @@ export class ReadRequest extends Request {
   }
 
   #isRecordPending(): boolean {
-    if (this.#count(PENDING) === 0 || this.#quorum.newestTime !== 0) return false;
-    // While the local replica loads a small record, a second copy costs less than the round trip that it may save.
-    return this.memory.reservedBytes > 0 || !this.#isSelfPending();
-  }
-
-  #isSelfPending(): boolean {
-    for (let i = 0; i < this.owners.length; i++)
-      if (this.owners[i]!.isSelf) return this.#state[i] === PENDING;
-    return false;
+    return this.#count(PENDING) > 0 && this.#quorum.newestTime === 0;
   }
 
   #armHedge(): void {

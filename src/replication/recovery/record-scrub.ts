@@ -80,6 +80,7 @@ export class RecordScrub {
     const nowMs = clock.monotonicMs();
     const ref = new KeyRef();
     for (const slot of slots) {
+      store.forgetLogged(slot);
       if (nowMs < (this.#rebuiltAtMs.get(slot) ?? -Infinity) + REBUILD_MS) continue;
       this.#rebuiltAtMs.set(slot, nowMs);
       this.#corrupt++;

@@ -1,5 +1,5 @@
 /**
- * Synchronous version lookups on the local replica, for batched reads. A lookup succeeds only if the record is cached
+ * Synchronous version lookups on the local replica, for batched reads. A lookup succeeds only if the record is in memory
  * and in the log, and the replica can vote on it. Otherwise the coordinator falls back to an individual read
  * (`replica.ts`).
  */
@@ -27,11 +27,14 @@ export class HeldVersions {
     this.#options.store.prefetch(hashes, from, to);
   }
 
-  find({ hashHi, hashLo, bytes, start, length }: KeyRef): boolean {
+  find(key: KeyRef): boolean {
+    const { hashHi, hashLo, bytes, start, length } = key;
     const { store } = this.#options;
     this.requests++;
     return (
-      this.canVote(hashHi, hashLo) && store.findCached(hashHi, hashLo, bytes, start, length) && this.isInLog()
+      this.canVote(hashHi, hashLo) &&
+      (store.findCached(hashHi, hashLo, bytes, start, length) || store.findByLoading(key)) &&
+      this.isInLog()
     );
   }
 
@@ -42,6 +45,12 @@ export class HeldVersions {
     return (
       this.canVote(hashHi, hashLo) && store.findCachedVersion(hashHi, hashLo, time, node) && this.isInLog()
     );
+  }
+
+  /** Like {@link findVersion}, for a peer that has the record. The value need not be in memory. */
+  confirms(hashHi: number, hashLo: number, time: number, node: number): boolean {
+    if (this.findVersion(hashHi, hashLo, time, node)) return true;
+    return this.canVote(hashHi, hashLo) && this.#options.store.hasLogged(hashHi, hashLo, time, node);
   }
 
   /** Whether this replica counts towards a quorum for keys with this hash. */

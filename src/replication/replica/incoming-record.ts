@@ -2,7 +2,7 @@
 
 import { KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
-import { CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
+import { COMMITTED, CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
 import { isTombstone, recordNode, recordTime } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { compareVersions } from '../../version/version.js';
@@ -34,9 +34,11 @@ export class IncomingRecord implements AcceptFacts {
   /** Looks up the stored record. The facts are valid until the replica is called again. */
   load(key: KeyRef, { bytes, start }: RecordRef, isRepair: boolean, isExchange: boolean): this {
     const records = this.#records;
-    this.state = records.find(key);
     this.time = recordTime(bytes, start);
     this.node = recordNode(bytes, start);
+    // Any other record is read. It may be corrupt, and this one the copy that repairs it.
+    const isOverwrite = records.findLogged(key) && records.compareToHeld(this.time, this.node) > 0;
+    this.state = isOverwrite ? COMMITTED : records.find(key);
     this.order = compareVersions(this.time, this.node, records.heldTime, records.heldNode);
     this.isRepair = isRepair;
     this.isExchange = isExchange;

@@ -55,6 +55,11 @@ export class LocalRecords {
     );
   }
 
+  /** Like {@link find}, if the version is in memory without its value. The state is then COMMITTED. */
+  findLogged(key: KeyRef): boolean {
+    return this.#store.findLogged(key) && this.noteFound(key, COMMITTED) === COMMITTED;
+  }
+
   findWhole(key: KeyRef): FindState {
     return this.noteFound(key, this.#store.find(key.hashHi, key.hashLo, key.bytes, key.start, key.length));
   }

@@ -39,7 +39,7 @@ import { unreachable } from '../../base/errors.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { COLD, CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
+import { COLD, COMMITTED, CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
 import type { Space } from '../../storage/space.js';
 import { holdsRoot, isTombstone } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
@@ -127,6 +127,14 @@ export class Replica {
     this.requests++;
     if (this.#refusesRead(key, flags, client, id)) return;
     const versionOnly = (flags & FLAG_VERSION_ONLY) !== 0;
+    const records = this.#records;
+    const mayOmitValue = versionOnly || haveTime !== 0;
+    if (
+      mayOmitValue &&
+      records.findLogged(key) &&
+      (versionOnly || records.compareToHeld(haveTime, haveNode) >= 0)
+    )
+      return this.#replyToRead(COMMITTED, key, haveTime, haveNode, flags, client, id);
     const state = this.#parts.store.findForRead(
       key.hashHi,
       key.hashLo,
@@ -136,7 +144,7 @@ export class Replica {
       versionOnly,
     );
     if (state === COLD) this.#readCold(key, haveTime, haveNode, flags, client, id);
-    else this.#replyToRead(this.#records.noteFound(key, state), key, haveTime, haveNode, flags, client, id);
+    else this.#replyToRead(records.noteFound(key, state), key, haveTime, haveNode, flags, client, id);
   }
 
   #refusesRead({ hashHi, hashLo }: KeyRef, flags: number, client: ReplicaClient, id: number): boolean {

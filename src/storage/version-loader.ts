@@ -1,0 +1,109 @@
+/**
+ * Refills the {@link LoggedVersions} from the stored records: after a start, and after entries were dropped. It skips a store that
+ * fits in the cache, whose records are read at most once anyway.
+ */
+import { messageOf } from '../base/errors.js';
+import type { Log } from '../ports/log.js';
+import type { StorageEngine } from '../ports/storage-engine.js';
+import type { KeyHasher } from '../ring/hash.js';
+import { hashedKey } from '../ring/key-ref.js';
+import type { Slot } from '../ring/slot.js';
+import type { Scheduler } from '../scheduling/scheduler.js';
+import { checkRecord } from '../version/record.js';
+import { ChunkSize } from './chunk-size.js';
+import type { GroupCommitter } from './group-committer.js';
+import { keyOfEngineKey, slotRange } from './keyspace.js';
+import type { LoggedVersions, VersionLoad } from './logged-versions.js';
+import type { RecordCache } from './record-cache.js';
+import type { SlotTrees } from './slot-trees.js';
+
+/** Slots per snapshot. */
+const SLOTS_MAX = 64;
+
+export interface VersionLoaderOptions {
+  readonly versions: LoggedVersions;
+  readonly engine: StorageEngine;
+  readonly committer: GroupCommitter;
+  readonly cache: Pick<RecordCache, 'limitBytes'>;
+  readonly trees: Pick<SlotTrees, 'isBuilt'>;
+  readonly scheduler: Pick<Scheduler, 'turn'>;
+  readonly hasher: KeyHasher;
+  readonly log: Log;
+}
+
+export class VersionLoader {
+  readonly #options: VersionLoaderOptions;
+  readonly #chunk = new ChunkSize();
+  #running: Promise<void> | undefined;
+  #isStopped = false;
+
+  constructor(options: VersionLoaderOptions) {
+    this.#options = options;
+  }
+
+  onTick(): void {
+    const { versions, engine, committer, cache, log } = this.#options;
+    if (versions.unloaded.size === 0 || this.#running !== undefined || committer.isFailed) return;
+    if ((engine.use?.liveBytes ?? 0) <= cache.limitBytes) return versions.unloaded.clear();
+    this.#running = this.#loadAll()
+      .catch((error) => log.debug('cannot load the versions of records', { error: messageOf(error) }))
+      .finally(() => {
+        this.#running = undefined;
+      });
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  get #mayContinue(): boolean {
+    const { versions, committer } = this.#options;
+    return !this.#isStopped && versions.hasRoom && !committer.isFailed;
+  }
+
+  async #loadAll(): Promise<void> {
+    const { versions, trees } = this.#options;
+    // Building a tree drops the slot's entries.
+    const isDue = (slot: number): boolean => versions.unloaded.has(slot) && trees.isBuilt(slot);
+    for (const first of [...versions.unloaded]) {
+      if (!this.#mayContinue) return;
+      if (!isDue(first)) continue;
+      let end = first + 1;
+      while (end < first + SLOTS_MAX && isDue(end)) end++;
+      const load = versions.beginLoad(first, end);
+      let isComplete = false;
+      try {
+        isComplete = await this.#read(load);
+      } finally {
+        versions.endLoad(load, isComplete);
+      }
+    }
+  }
+
+  /** A corrupt record gets no entry, so the request that meets it reads it, and starts its repair. */
+  async #read(load: VersionLoad): Promise<boolean> {
+    const { versions, engine, committer, scheduler, hasher } = this.#options;
+    if (!(await committer.whenCommitted())) return false;
+    const { from } = slotRange(load.first as Slot);
+    const { to } = slotRange((load.end - 1) as Slot);
+    const iterator = engine.iterate({ from, to });
+    try {
+      while (this.#mayContinue) {
+        const entries = await iterator.next(this.#chunk.records);
+        if (entries.length === 0) return true;
+        let bytes = 0;
+        for (const [engineKey, record] of entries) {
+          const key = hashedKey(hasher, keyOfEngineKey(engineKey));
+          if (checkRecord(record, key.hashLo)) versions.load(load, key, record);
+          bytes += record.length;
+        }
+        this.#chunk.onRead(entries.length, bytes);
+        await scheduler.turn('trees', { read: entries.length, bytes });
+      }
+      return false;
+    } finally {
+      await iterator.close();
+    }
+  }
+}
