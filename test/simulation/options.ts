@@ -106,7 +106,9 @@ const REPAIR_EVERY_MS = [0, 0, 4000, 20_000] as const;
 const CHANGE_EVERY_MS = [0, 0, 3000, 12_000] as const;
 const BACKUP_EVERY_MS = [0, 3000, 10_000] as const;
 const THINK_MS = [50, 150, 400, 1000] as const;
-const CACHE_BYTES = [0, 4096, 1024 * 1024] as const;
+/** Holds about four records, so most requests meet a record that has been evicted. */
+export const TINY_CACHE_BYTES = 320;
+const CACHE_BYTES = [0, TINY_CACHE_BYTES, 4096, TINY_CACHE_BYTES, 1024 * 1024] as const;
 /** One key, busy clients and long delays: many writes overtake each other. */
 const CONTENDED = {
   hotKeys: 1,

@@ -1,9 +1,13 @@
 /** Runs of the simulator with the seeds of `simulator.txt` and all faults. */
 import t from 'tap';
+import { LoggedVersions } from '../../src/storage/logged-versions.js';
 import { coveringSeeds } from '../support/covering-seeds.js';
 import { IS_LONG } from '../support/long.js';
+import { longTest } from '../support/long-test.js';
 import { sampledSeeds } from '../support/seeds.js';
 import { FAULT_NAMES } from './faults.js';
+import { TINY_CACHE_BYTES } from './options.js';
+import { patch } from './planted/planted-bug.js';
 import { ALL_FAULTS, runAll } from './seed-runs.js';
 
 /** Faults that lose data have preconditions, which other faults often spoil. One that strikes less often gets its own run. */
@@ -27,4 +31,26 @@ t.test('fixed seeds, all faults', async (t) => {
       hasStruck = (await runAll(t, [seed], { ...OWN_RUN, faults: [fault, 'crash'] })).has(fault);
     t.ok(hasStruck, `${fault} strikes in its own run`);
   }
+});
+
+longTest('with a tiny cache, replicas answer from their logged versions under all faults', async (t) => {
+  const { find, has } = LoggedVersions.prototype;
+  const hits = { find: 0, has: 0 };
+  const counted = (name: keyof typeof hits, isHit: boolean): boolean => {
+    if (isHit) hits[name]++;
+    return isHit;
+  };
+  t.teardown(
+    patch(LoggedVersions.prototype, {
+      find(key) {
+        return counted('find', find.call(this, key));
+      },
+      has(...version) {
+        return counted('has', has.apply(this, version));
+      },
+    }),
+  );
+  const given = { nodes: 3, replicas: 3, thinkMs: 50, virtualSeconds: 20 };
+  await runAll(t, [1], { ...ALL_FAULTS, ...given, engine: 'log', cacheBytes: TINY_CACHE_BYTES });
+  t.ok(hits.find > 200 && hits.has > 20, JSON.stringify(hits));
 });

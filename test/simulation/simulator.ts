@@ -36,6 +36,7 @@ import {
   replicasMax,
   roundTripMs,
   type SimulationOptions,
+  TINY_CACHE_BYTES,
 } from './options.js';
 import { PageWatch, pageOptionsOf } from './pages/page-watch.js';
 import { QueueWorkload } from './queues/workload.js';
@@ -153,6 +154,7 @@ class Simulation {
         replicas,
         fsync,
         cacheBytes,
+        cachedRecordBytesMax: cacheBytes === TINY_CACHE_BYTES ? cacheBytes / 2 : undefined,
         tombstoneGraceMs,
         hintsMax,
         requestsMax,
