@@ -7,30 +7,25 @@ import type { Clock, Timer } from '../ports/clock.js';
 const RESOLVED = Promise.resolve();
 
 export class SystemClock implements Clock {
-  /** 0: not read yet in this callback. */
-  #wallMs = 0;
-  #monotonicMs = 0;
+  /**
+   * Undefined: not read yet in this callback. V8 keeps the number in such a field boxed, so a call that is not inlined returns it without
+   * allocating.
+   */
+  #wallMs: number | undefined;
+  #monotonicMs: number | undefined;
   #isResetScheduled = false;
   readonly #reset = (): void => {
-    this.#wallMs = 0;
-    this.#monotonicMs = 0;
+    this.#wallMs = undefined;
+    this.#monotonicMs = undefined;
     this.#isResetScheduled = false;
   };
 
   wallMs(): number {
-    if (this.#wallMs === 0) {
-      this.#wallMs = Date.now();
-      this.#scheduleReset();
-    }
-    return this.#wallMs;
+    return this.#wallMs ?? this.#readWall();
   }
 
   monotonicMs(): number {
-    if (this.#monotonicMs === 0) {
-      this.#monotonicMs = performance.now();
-      this.#scheduleReset();
-    }
-    return this.#monotonicMs;
+    return this.#monotonicMs ?? this.#readMonotonic();
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
@@ -43,6 +38,18 @@ export class SystemClock implements Clock {
 
   defer(callback: () => void): void {
     setImmediate(callback);
+  }
+
+  #readWall(): number {
+    this.#scheduleReset();
+    this.#wallMs = Date.now();
+    return this.#wallMs;
+  }
+
+  #readMonotonic(): number {
+    this.#scheduleReset();
+    this.#monotonicMs = performance.now();
+    return this.#monotonicMs;
   }
 
   /** Uses a microtask, because microtasks run after every callback, whether from the network, a timer or the disk. */
