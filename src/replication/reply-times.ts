@@ -40,6 +40,8 @@ export class ReplyTimes {
 
   /** Requests avoid depending on a stalled replica. Safety never rests on this. */
   get isStalled(): boolean {
+    // Every write asks, and nearly always ends here.
+    if (this.#clock.monotonicMs() - Math.min(this.#askedMs, this.#requestedMs) <= STALLED_MS) return false;
     const limitMs = this.#roundTrips.waitMs(STALLED_MS, STALLED_ROUND_TRIPS);
     return this.silentMs > limitMs || this.unansweredMs > limitMs;
   }

@@ -207,15 +207,16 @@ export class WriteRequest extends Request {
 
   #afterQuery(): void {
     const versions = countState(this.#queried, GRANTED);
-    if (versions >= majority(this.owners.length)) return this.#send(true);
+    if (versions >= majority(this.owners.length)) {
+      const live = this.countLive();
+      return live < this.#needed ? this.#failUnavailable(live) : this.#send(true);
+    }
     if (!this.#queried.includes(PENDING) && !this.#queried.includes(DEFERRED))
       this.#failUnavailable(versions);
   }
 
   #send(isTwoPhase: boolean): void {
     const { context } = this;
-    const live = this.countLive();
-    if (live < this.#needed) return this.#failUnavailable(live);
     const noRoom = hasShortage(this.owners) ? this.#noRoomError() : undefined;
     if (noRoom !== undefined) return this.fail(noRoom.code, noRoom.message, true);
     const timeMin = this.#attempts === 0 ? 0 : this.retryTimeMin();
