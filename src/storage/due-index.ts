@@ -8,7 +8,14 @@
  */
 import type { KeyRef } from '../ring/key-ref.js';
 import { SLOT_COUNT, slotOf } from '../ring/slot.js';
-import { hasExpiry, isTombstone, recordExpiryMs, recordNode, recordTime } from '../version/record.js';
+import {
+  hasExpiry,
+  isTombstone,
+  isTransient,
+  recordExpiryMs,
+  recordNode,
+  recordTime,
+} from '../version/record.js';
 import { EXPIRED_BIT } from '../version/version.js';
 import { type DueKey, DueTable } from './due-table.js';
 import { ProvisionalIndex } from './provisional-index.js';
@@ -164,6 +171,19 @@ export class DueIndex {
 
   /** Replaces one record with another, as `SlotTrees.replace` does, and after it. */
   replace(key: KeyRef, oldBytes: Uint8Array, oldStart: number, newBytes: Uint8Array, newStart: number): void {
+    const isTracked =
+      (oldStart >= 0 && isTransient(oldBytes, oldStart)) ||
+      (newStart >= 0 && isTransient(newBytes, newStart));
+    if (isTracked) this.#replaceTracked(key, oldBytes, oldStart, newBytes, newStart);
+  }
+
+  #replaceTracked(
+    key: KeyRef,
+    oldBytes: Uint8Array,
+    oldStart: number,
+    newBytes: Uint8Array,
+    newStart: number,
+  ): void {
     this.provisional.replace(key, oldBytes, oldStart, newBytes, newStart);
     const from = this.#queueOf(oldBytes, oldStart);
     const to = this.#queueOf(newBytes, newStart);

@@ -17,6 +17,7 @@ import {
   hasExpiry,
   headerOf,
   isTombstone,
+  isTransient,
   recordExpiryMs,
   recordNode,
   recordTimeHigh,
@@ -101,6 +102,7 @@ export class SlotTrees {
   // The last computed hash, returned in fields to avoid an allocation.
   #hashA = 0;
   #hashB = 0;
+  readonly #version = new Int32Array(3);
   readonly #young: YoungHashes | undefined;
 
   /** @param young needed only for {@link digestUpTo}. */
@@ -133,6 +135,7 @@ export class SlotTrees {
   /**
    * Replaces one record with another. Each is given as a buffer and an offset, where −1 means no record. This runs for
    * every write, so it allocates only on the first use of a page and while the slot is being built.
+   * The halves of the hash may be signed, which saves boxing them.
    */
   replace(
     hashHi: number,
@@ -344,29 +347,46 @@ export class SlotTrees {
   ): void {
     let a = 0;
     let b = 0;
-    // Most overwrites change no count, and so need not load the slot's row.
+    // Most writes replace one lasting value with another, and change only the hashes.
+    const isLasting =
+      oldStart >= 0 && newStart >= 0 && !isTransient(oldBytes, oldStart) && !isTransient(newBytes, newStart);
+    if (!isLasting) this.#recount(slot, oldBytes, oldStart, newBytes, newStart, database);
+    // Both records share the key's part of the hash.
+    const keyA = mixLaneA(mixLaneA(SEED_A, hashHi | 0), hashLo | 0);
+    const keyB = mixLaneB(mixLaneB(SEED_B, hashHi | 0), hashLo | 0);
+    if (oldStart >= 0) {
+      this.#readVersion(oldBytes, oldStart);
+      this.#toggleVersion(slot, keyA, keyB, !isLasting && isTombstone(oldBytes, oldStart) ? -1 : 0);
+      a = this.#hashA;
+      b = this.#hashB;
+    }
+    if (newStart >= 0) {
+      this.#readVersion(newBytes, newStart);
+      this.#toggleVersion(slot, keyA, keyB, !isLasting && isTombstone(newBytes, newStart) ? 1 : 0);
+      a ^= this.#hashA;
+      b ^= this.#hashB;
+    }
+    this.#changeLeaf(hashHi, a, b);
+  }
+
+  #recount(
+    slot: number,
+    oldBytes: Uint8Array,
+    oldStart: number,
+    newBytes: Uint8Array,
+    newStart: number,
+    database: number,
+  ): void {
+    if (newStart >= 0 && hasExpiry(newBytes, newStart)) this.#trackExpiry(slot, newBytes, newStart);
+    // An overwrite that changes no count need not load the slot's row.
     const hasSameCounts =
       oldStart >= 0 &&
       newStart >= 0 &&
       isTombstone(oldBytes, oldStart) === isTombstone(newBytes, newStart) &&
       hasExpiry(oldBytes, oldStart) === hasExpiry(newBytes, newStart);
-    // Both records share the key's part of the hash.
-    const keyA = mixLaneA(mixLaneA(SEED_A, hashHi | 0), hashLo | 0);
-    const keyB = mixLaneB(mixLaneB(SEED_B, hashHi | 0), hashLo | 0);
-    if (oldStart >= 0) {
-      this.#toggleRecord(slot, keyA, keyB, oldBytes, oldStart, -1);
-      a = this.#hashA;
-      b = this.#hashB;
-      if (!hasSameCounts) this.#count(slot, oldBytes, oldStart, database, -1);
-    }
-    if (newStart >= 0) {
-      this.#toggleRecord(slot, keyA, keyB, newBytes, newStart, 1);
-      a ^= this.#hashA;
-      b ^= this.#hashB;
-      if (!hasSameCounts) this.#count(slot, newBytes, newStart, database, 1);
-      if (hasExpiry(newBytes, newStart)) this.#trackExpiry(slot, newBytes, newStart);
-    }
-    this.#changeLeaf(hashHi, a, b);
+    if (hasSameCounts) return;
+    if (oldStart >= 0) this.#count(slot, oldBytes, oldStart, database, -1);
+    if (newStart >= 0) this.#count(slot, newBytes, newStart, database, 1);
   }
 
   /** Adds a record to the counts (1) or subtracts it (−1). */
@@ -436,24 +456,28 @@ export class SlotTrees {
     if (expiryMs < this.#lowestExpiryMs[slot]!) this.#lowestExpiryMs[slot] = expiryMs;
   }
 
-  /** Hashes a record that enters the slot (1) or leaves it (−1), and updates the young hashes. */
-  #toggleRecord(
-    slot: number,
-    keyA: number,
-    keyB: number,
-    bytes: Uint8Array,
-    start: number,
-    change: 1 | -1,
-  ): void {
-    const w2 = recordTimeHigh(bytes, start);
-    const w3 = recordTimeLow(bytes, start);
-    const w4 = recordNode(bytes, start) | 0;
+  /** Separate from {@link #toggleVersion}, because V8 would not inline both the reads and the hash into one function. */
+  #readVersion(bytes: Uint8Array, start: number): void {
+    const words = this.#version;
+    words[0] = recordTimeHigh(bytes, start);
+    words[1] = recordTimeLow(bytes, start);
+    words[2] = recordNode(bytes, start);
+  }
+
+  /**
+   * Hashes the version just read, whose record enters or leaves the slot, and updates the young hashes.
+   * @param tombstones the change in their number.
+   */
+  #toggleVersion(slot: number, keyA: number, keyB: number, tombstones: number): void {
+    const version = this.#version;
+    const w2 = version[0]!;
+    const w3 = version[1]!;
+    const w4 = version[2]!;
     this.#finish(
       mixLaneA(mixLaneA(mixLaneA(keyA, w2), w3), w4),
       mixLaneB(mixLaneB(mixLaneB(keyB, w2), w3), w4),
     );
-    const tombstones = isTombstone(bytes, start) ? change : 0;
-    this.#young?.toggle(slot, w2 * 2 ** 32 + (w3 >>> 0), this.#hashA, this.#hashB, tombstones);
+    this.#young?.toggle(slot, w2, w3, this.#hashA, this.#hashB, tombstones);
   }
 
   #bufferWrite(

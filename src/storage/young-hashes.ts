@@ -7,6 +7,7 @@ import { SLOT_COUNT } from '../ring/slot.js';
 
 /** Intervals kept, at 54 KiB each. */
 const INTERVALS_MAX = 24;
+const RECENT = 32;
 /** A pending update: the slot, and the two words to XOR into it. */
 const CHANGE_WORDS = 3;
 const CHANGES_MAX = 512;
@@ -18,6 +19,11 @@ class Interval {
   readonly #words = new Int32Array(SLOT_COUNT * 2);
   readonly #changes = new Int32Array(CHANGES_MAX * CHANGE_WORDS);
   #changesEnd = 0;
+  readonly number: number;
+
+  constructor(number: number) {
+    this.number = number;
+  }
 
   toggle(slot: number, a: number, b: number): void {
     if (this.#changesEnd === CHANGES_MAX * CHANGE_WORDS) this.words();
@@ -48,8 +54,8 @@ export class YoungHashes {
   #completeAbove: number;
   /** The intervals that have had a record, by number. */
   readonly #intervals = new Map<number, Interval>();
-  #lastNumber = -1;
-  #last: Interval | undefined;
+  /** The same by the low bits of their number. An overwrite touches two intervals, and a lookup in the map costs more than its hash. */
+  readonly #recent: (Interval | undefined)[] = new Array(RECENT).fill(undefined);
 
   /** @param storedUpTo an upper bound on the version times of the records that are already stored. */
   constructor(length: number, storedUpTo: number) {
@@ -62,18 +68,20 @@ export class YoungHashes {
   }
 
   /**
-   * Adds a record's hash, or takes it out again.
+   * Adds a record's hash, or takes it out again. Its version time comes in signed halves, which V8 passes without boxing them.
    * @param tombstones the change in their number: 1, 0 or −1.
    */
-  toggle(slot: number, time: number, a: number, b: number, tombstones: number): void {
+  toggle(slot: number, timeHigh: number, timeLow: number, a: number, b: number, tombstones: number): void {
+    const time = timeHigh * 2 ** 32 + (timeLow >>> 0);
     if (time <= this.#completeAbove) return;
     const number = Math.ceil(time / this.#length);
-    if (number !== this.#lastNumber) {
-      this.#last = this.#intervals.get(number) ?? this.#open(number);
-      this.#lastNumber = number;
+    let interval = this.#recent[number & (RECENT - 1)];
+    if (interval === undefined || interval.number !== number) {
+      interval = this.#intervals.get(number) ?? this.#open(number);
+      this.#recent[number & (RECENT - 1)] = interval;
     }
-    this.#last!.toggle(slot, a, b);
-    if (tombstones !== 0) this.#last!.tombstones[slot]! += tombstones;
+    interval.toggle(slot, a, b);
+    if (tombstones !== 0) interval.tombstones[slot]! += tombstones;
   }
 
   clear(slot: number): void {
@@ -102,11 +110,12 @@ export class YoungHashes {
 
   #open(number: number): Interval {
     const intervals = this.#intervals;
-    const interval = new Interval();
+    const interval = new Interval(number);
     intervals.set(number, interval);
     if (intervals.size > INTERVALS_MAX) {
       const oldest = Math.min(...intervals.keys());
       intervals.delete(oldest);
+      this.#recent.fill(undefined);
       this.#completeAbove = oldest * this.#length;
     }
     return interval;

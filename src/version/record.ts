@@ -15,6 +15,7 @@ import {
   copyBetween,
   copyRange,
   equalBytes,
+  readU64,
   setU32At,
   u32At,
   u64At,
@@ -55,6 +56,7 @@ const FLAG_COLLECTION = 0x10;
 const FLAG_ROOT = 0x80;
 /** The flags of the optional sections between the header and the value. */
 const FLAGS_OF_SECTIONS = FLAG_MARK | FLAG_KEPT_VERSION | FLAG_RECEIPTS;
+const FLAGS_TRANSIENT = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL;
 const FLAGS_KNOWN =
   FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL | FLAG_COLLECTION | FLAG_ROOT | FLAGS_OF_SECTIONS;
 const RECEIPTS_LENGTH_BYTES = 2;
@@ -90,6 +92,15 @@ export function recordTime(bytes: Uint8Array, start = 0): number {
   return u64At(bytes, start + TIME_OFFSET);
 }
 
+/** {@link recordTime} for a caller that has a view. It takes a quarter of the loads, and is small enough to be inlined. */
+export function recordTimeIn(view: DataView, start: number): number {
+  return readU64(view, start + TIME_OFFSET);
+}
+
+export function recordNodeIn(view: DataView, start: number): number {
+  return view.getUint32(start + NODE_OFFSET);
+}
+
 /** The halves of {@link recordTime} as signed integers, which V8 returns without allocating. */
 export function recordTimeHigh(bytes: Uint8Array, start: number): number {
   return u32At(bytes, start + TIME_OFFSET) | 0;
@@ -114,6 +125,11 @@ export function recordChecksum(bytes: Uint8Array, start = 0): number {
 
 export function isTombstone(bytes: Uint8Array, start = 0): boolean {
   return (bytes[start + FLAGS_OFFSET]! & FLAG_TOMBSTONE) !== 0;
+}
+
+/** Whether the record is a tombstone, expires or is provisional. Only such records are counted, and tracked until they are due. */
+export function isTransient(bytes: Uint8Array, start: number): boolean {
+  return (bytes[start + FLAGS_OFFSET]! & FLAGS_TRANSIENT) !== 0;
 }
 
 /** Whether the result of a read means that the key is absent: no record (`length` 0), or a tombstone. */
@@ -283,15 +299,21 @@ export function isCorruptCopy(remains: Uint8Array, record: Uint8Array): boolean 
 
 /** Whether bytes from a peer have the shape of a record: known flags, fields in range, no value on a tombstone. Ignores the CRC. */
 export function isRecordShape(bytes: Uint8Array, start = 0, length = bytes.length): boolean {
-  if (length < RECORD_HEADER_BYTES || (bytes[start + FLAGS_OFFSET]! & ~FLAGS_KNOWN) !== 0) return false;
+  if (length < RECORD_HEADER_BYTES) return false;
+  if (bytes[start + FLAGS_OFFSET] !== 0 && !fitsFlags(bytes, start, length)) return false;
+  const time = recordTime(bytes, start);
+  return time !== 0 && time <= VERSION_TIME_MAX;
+}
+
+function fitsFlags(bytes: Uint8Array, start: number, length: number): boolean {
+  if ((bytes[start + FLAGS_OFFSET]! & ~FLAGS_KNOWN) !== 0) return false;
   const valueLength = start + length - valueStart(bytes, start);
   if (valueLength < 0 || (valueLength > 0 && isTombstone(bytes, start))) return false;
   if (isProvisional(bytes, start) && (isTombstone(bytes, start) || hasExpiry(bytes, start))) return false;
   if (holdsCollection(bytes, start) && (isTombstone(bytes, start) || isProvisional(bytes, start)))
     return false;
   if (holdsRoot(bytes, start) && !holdsCollection(bytes, start) && !isProvisional(bytes, start)) return false;
-  const time = recordTime(bytes, start);
-  return time !== 0 && time <= VERSION_TIME_MAX && recordExpiryMs(bytes, start) <= EXPIRY_MS_MAX;
+  return recordExpiryMs(bytes, start) <= EXPIRY_MS_MAX;
 }
 
 /** Whether bytes from a node have the shape of a value as clients receive it. `start` is where the omitted CRC would be. */

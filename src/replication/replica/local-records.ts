@@ -13,9 +13,9 @@ import {
   holdsRoot,
   isExpired,
   isTombstone,
-  recordNode,
+  recordNodeIn,
   recordRoot,
-  recordTime,
+  recordTimeIn,
 } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
@@ -76,10 +76,10 @@ export class LocalRecords {
   }
 
   #note(state: FindState): FindState {
-    const { bytes, start } = this.#store;
+    const { bytes, view, start } = this.#store;
     const isHeld = state !== MISSING && state !== CORRUPT;
-    this.heldTime = isHeld ? recordTime(bytes, start) : 0;
-    this.heldNode = isHeld ? recordNode(bytes, start) : 0;
+    this.heldTime = isHeld ? recordTimeIn(view, start) : 0;
+    this.heldNode = isHeld ? recordNodeIn(view, start) : 0;
     this.#mayHavePages = isHeld ? holdsRoot(bytes, start) : state === CORRUPT;
     return state;
   }
@@ -119,16 +119,16 @@ export class LocalRecords {
    * @returns the batch that it commits in; 0 if the storage has failed.
    */
   put(key: KeyRef, record: RecordRef): number {
-    const { bytes, start } = record;
+    const { bytes, view, start } = record;
     const { accepted, trees, dueIndex } = this.#parts;
     const store = this.#store;
     if (this.#mayHavePages || holdsRoot(bytes, start)) this.#replaceTree(key, record);
-    accepted.raise(recordTime(bytes, start));
+    accepted.raise(recordTimeIn(view, start));
     if (this.corruptKeys.size > 0) this.corruptKeys.delete(key);
     this.#parts.onStored?.(key);
     // These come first, because the put overwrites what the lookup found.
     const heldStart = this.heldTime === 0 ? -1 : store.start;
-    trees.replace(key.hashHi, key.hashLo, store.bytes, heldStart, bytes, start, key.database);
+    trees.replace(key.hashHi | 0, key.hashLo | 0, store.bytes, heldStart, bytes, start, key.database);
     dueIndex.replace(key, store.bytes, heldStart, bytes, start);
     const isDeleted = isTombstone(bytes, start);
     const isStateNew = heldStart < 0 || isDeleted !== isTombstone(store.bytes, heldStart);
@@ -136,7 +136,7 @@ export class LocalRecords {
     if (seq === 0) trees.forget(slotOf(key.hashHi));
     else {
       if (isStateNew) this.#parts.orderedKeys.onChange(key, isDeleted ? TOMBSTONE : LIVE);
-      this.listener?.onStored(key, recordTime(bytes, start), recordNode(bytes, start));
+      this.listener?.onStored(key, recordTimeIn(view, start), recordNodeIn(view, start));
     }
     return seq;
   }
