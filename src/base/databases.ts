@@ -13,7 +13,8 @@ export const DATABASE_COUNT = 16;
 /** The feature in a node's WELCOME to a client. A node without it would take every stored key for one of database 0. */
 export const DATABASES_FEATURE = 'databases';
 
-const PREFIX = Uint8Array.of(0xfe, 0x9c, 0x41, 0xd7, 0xb2, 0x08, 0x6e, 0xa5);
+const FIRST_BYTE = 0xfe;
+const PREFIX = Uint8Array.of(FIRST_BYTE, 0x9c, 0x41, 0xd7, 0xb2, 0x08, 0x6e, 0xa5);
 
 /** What a stored key of databases 1 to 15 has before the user's key. */
 export const DATABASE_PREFIX_BYTES = PREFIX.length + 1;
@@ -30,6 +31,11 @@ export function storedKey(database: number, key: Uint8Array): Uint8Array {
 
 /** The database of the stored key `bytes[start, start + length)`. */
 export function databaseOf(bytes: Uint8Array, start = 0, length = bytes.length): number {
+  // A request asks several times, and the first byte nearly always decides.
+  return bytes[start] === FIRST_BYTE ? databaseInPrefix(bytes, start, length) : 0;
+}
+
+function databaseInPrefix(bytes: Uint8Array, start: number, length: number): number {
   if (length < DATABASE_PREFIX_BYTES || !hasPrefix(bytes, PREFIX, start, length)) return 0;
   const database = bytes[start + PREFIX.length]!;
   return database < DATABASE_COUNT ? database : 0;
