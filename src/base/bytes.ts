@@ -96,7 +96,7 @@ export function copyRange(
   length: number,
 ): void {
   if (length <= RANGE_LOOP_BYTES_MAX) {
-    for (let i = 0; i < length; i++) target[at + i] = source[from + i]!;
+    copyInLoop(target, at, source, from, length);
   } else if (from === 0 && length === source.length) {
     target.set(source, at);
   } else {
@@ -104,10 +104,43 @@ export function copyRange(
   }
 }
 
+/** {@link copyRange} for a short range. V8 checks both arrays again in every iteration, so each one copies four bytes. */
+export function copyInLoop(
+  target: Uint8Array,
+  at: number,
+  source: Uint8Array,
+  from: number,
+  length: number,
+): void {
+  let i = 0;
+  for (; i + 4 <= length; i += 4) {
+    const to = at + i;
+    const next = from + i;
+    target[to] = source[next]!;
+    target[to + 1] = source[next + 1]!;
+    target[to + 2] = source[next + 2]!;
+    target[to + 3] = source[next + 3]!;
+  }
+  for (; i < length; i++) target[at + i] = source[from + i]!;
+}
+
 /** Above this, the runtime compares a key or copies a string faster than a loop does, despite the views that it needs. */
 export const KEY_LOOP_BYTES_MAX = 96;
 
-/** For ranges above {@link KEY_LOOP_BYTES_MAX}. Callers keep their own loop for short ones, which then sees only their kind of array. */
+/** For ranges up to {@link KEY_LOOP_BYTES_MAX}. It is unrolled like {@link copyInLoop}. */
+export function equalInLoop(a: Uint8Array, at: number, b: Uint8Array, from: number, length: number): boolean {
+  let i = 0;
+  for (; i + 4 <= length; i += 4) {
+    const x = at + i;
+    const y = from + i;
+    if (a[x] !== b[y] || a[x + 1] !== b[y + 1] || a[x + 2] !== b[y + 2] || a[x + 3] !== b[y + 3])
+      return false;
+  }
+  for (; i < length; i++) if (a[at + i] !== b[from + i]) return false;
+  return true;
+}
+
+/** For ranges above {@link KEY_LOOP_BYTES_MAX}. Resizable arrays would slow down {@link equalInLoop}, so their owners keep their own loop. */
 export function equalLongRanges(
   a: Uint8Array,
   at: number,

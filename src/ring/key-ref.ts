@@ -1,6 +1,6 @@
 /** Allocation-free ways to refer to a key. */
 
-import { copyOfRange, latin1 } from '../base/bytes.js';
+import { copyInLoop, copyOfRange, latin1 } from '../base/bytes.js';
 import { databaseOf } from '../base/databases.js';
 import type { KeyHasher } from './hash.js';
 
@@ -40,7 +40,7 @@ export class KeyRef {
   /** Copies a key into this reference's own buffer, which is reused while it is large enough. */
   copyFrom({ bytes, start, length, hashHi, hashLo }: KeyRef): void {
     const own = this.bytes.length >= length ? this.bytes : new Uint8Array(Math.max(64, length));
-    for (let i = 0; i < length; i++) own[i] = bytes[start + i]!;
+    copyInLoop(own, 0, bytes, start, length);
     this.set(own, 0, length, hashHi, hashLo);
   }
 

@@ -23,6 +23,7 @@ import {
   type ByteSlice,
   copyBetween,
   copyRange,
+  equalInLoop,
   equalLongRanges,
   KEY_LOOP_BYTES_MAX,
 } from '../base/bytes.js';
@@ -350,8 +351,7 @@ export class RecordCache {
     const bytes = this.bytes;
     const start = handle + HEADER_BYTES;
     if (keyLength > KEY_LOOP_BYTES_MAX) return equalLongRanges(bytes, start, key, keyStart, keyLength);
-    for (let i = 0; i < keyLength; i++) if (bytes[start + i] !== key[keyStart + i]) return false;
-    return true;
+    return equalInLoop(bytes, start, key, keyStart, keyLength);
   }
 
   #drop(handle: number): void {

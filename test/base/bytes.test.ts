@@ -3,7 +3,9 @@ import {
   compareBytes,
   copyBetween,
   copyBytes,
+  copyInLoop,
   equalBytes,
+  equalInLoop,
   latin1,
   latin1Bytes,
   readU64,
@@ -105,11 +107,25 @@ t.test('a range is copied whole, and nothing beside it', async () => {
       const target = new Uint8Array(at + range.length + 5).fill(0xee);
       const expected = target.slice();
       expected.set(range, at);
+      const second = target.slice();
       copyBetween(viewOf(target), at, viewOf(source), from, range.length);
-      return equalBytes(target, expected);
+      copyInLoop(second, at, source, from, range.length);
+      return equalBytes(target, expected) && equalBytes(second, expected);
     }),
     { numRuns: 5000 },
   );
+});
+
+t.test('two ranges are equal unless a byte within them differs', async (t) => {
+  const a = Uint8Array.from({ length: 16 }, (_, i) => i);
+  for (let length = 0; length <= 13; length++) {
+    const differing = [...a.keys()].filter((at) => {
+      const b = Uint8Array.of(99, ...a);
+      b[at + 1] = 99;
+      return !equalInLoop(a, 1, b, 2, length);
+    });
+    t.strictSame(differing, [...a.subarray(1, 1 + length)]);
+  }
 });
 
 t.test('bytes become one character each, and the same bytes again', async () => {

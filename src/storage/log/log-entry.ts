@@ -106,13 +106,26 @@ export function copyValue(
   let sum = end - start;
   const whole = start + (length >>> 2);
   let at = from;
-  for (let i = start; i < whole; i++, at += 4) {
+  let i = start;
+  // V8 checks the view and the array again in every iteration.
+  for (; i + 4 <= whole; i += 4, at += 16) {
+    const a = view.getInt32(at, IS_LITTLE_ENDIAN);
+    const b = view.getInt32(at + 4, IS_LITTLE_ENDIAN);
+    const c = view.getInt32(at + 8, IS_LITTLE_ENDIAN);
+    const d = view.getInt32(at + 12, IS_LITTLE_ENDIAN);
+    words[i] = a;
+    words[i + 1] = b;
+    words[i + 2] = c;
+    words[i + 3] = d;
+    sum = mix(mix(mix(mix(sum, a), b), c), d);
+  }
+  for (; i < whole; i++, at += 4) {
     const word = view.getInt32(at, IS_LITTLE_ENDIAN);
     words[i] = word;
     sum = mix(sum, word);
   }
   if (whole === end) return sum;
-  for (let i = whole * 4; at < from + length; i++, at++) bytes[i] = view.getUint8(at);
+  for (let to = whole * 4; at < from + length; to++, at++) bytes[to] = view.getUint8(at);
   return mix(sum, words[whole]!);
 }
 
