@@ -102,7 +102,7 @@ t.test('64-bit integers', async (t) => {
 
 t.test('a range is copied whole, and nothing beside it', async () => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 600 }), fc.nat(9), fc.nat(9), (range, from, at) => {
+    fc.property(fc.uint8Array({ maxLength: 600, size: 'max' }), fc.nat(9), fc.nat(9), (range, from, at) => {
       const source = Uint8Array.from([...new Uint8Array(from), ...range, 1, 2, 3, 4]);
       const target = new Uint8Array(at + range.length + 5).fill(0xee);
       const expected = target.slice();
@@ -112,7 +112,7 @@ t.test('a range is copied whole, and nothing beside it', async () => {
       copyInLoop(second, at, source, from, range.length);
       return equalBytes(target, expected) && equalBytes(second, expected);
     }),
-    { numRuns: 5000 },
+    { numRuns: 1000 },
   );
 });
 

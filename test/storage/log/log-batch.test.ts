@@ -24,7 +24,7 @@ t.test('a batch releases the buffer of one large value, and keeps that of many s
 
 t.test('a value is written with its checksum and zero padding at any offset', async (t) => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(9), (value, before) => {
+    fc.property(fc.uint8Array({ maxLength: 300, size: 'max' }), fc.nat(9), (value, before) => {
       const memory = new Uint8Array(before + value.length + 9).fill(0xee);
       memory.set(value, before);
       const length = Math.ceil(value.length / 4);
@@ -36,7 +36,7 @@ t.test('a value is written with its checksum and zero padding at any offset', as
       expected.set(value);
       return equalBytes(bytes.subarray(8), expected) && sum === sumOf(words, 2, 2 + length);
     }),
-    { numRuns: 5000 },
+    { numRuns: 1000 },
   );
-  t.pass('5,000 values');
+  t.pass('1,000 values');
 });
