@@ -239,6 +239,11 @@ export function encodeValue(value: Value): Uint8Array {
   return isCollection(value) ? value.encode() : value;
 }
 
+/** A string as it is, or a collection's {@link Collection.recordValue}. */
+export function recordBytesOf(value: Value): Uint8Array {
+  return isCollection(value) ? value.recordValue() : value;
+}
+
 /** The inverse of {@link encodeValue}. The result refers to `bytes`. */
 export function decodeValue(bytes: Uint8Array, holdsCollection: boolean): Value {
   return holdsCollection ? Collection.decode(bytes) : bytes;

@@ -9,7 +9,7 @@
 
 import { copyOfRange, u64At, viewOf, writeU64 } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
-import { decodeValue, isCollection, isPaged } from '../collections/collection.js';
+import { decodeValue, isCollection, isPaged, recordBytesOf } from '../collections/collection.js';
 import { type FoundKey, type KeyState, provisionalBytes } from '../ops/key-view.js';
 import { versionAt, writeVersion } from '../version/record.js';
 import { NO_VERSION, VERSION_BYTES } from '../version/version.js';
@@ -39,7 +39,7 @@ export interface Intent {
 /** The state that locks a key. */
 export function encodeIntent({ id, coordinator, previous }: Intent): KeyState {
   const name = Buffer.from(coordinator);
-  const held = isCollection(previous.value) ? previous.value.recordValue() : previous.value;
+  const held = previous.value && recordBytesOf(previous.value);
   const value = new Uint8Array(NAME_AT + name.length + (held?.length ?? 0));
   const view = viewOf(value);
   value.set(id);

@@ -15,13 +15,14 @@ import { RunPages } from './pages/run-pages.js';
 import { heldBytesOf } from './pages/sizes.js';
 import type { Program, Sender, TransactionOutcome, TransactionRequest } from './request.js';
 import { RunClock } from './run-clock.js';
-import { TransactionView, type ViewAccess, type ViewStates, type ViewWrites } from './view.js';
+import { TOO_MANY_KEYS, TransactionView, type ViewAccess, type ViewStates, type ViewWrites } from './view.js';
 
 /** A run counts if it is not void, and the states that it saw held at one instant. */
 export interface Run<R> {
   readonly writes: ViewWrites;
   /** It missed keys, which the job now includes. */
   readonly isVoid?: boolean;
+  readonly hasTooManyKeys?: boolean;
   /** @throws what the function threw. */
   outcome(): TransactionOutcome<R>;
 }
@@ -33,6 +34,8 @@ const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
 
 /** How often a transaction starts over because the pages of a root that it had read were gone. */
 const RESTARTS_MAX = 4;
+/** A chain of wrong predictions finds one key per run, whereas void runs can double their keys. */
+const MISPREDICTIONS_MAX = 3;
 /** Enough for one path in a large tree. */
 const PREFETCH_LOADS_MAX = 4;
 
@@ -82,6 +85,8 @@ export class Job<R> {
    */
   room: 'assumed' | 'refused' | 'unneeded' = 'assumed';
   conflicts = 0;
+  /** Its series whose predictions the locks did not confirm. */
+  mispredictions = 0;
   /** It shares no attempt. */
   isAlone = false;
   /** Its last run took the work of a whole event-loop turn. */
@@ -90,6 +95,7 @@ export class Job<R> {
   lacksPages = false;
   readonly #declaredCount: number;
   #restarts = 0;
+  #hasDroppedKeys = false;
   #isPostponed = false;
   readonly #clock: RunClock;
   readonly #work: WorkBudget;
@@ -128,6 +134,22 @@ export class Job<R> {
     return this.keys.size > this.#declaredCount;
   }
 
+  /** Not after a restart, because it would predict the same root, whose pages are gone. */
+  get mayPredict(): boolean {
+    return this.mispredictions < MISPREDICTIONS_MAX && this.#restarts === 0 && !this.#hasDroppedKeys;
+  }
+
+  /**
+   * Call it at a limit, to which the needless keys of a wrong prediction may have led.
+   * @returns whether the job starts again with its declared keys, and without predictions.
+   */
+  dropPredictedKeys(): boolean {
+    if (this.mispredictions === 0 || !this.hasUndeclaredKeys || this.#hasDroppedKeys) return false;
+    for (const name of [...this.keys.keys()].slice(this.#declaredCount)) this.keys.delete(name);
+    this.#hasDroppedKeys = true;
+    return true;
+  }
+
   /** Whether one of these states differs from its watch. */
   hasWatchChanged(states: ViewStates): boolean {
     for (const [name, watch] of this.watched) {
@@ -158,7 +180,9 @@ export class Job<R> {
     this.#isPostponed = run === undefined && !this.lacksPages;
     // Made-up results may have caused whatever else has happened to the run.
     if (this.lacksPages) return 'lacks pages';
-    if (view.limitError !== undefined) return failedRun(view.limitError);
+    const { limitError } = view;
+    if (limitError !== undefined)
+      return { ...failedRun(limitError), hasTooManyKeys: limitError.message === TOO_MANY_KEYS };
     this.#add(view.missing);
     if (run === undefined) return this.#ticket.state === 'short' ? 'brief pause' : 'postponed';
     if (!view.isVoid) return run;
@@ -194,7 +218,9 @@ export class Job<R> {
   }
 
   /** Brings the pages that a run on similar states will need into the node's cache. That run reports any failure. */
-  async prefetch(input: RunInput): Promise<void> {
+  async prefetch({ states, ...rest }: RunInput): Promise<void> {
+    // A run out of order must add no keys.
+    const input = { ...rest, states: { size: states.size, get: (name: string) => states.get(name) } };
     try {
       for (let loads = 0; loads < PREFETCH_LOADS_MAX; loads++) {
         if (!this.#evaluate(new Ticket('transaction'), input).view.lacksPages) return;

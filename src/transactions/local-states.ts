@@ -1,34 +1,47 @@
-/** The states of keys in this node's own replica. They may be stale or uncommitted, so they serve only as predictions. */
+/** What this node knows of keys without asking another. It may be stale or uncommitted, so it serves only as a prediction. */
+import { latin1Bytes } from '../base/bytes.js';
 import { ABSENT, type FoundKey, foundByRead } from '../ops/key-view.js';
 import { COLD, COMMITTED, QUEUED, type RecordStore } from '../storage/record-store.js';
 import { NO_VERSION } from '../version/version.js';
 import type { Registers } from './registers.js';
+import type { RememberedStates } from './remembered-states.js';
 
 export type LocalRecords = Pick<RecordStore, 'find' | 'findForRead' | 'bytes' | 'start' | 'length'>;
 
 const NO_RECORD: FoundKey = { ...ABSENT, version: NO_VERSION };
+/** The guess for a key of which nothing is known: most undeclared keys of that kind are new. */
+export const UNKNOWN: FoundKey = { ...NO_RECORD };
 
 export class LocalStates {
   readonly #records: LocalRecords;
   readonly #registers: Registers;
+  readonly #remembered: RememberedStates;
 
-  constructor(records: LocalRecords, registers: Registers) {
+  constructor(records: LocalRecords, registers: Registers, remembered: RememberedStates) {
     this.#records = records;
     this.#registers = registers;
+    this.#remembered = remembered;
   }
 
   /**
-   * @param mayBlock asked if the read would wait for the disk. If it may not, the key counts as absent.
-   * @returns undefined if the key is locked, or this node is not its replica. The value is valid until the next call.
+   * @param mayBlock asked if the read would wait for the disk. If it may not, the key is {@link UNKNOWN}.
+   * @returns undefined if the key is locked in this node's replica. The value is valid until the next call.
    */
   peek(key: Uint8Array, mayBlock?: () => boolean): FoundKey | undefined {
-    if (!this.#registers.isLocal(key)) return undefined;
+    if (!this.#registers.isLocal(key)) return this.#remembered.get(key) ?? UNKNOWN;
     const records = this.#records;
     const { hashHi, hashLo } = this.#registers.keyRef(key);
     let state = records.findForRead(hashHi, hashLo, key, 0, key.length);
     if (state === COLD && mayBlock?.()) state = records.find(hashHi, hashLo, key, 0, key.length);
+    if (state === COLD) return UNKNOWN;
     if (state !== COMMITTED && state !== QUEUED) return NO_RECORD;
     const found = foundByRead(records.bytes, records.start, records.length);
     return found.isProvisional === true ? undefined : found;
+  }
+
+  /** Remembers those that this node does not store. @param states by key in Latin-1. */
+  learn(states: ReadonlyMap<string, FoundKey>): void {
+    for (const [name, state] of states)
+      if (!this.#registers.isLocal(latin1Bytes(name))) this.#remembered.set(name, state);
   }
 }

@@ -18,6 +18,7 @@ import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
 import type { MemoryAccount } from '../scheduling/memory/account.js';
+import type { RememberedStates } from './remembered-states.js';
 
 /** Pure, because it runs again after a dead proposal. Its result must not refer to the bytes of `found`. */
 export type Update<T> = (found: FoundKey, nowMs: number) => Outcome<T>;
@@ -38,11 +39,13 @@ export interface StepOptions {
 export class Registers {
   readonly #coordinator: Coordinator;
   readonly #hasher: KeyHasher;
+  readonly #remembered: RememberedStates;
   readonly #key = new KeyRef();
 
-  constructor(coordinator: Coordinator, hasher: KeyHasher) {
+  constructor(coordinator: Coordinator, hasher: KeyHasher, remembered: RememberedStates) {
     this.#coordinator = coordinator;
     this.#hasher = hasher;
+    this.#remembered = remembered;
   }
 
   get featureLevel(): number {
@@ -104,7 +107,9 @@ export class Registers {
   /** @throws KvError, which says whether the update may have taken effect. */
   update<T>(key: Uint8Array, update: Update<T>, options: StepOptions = {}): Promise<T> {
     return new Promise((resolve, reject) => {
+      const remembered = this.#remembered;
       let result: T;
+      let onCommitted: ReturnType<RememberedStates['onProposal']>;
       this.#coordinator.executeAtomic(
         this.keyRef(key),
         {
@@ -114,9 +119,13 @@ export class Registers {
           apply(found, nowMs) {
             const outcome = update(found, nowMs);
             result = outcome.result;
+            onCommitted = remembered.onProposal(key, found, outcome.next);
             return outcome.next;
           },
-          onDone: () => resolve(result),
+          onDone(version) {
+            onCommitted?.(version);
+            resolve(result);
+          },
           onError: (code, message, definite) => reject(new KvError(code, message, { definite })),
         },
         options.timeoutMs ?? 0,

@@ -36,6 +36,7 @@ import { type LocalRecords, LocalStates } from './local-states.js';
 import { heldBytesOf } from './pages/sizes.js';
 import type { ProgramHost } from './program.js';
 import { Registers } from './registers.js';
+import { RememberedStates } from './remembered-states.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
 import { SettledUpdates } from './settled-updates.js';
@@ -89,7 +90,8 @@ export class Transactions {
     const { clock, random, coordinator, recentVersionTime } = options;
     const { counters } = this;
     const { roundTrips } = coordinator;
-    const registers = new Registers(coordinator, options.hasher);
+    const remembered = new RememberedStates(coordinator.memory.ledger);
+    const registers = new Registers(coordinator, options.hasher, remembered);
     const steps = new Steps(registers);
     const contention = new Contention({
       ...options,
@@ -115,7 +117,7 @@ export class Transactions {
     this.inquiries = new Inquiries(clock, random, contention.members);
     this.#forwarder = new Forwarder({ ...parts, inquiries: this.inquiries });
     this.#receiver = new Receiver(this.inquiries, () => this.programHost);
-    const speculator = new Speculator(new LocalStates(options.records, registers));
+    const speculator = new Speculator(new LocalStates(options.records, registers, remembered));
     this.#writer = new Writer({ ...parts, speculator, forwarder: this.#forwarder });
   }
 
@@ -239,9 +241,12 @@ export class Transactions {
       job.room = 'unneeded';
     }
     try {
-      return await this.#writer.run(job);
+      const run = await this.#writer.run(job);
+      return run?.hasTooManyKeys === true && job.dropPredictedKeys() ? undefined : run;
     } catch (error) {
-      const isFull = error instanceof KvError && error.code === 'NO_SPACE' && error.definite;
+      const code = error instanceof KvError && error.definite ? error.code : undefined;
+      if (code === 'TOO_LARGE' && job.dropPredictedKeys()) return undefined;
+      const isFull = code === 'NO_SPACE';
       if (!isFull || job.room !== 'assumed' || this.#parts.registers.featureLevel < LASTING_MARKS_LEVEL)
         throw error;
       job.room = 'refused';

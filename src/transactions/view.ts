@@ -25,8 +25,10 @@ export interface ViewAccess {
 
 /** By key in Latin-1. The size counts only the transaction's own keys. */
 export interface ViewStates extends Pick<ReadonlyMap<string, FoundKey>, 'get' | 'size'> {
-  /** In a speculative run: adds a key that `get` lacks, and returns its probable state. */
-  predict?(name: string): FoundKey | undefined;
+  /** Some states may be predictions, or follow from them. */
+  readonly hasPredictions?: boolean;
+  /** Adds a key that `get` lacks, and returns its probable state. @param writtenCount the keys that the run has written. */
+  predict?(name: string, writtenCount: number): FoundKey | undefined;
 }
 export type ViewWrites = ReadonlyMap<string, FoundKey>;
 
@@ -44,7 +46,7 @@ export const TOO_MANY_KEYS = `a transaction that writes may use at most ${TRANSA
 
 const KEY_STEPS = 30;
 /** A run may add this many keys, or as many as it already has. */
-const MISSING_MIN = 16;
+export const MISSING_MIN = 16;
 const UNREAD: FoundKey = { ...ABSENT, version: NO_VERSION };
 
 export class TransactionView {
@@ -69,7 +71,7 @@ export class TransactionView {
   #isDryRun = false;
   #hidesPaged = false;
   #missingMin = MISSING_MIN;
-  #predictionsLeft = MISSING_MIN;
+  #isDiscarded = false;
   #copiedBytes = 0;
   #keptBytes = 0;
   #resultBytes = 0;
@@ -79,9 +81,9 @@ export class TransactionView {
     this.nowMs = options.nowMs;
   }
 
-  /** The run does not count: it touched an undeclared key or a cold page, and the key read as absent. */
+  /** The run does not count, usually because it touched a key or a page that the view lacks, and the key read as absent. */
   get isVoid(): boolean {
-    return this.discovered > 0;
+    return this.discovered > 0 || this.#isDiscarded;
   }
 
   get lacksPages(): boolean {
@@ -184,6 +186,12 @@ export class TransactionView {
     }
   }
 
+  /** Whether the run may have an effect that no rerun undoes, such as a log entry. A run on predictions becomes void instead. */
+  mayReport(): boolean {
+    if (this.#options.states.hasPredictions === true) this.#isDiscarded = true;
+    return !this.isVoid;
+  }
+
   /** Runs `work` on the keys of a database, and then returns to the current one. */
   inDatabase<T>(database: number, work: () => T): T {
     const current = this.database;
@@ -198,7 +206,6 @@ export class TransactionView {
   /** Another request begins within this run, and may add as many keys as the first. */
   allowMoreMissing(): void {
     this.#missingMin = this.missing.size + MISSING_MIN;
-    this.#predictionsLeft = MISSING_MIN;
   }
 
   savepoint(): number {
@@ -243,8 +250,7 @@ export class TransactionView {
   }
 
   #predict(name: string): FoundKey | undefined {
-    if (this.lacksPages || this.#predictionsLeft-- <= 0) return undefined;
-    return this.#options.states.predict?.(name);
+    return this.isVoid ? undefined : this.#options.states.predict?.(name, this.#written.size);
   }
 
   #bound(name: string, state: FoundKey): FoundKey {

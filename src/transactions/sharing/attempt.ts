@@ -33,6 +33,7 @@ export class Attempt {
   round = 0;
   readonly #parts: AttemptParts;
   readonly #runClock: RunClock;
+  /** The latest series, unless that could not predict. */
   #speculation: SpeculativeSeries | undefined;
   #hasOffered = false;
   /** The committed writes. Undefined if the commit is undecided. */
@@ -80,7 +81,7 @@ export class Attempt {
       locks.evict();
       const series = await this.runSeries();
       if (batch.participants().length === 0) return undefined;
-      if (series.isIntact && (await this.confirm(series))) return series;
+      if (series.isIntact && !series.lacksLocks && (await this.confirm(series))) return series;
       this.#runClock.keep();
       locks.skipped.clear();
       for (const participant of batch.participants()) {
@@ -96,9 +97,11 @@ export class Attempt {
     const wallMs = this.#parts.clock.wallMs();
     locks.expire(wallMs);
     const nowMs = this.#runClock.next(wallMs);
-    if (this.round === 1 && this.#speculation?.holdsAt(nowMs)) return this.#speculation;
+    if (this.#speculation?.isIntact && this.#speculation.holdsAt(nowMs)) return this.#speculation;
+    this.#speculation?.end();
     const mayDiscover = !batch.isShared || this.round <= DISCOVERY_ROUNDS_MAX;
-    const series = new Series(locks, nowMs, mayDiscover);
+    this.#speculation = mayDiscover ? new SpeculativeSeries(locks, nowMs, this.#parts.speculator) : undefined;
+    const series = this.#speculation ?? new Series(locks, nowMs, false);
     await series.runAll(batch.participants());
     return series;
   }

@@ -45,6 +45,11 @@ export class Series {
     return !this.isVoid;
   }
 
+  /** Whether the runs have used a key that is not locked yet. */
+  get lacksLocks(): boolean {
+    return false;
+  }
+
   async runAll(participants: readonly Participant[]): Promise<void> {
     let coldRuns = 0;
     for (const [i, participant] of participants.entries()) {

@@ -1,33 +1,33 @@
 /**
- * Runs a batch on this node's replica before any key is locked, which finds its undeclared keys in one run. That run counts if the
+ * Runs a batch on predictions for the keys that are not locked yet, which finds its undeclared keys in one run. That run counts if the
  * locks then find the same states.
  */
 import { latin1Bytes } from '../../base/bytes.js';
 import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
 import { RecencyMap } from '../../base/recency-map.js';
-import { isCollection, type Value } from '../../collections/collection.js';
+import { isCollection, recordBytesOf } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { isSameVersion } from '../../version/version.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
-import type { LocalStates } from '../local-states.js';
-import { heldBytesOf } from '../pages/sizes.js';
+import { type LocalStates, UNKNOWN } from '../local-states.js';
+import { entryBytesOf } from '../pages/sizes.js';
 import { copyOf } from '../snapshot.js';
-import type { ViewStates } from '../view.js';
+import { MISSING_MIN, type ViewStates } from '../view.js';
 import type { Batch } from './batch.js';
 import type { Locks } from './locks.js';
 import type { Participant } from './participant.js';
 import { Series } from './series.js';
 
 const REMEMBERED_KEYS_MAX = 4096;
-/** Leaves room for the right keys after a wrong prediction. */
+/** Per transaction and per series. Leaves room for the right keys after a wrong prediction. */
 const KEYS_MAX = TRANSACTION_KEYS_MAX / 2;
 /** For the predicted states of all attempts on this node. No request pays for them, so none fails because of them. */
 const BYTES_MAX = 8 * 1024 * 1024;
 /** Per series. The lock would make the same blocking read, and finds the record cached instead. */
 const BLOCKING_READS_MAX = 128;
 
-/** Chooses the batches that speculate. Where all keys are declared, a wrong prediction would cost a run, and a right one save none. */
+/** Chooses the batches that run before any lock. Where all keys are declared, a wrong prediction would cost a run, and a right one save none. */
 export class Speculator {
   readonly local: LocalStates;
   bytesLeft = BYTES_MAX;
@@ -48,24 +48,29 @@ export class Speculator {
     const participants = batch.participants();
     return (
       participants.some(({ hashes }) => this.#firstKeys.has(hashes[0]!)) &&
-      participants.every(({ job }) => maySpeculate(job)) &&
+      participants.every(({ job }) => mayRunFirst(job)) &&
       batch.keys.size <= KEYS_MAX &&
       [...batch.keys.values()].every((key) => this.local.peek(key) !== undefined)
     );
   }
 }
 
-/**
- * A watched key must be locked even if no run touches it. On a full replica, a needless lock would leave a tombstone. A job that
- * has loaded pages may be starting over because they were gone, and would predict the same root again.
- */
-function maySpeculate({ watched, returnsVersions, room, isHeavy, pages }: Job<unknown>): boolean {
-  return watched.size === 0 && !returnsVersions && room === 'assumed' && !isHeavy && pages.loads === 0;
+/** On a full replica, a needless lock would leave a tombstone. */
+function mayPredict(job: Job<unknown>): boolean {
+  return job.mayPredict && !job.returnsVersions && job.room === 'assumed';
+}
+
+/** A watched key must be locked even if no run touches it. A job that has loaded pages locks its key to keep them. */
+function mayRunFirst(job: Job<unknown>): boolean {
+  return mayPredict(job) && job.watched.size === 0 && !job.isHeavy && job.pages.loads === 0;
 }
 
 export class SpeculativeSeries extends Series {
-  /** The state that the runs assumed for each key that they touched. */
+  readonly #locked: ReadonlyMap<string, FoundKey>;
+  /** The state that the runs assumed for each other key that they touched. */
   readonly #predicted = new Map<string, FoundKey>();
+  /** The jobs whose runs may have seen a prediction. */
+  readonly #jobs = new Set<Job<unknown>>();
   readonly #speculator: Speculator;
   #predictedBytes = 0;
   #blockingReadsLeft = BLOCKING_READS_MAX;
@@ -73,49 +78,79 @@ export class SpeculativeSeries extends Series {
 
   constructor(locks: Locks, nowMs: number, speculator: Speculator) {
     super(locks, nowMs, true);
+    this.#locked = new Map(locks.states);
     this.#speculator = speculator;
   }
 
-  override statesFor({ keys }: Job<unknown>): ViewStates {
+  override get lacksLocks(): boolean {
+    for (const name of this.#predicted.keys()) if (!this.locks.states.has(name)) return true;
+    return false;
+  }
+
+  override statesFor(job: Job<unknown>): ViewStates {
+    const { keys } = job;
+    const certain = super.statesFor(job);
+    const predicted = this.#predicted;
+    const isAllowed = mayPredict(job);
+    // A search for a present key would otherwise lock thousands. A run that writes its keys, as when it creates them, may go on.
+    let guessesLeft = Math.max(MISSING_MIN, keys.size);
     return {
-      size: keys.size,
-      get: (name) =>
-        this.writes.get(name) ?? this.#predicted.get(name) ?? this.#predict(name, keys.get(name)),
-      predict: (name) => {
+      get size() {
+        return keys.size;
+      },
+      get hasPredictions() {
+        return predicted.size > 0;
+      },
+      get: (name) => {
+        const known = certain.get(name) ?? predicted.get(name);
+        if (known === undefined && isAllowed && keys.has(name)) this.#predict(name, keys.get(name)!);
+        if (predicted.size > 0) this.#jobs.add(job);
+        return known ?? predicted.get(name);
+      },
+      predict: (name, writtenCount) => {
+        if (!isAllowed || Math.max(keys.size, predicted.size) >= KEYS_MAX) return undefined;
         const key = latin1Bytes(name);
-        const state = keys.size < KEYS_MAX ? this.#predict(name, key) : undefined;
-        if (state !== undefined) keys.set(name, key);
+        const state = this.#predict(name, key, () => writtenCount + guessesLeft-- > 0);
+        if (state === undefined) return undefined;
+        keys.set(name, key);
+        this.#jobs.add(job);
         return state;
       },
     };
   }
 
-  /** The declared keys that need no lock. */
+  /** For a series before any lock: the declared keys that need none. */
   untouchedKeys(): string[] {
     return this.isIntact
       ? [...this.locks.batch.keys.keys()].filter((name) => !this.#predicted.has(name))
       : [];
   }
 
-  /** Whether a series on the locked states at this time would have the same runs. */
+  /** Of an intact series: whether one on the locked states at this time would have the same runs. */
   holdsAt(nowMs: number): boolean {
-    const { states, expired } = this.locks;
-    if (!this.isIntact || nowMs !== this.nowMs || expired.size > 0) return false;
-    for (const [name, predicted] of this.#predicted)
-      if (!isSameState(predicted, states.get(name))) return false;
+    if (nowMs !== this.nowMs || this.locks.expired.size > 0) return false;
+    return this.#areLocked(this.#locked) && this.#areLocked(this.#predicted);
+  }
+
+  /** Call it once, before the next series or after the attempt's last round. */
+  end(): void {
+    const { batch, states } = this.locks;
+    this.#speculator.bytesLeft += this.#predictedBytes;
+    if (!this.#areLocked(this.#predicted)) for (const job of this.#jobs) job.mispredictions++;
+    if (this.#predicted.size > 0 || batch.participants().some(({ job }) => job.hasUndeclaredKeys))
+      this.#speculator.local.learn(states);
+  }
+
+  #areLocked(assumed: ReadonlyMap<string, FoundKey>): boolean {
+    for (const [name, state] of assumed) if (!isSameState(state, this.locks.states.get(name))) return false;
     return true;
   }
 
-  /** Call it once, after the attempt's last round. */
-  end(): void {
-    this.#speculator.bytesLeft += this.#predictedBytes;
-  }
-
-  #predict(name: string, key: Uint8Array | undefined): FoundKey | undefined {
-    if (key === undefined) return undefined;
+  /** @param mayGuess asked if this node knows nothing of the key. */
+  #predict(name: string, key: Uint8Array, mayGuess = () => true): FoundKey | undefined {
     const found = this.#speculator.local.peek(key, this.#mayBlock);
-    const bytes = heldBytesOf(found?.value);
-    if (found === undefined || bytes > this.#speculator.bytesLeft) {
+    const bytes = entryBytesOf(name, found?.value);
+    if (found === undefined || bytes > this.#speculator.bytesLeft || (found === UNKNOWN && !mayGuess())) {
       // The run is void, so further reads would save nothing.
       this.#blockingReadsLeft = 0;
       return undefined;
@@ -129,14 +164,11 @@ export class SpeculativeSeries extends Series {
 }
 
 function isSameState(a: FoundKey, b: FoundKey | undefined): boolean {
+  if (a === b) return true;
   if (b === undefined || a.expiryMs !== b.expiryMs || !isSameVersion(a.version, b.version)) return false;
   if (a.value === undefined || b.value === undefined) return a.value === b.value;
   return (
     isCollection(a.value) === isCollection(b.value) &&
-    Buffer.compare(bytesOf(a.value), bytesOf(b.value)) === 0
+    Buffer.compare(recordBytesOf(a.value), recordBytesOf(b.value)) === 0
   );
-}
-
-function bytesOf(value: Value): Uint8Array {
-  return isCollection(value) ? value.recordValue() : value;
 }

@@ -75,7 +75,7 @@ export class ScriptCalls {
     const denied = grants === undefined ? 'command' : findDenied(grants, command, args, view.database)?.what;
     if (denied !== undefined) {
       // A void run may have taken a path that the real one will not.
-      if (!this.#hasLoggedDenial && !view.isVoid) {
+      if (!this.#hasLoggedDenial && view.mayReport()) {
         this.#hasLoggedDenial = true;
         refusalOf(access, command, args, view.database);
       }
