@@ -1,0 +1,54 @@
+/**
+ * How often BullMQ's scripts run. On three nodes, each stores every key. On five, the node that runs a script lacks two keys in five.
+ * It also lacks their pages, and each load of pages follows a run that ends early.
+ *
+ * Virtual time stands still during a run. On real nodes, a script whose run and locks take over 250 ms runs once more, with a new time.
+ */
+import t from 'tap';
+import { LuaEngine } from '../../src/scripting/lua-engine.js';
+import { RunPages } from '../../src/transactions/pages/run-pages.js';
+import { ScriptedQueue } from '../support/bullmq-scripts.js';
+import { Cluster } from '../support/cluster.js';
+import { RespClient } from '../support/resp-client.js';
+
+const JOBS = 1000;
+const BACKLOG = 20;
+
+for (const { nodes, expected } of [
+  { nodes: 'abc', expected: { promotion: { runs: 1, loads: 0 }, flow: 1, job: 2 } },
+  { nodes: 'abcde', expected: { promotion: { runs: 2, loads: 4 }, flow: 1, job: 2 } },
+])
+  await t.test(`${nodes.length} nodes`, async (t) => {
+    const cluster = await Cluster.formed({ nodes: [...nodes] });
+    const [a, b] = [await RespClient.connect(cluster, 'a'), await RespClient.connect(cluster, 'b')];
+    const calls = t.capture(LuaEngine.prototype, 'run', LuaEngine.prototype.run);
+    /** @returns the runs since the last call. */
+    const runs = () => calls().length;
+
+    await new ScriptedQueue(cluster, b, 'delayed').fillDelayed(JOBS);
+    await cluster.run(500);
+    runs();
+    const pageLoads = t.capture(RunPages.prototype, 'load', RunPages.prototype.load);
+    t.matchStrict(await new ScriptedQueue(cluster, a, 'delayed').fetch(), /"delay", "0".*\], "2", :0, :0\]$/);
+    const loads = pageLoads().length;
+    t.strictSame(
+      { runs: runs() - loads, loads },
+      expected.promotion,
+      'the first script on a node promotes jobs that another node has added',
+    );
+
+    t.matchStrict(await new ScriptedQueue(cluster, a, 'f').addFlow(JOBS), /"child999"\]$/);
+    t.equal(runs() / JOBS, expected.flow, 'each child of a flow');
+
+    const queue = new ScriptedQueue(cluster, a, 'q');
+    for (let i = 0; i < BACKLOG; i++) await queue.add();
+    await queue.fetch();
+    await queue.complete(1);
+    runs();
+    for (let id = 2; id < 2 + BACKLOG; id++) {
+      await queue.add();
+      await queue.complete(id);
+    }
+    t.equal(await a.run('ZCARD', 'q:completed'), `:${BACKLOG + 1}`);
+    t.equal(runs() / BACKLOG, expected.job, 'adding a job and completing one');
+  });
