@@ -13,6 +13,7 @@ import type { TransactionView } from '../../src/transactions/view.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
 import { longTest } from '../support/long-test.js';
+import { holdKey } from './held-key.js';
 import { add, bytes, countersOn, get, sessionOn, snapshot, text, transfer } from './rig.js';
 
 const cluster = await Cluster.formed();
@@ -58,12 +59,16 @@ t.test('a transaction on one key joins the batch on that key', async (t) => {
   t.strictSame(await together(started), { results: [1, 2, 3], attempts: 1 });
 });
 
-t.test('keys that are named after a shared counter are found in one round', async (t) => {
-  let runs = 0;
-  const addJob = (view: TransactionView) => void add(view, `job:${add(view, 'id', 0)}`, ++runs);
-  t.equal((await together(range(50).map(() => count('id', 'other', {}, addJob)))).attempts, 1);
-  t.strictSame(await cluster.until(snapshot(b, ['job:1', 'job:50', 'job:51'])), ['51', '100', undefined]);
-});
+t.test(
+  'keys that are named after a shared counter are found in one round, even after a void run',
+  async (t) => {
+    await holdKey(t, 'job:1', () => cluster.until(transfer(b, 'job:1', 'payee')));
+    let runs = 0;
+    const addJob = (view: TransactionView) => void add(view, `job:${add(view, 'id', 0)}`, ++runs);
+    t.equal((await together(range(50).map(() => count('id', 'other', {}, addJob)))).attempts, 1);
+    t.strictSame(await cluster.until(snapshot(b, ['job:1', 'job:50', 'job:51'])), ['50', '100', undefined]);
+  },
+);
 
 t.test('a watch sees the writes of the earlier participants', async (t) => {
   await together([count('w')]);
@@ -140,7 +145,8 @@ const TROUBLES = [
     name: 'finds one key per run',
     expected: 3,
     also(view: TransactionView) {
-      for (let i = 0; i < 20 && !view.isVoid; i++) view.read(bytes(`link:${i}`));
+      // A run that wants to report is void once it has a prediction.
+      for (let i = 0; i < 20 && view.mayReport(); i++) view.read(bytes(`link:${i}`));
     },
   },
   {

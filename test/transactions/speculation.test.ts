@@ -63,9 +63,8 @@ t.beforeEach(async () => {
 });
 
 t.test(
-  'after a transaction with undeclared keys, the next runs once and locks only what it touches',
+  'a transaction with undeclared keys runs once, and the next also locks only what it touches',
   async (t) => {
-    t.strictSame(await cluster.until(transact(walk)), { result: 'head x y', runs: 3 });
     const locked: unknown[] = [];
     t.teardown(
       patch(Steps.prototype, {
@@ -75,6 +74,9 @@ t.test(
         },
       }),
     );
+    t.strictSame(await cluster.until(transact(walk)), { result: 'head x y', runs: 1 });
+    t.strictSame(locked.splice(0), ['head', 'spare', 'x', 'y', 'path']);
+    await cluster.run(100);
     t.strictSame(await cluster.until(transact(walk)), { result: 'head x y', runs: 1 });
     t.strictSame(locked, ['head', 'x', 'y', 'path']);
   },

@@ -83,7 +83,7 @@ t.test('on a healthy cluster', async (t) => {
     const run = (view: Parameters<typeof add>[0]) => [++runs, add(view, `log:${view.nowMs}`, 1)];
     t.strictSame(await cluster.until(b.transact({ keys: ['x', 'y'].map(bytes), run })), {
       isCommitted: true,
-      result: [2, 1],
+      result: [1, 1],
     });
   });
 

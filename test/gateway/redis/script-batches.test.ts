@@ -5,10 +5,9 @@ import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
 import { Service } from '../../../src/service/service.js';
 import { ServiceSession } from '../../../src/service/session.js';
 import type { TransactionRequest } from '../../../src/transactions/request.js';
-import { Speculator } from '../../../src/transactions/sharing/speculation.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
 import { hostPrograms } from '../../support/programs.js';
 import { encodeCommand, type RespClient } from '../../support/resp-client.js';
+import { holdKey } from '../../transactions/held-key.js';
 import { SecuredRig } from './secured-rig.js';
 
 type Words = readonly string[];
@@ -117,9 +116,8 @@ for (const [count, body] of [
   [5, `${WRITE_JOB} ${MANY_CALLS}`],
   [5, `${MANY_CALLS} ${WRITE_JOB}`],
 ] as const)
-  t.test(`${count} scripts find their undeclared keys in one run: ${body}`, async (t) => {
-    // A speculative run would need no second one.
-    t.teardown(patch(Speculator.prototype, { suits: () => false }));
+  t.test(`${count} scripts find their undeclared keys in one void run: ${body}`, async (t) => {
+    await holdKey(t, 'job:1', () => admin.run(...script('', ['job:1', 'job:0'])));
     const seen = record(t);
     t.strictSame(await run(times(count, () => script(body))), upTo(count));
     t.equal(seen.runs, 2);

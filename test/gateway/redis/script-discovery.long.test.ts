@@ -1,4 +1,4 @@
-/** How many runs a script needs to discover its undeclared keys. Each node is a replica of only some of them. */
+/** How many runs a script needs to discover its undeclared keys. Its node is a replica of only some of them, and has not seen the others. */
 import t, { type Test } from 'tap';
 import { TRANSACTION_KEYS_MAX } from '../../../src/base/limits.js';
 import { LuaEngine } from '../../../src/scripting/lua-engine.js';
@@ -9,7 +9,7 @@ const KEYS = 100;
 const SUM = (KEYS * (KEYS + 1)) / 2;
 
 const cluster = await Cluster.formed({ nodes: [...'abcd'] });
-const client = await RespClient.connect(cluster, 'a');
+const [client, writer] = [await RespClient.connect(cluster, 'a'), await RespClient.connect(cluster, 'b')];
 const FILL = `for i = 1, 1000 do redis.call('set', 'n' .. i, i) end
   for i = 1, ${KEYS} do
     redis.call('set', 'json' .. i, cjson.encode({ a = { b = i } }))
@@ -17,7 +17,7 @@ const FILL = `for i = 1, 1000 do redis.call('set', 'n' .. i, i) end
     redis.call('zadd', 'zset' .. i, i, 'm')
     redis.call('set', string.rep('x', i), i)
   end`;
-await cluster.eventually(async () => (await client.run('EVAL', FILL, '0')) === '$-1');
+await cluster.eventually(async () => (await writer.run('EVAL', FILL, '0')) === '$-1');
 
 const summing = (term: string, count = KEYS) =>
   `local n, call = 0, redis.call for i = 1, ${count} do n = n + ${term} end return n`;
@@ -33,7 +33,7 @@ t.test('a sum of 1,000 keys needs about as many runs as one that tolerates absen
   t.equal(await client.run('EVAL_RO', summing("(call('get', 'n' .. i) or 0)", 1000), '0'), ':500500');
   t.equal(runs(), 8);
   t.equal(await client.run('EVAL', summing("call('get', 'n' .. i)", 1000), '0'), ':500500');
-  t.equal(runs(), 11);
+  t.equal(runs(), 14, 'three of them on wrong predictions');
 });
 
 t.test('the number of runs does not depend on the form of the replies', async (t) => {
