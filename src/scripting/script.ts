@@ -1,4 +1,5 @@
 /** What callers of the Lua engine exchange with it: scripts, the values that pass in and out, and the outcome of a run. */
+import type { RequestArguments } from '../wire/resp/request-arguments.js';
 
 /** `allow-key-locking` is Upstash's; the others are Redis's. */
 export const SCRIPT_FLAGS = [
@@ -67,11 +68,11 @@ export interface RunRequest {
   readonly stepsMax?: number;
   /**
    * Executes a command for `redis.call` or `redis.pcall`, and returns the reply that a client of `protocol` would get: a failed
-   * command returns an `error` value. `args` is not empty, and the callee may keep it. The engine copies the reply at once.
+   * command returns an `error` value. `args` is not empty, and valid only during the call. The engine copies the reply at once.
    * An exception ends the script, whatever `pcall` surrounds the call, and `run` rethrows it, except that a
    * `LimitError` gives the outcome `stopped`. It must not use the engine.
    */
-  call(args: Uint8Array[], protocol: 2 | 3, meter: StepMeter): ScriptValue;
+  call(args: RequestArguments, protocol: 2 | 3, meter: StepMeter): ScriptValue;
 }
 
 export interface RunResult {

@@ -6,6 +6,7 @@ import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import { LuaEngine } from '../../src/scripting/lua-engine.js';
 import type { ScriptValue } from '../../src/scripting/script.js';
+import type { RequestArguments } from '../../src/wire/resp/request-arguments.js';
 import { fc } from '../support/fast-check.js';
 import { answer, engine, run, show } from './rig.js';
 
@@ -61,8 +62,8 @@ t.test('the outcome tells a returned error from a raised one', async (t) => {
 
 t.test('a command gets its arguments and the protocol of the script', async (t) => {
   const calls: string[] = [];
-  const call = (args: Uint8Array[], protocol: number) =>
-    calls.push(`${protocol} ${args.map((bytes) => latin1(bytes))}`);
+  const call = (args: RequestArguments, protocol: number) =>
+    calls.push(`${protocol} ${args.copiesFrom(0).map((bytes) => latin1(bytes))}`);
   const request = { keys: [latin1Bytes('k')], argv: [latin1Bytes('v')], call };
   run(
     `redis.call('set', KEYS[1], ARGV[1]) redis.setresp(3) redis.pcall('pexpireat', 'k', 1798198177123456)`,

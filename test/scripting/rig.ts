@@ -9,6 +9,7 @@ import {
   type RunResult,
   type ScriptValue,
 } from '../../src/scripting/script.js';
+import type { RequestArguments } from '../../src/wire/resp/request-arguments.js';
 
 export const engine = new LuaEngine({ luaBinary: installedLuaBinary, crypto: systemCrypto });
 
@@ -19,7 +20,7 @@ export const SETUP = [
   ['ZADD', 'zset', '1.5', 'm'],
 ] as const;
 
-function cannedCall([name, argument]: Uint8Array[], protocol: 2 | 3): ScriptValue {
+function cannedCall(args: RequestArguments, protocol: 2 | 3): ScriptValue {
   const [f, v, m, score] = ['f', 'v', 'm', '1.5'].map(latin1Bytes) as [
     Uint8Array,
     Uint8Array,
@@ -27,7 +28,7 @@ function cannedCall([name, argument]: Uint8Array[], protocol: 2 | 3): ScriptValu
     Uint8Array,
   ];
   const replies: Record<string, ScriptValue> = {
-    echo: argument ?? null,
+    echo: args.count > 1 ? args.copy(1) : null,
     ping: { type: 'status', text: 'PONG' },
     get: null,
     mget: [null, null],
@@ -37,7 +38,7 @@ function cannedCall([name, argument]: Uint8Array[], protocol: 2 | 3): ScriptValu
     smembers: protocol === 2 ? [m] : { type: 'set', items: [m] },
     zscore: protocol === 2 ? score : { type: 'double', number: 1.5 },
   };
-  return replies[latin1(name!)] ?? null;
+  return replies[args.text(0)] ?? null;
 }
 
 export function run(source: string, request: Partial<RunRequest> = {}): RunResult {

@@ -2,7 +2,8 @@
  * The stack of one Lua thread, with JavaScript types in place of pointers. Indexes are those of the C interface. Texts are Latin-1,
  * one character per byte. Table access is raw unless stated, so it runs no Lua code.
  */
-import { copyRange } from '../../base/bytes.js';
+import { copyOfRange, copyRange } from '../../base/bytes.js';
+import type { ByteSink } from '../../wire/resp/reply-writer.js';
 import { LimitError } from '../limits.js';
 import { type CApi, DEBUG_RECORD, TYPE } from './c-api.js';
 import type { Machine } from './machine.js';
@@ -109,11 +110,15 @@ export class LuaStack {
   /** An owned copy of a string; empty for a value that is no text. */
   bytes(index: number): Uint8Array {
     const start = this.api.lua_tolstring(this.state, index, this.#scratch);
-    const length = this.#exportedLength();
-    if (length > INLINE_ARRAY_BYTES_MAX) this.machine.charge(EXTERNAL_ARRAY_STEPS);
-    const bytes = new Uint8Array(length);
-    copyRange(bytes, 0, this.machine.bytes, start, length);
-    return bytes;
+    return copyOfRange(this.machine.bytes, start, this.#copiedLength());
+  }
+
+  /** Appends a string to `sink`. It costs as much as {@link bytes}, because the receiver copies what it keeps. */
+  copyTo(sink: ByteSink, index: number): void {
+    const start = this.api.lua_tolstring(this.state, index, this.#scratch);
+    const length = this.#copiedLength();
+    const at = sink.reserve(length);
+    copyRange(sink.bytes, at, this.machine.bytes, start, length);
   }
 
   /** Empty for a value that is no text. */
@@ -281,6 +286,13 @@ export class LuaStack {
   #exportedLength(): number {
     const length = this.machine.words[this.#scratch / 4]!;
     this.machine.charge(OBJECT_STEPS + length / EXPORTED_BYTES_PER_STEP);
+    return length;
+  }
+
+  /** {@link #exportedLength} for a string that gets its own array. */
+  #copiedLength(): number {
+    const length = this.#exportedLength();
+    if (length > INLINE_ARRAY_BYTES_MAX) this.machine.charge(EXTERNAL_ARRAY_STEPS);
     return length;
   }
 

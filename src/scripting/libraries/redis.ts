@@ -1,5 +1,7 @@
 /** The `redis` table, with the messages of Redis 7.0. */
-import { latin1Bytes } from '../../base/bytes.js';
+import { writeLatin1 } from '../../base/bytes.js';
+import { HeldBytes } from '../../wire/resp/held-bytes.js';
+import { RequestArguments } from '../../wire/resp/request-arguments.js';
 import { TYPE } from '../interpreter/c-api.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
 import { COMMAND_STEPS, LimitError } from '../limits.js';
@@ -14,6 +16,10 @@ const SHA1_STEPS = 800;
 const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 } as const;
 const REPLICATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 } as const;
 const BAD_ARGUMENTS = 'ERR wrong number or type of arguments';
+
+/** A command ends before the next begins, so all share one buffer for their arguments. */
+const held = new HeldBytes();
+const args = new RequestArguments();
 
 /** Carries an exception of `RunRequest.call` out of the interpreter, so that it is not mistaken for a limit. */
 export class CallFailure {
@@ -38,27 +44,46 @@ const pcall: HostFunction = (lua, run) => {
 };
 
 function execute(lua: LuaStack, run: RunState): ScriptValue {
+  try {
+    return readArguments(lua) ?? callCommand(lua, run);
+  } finally {
+    args.clear();
+    args.release();
+    held.release();
+  }
+}
+
+/** Copies the stack to {@link args}. @returns an error if that is no command. */
+function readArguments(lua: LuaStack): ScriptValue | undefined {
   const count = lua.top;
   if (count === 0) return error('ERR Please specify at least one argument for this redis lib call');
-  const args: Uint8Array[] = [];
   for (let index = 1; index <= count; index++) {
     const type = lua.type(index);
-    if (type === TYPE.string) args.push(lua.bytes(index));
-    else if (type === TYPE.number) args.push(numberArgument(lua, index));
+    const start = held.length;
+    if (type === TYPE.string) lua.copyTo(held, index);
+    else if (type === TYPE.number) holdNumber(lua, index);
     else return error('ERR Lua redis lib command arguments must be strings or integers');
+    args.add(start, held.length - start);
   }
+  args.setBuffer(held.bytes, 0);
+  return undefined;
+}
+
+function holdNumber(lua: LuaStack, index: number): void {
+  const x = lua.number(index);
+  lua.machine.charge(formattingSteps(x));
+  const text = formatGeneral(x, ARGUMENT_DIGITS);
+  const at = held.reserve(text.length);
+  writeLatin1(held.bytes, at, text);
+}
+
+function callCommand(lua: LuaStack, run: RunState): ScriptValue {
   lua.machine.charge(COMMAND_STEPS);
   try {
     return run.request.call(args, run.protocol, lua.machine);
   } catch (cause) {
     throw cause instanceof LimitError ? cause : new CallFailure(cause);
   }
-}
-
-function numberArgument(lua: LuaStack, index: number): Uint8Array {
-  const x = lua.number(index);
-  lua.machine.charge(formattingSteps(x));
-  return latin1Bytes(formatGeneral(x, ARGUMENT_DIGITS));
 }
 
 /** The first word of the message is the error's code. A single word gets the code `ERR`. */

@@ -6,7 +6,7 @@
 import { copyOfRange, copyRange } from '../../base/bytes.js';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
-/** V8 allocates an array of more than 64 bytes outside its heap, which is slow, and each call of a script needs one. */
+/** V8 allocates an array of more than 64 bytes outside its heap, which is slow. */
 const WINDOWS_FIRST = 16;
 /** A window array that has grown beyond this many elements is freed after its request. */
 const WINDOWS_KEPT = 1024;

@@ -5,7 +5,7 @@ import { waitArgumentOf } from '../../../collections/wait-argument.js';
 import { COMMAND_STEPS, LimitError, SCRIPT_MEMORY_BYTES_MAX } from '../../../scripting/limits.js';
 import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
-import { RequestArguments } from '../../../wire/resp/request-parser.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { findDenied, refusalOf } from '../catalog/authorization.js';
 import { takesArguments } from '../catalog/command.js';
 import { unknownInScript } from '../catalog/unknown-commands.js';
@@ -41,8 +41,7 @@ export class ScriptCalls {
     this.#isReadOnly = isReadOnly;
   }
 
-  run(view: TransactionView, words: readonly Uint8Array[], protocol: 2 | 3, meter: StepMeter): ScriptValue {
-    const args = RequestArguments.of(words);
+  run(view: TransactionView, args: RequestArguments, protocol: 2 | 3, meter: StepMeter): ScriptValue {
     const { commands } = this.#session;
     const command = commands.resolve(args, 0);
     if (command === undefined) {
@@ -51,7 +50,7 @@ export class ScriptCalls {
     }
     const text = this.#refusalOf(view, command, args);
     if (text !== undefined) return { type: 'error', text };
-    if (command.name.startsWith('xread') && waitArgumentOf(command.name, words.slice(1)) !== undefined)
+    if (command.name.startsWith('xread') && waitArgumentOf(command.name, args.copiesFrom(1)) !== undefined)
       return {
         type: 'error',
         text: `ERR ${args.text(0)} command is not allowed with BLOCK option from scripts`,

@@ -14,6 +14,7 @@ import { encodedBytesMax } from '../../../ops/sequence.js';
 import type { RunResult, ScriptValue } from '../../../scripting/script.js';
 import type { TransactionOutcome, TransactionRequest } from '../../../transactions/request.js';
 import type { TransactionView } from '../../../transactions/view.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { NO_STEPS_LEFT } from '../scripts/lua-steps.js';
 import type { Session } from './command-context.js';
 
@@ -112,16 +113,16 @@ class Discovery {
   }
 
   /** Call it after each command. @returns the reply for the script. */
-  onReply(words: readonly Uint8Array[], reply: ScriptValue): ScriptValue {
+  onReply(args: RequestArguments, reply: ScriptValue): ScriptValue {
     this.#count();
     const samples = this.#samples;
     if (samples === undefined) return reply;
-    if (this.didLastCallMiss) return this.#guess(samples, words) ?? reply;
+    if (this.didLastCallMiss) return this.#guess(samples, args) ?? reply;
     if (this.#guesses > 0) return reply;
     this.#trueReplies++;
     if (samples.size >= SAMPLES_MAX) samples.clear();
     if (encodedBytesMax(reply) <= SAMPLE_BYTES_MAX)
-      for (const pattern of patternsOf(words)) samples.set(pattern, reply);
+      for (const pattern of patternsOf(args)) samples.set(pattern, reply);
     return reply;
   }
 
@@ -136,12 +137,12 @@ class Discovery {
     this.#discovered = discovered;
   }
 
-  #guess(samples: ReadonlyMap<string, ScriptValue>, words: readonly Uint8Array[]): ScriptValue | undefined {
+  #guess(samples: ReadonlyMap<string, ScriptValue>, args: RequestArguments): ScriptValue | undefined {
     const { lacksPages, onGuess } = this.#view;
     // A run that lacks pages adds no more keys, so a wrong guess leaves nothing behind.
     if (!lacksPages && onGuess === undefined) return undefined;
     if (++this.#guesses > Math.max(GUESSES_MIN, this.#trueReplies)) return undefined;
-    const pattern = patternsOf(words).find((each) => samples.has(each));
+    const pattern = patternsOf(args).find((each) => samples.has(each));
     if (pattern === undefined) return undefined;
     if (!lacksPages) onGuess!();
     return samples.get(pattern);
@@ -149,9 +150,9 @@ class Discovery {
 }
 
 /** What similar calls have in common, most specific first. */
-function patternsOf(words: readonly Uint8Array[]): string[] {
-  const [command, key, field] = words
-    .slice(0, COMPARED_WORDS)
-    .map((word) => latin1(word, 0, Math.min(word.length, COMPARED_BYTES)).replace(IDS, '#'));
+function patternsOf(args: RequestArguments): string[] {
+  const [command, key, field] = Array.from({ length: Math.min(args.count, COMPARED_WORDS) }, (_, i) =>
+    latin1(args.bytes, args.start(i), Math.min(args.length(i), COMPARED_BYTES)).replace(IDS, '#'),
+  );
   return [`${command} ${key} ${field}`, `${command} * ${field}`, command!];
 }

@@ -42,10 +42,10 @@ export function scriptRequest(
 
   function execute(view: TransactionView, stepsMax: number): RunResult {
     const discovery = guesses.begin(view);
-    const call: RunRequest['call'] = (words, protocol, meter) => {
+    const call: RunRequest['call'] = (args, protocol, meter) => {
       let value: ScriptValue;
       try {
-        value = discovery.onReply(words, calls.run(view, words, protocol, meter));
+        value = discovery.onReply(args, calls.run(view, args, protocol, meter));
       } catch (error) {
         // Only a run that ends with a limit reports its steps.
         throw view.hasExceededLimit ? new LimitError('steps', error) : error;
