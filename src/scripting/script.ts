@@ -29,14 +29,15 @@ export class CompileError extends Error {
 }
 
 /**
- * A RESP value: null is nil, a Uint8Array a bulk string, and a number or bigint an integer. The engine uses a bigint only beyond
- * the safe integers. Every `text` is Latin-1, one character per byte.
+ * A RESP value: null is nil, a Uint8Array or a string a bulk string, and a number or bigint an integer. The engine returns no string, and a
+ * bigint only beyond the safe integers. Strings are Latin-1, one character per byte.
  */
 export type ScriptValue =
   | null
   | boolean
   | number
   | bigint
+  | string
   | Uint8Array
   | readonly ScriptValue[]
   /** One line. An error's text begins with its code, without the `-`. */

@@ -10,6 +10,7 @@ import { PagesMissing } from '../collections/tree/page-source.js';
 import { evaluate } from '../ops/evaluate.js';
 import { requireValueSize } from '../ops/fields.js';
 import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
+import type { Outcome } from '../ops/operation-type.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import { NO_VERSION } from '../version/version.js';
@@ -108,9 +109,23 @@ export class TransactionView {
     const stored = storedKey(this.database, key);
     this.#options.access.requireOperation(stored, operation);
     if (accessOf(operation) === 'write') this.#requireWritable();
-    const name = latin1(stored);
+    return this.#apply(latin1(stored), (found) => evaluate(operation, found, this.nowMs, this.#results));
+  }
+
+  /** {@link execute} for a function. As with {@link readForWrite}, the caller decides what a write may reveal. */
+  update<R>(key: Uint8Array, isRead: boolean, apply: (found: FoundKey) => Outcome<R>): R {
+    const stored = storedKey(this.database, key);
+    if (isRead) this.#options.access.requireRead(stored);
+    else {
+      this.#options.access.requireWrite(stored);
+      this.#requireWritable();
+    }
+    return this.#apply(latin1(stored), apply);
+  }
+
+  #apply<R>(name: string, apply: (found: FoundKey) => Outcome<R>): R {
     return this.command(() => {
-      const { next, result } = evaluate(operation, this.#stateOf(name), this.nowMs, this.#results);
+      const { next, result } = apply(this.#stateOf(name));
       if (next !== undefined) this.#write(name, next);
       return result;
     });

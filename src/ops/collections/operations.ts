@@ -6,7 +6,7 @@
 import { latin1 } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { COLLECTION_BYTES_MAX } from '../../base/limits.js';
-import { spend, spendOnCopy } from '../../base/work-meter.js';
+import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { Collection } from '../../collections/collection.js';
 import { arrayField, type Body, bytesField, integerField } from '../../wire/body.js';
 import { EXPIRE } from '../expiry.js';
@@ -73,9 +73,18 @@ export function runCommand(
   return { reply: encodeReply(command.run(args, keys), protocol, replyBytesMax), changes: keys.changes() };
 }
 
-function wordOf(argument: Uint8Array): string {
-  spendOnCopy(argument.length);
-  return latin1(argument);
+/** Pays for decoding the arguments after a command's key. @throws KvError */
+export function spendOnArguments(count: number, bytes: number): void {
+  spend(count * ARGUMENT_STEPS + bytes / COPIED_BYTES_PER_STEP);
+}
+
+function wordsOf({ keyName, args }: CommandArgs): string[] {
+  const words = [keyName === undefined ? THE_KEY : latin1(keyName)];
+  let bytes = words[0]!.length;
+  for (const argument of args) bytes += argument.length;
+  spendOnArguments(args.length, bytes);
+  for (const argument of args) words.push(latin1(argument));
+  return words;
 }
 
 function levelOf({ command: name, args, expiry }: Body): number {
@@ -113,14 +122,9 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
     },
     apply(operation, found, nowMs) {
       const keys = new Workspace(() => found, operation, nowMs);
-      spend(operation.args.length * ARGUMENT_STEPS);
-      const args = [
-        operation.keyName === undefined ? THE_KEY : wordOf(operation.keyName),
-        ...operation.args.map(wordOf),
-      ];
       const { reply, changes } = runCommand(
         COLLECTION_COMMANDS.get(operation.command)!,
-        args,
+        wordsOf(operation),
         keys,
         operation,
       );

@@ -21,6 +21,7 @@ export function pushReply(lua: LuaStack, value: ScriptValue, protocol: 2 | 3): v
     if (protocol === 2) lua.pushBoolean(false);
     else lua.pushNil();
   } else if (typeof value === 'boolean') lua.pushBoolean(value);
+  else if (typeof value === 'string') lua.pushText(value);
   else if (typeof value !== 'object') lua.pushNumber(Number(value));
   else if (value instanceof Uint8Array) lua.pushBytes(value);
   else if ('type' in value) pushTagged(lua, value, protocol);

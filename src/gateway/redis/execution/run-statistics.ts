@@ -74,9 +74,13 @@ export class RunStatistics {
   }
 
   onCommand(fullName: string, hasFailed: boolean): void {
-    const counts = this.#commands.get(fullName) ?? { done: 0, failed: 0 };
-    counts[hasFailed ? 'failed' : 'done']++;
-    this.#commands.set(fullName, counts);
+    let counts = this.#commands.get(fullName);
+    if (counts === undefined) {
+      counts = { done: 0, failed: 0 };
+      this.#commands.set(fullName, counts);
+    }
+    if (hasFailed) counts.failed++;
+    else counts.done++;
   }
 
   onError(text: string): void {

@@ -1,5 +1,6 @@
 /** `redis.call` for one request: decides whether a script may run a command, with Redis 7.0's errors, and runs it on a view. */
 
+import { KvError } from '../../../base/errors.js';
 import { currentMeter, spendOnCopy } from '../../../base/work-meter.js';
 import { waitArgumentOf } from '../../../collections/wait-argument.js';
 import { COMMAND_STEPS, LimitError, SCRIPT_MEMORY_BYTES_MAX } from '../../../scripting/limits.js';
@@ -9,7 +10,9 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { findDenied, refusalOf } from '../catalog/authorization.js';
 import { takesArguments } from '../catalog/command.js';
 import { unknownInScript } from '../catalog/unknown-commands.js';
+import { errorTextOf } from '../errors.js';
 import type { RunnableCommand, Session } from './command-context.js';
+import { runOnCollection } from './script-collections.js';
 import { valueOfReply } from './script-values.js';
 import { runOnView } from './view-runner.js';
 
@@ -57,12 +60,19 @@ export class ScriptCalls {
       };
     const work = currentMeter()!;
     const before = work.steps;
-    const { bytes, hasFailed } = runOnView(this.#session, view, command, args, protocol, { beforeValues });
+    let value = runOnCollection(this.#session, view, command, args, protocol);
+    let hasFailed = false;
+    if (value === undefined || value instanceof KvError) {
+      const options = { refusal: value && errorTextOf(value), beforeValues };
+      const reply = runOnView(this.#session, view, command, args, protocol, options);
+      value = valueOfReply(reply.bytes);
+      hasFailed = reply.hasFailed;
+    }
     const steps = work.steps - before;
     const extraSteps = Math.max(0, steps - COMMAND_STEPS) * COMMAND_SHARE;
     meter.charge(extraSteps + (hasFailed ? FAILURE_STEPS : 0));
     this.sharedSteps += Math.min(steps, COMMAND_STEPS) + extraSteps;
-    return valueOfReply(bytes);
+    return value;
   }
 
   #refusalOf(view: TransactionView, command: RunnableCommand, args: RequestArguments): string | undefined {

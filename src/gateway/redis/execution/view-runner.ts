@@ -44,7 +44,7 @@ export function runOnView(
   options: ViewRunOptions,
 ): BufferedReply {
   const { refusal, isPipelined } = options;
-  spend(CONTEXT_STEPS + args.count * ARGUMENT_STEPS);
+  spendOnCommand(args);
   const statistics = session.runStatistics ?? new RunStatistics();
   const replies: BufferedReply[] = [];
   const exchange = new BufferedExchange(command, protocol, (reply) => replies.push(reply));
@@ -54,6 +54,11 @@ export function runOnView(
   if (!isPipelined) statistics.onCommand(command.fullName, reply.hasFailed);
   spendAfterwards(reply.bytes.length / COPIED_BYTES_PER_STEP);
   return reply;
+}
+
+/** Pays the fixed part of a command on a view. @throws KvError */
+export function spendOnCommand(args: RequestArguments): void {
+  spend(CONTEXT_STEPS + args.count * ARGUMENT_STEPS);
 }
 
 class ViewRunner implements Runner {

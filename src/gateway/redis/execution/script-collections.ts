@@ -1,0 +1,85 @@
+/**
+ * Runs a script's commands on one collection, which are most of the calls of queue libraries. The arguments and the reply never leave
+ * the run, so the command needs neither an operation that could be forwarded nor, usually, an encoded reply.
+ */
+import { latin1 } from '../../../base/bytes.js';
+import { KvError } from '../../../base/errors.js';
+import { spendAfterwards, spendOnCopy } from '../../../base/work-meter.js';
+import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
+import type { CollectionCommand } from '../../../ops/collections/command.js';
+import { spendOnArguments } from '../../../ops/collections/operations.js';
+import { encodeReply, OK, type Reply } from '../../../ops/collections/reply.js';
+import { SCAN_SYNTAX } from '../../../ops/collections/scanning.js';
+import { Workspace } from '../../../ops/collections/workspace.js';
+import type { ScriptValue } from '../../../scripting/script.js';
+import type { TransactionView } from '../../../transactions/view.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import type { RunnableCommand, Session } from './command-context.js';
+import { valueOfReply } from './script-values.js';
+import { spendOnCommand } from './view-runner.js';
+
+/** What the operation and a short reply cost elsewhere. A command counts alike on every path. */
+const OPERATION_STEPS = 60;
+const OK_VALUE: ScriptValue = { type: 'status', text: 'OK' };
+
+/** By full name. The cursor of a scan needs the gateway's handles. */
+const ON_ONE_KEY: ReadonlyMap<string, CollectionCommand> = new Map(
+  [...COLLECTION_COMMANDS.values()]
+    .filter(({ keys, syntax }) => keys === undefined && syntax !== SCAN_SYNTAX)
+    .map((definition) => [definition.name, definition]),
+);
+
+/**
+ * The caller has checked the command's arity and the user's access. A command that succeeds is counted if this run commits.
+ * @returns undefined if this is no such command. If it fails, it changes nothing and returns its error.
+ */
+export function runOnCollection(
+  { host, runStatistics }: Session,
+  view: TransactionView,
+  { fullName, keys: positions }: RunnableCommand,
+  args: RequestArguments,
+  protocol: 2 | 3,
+): ScriptValue | KvError | undefined {
+  const definition = ON_ONE_KEY.get(fullName);
+  if (definition === undefined) return undefined;
+  const isRead = definition.access === 'read';
+  spendOnCommand(args);
+  try {
+    const settings = host.service.collections.settingsFor(definition);
+    const words = wordsOf(args, positions!.first, definition);
+    const value = view.update(args.view(positions!.first), isRead, (found) => {
+      const keys = new Workspace(() => found, settings, view.nowMs);
+      const result = scriptValueOf(definition.run(words, keys), protocol, view);
+      if (!isRead) return { next: keys.changes()[0]?.[1], result };
+      runStatistics?.onLookUp(found.value === undefined);
+      return { next: undefined, result };
+    });
+    spendAfterwards(OPERATION_STEPS);
+    runStatistics?.onCommand(fullName, false);
+    return value;
+  } catch (error) {
+    if (error instanceof KvError) return error;
+    throw error;
+  }
+}
+
+function wordsOf(args: RequestArguments, keyAt: number, { quotesKey }: CollectionCommand): string[] {
+  const words = [quotesKey ? args.text(keyAt) : ''];
+  let bytes = 0;
+  for (let i = keyAt + 1; i < args.count; i++) {
+    bytes += args.length(i);
+    words.push(latin1(args.bytes, args.start(i), args.length(i)));
+  }
+  spendOnArguments(words.length - 1, bytes);
+  return words;
+}
+
+function scriptValueOf(reply: Reply, protocol: 2 | 3, view: TransactionView): ScriptValue {
+  if (typeof reply === 'number' || typeof reply === 'bigint') return reply;
+  if (reply === undefined) return null;
+  if (reply === OK) return OK_VALUE;
+  const bytes = typeof reply === 'string' ? reply : encodeReply(reply, protocol);
+  view.charge(bytes.length);
+  spendOnCopy(bytes.length);
+  return typeof bytes === 'string' ? bytes : valueOfReply(bytes);
+}
