@@ -39,6 +39,14 @@ export function latin1Bytes(text: string): Uint8Array {
   return bytes;
 }
 
+const LOWER_A = 0x61;
+
+/** `toUpperCase` calls into the runtime, and most keywords arrive in upper case. */
+export function upperCase(text: string): string {
+  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) >= LOWER_A) return text.toUpperCase();
+  return text;
+}
+
 /** Lexicographic order of unsigned bytes: negative, zero or positive. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);

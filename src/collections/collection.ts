@@ -108,14 +108,10 @@ export class Collection {
     return new Entries(this.sections[section]!, WIDTHS[this.type][section]!);
   }
 
-  /** The current contents of the editors that {@link open} has returned, one for each section. @throws PagesMissing */
-  withEdits(editors: readonly SectionEditor[]): Collection {
-    if (!this.isPaged)
-      return Collection.of(
-        this.type,
-        (editors as Entries[]).map((entries) => entries.seal()),
-      );
-    const tree = this.#tree().withTops((editors as TreeEntries[]).map((entries) => entries.seal()));
+  /** The current contents of the editors that {@link open} has returned, by section. Other sections stay. @throws PagesMissing */
+  withEdits(editors: readonly (SectionEditor | undefined)[]): Collection {
+    if (!this.isPaged) return Collection.of(this.type, sealed(this.sections, editors as Entries[]));
+    const tree = this.#tree().withTops(sealed(this.#tree().tops, editors as TreeEntries[]));
     const edited = this.#withTree(tree, flatLengthMax(tree.tops));
     return 2 * edited.length <= FLAT_PAGES_MAX * (tree.source?.pageBytes ?? 0) ? edited.#flatten() : edited;
   }
@@ -216,6 +212,12 @@ export class Collection {
       `the ${this.type} has ${this.length} bytes, and at most ${bytesMax} can be ${action}`,
     );
   }
+}
+
+function sealed<T>(before: readonly T[], editors: readonly ({ seal(): T } | undefined)[]): T[] {
+  const after = before.slice();
+  for (let i = 0; i < editors.length; i++) after[i] = editors[i]?.seal() ?? before[i]!;
+  return after;
 }
 
 export function isPaged(value: Value | undefined): value is Collection & { readonly isPaged: true } {

@@ -9,23 +9,31 @@ import type { SectionEditor } from './section-editor.js';
 /** Sorts after every string of bytes. */
 export const AFTER_ALL = '\u0100';
 
+const EMPTY = new Map(
+  (Object.keys(WIDTHS) as CollectionType[]).map((type) => [
+    type,
+    Collection.of(
+      type,
+      WIDTHS[type].map(() => EMPTY_SECTION),
+    ),
+  ]),
+);
+
 export abstract class Editor {
-  readonly type: CollectionType;
-  protected readonly entries: SectionEditor;
-  protected readonly sections: readonly SectionEditor[];
-  readonly #from: Collection;
+  // Every command creates an editor. Node.js 20 defines the fields of a class with five subclasses through its runtime, so they are only assigned.
+  declare readonly type: CollectionType;
+  declare protected readonly entries: SectionEditor;
+  /** Those that have been opened. */
+  declare protected readonly sections: (SectionEditor | undefined)[];
+  declare private readonly from: Collection;
 
   /** @param from must have this type. */
-  constructor(type: CollectionType, from: Collection | undefined) {
+  constructor(type: CollectionType, from = EMPTY.get(type)!) {
+    const entries = from.open(0);
     this.type = type;
-    this.#from =
-      from ??
-      Collection.of(
-        type,
-        WIDTHS[type].map(() => EMPTY_SECTION),
-      );
-    this.sections = WIDTHS[type].map((_, i) => this.#from.open(i));
-    this.entries = this.sections[0]!;
+    this.entries = entries;
+    this.sections = [entries];
+    this.from = from;
   }
 
   get size(): number {
@@ -52,18 +60,24 @@ export abstract class Editor {
   }
 
   get isPaged(): boolean {
-    return this.#from.isPaged;
+    return this.from.isPaged;
   }
 
   /** Call it before a loop over the elements with these ranks, so that their missing pages are loaded together. */
   prefetchRanks(ranks: readonly number[]): void {
     // The last section gives the ranks of a sorted set.
-    if (ranks.length > 1) this.sections.at(-1)!.prefetchRanks(ranks);
+    if (ranks.length > 1) this.section(WIDTHS[this.type].length - 1).prefetchRanks(ranks);
   }
 
   /** The current contents, if the collection exists. */
   seal(): Collection | undefined {
-    return this.exists ? this.#from.withEdits(this.sections) : undefined;
+    return this.exists ? this.from.withEdits(this.sections) : undefined;
+  }
+
+  /** Opens a section on first use. Most commands on a stream need two of its six. */
+  protected section(index: number): SectionEditor {
+    this.sections[index] ??= this.from.open(index);
+    return this.sections[index];
   }
 }
 

@@ -87,7 +87,7 @@ export class SortedSetEditor extends NamedEditor {
 
   constructor(from?: Collection) {
     super('zset', from);
-    this.#byScore = this.sections[1]!;
+    this.#byScore = this.section(1);
   }
 
   scoreOf(member: string): number | undefined {

@@ -25,7 +25,10 @@ export function isFragmented({ pages, count, bytes }: Section): boolean {
 }
 
 /** The index of a page, and of an entry in it. The latter may equal the page's count. */
-type Position = readonly [page: number, index: number];
+interface Position {
+  readonly at: number;
+  readonly index: number;
+}
 
 const STEPS_PER_STRING = 2;
 const SEARCH_STEPS = 30;
@@ -75,7 +78,7 @@ export class Entries implements SectionEditor {
   slice(from = 0, to = this.count): string[] {
     const strings: string[] = [];
     let left = (Math.min(to, this.count) - from) * this.#width;
-    for (let [at, index] = this.#locate(from); left > 0; at++, index = 0) {
+    for (let { at, index } = this.#locate(from); left > 0; at++, index = 0) {
       const page = this.#pages[at]!;
       spend(page.count * this.#width * STEPS_PER_STRING);
       spendOnScan(page.bytes);
@@ -86,7 +89,7 @@ export class Entries implements SectionEditor {
   }
 
   endWithin(from: number, bytesMax: number): number {
-    const [first, index] = this.#locate(from);
+    const { at: first, index } = this.#locate(from);
     let end = from - index;
     for (let at = first, left = bytesMax; at < this.#pages.length; at++) {
       left -= this.#pages[at]!.bytes;
@@ -106,10 +109,10 @@ export class Entries implements SectionEditor {
 
   removeRange(from: number, to: number): void {
     for (let left = Math.min(to, this.count) - from; left > 0; ) {
-      const [at, index] = this.#locate(from);
+      const { at, index } = this.#locate(from);
       const before = this.count;
       if (index === 0 && this.#pages[at]!.count <= left) this.#dropPages(at, left);
-      else this.#splice([at, index], Math.min(left, this.#pages[at]!.count - index), NOTHING);
+      else this.#splice({ at, index }, Math.min(left, this.#pages[at]!.count - index), NOTHING);
       left -= before - this.count;
     }
   }
@@ -119,7 +122,7 @@ export class Entries implements SectionEditor {
   get(key: string): string | undefined {
     const position = this.#search(key);
     if (!this.#holds(position, key)) return undefined;
-    return this.#pages[position[0]]!.strings()[(position[1] + 1) * this.#width - 1];
+    return this.#pages[position.at]!.strings()[(position.index + 1) * this.#width - 1];
   }
 
   put(entry: readonly string[]): boolean {
@@ -137,7 +140,7 @@ export class Entries implements SectionEditor {
   }
 
   countBelow(key: string): number {
-    const [at, index] = this.#search(key);
+    const { at, index } = this.#search(key);
     let rank = index;
     for (let i = 0; i < at; i++) rank += this.#pages[i]!.count;
     spendOnScan(at);
@@ -148,44 +151,45 @@ export class Entries implements SectionEditor {
   #locate(rank: number): Position {
     const pages = this.#pages;
     if (rank * 2 < this.count || pages.length === 0) {
-      let [at, index] = [0, rank];
+      let at = 0;
+      let index = rank;
       for (; at < pages.length && index >= pages[at]!.count; at++) index -= pages[at]!.count;
       spendOnScan(at);
-      return [at, index];
+      return { at, index };
     }
     let at = pages.length - 1;
     let start = this.count - pages[at]!.count;
     while (start > rank) start -= pages[--at]!.count;
     spendOnScan(pages.length - at);
-    return [at, rank - start];
+    return { at, index: rank - start };
   }
 
   /** The position of the first entry whose key is not below this one. */
   #search(key: string): Position {
     const pages = this.#pages;
-    if (pages.length === 0) return [0, 0];
-    let [at, last] = [0, pages.length - 1];
-    while (at < last) {
+    if (pages.length === 0) return { at: 0, index: 0 };
+    let at = 0;
+    for (let last = pages.length - 1; at < last; ) {
       const middle = (at + last + 1) >>> 1;
       if (pages[middle]!.first() <= key) at = middle;
       else last = middle - 1;
     }
     const strings = pages[at]!.strings();
-    let [index, end] = [0, pages[at]!.count];
-    while (index < end) {
+    let index = 0;
+    for (let end = pages[at]!.count; index < end; ) {
       const middle = (index + end) >>> 1;
       if (strings[middle * this.#width]! < key) index = middle + 1;
       else end = middle;
     }
     spend(SEARCH_STEPS + key.length / COPIED_BYTES_PER_STEP);
-    return [at, index];
+    return { at, index };
   }
 
-  #holds([at, index]: Position, key: string): boolean {
+  #holds({ at, index }: Position, key: string): boolean {
     return this.#pages[at]?.strings()[index * this.#width] === key;
   }
 
-  #splice([at, index]: Position, removed: number, added: readonly string[]): void {
+  #splice({ at, index }: Position, removed: number, added: readonly string[]): void {
     spend(EDIT_STEPS);
     requireEntrySize(added);
     const page = this.#draftAt(at);
@@ -227,7 +231,8 @@ export class Entries implements SectionEditor {
 
   /** Keeps deletions from leaving many tiny pages. */
   #mergeWithNext(at: number): boolean {
-    const [page, next] = [this.#pages[at]!, this.#pages[at + 1]];
+    const page = this.#pages[at]!;
+    const next = this.#pages[at + 1];
     if (next === undefined) return false;
     if (page.count + next.count > PAGE_ENTRIES_MAX / 2 || page.bytes + next.bytes > PAGE_BYTES_MAX / 2)
       return false;

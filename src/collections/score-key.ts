@@ -1,4 +1,5 @@
 /** A sorted set's score as eight bytes whose order is that of the numbers. */
+import { latin1 } from '../base/bytes.js';
 
 export const SCORE_BYTES = 8;
 
@@ -10,7 +11,7 @@ const view = new DataView(bytes.buffer);
 export function scoreKey(score: number): string {
   view.setFloat64(0, score + 0);
   invert(score < 0);
-  return String.fromCharCode.apply(undefined, bytes as unknown as number[]);
+  return latin1(bytes);
 }
 
 /** Reads the first eight characters. */

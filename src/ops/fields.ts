@@ -5,6 +5,7 @@ import { type Body, bytesField, integerField } from '../wire/body.js';
 
 const INT64 = /^-?\d{1,19}$/;
 const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
+const INT64_DIGITS = 19;
 
 export const NOT_AN_INTEGER = 'value is not an integer or out of range';
 
@@ -41,6 +42,13 @@ export function requireInt64(text: unknown): string {
 export function parseInt64(text: string): bigint | undefined {
   const value = CANONICAL_INTEGER.test(text) ? BigInt(text) : undefined;
   return value !== undefined && isInt64(value) ? value : undefined;
+}
+
+/** {@link parseInt64} as a number. Values beyond 2^53 are rounded. */
+export function parseRounded(text: string): number | undefined {
+  const isInRange =
+    text.length < INT64_DIGITS ? CANONICAL_INTEGER.test(text) : parseInt64(text) !== undefined;
+  return isInRange ? Number(text) : undefined;
 }
 
 export function isInt64(value: bigint): boolean {

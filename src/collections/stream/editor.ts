@@ -11,6 +11,7 @@ import {
   encodeEntry,
   encodeGroup,
   encodeState,
+  type Group,
   type GroupPosition,
   prefixOf,
   SECTION,
@@ -30,11 +31,11 @@ export class StreamEditor extends NamedEditor {
   }
 
   override get exists(): boolean {
-    return this.sections[SECTION.state]!.count > 0;
+    return this.section(SECTION.state).count > 0;
   }
 
   override get isChanged(): boolean {
-    return this.sections.some(({ isChanged }) => isChanged);
+    return this.sections.some((section) => section?.isChanged);
   }
 
   /** A delivery adds a pending entry, so consumers could not drain a stream that producers had filled completely. */
@@ -43,18 +44,18 @@ export class StreamEditor extends NamedEditor {
   }
 
   get state(): StreamState {
-    this.#state ??= this.exists ? decodeState('', this.sections[SECTION.state]!.get('') ?? '') : NEW_STATE;
+    this.#state ??= this.exists ? decodeState('', this.section(SECTION.state).get('') ?? '') : NEW_STATE;
     return this.#state;
   }
 
   get groupCount(): number {
-    return this.sections[SECTION.groups]!.count;
+    return this.section(SECTION.groups).count;
   }
 
   /** Creates the stream if necessary. */
   setState(state: StreamState): void {
     this.#state = state;
-    this.sections[SECTION.state]!.put(encodeState(state));
+    this.section(SECTION.state).put(encodeState(state));
   }
 
   /** @param entry its id must be above the last id. */
@@ -98,24 +99,28 @@ export class StreamEditor extends NamedEditor {
 
   /** Use only one editor of a group at a time. */
   group(name: string): GroupEditor | undefined {
-    const value = this.sections[SECTION.groups]!.get(name);
-    return value === undefined ? undefined : new GroupEditor(this.sections, decodeGroup(name, value));
+    const value = this.section(SECTION.groups).get(name);
+    return value === undefined ? undefined : this.#editorOf(decodeGroup(name, value));
   }
 
   /** By name. It loads the pages that count their pending entries. */
   groups(): GroupEditor[] {
-    const groups = decodeAll(this.sections[SECTION.groups]!.slice(), decodeGroup);
-    this.sections[SECTION.pending]!.prefetch(
+    const groups = decodeAll(this.section(SECTION.groups).slice(), decodeGroup);
+    this.section(SECTION.pending).prefetch(
       groups.flatMap(({ name }) => [prefixOf(name), prefixOf(name) + AFTER_ALL]),
     );
-    return groups.map((group) => new GroupEditor(this.sections, group));
+    return groups.map((group) => this.#editorOf(group));
   }
 
   /** Creates the stream if necessary. @param name that of no other group. */
   createGroup(name: string, { lastId, entriesRead }: GroupPosition): GroupEditor {
     const group = { name, lastId, entriesRead, consumerCount: 0 };
     if (!this.exists) this.setState(NEW_STATE);
-    this.sections[SECTION.groups]!.put(encodeGroup(group));
-    return new GroupEditor(this.sections, group);
+    this.section(SECTION.groups).put(encodeGroup(group));
+    return this.#editorOf(group);
+  }
+
+  #editorOf(group: Group): GroupEditor {
+    return new GroupEditor((index) => this.section(index), group);
   }
 }

@@ -36,13 +36,13 @@ export class GroupEditor {
   readonly #owned: SectionEditor;
   #state: Group;
 
-  constructor(sections: readonly SectionEditor[], state: Group) {
+  constructor(open: (section: number) => SectionEditor, state: Group) {
     this.name = state.name;
     this.#prefix = prefixOf(state.name);
-    this.#groups = sections[SECTION.groups]!;
-    this.#consumers = sections[SECTION.consumers]!;
-    this.#pending = sections[SECTION.pending]!;
-    this.#owned = sections[SECTION.owned]!;
+    this.#groups = open(SECTION.groups);
+    this.#consumers = open(SECTION.consumers);
+    this.#pending = open(SECTION.pending);
+    this.#owned = open(SECTION.owned);
     this.#state = state;
   }
 

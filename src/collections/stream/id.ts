@@ -1,4 +1,5 @@
 /** The id of a stream entry: a time in ms and a sequence number, each a u64. */
+import { latin1 } from '../../base/bytes.js';
 
 /** The 16 big-endian bytes in Latin-1, so ids compare as strings. */
 export type StreamId = string;
@@ -18,7 +19,7 @@ const view = new DataView(bytes.buffer);
 export function idOf(ms: bigint, sequence: bigint): StreamId {
   view.setBigUint64(0, ms);
   view.setBigUint64(SEQUENCE_AT, sequence);
-  return String.fromCharCode.apply(undefined, bytes as unknown as number[]);
+  return latin1(bytes);
 }
 
 export function partsOfId(id: StreamId): [ms: bigint, sequence: bigint] {
@@ -35,14 +36,18 @@ export function parseId(text: string, defaultSequence = 0n): StreamId | undefine
 }
 
 export function formatId(id: StreamId): string {
-  const [ms, sequence] = partsOfId(id);
-  return `${ms}-${sequence}`;
+  const parts = partsOfId(id);
+  return `${parts[0]}-${parts[1]}`;
 }
 
 /** @param id below {@link ID_MAX}. */
 export function nextId(id: StreamId): StreamId {
-  const [ms, sequence] = partsOfId(id);
-  return sequence === ID_PART_MAX ? idOf(ms + 1n, 0n) : idOf(ms, sequence + 1n);
+  for (let i = ID_BYTES - 1, carry = 1; i >= 0; i--) {
+    const sum = id.charCodeAt(i) + carry;
+    bytes[i] = sum;
+    carry = sum >>> 8;
+  }
+  return latin1(bytes);
 }
 
 /** A bound for searches, which sorts between this id and the next. */

@@ -1,5 +1,5 @@
 /** The sections of a stream, and the encoding of an entry in each (`../FORMAT.md`). Decoders throw a KvError for malformed bytes. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
+import { latin1Bytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { spend } from '../../base/work-meter.js';
 import type { Entry } from '../section-editor.js';
@@ -56,11 +56,14 @@ const NUMBER_BYTES = 8;
 const UNKNOWN = '\xff'.repeat(NUMBER_BYTES);
 const DECODE_STEPS = 40;
 const FIELD_STEPS = 6;
+/** For encoding a typical entry. */
+const scratch = Buffer.alloc(1024);
 
 export function encodeEntry({ id, fields }: StreamEntry): Entry {
-  const run = Buffer.allocUnsafe(bytesOf(fields));
+  const length = bytesOf(fields);
+  const run = length <= scratch.length ? scratch : Buffer.allocUnsafe(length);
   writeStrings(run, 0, fields);
-  return [id, latin1(run)];
+  return [id, run.toString('latin1', 0, length)];
 }
 
 export function decodeEntry(id: string, value: string): StreamEntry {

@@ -1,10 +1,10 @@
 /** Parses integer and keyword arguments by Redis's rules. */
+import { upperCase } from '../../base/bytes.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 
 const MINUS = 0x2d;
 const ZERO = 0x30;
 const NINE = 0x39;
-const LOWER_A = 0x61;
 const DIGITS_SAFE = 15;
 const INT64_DIGITS = 19;
 const INT64_MAX = 2n ** 63n - 1n;
@@ -48,10 +48,7 @@ function isInt64(bytes: Uint8Array, from: number, digits: number, isNegative: bo
 
 /** Argument `i` in upper case. */
 export function keywordAt(args: RequestArguments, i: number): string {
-  const text = args.text(i);
-  // `toUpperCase` calls into the runtime, and most clients send upper case.
-  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) >= LOWER_A) return text.toUpperCase();
-  return text;
+  return upperCase(args.text(i));
 }
 
 /** Argument `i` as UTF-8. Invalid bytes become U+FFFD, which no user's name contains. */

@@ -1,6 +1,7 @@
 /** Parses the arguments that several commands share, by Redis's rules. Each function throws a KvError with Redis's text. */
+import { upperCase } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
-import { NOT_AN_INTEGER, parseInt64 } from '../fields.js';
+import { NOT_AN_INTEGER, parseRounded } from '../fields.js';
 
 /** The ranks [from, to). */
 export type Ranks = readonly [from: number, to: number];
@@ -19,14 +20,14 @@ export function wrongArity(name: string): KvError {
 
 export function keyword(text: string | undefined): string {
   // No keyword is longer, and an element may have megabytes.
-  return text === undefined || text.length > 16 ? '' : text.toUpperCase();
+  return text === undefined || text.length > 16 ? '' : upperCase(text);
 }
 
 /** A signed 64-bit integer. Values beyond 2^53 are rounded. */
 export function integer(text: string, message = NOT_AN_INTEGER): number {
-  const value = parseInt64(text);
+  const value = parseRounded(text);
   if (value === undefined) throw badArgument(message);
-  return Number(value);
+  return value;
 }
 
 export function atLeast(min: number, text: string, message: string): number {

@@ -171,10 +171,11 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
 function add(args: readonly string[], implied: readonly string[], keys: Workspace): Reply {
   const { options, members } = parseAdd(args, implied);
   const set = keys.open(args[0]!, 'zset');
-  set.prefetchEdits(
-    members.map(([member]) => member),
-    members,
-  );
+  if (members.length > 1)
+    set.prefetchEdits(
+      members.map(([member]) => member),
+      members,
+    );
   let counted = 0;
   let stored: number | undefined;
   for (const [member, given] of members) {
@@ -214,7 +215,7 @@ function parseAdd(
   if (left === 0 || left % 2 === 1) throw syntaxError();
   if (options.has('NX') && options.has('XX'))
     throw badArgument('XX and NX options at the same time are not compatible');
-  if (['GT', 'LT', 'NX'].filter((option) => options.has(option)).length > 1)
+  if (options.size > 1 && ['GT', 'LT', 'NX'].filter((option) => options.has(option)).length > 1)
     throw badArgument('GT, LT, and/or NX options at the same time are not compatible');
   if (options.has('INCR') && left > 2)
     throw badArgument('INCR option supports a single increment-element pair');

@@ -16,6 +16,7 @@ export type RunSettings = {
 };
 
 interface OpenKey {
+  readonly key: string;
   readonly before: KeyState;
   readonly editor: Editor;
   readonly isReplaced: boolean;
@@ -26,7 +27,9 @@ export class Workspace {
   readonly nowMs: number;
   readonly #load: (key: string) => KeyState;
   readonly #settings: RunSettings;
-  readonly #open = new Map<string, OpenKey>();
+  #first: OpenKey | undefined;
+  /** Most commands have one key, and need no map. */
+  #others: Map<string, OpenKey> | undefined;
   #random: SeededRandom | undefined;
 
   /** @param load called with keys in Latin-1. */
@@ -49,40 +52,47 @@ export class Workspace {
 
   /** An absent key is an empty collection. @throws KvError `WRONG_TYPE` */
   open<Type extends CollectionType>(key: string, type: Type): EditorOf<Type> {
-    let open = this.#open.get(key);
+    let open = key === this.#first?.key ? this.#first : this.#others?.get(key);
     if (open === undefined) {
       const before = this.#load(key);
       const { value } = before;
       if (value !== undefined && !(isCollection(value) && value.type === type)) throw wrongType();
-      open = { before, editor: new EDITORS[type](value), isReplaced: false };
-      this.#open.set(key, open);
-    }
-    if (open.editor.type !== type) throw wrongType();
+      open = { key, before, editor: new EDITORS[type](value), isReplaced: false };
+      this.#keep(open);
+    } else if (open.editor.type !== type) throw wrongType();
     return open.editor as EditorOf<Type>;
   }
 
   /** Discards the key's value and expiry, whatever its type. */
   replace<Type extends CollectionType>(key: string, type: Type): EditorOf<Type> {
     const editor = new EDITORS[type]();
-    this.#open.set(key, { before: this.#load(key), editor, isReplaced: true });
+    this.#keep({ key, before: this.#load(key), editor, isReplaced: true });
     return editor as EditorOf<Type>;
   }
 
   /** The new states of the keys that have changed. @throws KvError `TOO_LARGE` */
   changes(): [key: string, state: KeyState][] {
     const changes: [string, KeyState][] = [];
-    for (const [key, { before, editor, isReplaced }] of this.#open) {
-      if (!editor.isChanged && !(isReplaced && before.value !== undefined)) continue;
-      const value = editor.seal();
-      // A collection above a lowered limit can still shrink.
-      if (value !== undefined && (isReplaced || value.length > (before.value?.length ?? 0)))
-        requireCollectionSize(value.length, Math.floor(this.#settings.bytesMax * (1 - editor.reservedShare)));
-      changes.push([
-        key,
-        value === undefined ? ABSENT : { value, expiryMs: isReplaced ? 0 : before.expiryMs },
-      ]);
-    }
+    if (this.#first !== undefined) this.#addChange(this.#first, changes);
+    if (this.#others !== undefined) for (const open of this.#others.values()) this.#addChange(open, changes);
     return changes;
+  }
+
+  #keep(open: OpenKey): void {
+    if (this.#first === undefined || this.#first.key === open.key) this.#first = open;
+    else {
+      this.#others ??= new Map();
+      this.#others.set(open.key, open);
+    }
+  }
+
+  #addChange({ key, before, editor, isReplaced }: OpenKey, changes: [string, KeyState][]): void {
+    if (!editor.isChanged && !(isReplaced && before.value !== undefined)) return;
+    const value = editor.seal();
+    // A collection above a lowered limit can still shrink.
+    if (value !== undefined && (isReplaced || value.length > (before.value?.length ?? 0)))
+      requireCollectionSize(value.length, Math.floor(this.#settings.bytesMax * (1 - editor.reservedShare)));
+    changes.push([key, value === undefined ? ABSENT : { value, expiryMs: isReplaced ? 0 : before.expiryMs }]);
   }
 }
 
