@@ -118,6 +118,8 @@ function del(context: CommandContext, args: RequestArguments): void {
 
 /** A repeated key is read once, but counted each time. */
 function countExisting(context: CommandContext, args: RequestArguments): void {
+  if (args.count === 2)
+    return context.execute({ op: 'describe' }, (reply, { exists }) => reply.integer(Number(exists)));
   context.readKeys(args, 'existence', (reply, values) =>
     reply.integer(values.filter(({ chunk }) => chunk !== undefined).length),
   );
