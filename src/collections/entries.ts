@@ -46,7 +46,8 @@ export class Entries implements SectionEditor {
   #pages: readonly Page[];
   /** The same array as `#pages`, once this editor has its own. */
   #ownPages: Page[] | undefined;
-  #owner = {};
+  /** Marks the pages that this editor has copied since it was sealed. */
+  #owner: object | undefined;
 
   constructor({ pages, count, bytes }: Section, width: Width) {
     this.#pages = pages;
@@ -63,7 +64,7 @@ export class Entries implements SectionEditor {
   seal(): Section {
     if (isFragmented({ pages: this.#pages, count: this.count, bytes: this.bytes })) this.#mergeAll();
     this.#ownPages = undefined;
-    this.#owner = {};
+    this.#owner = undefined;
     return { pages: this.#pages, count: this.count, bytes: this.bytes };
   }
 
@@ -257,6 +258,7 @@ export class Entries implements SectionEditor {
 
   #draft(strings: string[], bytes?: number): DraftPage {
     spend(strings.length);
+    this.#owner ??= {};
     return new DraftPage(this.#owner, strings, this.#width, bytes);
   }
 

@@ -20,7 +20,7 @@ export function varintBytes(n: number): number {
 
 export function bytesOf(strings: readonly string[]): number {
   let bytes = 0;
-  for (const { length } of strings) bytes += varintBytes(length) + length;
+  for (let i = 0; i < strings.length; i++) bytes += varintBytes(strings[i]!.length) + strings[i]!.length;
   return bytes;
 }
 

@@ -32,6 +32,7 @@ export class Tree {
   readonly #fresh: Fresh;
   readonly #root: Uint8Array | undefined;
   #tops: readonly Node[] | undefined;
+  #ownBytes: number | undefined;
 
   private constructor(context: Context, fresh: Fresh, root: Uint8Array | undefined, tops?: readonly Node[]) {
     this.#context = context;
@@ -88,9 +89,9 @@ export class Tree {
 
   /** That of an edited tree still includes the fresh pages that its edits have replaced. */
   get freshBytes(): number {
-    const own =
+    this.#ownBytes ??=
       this.#root?.length ?? this.tops.reduce((sum, top) => sum + top.draftBytesBelow, rootLength(this.tops));
-    return own + this.#fresh.bytes;
+    return this.#ownBytes + this.#fresh.bytes;
   }
 
   /** An unbound tree belongs to the key that it is used with. */

@@ -201,7 +201,7 @@ export const HASH_COMMANDS = inGroup('hash', [
 function setFields(name: string, args: readonly string[], keys: Workspace): number {
   if (args.length % 2 === 0) throw wrongArity(name);
   const hash = keys.open(args[0]!, 'hash');
-  if (args.length > 3) hash.prefetch(args.filter((_, i) => i % 2 === 1));
+  if (args.length > 3 && hash.isPaged) hash.prefetch(args.filter((_, i) => i % 2 === 1));
   let added = 0;
   for (let i = 1; i < args.length; i += 2) if (hash.set(args[i]!, args[i + 1]!)) added++;
   return added;
