@@ -19,6 +19,10 @@ interface Profile {
   readonly samples: readonly { readonly nodeId: number; readonly size: number }[];
 }
 
+/** Object sizes differ between versions of V8. */
+export const IS_HEAP_COMPARABLE = process.versions.node.startsWith('20.');
+export const HEAP_TOLERANCE = 0.05;
+
 /** Unoptimized code boxes every large or fractional number, which optimized code mostly avoids. They are not counted. */
 const BOXED_NUMBER_BYTES = 16;
 const PRODUCT = new URL('../../src/', import.meta.url).href;
@@ -34,15 +38,22 @@ setFlagsFromString('--sampling-heap-profiler-suppress-randomness');
 const session = new Session();
 session.connect();
 
-export async function bytesAllocatedBy(work: () => Promise<void>): Promise<number> {
+/** @param file a path in the product. With it, only the calls below that file's functions count. */
+export async function bytesAllocatedBy(work: () => Promise<void>, file = ''): Promise<number> {
   await session.post('HeapProfiler.startSampling', SAMPLING);
   await work();
   const { profile } = await session.post('HeapProfiler.stopSampling');
   const { head, samples } = profile as unknown as Profile;
-  const ids = new Set(productCalls(head, false));
+  const ids = new Set(callsIn(head, PRODUCT + file).flatMap((call) => productCalls(call, false)));
   return samples
     .filter(({ nodeId, size }) => ids.has(nodeId) && size > BOXED_NUMBER_BYTES)
     .reduce((sum, { size }) => sum + size, 0);
+}
+
+/** The outermost calls of the functions whose URL has this prefix. */
+function callsIn(call: Call, prefix: string): Call[] {
+  if (call.callFrame.url.startsWith(prefix)) return [call];
+  return call.children.flatMap((child) => callsIn(child, prefix));
 }
 
 /** The ids of the product's calls, and of the built-in functions that they call. */

@@ -13,14 +13,11 @@ import { show } from '../clients/resp-reply.js';
 import { type Answer, brief } from '../support/frame-client.js';
 import { projectRoot } from '../support/project-root.js';
 import { RespClient } from '../support/resp-client.js';
-import { bytesAllocatedBy } from './allocations.js';
+import { bytesAllocatedBy, HEAP_TOLERANCE, IS_HEAP_COMPARABLE } from './allocations.js';
 import { COUNTS, type Costs, complete, costsOf, steadyCluster } from './meter.js';
 
 const TABLE = join(projectRoot(), 'test/costs/requests.tsv');
 const ADVICE = 'if the change is intended, run QUORAL_COSTS=record npm test -- costs/';
-/** Object sizes differ between versions of V8. */
-const IS_HEAP_COMPARABLE = process.versions.node.startsWith('20.');
-const HEAP_TOLERANCE = 0.05;
 const COUNT_SAMPLES = 21;
 const HEAP_SAMPLES = 5;
 const COLUMNS = [...COUNTS, 'heapBytes'] as const;

@@ -1,0 +1,36 @@
+/**
+ * Pins what the commands inside `redis.call` cost for one BullMQ job, which is added, taken and completed.
+ *
+ * @ownProcess
+ */
+import t from 'tap';
+import { BufferedExchange } from '../../src/gateway/redis/execution/buffered-exchange.js';
+import { ScriptCalls } from '../../src/gateway/redis/execution/script-calls.js';
+import { bytesAllocatedBy, HEAP_TOLERANCE, IS_HEAP_COMPARABLE } from './allocations.js';
+import { CONCURRENCY, QueueJobs } from './queue-jobs.js';
+
+const HEAP_BYTES_PER_JOB = 142_000;
+/** After these, the completed jobs are a tree, like the events. */
+const EARLIER_BATCHES = 6;
+
+const jobs = new QueueJobs(CONCURRENCY);
+
+async function runBatch(): Promise<void> {
+  jobs.add();
+  jobs.complete();
+}
+
+for (let i = 0; i < EARLIER_BATCHES; i++) await runBatch();
+
+if (IS_HEAP_COMPARABLE)
+  t.test('the calls of a job allocate what they did', async (t) => {
+    const bytes = (await bytesAllocatedBy(runBatch, 'gateway/redis/execution/script-calls.js')) / CONCURRENCY;
+    t.ok(Math.abs(bytes / HEAP_BYTES_PER_JOB - 1) <= HEAP_TOLERANCE, `${bytes} bytes`);
+  });
+
+t.test('only the calls that are not on one collection take the general path', async (t) => {
+  const calls = t.capture(ScriptCalls.prototype, 'run', ScriptCalls.prototype.run);
+  const exchanges = t.capture(BufferedExchange.prototype, 'run', BufferedExchange.prototype.run);
+  await runBatch();
+  t.strictSame([calls().length / CONCURRENCY, exchanges().length / CONCURRENCY], [31, 6]);
+});
