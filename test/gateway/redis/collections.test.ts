@@ -287,3 +287,19 @@ t.test('access rules', async (t) => {
     ]);
   });
 });
+
+t.test("a script's commands count in the statistics, also those that fail", async (t) => {
+  const { client } = await start();
+  const calls = ['hset h f v', 'hget h f', 'hget h g', 'hget none f', 'llen h', 'exists h', 'exists none'];
+  const source = calls.map((line) => `redis.pcall('${line.replaceAll(' ', "', '")}')`).join(' ');
+  t.equal(await client.run('EVAL', source, '0'), '$-1');
+  const info = await client.run('INFO', 'everything');
+  for (const expected of [
+    /keyspace_hits:3\D/,
+    /keyspace_misses:2\D/,
+    /errorstat_WRONGTYPE:count=1\D/,
+    /cmdstat_hget:calls=3,[^\\]*failed_calls=0/,
+    /cmdstat_llen:calls=1,[^\\]*failed_calls=1/,
+  ])
+    t.matchStrict(info, expected);
+});
