@@ -3,7 +3,7 @@
  *
  * @ownProcess
  */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { BufferedExchange } from '../../src/gateway/redis/execution/buffered-exchange.js';
 import { ScriptCalls } from '../../src/gateway/redis/execution/script-calls.js';
 import { bytesAllocatedBy, HEAP_TOLERANCE, IS_HEAP_COMPARABLE } from './allocations.js';
@@ -20,17 +20,31 @@ async function runBatch(): Promise<void> {
   jobs.complete();
 }
 
-for (let i = 0; i < EARLIER_BATCHES; i++) await runBatch();
+/** Counts the calls of a method until the test ends. */
+function counting<T extends { run(...args: never[]): unknown }>(t: Test, prototype: T): { count: number } {
+  const { run } = prototype;
+  const counter = { count: 0 };
+  prototype.run = function (this: T, ...args) {
+    counter.count++;
+    return run.apply(this, args);
+  };
+  t.teardown(() => {
+    prototype.run = run;
+  });
+  return counter;
+}
+
+t.test('only the calls that are not on one collection take the general path', async (t) => {
+  const counters = [counting(t, ScriptCalls.prototype), counting(t, BufferedExchange.prototype)];
+  for (let i = 0; i < EARLIER_BATCHES; i++) await runBatch();
+  t.strictSame(
+    counters.map(({ count }) => count / EARLIER_BATCHES / CONCURRENCY),
+    [31, 6],
+  );
+});
 
 if (IS_HEAP_COMPARABLE)
   t.test('the calls of a job allocate what they did', async (t) => {
     const bytes = (await bytesAllocatedBy(runBatch, 'gateway/redis/execution/script-calls.js')) / CONCURRENCY;
     t.ok(Math.abs(bytes / HEAP_BYTES_PER_JOB - 1) <= HEAP_TOLERANCE, `${bytes} bytes`);
   });
-
-t.test('only the calls that are not on one collection take the general path', async (t) => {
-  const calls = t.capture(ScriptCalls.prototype, 'run', ScriptCalls.prototype.run);
-  const exchanges = t.capture(BufferedExchange.prototype, 'run', BufferedExchange.prototype.run);
-  await runBatch();
-  t.strictSame([calls().length / CONCURRENCY, exchanges().length / CONCURRENCY], [31, 6]);
-});
