@@ -2,7 +2,7 @@
  * Changes of keys in the order in which they happened, as the journal stores them and as a leaf keeps them until its next
  * rewrite. Each is `u16 (state << 14 | length) · position`.
  */
-import { copyRange, KEY_LOOP_BYTES_MAX } from '../../base/bytes.js';
+import { copyInLoop, copyRange, KEY_LOOP_BYTES_MAX } from '../../base/bytes.js';
 import { DATABASE_PREFIX_BYTES, databaseOf } from '../../base/databases.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 
@@ -55,15 +55,8 @@ export function copyKey(
   from: number,
   length: number,
 ): void {
-  if (length > KEY_LOOP_BYTES_MAX) return copyRange(target, at, source, from, length);
-  let i = 0;
-  for (; i + 4 <= length; i += 4) {
-    target[at + i] = source[from + i]!;
-    target[at + i + 1] = source[from + i + 1]!;
-    target[at + i + 2] = source[from + i + 2]!;
-    target[at + i + 3] = source[from + i + 3]!;
-  }
-  for (; i < length; i++) target[at + i] = source[from + i]!;
+  if (length > KEY_LOOP_BYTES_MAX) copyRange(target, at, source, from, length);
+  else copyInLoop(target, at, source, from, length);
 }
 
 /** `bytes`, or a larger copy if it is shorter than `length`. */
