@@ -57,6 +57,11 @@ export interface Responder {
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void;
   /** Receives a provisional record in place of {@link onRead}. Without it, the read waits until the intent is resolved. */
   onIntent?: ((token: number, bytes: Uint8Array, start: number, length: number) => void) | undefined;
+  /**
+   * Asks for the GC watermark, and receives it just before {@link onRead} if the key is absent. It is not called if the replicas report
+   * different ones. Needs feature level 8.
+   */
+  onWatermark?: ((watermark: number) => void) | undefined;
   onWritten(token: number, time: number, node: number, existed: boolean): void;
   onError(token: number, code: ErrorCode, message: string, definite: boolean): void;
   /**

@@ -9,6 +9,7 @@ export class PromiseResponder implements Responder {
   readonly account: Responder['account'];
   readonly replyIndex: Responder['replyIndex'];
   onIntent: Responder['onIntent'];
+  onWatermark: Responder['onWatermark'];
   onRead: Responder['onRead'] = ignore;
   onWritten: Responder['onWritten'] = ignore;
   readonly #reject: (error: KvError) => void;

@@ -50,7 +50,7 @@ export class Reply {
   /** For `record`. */
   readonly record = new RecordRef();
   /**
-   * For `same`, `version` and `record` in reply to a promise request: the slot's tombstone GC watermark. Otherwise 0.
+   * For `same`, `version` and `record` in reply to a promise request, or to a read that asks for it: the slot's tombstone GC watermark. Otherwise 0.
    */
   watermark = 0;
   /** For `refused`. */

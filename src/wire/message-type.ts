@@ -99,6 +99,8 @@ export const FLAG_WITHOUT_VOTE = 2;
 export const FLAG_FOR_WRITE = 4;
 /** REPLICA_READ, with WITHOUT_VOTE: refuse if the replica may have lost data of the slot. Sent from feature level 8 on. */
 export const FLAG_IF_INTACT = 8;
+/** REPLICA_READ: reply with the slot's tombstone GC watermark too. Sent from feature level 8 on. */
+export const FLAG_WITH_WATERMARK = 16;
 /** REPLICA_APPLY: the record comes from read repair, a hint or anti-entropy, not from the coordinator's own write. */
 export const FLAG_REPAIR = 1;
 /**
@@ -108,7 +110,7 @@ export const FLAG_REPAIR = 1;
 export const FLAG_MISSED = 0xfe;
 /** REPLICA_PROMISE: release the promise. There is no reply. */
 export const FLAG_RELEASE = 1;
-/** READ_SAME, READ_VERSION, READ_RECORD: the body ends with a tombstone GC watermark. Only in reply to REPLICA_PROMISE. */
+/** READ_SAME, READ_VERSION, READ_RECORD: the body ends with a tombstone GC watermark. */
 export const FLAG_WATERMARK = 4;
 /** STALE, UNSURE: an atomic operation may have skipped this write. */
 export const FLAG_PASSED = 1;

@@ -6,7 +6,7 @@
 
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { isExpired, isProvisional, recordNode, recordTime } from '../../version/record.js';
+import { isExpired, isProvisional, isTombstone, recordNode, recordTime } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { COMPARED_MAX, isComparedShape, isSame, VersionList } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
@@ -41,6 +41,12 @@ export interface ComparisonListener {
   onSlow(comparison: Comparison, nowMs: number): void;
   /** The comparison no longer waits for a reply. */
   onDone(comparison: Comparison): void;
+}
+
+/** Only an individual read waits for an intent, and learns the GC watermark. */
+function isResultFor(responder: Responder, { bytes, start }: RecordBytes): boolean {
+  if (isProvisional(bytes, start)) return false;
+  return !isTombstone(bytes, start) || responder.onWatermark === undefined;
 }
 
 export class Comparison implements InFlight {
@@ -100,7 +106,7 @@ export class Comparison implements InFlight {
     if (this.named.count - this.#lookedUp === LOOKUP_BATCH) this.lookUp();
   }
 
-  /** Looks up the newly added keys locally. A read falls back if the lookup fails, or the record has expired or is an intent. */
+  /** Looks up the newly added keys locally. A read falls back if the lookup fails, or the record cannot be its result. */
   lookUp(): void {
     const { named } = this;
     const { count } = named;
@@ -114,7 +120,7 @@ export class Comparison implements InFlight {
       if (
         !held.find(this.#keyOf(i)) ||
         isExpired(record.bytes, record.start, this.#clock.wallMs()) ||
-        isProvisional(record.bytes, record.start)
+        !isResultFor(this.#responders[i]!, record)
       )
         this.#fallBack(i, false);
       else this.#keep(i, record);

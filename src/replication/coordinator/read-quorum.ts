@@ -22,6 +22,7 @@ export const WRITE_BACK = 3;
 export type ReadDecision = typeof WAIT | typeof RESPOND | typeof FETCH | typeof WRITE_BACK;
 
 const NO_RESPONSE = -1;
+const DIFFERENT = -2;
 
 export class ReadQuorum {
   #needed = 0;
@@ -33,6 +34,8 @@ export class ReadQuorum {
   #newestNode = 0;
   #recordTime = 0;
   #recordNode = 0;
+  /** The GC watermark of all responses, including discarded ones. Negative if they differ. */
+  watermark = NO_RESPONSE;
 
   /** Starts over for `replicas` replicas, of which `needed` must agree. */
   reset(replicas: number, needed: number, linearizable: boolean): void {
@@ -47,6 +50,11 @@ export class ReadQuorum {
     this.#newestNode = 0;
     this.#recordTime = 0;
     this.#recordNode = 0;
+    this.watermark = NO_RESPONSE;
+  }
+
+  onWatermark(watermark: number): void {
+    this.watermark = this.watermark === NO_RESPONSE || this.watermark === watermark ? watermark : DIFFERENT;
   }
 
   get newestTime(): number {

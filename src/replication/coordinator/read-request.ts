@@ -18,7 +18,12 @@ import {
 } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
-import { FLAG_IF_INTACT, FLAG_VERSION_ONLY, FLAG_WITHOUT_VOTE } from '../../wire/message-type.js';
+import {
+  FLAG_IF_INTACT,
+  FLAG_VERSION_ONLY,
+  FLAG_WITH_WATERMARK,
+  FLAG_WITHOUT_VOTE,
+} from '../../wire/message-type.js';
 import { writeReplicaApply, writeReplicaRead } from '../../wire/replica-messages.js';
 import { hasSelf, holders, type ReplicaPeer, type Responder } from '../peer.js';
 import type { Reply } from '../reply.js';
@@ -121,9 +126,9 @@ export class ReadRequest extends Request {
     return this.#purpose === 'all' || this.#purpose === 'intact';
   }
 
-  /** The flags of REPLICA_READ that lift the need for a vote. */
-  #voteFlags(): number {
-    if (!this.#asksAll()) return 0;
+  /** The flags of REPLICA_READ that lift the need for a vote, or ask for the GC watermark. */
+  #flags(): number {
+    if (!this.#asksAll()) return this.responder!.onWatermark === undefined ? 0 : FLAG_WITH_WATERMARK;
     const isChecked = this.#purpose === 'intact' && this.context.placement.featureLevel >= WITNESS_LEVEL;
     return FLAG_WITHOUT_VOTE | (isChecked ? FLAG_IF_INTACT : 0);
   }
@@ -147,10 +152,13 @@ export class ReadRequest extends Request {
   override onReply(replica: number, reply: Reply): void {
     switch (reply.kind) {
       case 'same':
+        this.#quorum.onWatermark(reply.watermark);
         return this.#onVersion(replica, this.#sentTime[replica]!, this.#sentNode[replica]!);
       case 'version':
+        this.#quorum.onWatermark(reply.watermark);
         return this.#onVersion(replica, reply.time, reply.node);
       case 'record':
+        this.#quorum.onWatermark(reply.watermark);
         return this.#onRecord(replica, reply.record);
       case 'applied':
         return this.#onWrittenBack(replica, this.#sentTime[replica]!, this.#sentNode[replica]!);
@@ -368,7 +376,7 @@ export class ReadRequest extends Request {
     this.#sentNode[replica] = haveNode;
     const { key, id } = this;
     if (peer.isSelf) {
-      const flags = versionOnly ? FLAG_VERSION_ONLY : 0;
+      const flags = (versionOnly ? FLAG_VERSION_ONLY : 0) | this.#flags();
       this.context.replica.read(key, haveTime, haveNode, flags, this.context.localClient, id);
       return;
     }
@@ -384,7 +392,7 @@ export class ReadRequest extends Request {
       haveTime,
       haveNode,
       versionOnly,
-      this.#voteFlags(),
+      this.#flags(),
     );
   }
 
@@ -473,7 +481,9 @@ export class ReadRequest extends Request {
     const { bytes, start, length } = this.#record;
     if (!isMissing && this.#purpose === 'read' && isProvisional(bytes, start)) this.#onIntent();
     else {
-      this.countSuccess(isMissing || isTombstone(bytes, start));
+      const isAbsent = isMissing || isTombstone(bytes, start);
+      this.countSuccess(isAbsent);
+      if (isAbsent && this.#quorum.watermark >= 0) this.responder!.onWatermark?.(this.#quorum.watermark);
       this.responder!.onRead(this.token, bytes, start, isMissing ? 0 : length);
     }
     this.finish();

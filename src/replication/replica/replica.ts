@@ -48,6 +48,7 @@ import {
   FLAG_FOR_WRITE,
   FLAG_IF_INTACT,
   FLAG_VERSION_ONLY,
+  FLAG_WITH_WATERMARK,
   FLAG_WITHOUT_VOTE,
 } from '../../wire/message-type.js';
 import type { LegacyTable } from '../legacy-hooks.js';
@@ -114,7 +115,8 @@ export class Replica {
    * Replies with the record, or only with its version if the reader has the same or a newer one.
    * @param haveTime with `haveNode`, the version that the reader already has; 0 for none.
    * @param flags those of REPLICA_READ: `FLAG_VERSION_ONLY`; `FLAG_WITHOUT_VOTE` to read from a non-voting replica,
-   *   with `FLAG_IF_INTACT` only if it has lost nothing; `FLAG_FOR_WRITE` to get an upper bound on the version of a corrupt record.
+   *   with `FLAG_IF_INTACT` only if it has lost nothing; `FLAG_FOR_WRITE` to get an upper bound on the version of a corrupt record;
+   *   `FLAG_WITH_WATERMARK`.
    */
   read(
     key: KeyRef,
@@ -193,6 +195,8 @@ export class Replica {
     const replier = this.#replier;
     if (state !== CORRUPT) {
       const reply = replier.held(haveTime, haveNode, (flags & FLAG_VERSION_ONLY) !== 0);
+      if ((flags & FLAG_WITH_WATERMARK) !== 0)
+        reply.withWatermark(this.#parts.gcWatermarks.watermark(slotOf(key.hashHi)));
       return replier.whenDurable(state, client, id, reply);
     }
     if ((flags & FLAG_FOR_WRITE) === 0) return replier.refuseCorrupt(key, client, id);
