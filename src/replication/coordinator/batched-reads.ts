@@ -10,7 +10,7 @@ import { quorumOf } from '../../membership/config/cluster-config.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { isTombstone } from '../../version/record.js';
+import { isProvisional, isTombstone } from '../../version/record.js';
 import { writeReplicaCompare } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
 import type { Flusher } from '../../wire/outbox.js';
@@ -133,6 +133,7 @@ export class BatchedReads implements ComparisonListener {
     const nowMs = this.#clock.monotonicMs();
     const elapsedMs = nowMs - startMs;
     this.#options.onSuccess(elapsedMs);
+    if (isProvisional(bytes, start)) return responder.onIntent!(token, bytes, start, length);
     const { meter } = this.#context;
     const isAbsent = isTombstone(bytes, start);
     meter.onSuccess(meter.operations.get, responder, key, isAbsent, elapsedMs, nowMs - sentMs);
@@ -148,7 +149,8 @@ export class BatchedReads implements ComparisonListener {
     hasDiffered: boolean,
   ): void {
     this.waiting--;
-    if (hasDiffered) {
+    // A transaction reads its intents before the slowest replica has logged them, which says nothing about the next read.
+    if (hasDiffered && responder.onIntent === undefined) {
       this.#anyDifferedUntilMs = this.#clock.monotonicMs() + DIFFERED_MS;
       this.#differedUntilMs[key.hashLo & (DIFFERED_CELLS - 1)] = this.#anyDifferedUntilMs;
     }

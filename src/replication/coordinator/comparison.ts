@@ -45,7 +45,7 @@ export interface ComparisonListener {
 
 /** Only an individual read waits for an intent, and learns the GC watermark. */
 function isResultFor(responder: Responder, { bytes, start }: RecordBytes): boolean {
-  if (isProvisional(bytes, start)) return false;
+  if (isProvisional(bytes, start)) return responder.onIntent !== undefined;
   return !isTombstone(bytes, start) || responder.onWatermark === undefined;
 }
 
