@@ -27,8 +27,8 @@ export interface FoundKey extends KeyState {
   /** The version of the key's contents, as clients see it; time 0 if it has no record. */
   readonly version: Version;
   /**
-   * The GC watermark: tombstones up to this version time may have been collected. Set only if an atomic operation found
-   * the key absent, and cleared by a write that changes the version.
+   * The GC watermark: tombstones up to this version time may have been collected. Set only if an atomic operation, or a read
+   * that asks for it, found the key absent, and cleared by a write that changes the version.
    */
   readonly watermark?: number | undefined;
 }
@@ -97,8 +97,13 @@ export function foundIn(
 }
 
 /** {@link foundIn} for the result of a quorum read, whose `length` is 0 if the key has no record. */
-export function foundByRead(bytes: Uint8Array, start: number, length: number): FoundKey {
-  return foundIn({ bytes, start, length }, length === 0 ? NO_VERSION : recordVersion(bytes, start));
+export function foundByRead(bytes: Uint8Array, start: number, length: number, watermark?: number): FoundKey {
+  return foundIn({ bytes, start, length }, versionByRead(bytes, start, length), watermark);
+}
+
+/** The version of the record itself, which a kept version does not hide. */
+export function versionByRead(bytes: Uint8Array, start: number, length: number): Version {
+  return length === 0 ? NO_VERSION : recordVersion(bytes, start);
 }
 
 /** A private copy of a key's state. Each operation sees the writes of those before it, and together they produce one record. */

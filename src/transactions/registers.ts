@@ -7,7 +7,7 @@ import { latin1Bytes } from '../base/bytes.js';
 import { KvError } from '../base/errors.js';
 import { FROM_NODE } from '../base/origin.js';
 import type { Collection } from '../collections/collection.js';
-import { type FoundKey, foundByRead, type KeyState } from '../ops/key-view.js';
+import { type FoundKey, foundByRead, type KeyState, versionByRead } from '../ops/key-view.js';
 import type { Outcome } from '../ops/operation-type.js';
 import { AT_LEAST_MAJORITY } from '../replication/coordinator/blocked-requests.js';
 import { growthOf, noMajorityRoomError } from '../replication/coordinator/room.js';
@@ -18,6 +18,7 @@ import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
 import type { MemoryAccount } from '../scheduling/memory/account.js';
+import type { Version } from '../version/version.js';
 import type { RememberedStates } from './remembered-states.js';
 
 /** Pure, because it runs again after a dead proposal. Its result must not refer to the bytes of `found`. */
@@ -30,6 +31,8 @@ export interface StepOptions {
   readonly timeoutMs?: number;
   /** The step waits until the key's intent is resolved, like a client's request. Otherwise it sees the intent. */
   readonly waitsForIntents?: boolean;
+  /** A read that finds the key absent learns the GC watermark, if its replicas agree on that. Needs feature level 8. */
+  readonly wantsWatermark?: boolean;
   /** The result of an update contains the version that it found. */
   readonly wantsFoundVersion?: boolean;
   /** The update passes on full replicas. The caller uses {@link Registers.requireRoom} instead. */
@@ -88,13 +91,22 @@ export class Registers {
     }
   }
 
-  /** @param pick its result must not refer to the bytes of `found`. @throws KvError */
-  read<T>(key: Uint8Array, pick: (found: FoundKey) => T, options: StepOptions = {}): Promise<T> {
+  /** @param pick also gets the version of the record itself. Its result must not refer to the bytes of `found`. @throws KvError */
+  read<T>(
+    key: Uint8Array,
+    pick: (found: FoundKey, record: Version) => T,
+    options: StepOptions = {},
+  ): Promise<T> {
     return new Promise((resolve, reject) => {
       const responder = new PromiseResponder(FROM_NODE, reject, options);
+      let watermark: number | undefined;
+      if (options.wantsWatermark === true)
+        responder.onWatermark = (reported) => {
+          watermark = reported;
+        };
       responder.onRead = (_token, bytes, start, length) => {
         try {
-          resolve(pick(foundByRead(bytes, start, length)));
+          resolve(pick(foundByRead(bytes, start, length, watermark), versionByRead(bytes, start, length)));
         } catch (error) {
           reject(error);
         }

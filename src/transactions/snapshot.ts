@@ -186,7 +186,7 @@ export class Snapshot {
   }
 }
 
-/** Reads a key in order to check a watch. For an absent key that takes the GC watermark, which only an update learns. */
+/** Reads a key in order to check a watch. For an absent key that takes the GC watermark, which an update learns at any feature level. */
 export function readWatched<T>(
   registers: Registers,
   key: Uint8Array,

@@ -1,8 +1,10 @@
 /** The atomic steps of the transaction protocol (`src/docs/transactions.md`). Each reads or updates one key. */
 import { latin1 } from '../base/bytes.js';
+import { copyValue } from '../collections/collection.js';
 import { LASTING_MARKS_LEVEL } from '../membership/config/feature-level.js';
 import { ABSENT, type FoundKey, provisionalBytes } from '../ops/key-view.js';
 import { lastingMark } from '../version/record.js';
+import { isSameVersion, type Version } from '../version/version.js';
 import { belongsTo, decodeIntent, encodeIntent, type TransactionId } from './intent.js';
 import type { Registers, StepOptions } from './registers.js';
 import {
@@ -23,6 +25,13 @@ export interface Holder {
 export type LockResult =
   | { readonly kind: 'locked'; readonly previous: FoundKey }
   | { readonly kind: 'held'; readonly holder: Holder };
+
+/** The first read of a key that gets no lock. */
+export interface Observation {
+  readonly state: FoundKey;
+  /** The version of the record itself. A renewal, for example, keeps that of the state. */
+  readonly record: Version;
+}
 
 export class Steps {
   readonly registers: Registers;
@@ -62,6 +71,30 @@ export class Steps {
     const isHeld = (found: FoundKey) =>
       belongsTo(found, id) && !(unlessFlushed && registers.isFlushed(key, found.version.time));
     return registers.read(key, isHeld, options);
+  }
+
+  /** Reads a key in place of locking it. @returns undefined if it needs a lock after all. */
+  observe(key: Uint8Array, options: StepOptions): Promise<Observation | undefined> {
+    const pick = (found: FoundKey, record: Version) =>
+      this.isObservable(key, found, record)
+        ? { state: { ...found, value: found.value && copyValue(found.value) }, record }
+        : undefined;
+    return this.registers.read(key, pick, { ...options, wantsWatermark: true });
+  }
+
+  /** Whether the key has had the observed state ever since. */
+  isUnchanged(key: Uint8Array, first: Observation, options: StepOptions): Promise<boolean> {
+    const pick = (found: FoundKey, record: Version) =>
+      this.isObservable(key, found, record) &&
+      isSameVersion(record, first.record) &&
+      found.watermark === first.state.watermark;
+    return this.registers.read(key, pick, { ...options, wantsWatermark: true });
+  }
+
+  /** Without the watermark, an absent key may have been written and deleted unseen. A lock would find a flushed value absent. */
+  isObservable(key: Uint8Array, found: FoundKey, record: Version): boolean {
+    if (found.value === undefined) return found.watermark !== undefined;
+    return found.isProvisional !== true && !this.registers.isFlushed(key, record.time);
   }
 
   /** @returns false if the record is no longer pending. */

@@ -151,6 +151,23 @@ t.test('a transaction that locked its keys before the fence starts again, and su
   t.strictSame(await keysOn(cluster), OLD.slice(0, 2));
 });
 
+t.test(
+  'a transaction that begins after the fence finds an old key absent, also if it only reads it',
+  async (t) => {
+    const cluster = await filled();
+    const read = () =>
+      sessionOn(cluster, 'b').transact({
+        keys: [bytes('first'), bytes('second')],
+        run: (view) => view.read(bytes(OLD[0]!)).value !== undefined,
+      });
+    // The undeclared key makes the next one speculate.
+    t.matchStrict(await cluster.until(read()), { result: true });
+    const finish = await stalledFlush(cluster);
+    t.matchStrict(await cluster.until(read()), { result: false });
+    t.equal(await finish(), '+OK');
+  },
+);
+
 t.test('counters that every node increments throughout are reset exactly once', async (t) => {
   const cluster = await filled();
   // With a TTL, each increment takes a new time, and passes the reported ones before the last report arrives.

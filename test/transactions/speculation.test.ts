@@ -63,7 +63,7 @@ t.beforeEach(async () => {
 });
 
 t.test(
-  'a transaction with undeclared keys runs once, and the next also locks only what it touches',
+  'a transaction with undeclared keys runs once, and the next also locks only what it writes',
   async (t) => {
     const locked: unknown[] = [];
     t.teardown(
@@ -78,7 +78,7 @@ t.test(
     t.strictSame(locked.splice(0), ['head', 'spare', 'x', 'y', 'path']);
     await cluster.run(100);
     t.strictSame(await cluster.until(transact(walk)), { result: 'head x y', runs: 1 });
-    t.strictSame(locked, ['head', 'x', 'y', 'path']);
+    t.strictSame(locked, ['path']);
   },
 );
 
@@ -111,11 +111,11 @@ for (const [change, key, value, path] of [
     t.equal(await cluster.until(get(b, 'path')), path);
   });
 
-t.test('the run is repeated if a key expires under its lock', async (t) => {
+t.test('the run is repeated if a key expires after it was read, and again under its lock', async (t) => {
   await cluster.until(set('x', 'y', 100));
   await cluster.run(20);
   aroundLocks(t, (locking) => locking().then(() => pause(cluster.clock, 100)));
-  t.strictSame(await cluster.until(transact(walk)), { result: 'head x', runs: 2 });
+  t.strictSame(await cluster.until(transact(walk)), { result: 'head x', runs: 3 });
 });
 
 t.test('the run is repeated with a new time after slow locks', async (t) => {

@@ -35,6 +35,8 @@ export const WITNESS_LEVEL = 8;
 export const WHOLE_LIMITS_LEVEL = 8;
 /** The sender of a forwarded request can ask for its outcome through a third member. */
 export const INQUIRIES_LEVEL = 8;
+/** Replicas report their GC watermark to a read, so a transaction need not lock a key that it only reads. */
+export const UNLOCKED_READS_LEVEL = 8;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = WITNESS_LEVEL;
 /** The highest number that is valid as a level, in any version. */

@@ -3,6 +3,7 @@
  * up. `src/docs/transactions.md` explains each rule.
  */
 import { asKvError, definite, indefinite, type KvError } from '../../base/errors.js';
+import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
 import { WATCH_CHANGED } from '../job.js';
 import { RunClock } from '../run-clock.js';
 import type { Holder, Steps } from '../steps.js';
@@ -81,9 +82,10 @@ export class Attempt {
       locks.evict();
       const series = await this.runSeries();
       if (batch.participants().length === 0) return undefined;
-      if (series.isIntact && !series.lacksLocks && (await this.confirm(series))) return series;
+      const isCovered = !series.lacksLocks && locks.mayWrite(series.writes);
+      if (series.isIntact && isCovered && (await this.confirm(series))) return series;
       this.#runClock.keep();
-      locks.skipped.clear();
+      locks.endExemptions();
       for (const participant of batch.participants()) {
         participant.unbind();
         if (batch.isShared && participant.job.isHeavy) participant.leave(ALONE);
@@ -93,7 +95,7 @@ export class Attempt {
 
   async runSeries(): Promise<Series> {
     const { batch, locks } = this;
-    // The serialization point, if validation shows that every key held its intent now.
+    // The serialization point, if validation shows that every key held its intent or its observed state now.
     const wallMs = this.#parts.clock.wallMs();
     locks.expire(wallMs);
     const nowMs = this.#runClock.next(wallMs);
@@ -183,6 +185,15 @@ export class Attempt {
     await series.runAll(this.batch.participants());
     this.#runClock.keep();
     for (const name of series.untouchedKeys()) this.locks.skipped.add(name);
+    if (series.isIntact && this.#mayObserve()) this.locks.expectedWrites = series.writes;
+  }
+
+  /** After a conflict, the keys would probably change again, and only locks hold other transactions back. */
+  #mayObserve(): boolean {
+    return (
+      this.steps.registers.featureLevel >= UNLOCKED_READS_LEVEL &&
+      this.batch.participants().every(({ job }) => job.conflicts === 0)
+    );
   }
 
   /** A watch that differs from a state that was locked after it has fired, whatever becomes of this attempt. */

@@ -1,5 +1,9 @@
-/** The keys of one attempt. A key that cannot be locked, or loses its intent, stops only the participants that use it. */
+/**
+ * The keys of one attempt. A key that cannot be locked, or loses its intent, stops only the participants that use it. A key that a
+ * speculative run only read is *observed* instead: read twice, without a lock.
+ */
 
+import { latin1Bytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
 import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
@@ -11,7 +15,7 @@ import type { RoundTrips } from '../../replication/round-trips.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
 import { heldBytesOf } from '../pages/sizes.js';
-import type { Holder, Steps } from '../steps.js';
+import type { Holder, Observation, Steps } from '../steps.js';
 import type { Writes } from '../transaction-record.js';
 import type { Batch } from './batch.js';
 import { ALONE, type Blocker, CONFLICT, DEFERRED, type Participant, type Setback } from './participant.js';
@@ -32,13 +36,16 @@ export class Locks {
   readonly owner: Holder;
   readonly steps: Steps;
   readonly batch: Batch;
-  /** The states of the locked keys before the lock. All maps are by key in Latin-1. */
+  /** The states of the observed keys, and of the locked keys before the lock. All maps are by key in Latin-1. */
   readonly states = new Map<string, FoundKey>();
-  /** The deletes of the keys that expired while they were locked. */
+  /** The deletes of the keys that expired since. */
   readonly expired = new Map<string, FoundKey>();
   /** Declared keys that get no lock, because a speculative run did not touch them. */
   readonly skipped = new Set<string>();
+  /** If set, only these keys get locks, and the others are observed. */
+  expectedWrites: Writes | undefined;
   readonly #parts: LockParts;
+  readonly #observed = new Map<string, Observation & { readonly payer: Participant }>();
   /** The keys that this attempt has given up. It never locks them again. */
   readonly #lost = new Map<string, Setback>();
   /** The keys that may hold an intent of this attempt. */
@@ -63,7 +70,7 @@ export class Locks {
   async acquire(): Promise<void> {
     const wanted = this.#wanted();
     if (wanted.size === 0) return;
-    const locking = this.#forEach([...wanted.keys()], (name) => this.#lock(name, wanted.get(name)!));
+    const locking = this.#forEach([...wanted.keys()], (name) => this.#acquire(name, wanted.get(name)!));
     if (!this.batch.isShared) return locking;
     const { clock, roundTrips } = this.#parts;
     const locked = locking.then(() => true);
@@ -74,13 +81,32 @@ export class Locks {
     }
   }
 
+  /** Whether none of these keys is merely observed. */
+  mayWrite(writes: Writes): boolean {
+    for (const name of this.#observed.keys()) if (writes.has(name)) return false;
+    return true;
+  }
+
+  /** The next round locks the skipped and the observed keys too. */
+  endExemptions(): void {
+    this.skipped.clear();
+    this.expectedWrites = undefined;
+    for (const [name, { state, payer }] of this.#observed) {
+      const bytes = heldBytesOf(state.value);
+      payer.lockedBytes -= bytes;
+      this.#bytes -= bytes;
+      this.#forget(name);
+    }
+    this.#observed.clear();
+  }
+
   /** Removes the participants that lack a lock. */
   evict(): void {
     for (const participant of this.batch.participants())
       if (!this.covers(participant.job)) participant.leave(this.#setbackOf(participant.job) ?? DEFERRED);
   }
 
-  /** Expires the locked states. No other request can, because an intent has no expiry. */
+  /** Expires the states. No other request can do that for a locked key, because an intent has no expiry. */
   expire(nowMs: number): void {
     for (const [name, state] of this.states) {
       if (!hasExpired(state, nowMs)) continue;
@@ -89,18 +115,15 @@ export class Locks {
     }
   }
 
-  /** Whether every key still holds its intent. Any other key is lost. */
+  /** Whether every observed key is unchanged, and every locked key still holds its intent. One that does not is lost. */
   async validate(): Promise<boolean> {
     const names = [...this.states.keys()];
     await this.#forEach(names, async (name) => {
-      if (
-        !(await this.steps.isLocked(
-          this.#touched.get(name)!,
-          this.owner.id,
-          this.batch.deadline.step(),
-          true,
-        ))
-      )
+      const options = this.batch.deadline.step();
+      const first = this.#observed.get(name);
+      if (first !== undefined) {
+        if (!(await this.steps.isUnchanged(latin1Bytes(name), first, options))) this.#forget(name);
+      } else if (!(await this.steps.isLocked(this.#touched.get(name)!, this.owner.id, options, true)))
         this.#lose(name, CONFLICT);
     });
     return this.states.size === names.length;
@@ -130,19 +153,17 @@ export class Locks {
     return wanted;
   }
 
-  async #lock(name: string, users: readonly Participant[]): Promise<void> {
+  async #acquire(name: string, users: readonly Participant[]): Promise<void> {
     const payer = users.find((user) => !user.hasLeft && !this.#stopped.has(user));
     if (payer === undefined || this.#lost.has(name)) return;
     const key = payer.job.keys.get(name)!;
-    const { timeoutMs } = this.batch.deadline.step();
-    this.#touched.set(name, key);
     try {
-      const skipsRoomCheck = payer.job.room === 'unneeded';
-      const result = await this.steps.lock(key, this.owner, { timeoutMs, skipsRoomCheck });
-      if (result.kind === 'locked') this.#onLocked(name, result.previous, payer);
+      const isOnlyRead = this.expectedWrites?.has(name) === false;
+      const first = isOnlyRead ? await this.steps.observe(key, this.batch.deadline.step()) : undefined;
+      if (first === undefined) await this.#lock(name, key, payer);
       else {
-        this.#touched.delete(name);
-        this.#lose(name, { kind: 'conflict', blockers: [{ key, holder: result.holder }] });
+        this.#keep(name, first.state, payer);
+        if (this.states.has(name)) this.#observed.set(name, { ...first, payer });
       }
     } catch (error) {
       const cause = asKvError(error);
@@ -154,7 +175,19 @@ export class Locks {
     if (this.#lost.has(name)) for (const user of users) this.#stopped.add(user);
   }
 
-  #onLocked(name: string, previous: FoundKey, payer: Participant): void {
+  async #lock(name: string, key: Uint8Array, payer: Participant): Promise<void> {
+    // The attempt may have ended during a straggler's read.
+    if (this.#lost.has(name)) return;
+    const { timeoutMs } = this.batch.deadline.step();
+    this.#touched.set(name, key);
+    const skipsRoomCheck = payer.job.room === 'unneeded';
+    const result = await this.steps.lock(key, this.owner, { timeoutMs, skipsRoomCheck });
+    if (result.kind === 'locked') return this.#keep(name, result.previous, payer);
+    this.#touched.delete(name);
+    this.#lose(name, { kind: 'conflict', blockers: [{ key, holder: result.holder }] });
+  }
+
+  #keep(name: string, previous: FoundKey, payer: Participant): void {
     // A straggler's lock comes after the serialization point.
     if (this.#lost.has(name)) return;
     const bytes = heldBytesOf(previous.value);
@@ -186,6 +219,10 @@ export class Locks {
 
   #lose(name: string, setback: Setback): void {
     if (!this.#lost.has(name)) this.#lost.set(name, setback);
+    this.#forget(name);
+  }
+
+  #forget(name: string): void {
     this.states.delete(name);
     this.expired.delete(name);
   }

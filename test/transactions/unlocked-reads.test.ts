@@ -1,0 +1,159 @@
+/** Keys that a speculative run only reads: when they get no lock, and when they do. `planted/unlocked-read-bugs.ts` has the races. */
+
+import t, { type Test } from 'tap';
+import { UNLOCKED_READS_LEVEL } from '../../src/membership/config/feature-level.js';
+import { pairOf } from '../../src/ops/keys.js';
+import { pause } from '../../src/ports/pause.js';
+import { Replica } from '../../src/replication/replica/replica.js';
+import { SlotWatermarks } from '../../src/storage/slot-watermarks.js';
+import { Registers } from '../../src/transactions/registers.js';
+import { Locks } from '../../src/transactions/sharing/locks.js';
+import { Steps } from '../../src/transactions/steps.js';
+import type { TransactionView } from '../../src/transactions/view.js';
+import { patch } from '../simulation/planted/planted-bug.js';
+import { findProvisional } from '../simulation/transactions/at-rest.js';
+import { Cluster } from '../support/cluster.js';
+import { bytes, countersOn, sessionOn, text } from './rig.js';
+
+const cluster = await Cluster.formed({ delayMs: [0.5, 0.5] });
+const [a, b] = [sessionOn(cluster, 'a'), sessionOn(cluster, 'b')];
+const { lock, observe } = Steps.prototype;
+const { validate } = Locks.prototype;
+const set = (key: string, value?: string, expiryMs = 0) =>
+  b.write(bytes(key), value === undefined ? undefined : bytes(value), expiryMs);
+
+/** Copies an undeclared key to `copy`. */
+function copy(source: string) {
+  const run = (view: TransactionView) => {
+    view.read(bytes('first'));
+    const { value, expiryMs } = view.read(bytes(source));
+    view.write(bytes('copy'), { value: bytes(`${text(value)}`), expiryMs: 0 });
+    return { value: text(value), expiryMs };
+  };
+  return a.transact({ keys: ['first', 'copy'].map(bytes), run });
+}
+
+/** @returns what the transaction saw, and the keys that it locked. */
+async function copyFrom(source: string) {
+  const locked: unknown[] = [];
+  const undo = patch(Steps.prototype, {
+    lock(key, ...rest) {
+      locked.push(text(key));
+      return lock.call(this, key, ...rest);
+    },
+  });
+  const outcome = await cluster.until(copy(source)).finally(undo);
+  return { ...(outcome.isCommitted && outcome.result), locked: locked.sort().join(' ') };
+}
+
+function beforeValidation(t: Test, act: () => Promise<unknown>): void {
+  const undo = patch(Locks.prototype, {
+    async validate() {
+      undo();
+      await act();
+      return validate.call(this);
+    },
+  });
+  t.teardown(undo);
+}
+
+await cluster.until(copy('source'));
+
+t.beforeEach(async () => {
+  await cluster.run(100);
+  await cluster.until(Promise.all([set('first', 'f'), set('source', 'old'), set('deleted')]));
+  await cluster.run(100);
+});
+
+for (const [source, value] of [
+  ['source', 'old'],
+  ['deleted', undefined],
+  ['never written', undefined],
+] as const)
+  t.test(`the key "${source}" gets no lock`, async (t) => {
+    t.strictSame(await copyFrom(source), { value, expiryMs: 0, locked: 'copy' });
+  });
+
+t.test('below the feature level, every key gets a lock', async (t) => {
+  t.teardown(patch(Registers.prototype, { featureLevel: UNLOCKED_READS_LEVEL - 1 }));
+  t.equal((await copyFrom('source')).locked, 'copy first source');
+});
+
+t.test('present keys and intents are read in batches', async (t) => {
+  const { read } = Replica.prototype;
+  const single: unknown[] = [];
+  t.teardown(
+    patch(Replica.prototype, {
+      read(key, ...rest) {
+        single.push(text(key.key()));
+        read.call(this, key, ...rest);
+      },
+    }),
+  );
+  await copyFrom('source');
+  t.strictSame(single, []);
+});
+
+t.test('after a change between the reads, the same attempt locks every key', async (t) => {
+  const { attempts } = countersOn(cluster, 'a');
+  beforeValidation(t, () => set('source', 'new'));
+  t.strictSame(await copyFrom('source'), { value: 'new', expiryMs: 0, locked: 'copy first source' });
+  t.equal(countersOn(cluster, 'a').attempts, attempts + 1);
+});
+
+t.test('after a conflict, the next attempt locks every key', async (t) => {
+  beforeValidation(t, () => set('copy', 'overwritten'));
+  t.equal((await copyFrom('source')).locked, 'copy copy first source');
+});
+
+t.test('a renewal between the reads is a change, although it keeps the version', async (t) => {
+  const expiry = Math.floor(cluster.clock.wallMs()) + 60_000;
+  const { version } = await cluster.until(
+    b.execute(bytes('source'), { op: 'setLeased', value: bytes('held'), expiry }),
+  );
+  await cluster.run(100);
+  beforeValidation(t, () =>
+    b.execute(bytes('source'), { op: 'renew', if: pairOf(version), expiry: expiry + 1 }),
+  );
+  t.equal((await copyFrom('source')).expiryMs, expiry + 1);
+});
+
+t.test('a key that expires after its first read gets a lock', async (t) => {
+  await cluster.until(set('source', 'brief', cluster.clock.wallMs() + 100));
+  await cluster.run(20);
+  t.teardown(
+    patch(Steps.prototype, {
+      async observe(...args) {
+        const first = await observe.apply(this, args);
+        await pause(cluster.clock, 100);
+        return first;
+      },
+      // As if the clock had stepped back.
+      isUnchanged: async () => true,
+    }),
+  );
+  t.strictSame(await copyFrom('source'), { value: undefined, expiryMs: 0, locked: 'copy first source' });
+});
+
+t.test('an absent key gets a lock while its replicas report different watermarks', async (t) => {
+  let next = 0;
+  t.teardown(patch(SlotWatermarks.prototype, { watermark: () => next++ % 2 }));
+  t.equal((await copyFrom('deleted')).locked, 'copy deleted');
+});
+
+t.test('a slow read that ends after its attempt takes no lock', async (t) => {
+  const undo = patch(Steps.prototype, {
+    observe(key, options) {
+      if (text(key) !== 'slow') return observe.call(this, key, options);
+      undo();
+      return pause(cluster.clock, 700).then(() => undefined);
+    },
+  });
+  t.teardown(undo);
+  await cluster.until(Promise.all([copy('source'), copy('slow')]));
+  await cluster.run(500);
+  t.strictSame(
+    findProvisional(cluster).filter((problem) => problem.includes('slow')),
+    [],
+  );
+});
