@@ -1,15 +1,31 @@
 /** Runs of the simulator with transactions: with the seeds of `transactions.txt` in the long form, and without faults. */
 import t from 'tap';
+import { Steps } from '../../src/transactions/steps.js';
 import { IS_LONG, inLong } from '../support/long.js';
 import { sampledSeeds } from '../support/seeds.js';
 import type { GivenOptions } from './options.js';
+import { patch } from './planted/planted-bug.js';
 import { ALL_FAULTS, runAll } from './seed-runs.js';
 import { simulate } from './simulator.js';
+
+const { isUnchanged } = Steps.prototype;
 
 if (IS_LONG) {
   const seeds = sampledSeeds('transactions', 1);
   t.test('transactions, some faults each', (t) => runAll(t, seeds, { transactions: true }));
-  t.test('transactions, all faults', (t) => runAll(t, seeds, { ...ALL_FAULTS, transactions: true }));
+  t.test('transactions, all faults', async (t) => {
+    let reads = 0;
+    t.teardown(
+      patch(Steps.prototype, {
+        isUnchanged(...args) {
+          reads++;
+          return isUnchanged.apply(this, args);
+        },
+      }),
+    );
+    await runAll(t, seeds, { ...ALL_FAULTS, transactions: true });
+    t.ok(reads > 0, `${reads} keys were read without a lock`);
+  });
 }
 
 t.test('transactions without faults: none fails, except that WATCH fires', async (t) => {

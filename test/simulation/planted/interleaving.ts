@@ -10,6 +10,7 @@ import { latin1 } from '../../../src/base/bytes.js';
 import { indefinite } from '../../../src/base/errors.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { PeerLink } from '../../../src/links/peer-link.js';
+import type { NodeOptions } from '../../../src/node/options.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import type { KeyRef } from '../../../src/ring/key-ref.js';
 import { Contention } from '../../../src/transactions/contention/contention.js';
@@ -34,7 +35,17 @@ import { RedisTransactionPort } from '../transactions/redis-port.js';
 import { type Finder, finder } from './finders.js';
 import { patch, undoAll } from './planted-bug.js';
 
-const STEP_NAMES = ['begin', 'lock', 'isLocked', 'commit', 'readRecord', 'release', 'deleteRecord'] as const;
+const STEP_NAMES = [
+  'begin',
+  'lock',
+  'observe',
+  'isLocked',
+  'isUnchanged',
+  'commit',
+  'readRecord',
+  'release',
+  'deleteRecord',
+] as const;
 /** `get` is any read of a key, by a client or by the protocol. Names in capitals are peer RPCs. */
 type StepName = (typeof STEP_NAMES)[number] | 'get' | 'FORWARD' | 'OFFER';
 
@@ -43,9 +54,12 @@ const GROUP: Group = { kind: 'list', keys: ['x', 'y'] };
 const QUIET_MS = 100;
 const SWEEP_MS = 20_000;
 
-export function interleaved(script: (run: Interleaving) => Promise<void>): Finder {
+export function interleaved(
+  script: (run: Interleaving) => Promise<void>,
+  options: Partial<NodeOptions> = {},
+): Finder {
   const run = async (seed: number): Promise<string[]> => {
-    const interleaving = new Interleaving(await Cluster.joined({ seed }));
+    const interleaving = new Interleaving(await Cluster.joined({ seed, options }));
     const restore = interleaving.intercept();
     try {
       await script(interleaving);
