@@ -1,4 +1,4 @@
-/** Counts what the three nodes of a virtual cluster send and write for some requests. */
+/** Counts what the nodes of a virtual cluster send and write for some requests. */
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import { Cluster } from '../support/cluster.js';
 import type { LogDisk } from '../support/log-disk.js';
@@ -22,8 +22,8 @@ const AFTERMATH_MS = 5;
 const DELAY_MS = 0.125;
 
 /** A settled cluster on the log engine, whose network and disks have no random timing. */
-export async function steadyCluster(): Promise<Cluster> {
-  const cluster = new Cluster({ storage: 'log', delayMs: [DELAY_MS, DELAY_MS] });
+export async function steadyCluster(nodes = ['a', 'b', 'c']): Promise<Cluster> {
+  const cluster = new Cluster({ nodes, storage: 'log', delayMs: [DELAY_MS, DELAY_MS] });
   cluster.network.pieceBytesMax = 0;
   // With the default file sizes, no merge runs.
   for (const disk of disksOf(cluster)) disk.limitTo(2 ** 34);
@@ -36,6 +36,13 @@ export async function steadyCluster(): Promise<Cluster> {
 
 /** Includes any background work that falls into the same few milliseconds. */
 export async function costsOf(cluster: Cluster, send: () => Promise<unknown>): Promise<Costs> {
+  const read = startMeter(cluster);
+  await complete(cluster, send());
+  return read().costs;
+}
+
+/** @returns a function that reports the costs since now, and the frames between the nodes. */
+export function startMeter(cluster: Cluster) {
   const costs = { ...NO_COSTS };
   const peerWrites: Buffer[] = [];
   cluster.network.onWrite = ({ host, peerHost }, bytes) => {
@@ -49,11 +56,13 @@ export async function costsOf(cluster: Cluster, send: () => Promise<unknown>): P
       costs.logWrites++;
       costs.logBytes += length;
     });
-  await complete(cluster, send());
-  const sent = Buffer.concat(peerWrites);
-  const log = new FrameLog();
-  new FrameDecoder(log).push(sent);
-  return { ...costs, peerBytes: sent.length, peerMessages: log.frames.length };
+  return () => {
+    const sent = Buffer.concat(peerWrites);
+    const log = new FrameLog();
+    new FrameDecoder(log).push(sent);
+    const { frames } = log;
+    return { costs: { ...costs, peerBytes: sent.length, peerMessages: frames.length }, frames };
+  };
 }
 
 export async function complete(cluster: Cluster, replies: Promise<unknown>): Promise<void> {

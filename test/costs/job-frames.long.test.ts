@@ -1,0 +1,36 @@
+/** The frames between nodes for one BullMQ job at concurrency 1: the script that adds it, and the one that completes it. */
+import t from 'tap';
+import { typeName } from '../../src/wire/message-type.js';
+import { ScriptedQueue } from '../support/bullmq-scripts.js';
+import { RespClient } from '../support/resp-client.js';
+import { startMeter, steadyCluster } from './meter.js';
+
+/** Replica requests and their replies, but not heartbeats and other background traffic. */
+const COUNTED = /^(REPLICA_|READ_|APPLIED|STALE|UNSURE|COMPARED)/;
+const BACKLOG = 5;
+const WARM_UP_JOBS = 3;
+const JOBS = 20;
+
+for (const [nodes, expected] of [
+  ['abc', 149],
+  ['abcde', 221],
+] as const)
+  t.test(`${nodes.length} nodes`, async (t) => {
+    const cluster = await steadyCluster([...nodes]);
+    const queue = new ScriptedQueue(cluster, await RespClient.connect(cluster, 'a'), 'emails');
+    for (let i = 0; i < BACKLOG; i++) await queue.add();
+    let reply = await queue.fetch();
+    let id = 1;
+    const runJobs = async (count: number) => {
+      for (let i = 0; i < count; i++) {
+        await queue.add();
+        reply = await queue.complete(id++);
+      }
+    };
+    await runJobs(WARM_UP_JOBS);
+    const read = startMeter(cluster);
+    await runJobs(JOBS);
+    const counted = read().frames.filter(({ type }) => COUNTED.test(typeName(type)));
+    t.ok(reply.includes(`"${id}"`), 'the last script has taken the next job');
+    t.equal(Math.round(counted.length / JOBS), expected);
+  });
