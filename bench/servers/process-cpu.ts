@@ -1,4 +1,4 @@
-/** Reads CPU time and output from `/proc`, because a paused node returns no status and a killed one loses its counters. */
+/** Reads CPU time and I/O from `/proc`, because a paused node returns no status and a killed one loses its counters. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /** USER_HZ is 100, whatever the kernel's own tick rate. */
@@ -62,12 +62,15 @@ export function preciseGroupCpuUs(pids: readonly number[]): number | undefined {
   return sum;
 }
 
-/** The bytes that these processes have written to files and sockets; undefined if the kernel does not count them. */
-export function groupWrittenBytes(pids: readonly number[]): number | undefined {
+/** The bytes written to files and sockets, the calls that read either, and the bytes read from the disk. */
+export type IoField = 'wchar' | 'syscr' | 'read_bytes';
+
+/** The sum of a counter of `/proc/PID/io`; undefined if the kernel does not keep it. */
+export function groupIo(pids: readonly number[], field: IoField): number | undefined {
   try {
-    const bytesOf = (pid: number) =>
-      Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))![1]);
-    return pids.reduce((sum, pid) => sum + bytesOf(pid), 0);
+    const line = new RegExp(`^${field}: (\\d+)`, 'm');
+    const countOf = (pid: number) => Number(line.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))![1]);
+    return pids.reduce((sum, pid) => sum + countOf(pid), 0);
   } catch {
     return undefined;
   }

@@ -28,6 +28,8 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   heavy: 'heavy',
   full: 'full',
   scale: 'scale --minutes 5',
+  cold: 'compare cold',
+  'queue-builds': 'compare queue',
 };
 
 export const allSuite = defineSuite({
@@ -35,7 +37,7 @@ export const allSuite = defineSuite({
   summary: 'every figure of bench/README.md',
   about: `
 Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. On two cores, scale takes about 30 minutes, and so do the rest.
+fails does not stop the others. On two cores, scale takes about 30 minutes, and the rest about 40.
 Requires redis-server and etcd on the PATH.`,
   epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
   options: {

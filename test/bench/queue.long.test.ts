@@ -7,6 +7,7 @@ import { Host } from '../../bench/harness/host.js';
 import { systemShell } from '../../bench/harness/shell.js';
 import { connectIoredis } from '../../bench/protocols/ioredis.js';
 import { writeBacklog } from '../../bench/suites/queue/backlog.js';
+import { measureBulk } from '../../bench/suites/queue/bulk.js';
 import { dataOf, openQueue } from '../../bench/suites/queue/client.js';
 import { BOUND_MS } from '../process/program.js';
 import { Run } from './bench-run.js';
@@ -42,5 +43,8 @@ t.test('the backlog resembles added jobs, and damaged jobs count as lost', async
     await redis.hset('bull:q:13', 'data', JSON.stringify(dataOf(99)));
     await redis.lmove('bull:q:wait', 'bull:q:active', 'LEFT', 'LEFT');
     t.equal(await queue.countMissing(jobs, jobs.length), 3, 'only the active job remains');
+
+    const doNothing = async () => async () => {};
+    await t.rejects(measureBulk(doNothing, 'r', 2, { addresses, pids: [] }, host), /jobs are missing/);
   });
 });

@@ -1,7 +1,7 @@
 /** Measures commands on one connection. Any error or wrong reply ends the benchmark. */
 import { growthPer, median } from '../../harness/statistics.js';
 import { type BatchConnection, itemsOf, textOf } from '../../protocols/batch-connection.js';
-import { groupWrittenBytes, preciseGroupCpuUs } from '../../servers/process-cpu.js';
+import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.js';
 import type { Request } from './workloads.js';
 
 const ROUNDS = 3;
@@ -69,11 +69,7 @@ export async function interleaved(
 /** Sends at least one pipeline, and stops at the first of the two bounds. */
 export async function measure(load: Load, depth: number, { seconds = Infinity, commands = Infinity }) {
   const { pids } = load.route;
-  const [cpuUs, writtenBytes, startMs] = [
-    preciseGroupCpuUs(pids),
-    groupWrittenBytes(pids),
-    performance.now(),
-  ];
+  const [cpuUs, writtenBytes, startMs] = [preciseGroupCpuUs(pids), groupIo(pids, 'wchar'), performance.now()];
   const elapsedS = () => (performance.now() - startMs) / 1000;
   const latenciesUs: number[] = [];
   let sent = 0;
@@ -86,7 +82,7 @@ export async function measure(load: Load, depth: number, { seconds = Infinity, c
     perSecond: sent / elapsedS(),
     latencyUs: median(latenciesUs)!,
     cpuUs: growthPer(cpuUs, preciseGroupCpuUs(pids), sent),
-    writtenBytes: growthPer(writtenBytes, groupWrittenBytes(pids), sent),
+    writtenBytes: growthPer(writtenBytes, groupIo(pids, 'wchar'), sent),
   };
 }
 

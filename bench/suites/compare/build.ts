@@ -1,17 +1,16 @@
 /** `npm run bench -- compare build` */
-import { join } from 'node:path';
 import type { Host } from '../../harness/host.js';
 import type { Values } from '../../harness/options.js';
-import { decimal, integer, mapped, toggle, unsaved, usageError } from '../../harness/options.js';
-import { DATA, KVD, turnTimes } from '../../harness/shared-options.js';
+import { decimal, integer, mapped } from '../../harness/options.js';
+import { turnTimes } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import { grouped, table } from '../../harness/table.js';
-import { RELEASES, releasedBuild } from '../../servers/releases.js';
-import { Contest, type Contestant, orderOf } from './contest.js';
+import { Contest, inTurns } from './contest.js';
 import { clusterContestant } from './contestants.js';
 import { type Block, type BlockPlan, type BuildResult, measureInBlocks } from './cpu-ratio.js';
 import { GET_SET_LOADS } from './loads.js';
 import { loadOptions, PROTOCOL } from './options.js';
+import { buildOptions, buildsLine, otherBuild, startBuilds } from './other-build.js';
 import { formatLoad, legendLines } from './report.js';
 import { isComplete } from './result.js';
 
@@ -36,11 +35,7 @@ const OPTIONS = {
     ),
     protocol: PROTOCOL,
   },
-  Servers: {
-    dataParent: DATA,
-    kvd: unsaved({ ...KVD, help: `the other build's dist/cli/kvd.js (release ${RELEASE}, built from git)` }),
-    isSelf: unsaved(toggle('self', 'compare this build with itself, which shows the noise')),
-  },
+  Servers: buildOptions(RELEASE),
 };
 
 type BuildValues = Values<typeof OPTIONS>;
@@ -55,7 +50,7 @@ The rounds run in up to ten blocks, each on new clusters, on loopback with tempo
   options: OPTIONS,
 
   async run(settings, host) {
-    const kvd = await otherBuild(settings, host);
+    const kvd = await otherBuild(RELEASE, settings, host);
     const loads = await measureInBlocks(settings, (plan) =>
       host.scoped(() => runBlock(plan, { ...settings, kvd }, host)),
     );
@@ -65,7 +60,7 @@ The rounds run in up to ten blocks, each on new clusters, on loopback with tempo
   isComplete: ({ loads }) => isComplete(loads),
 
   report: ({ kvd, loads }, { protocol, keys, valueBytes, durationS }) => [
-    `Quoral: this build. Other build: ${kvd ?? 'the same'}. Three nodes each, ${protocol} protocol.`,
+    `${buildsLine(kvd)} Three nodes each, ${protocol} protocol.`,
     `${grouped(keys)} keys, ${valueBytes} B values; alternating turns of ${durationS} s`,
     ...loads.flatMap((load) => ['', ...formatLoad(load, 'other')]),
     '',
@@ -75,16 +70,6 @@ The rounds run in up to ten blocks, each on new clusters, on loopback with tempo
   ],
 });
 
-/** The other build's `kvd.js`; undefined for this build's. */
-async function otherBuild({ kvd, isSelf }: BuildValues, host: Host): Promise<string | undefined> {
-  if (isSelf && kvd !== undefined) throw usageError('give either --self or --kvd, not both');
-  if (isSelf || kvd !== undefined) return kvd;
-  host.shell.say(`building release ${RELEASE}, unless it is cached`);
-  const root = await releasedBuild(RELEASES[RELEASE]);
-  if (root !== undefined) return join(root, 'dist/cli/kvd.js');
-  throw new Error(`release ${RELEASE} is not in the git history and cannot be fetched; use --kvd or --self`);
-}
-
 async function runBlock(
   { index, loads, rounds }: BlockPlan,
   settings: BuildValues,
@@ -92,14 +77,10 @@ async function runBlock(
 ): Promise<Block[]> {
   const { shell } = host;
   shell.say(`block ${index + 1}: starting 3 nodes of each build`);
-  const contestants = {} as Record<'quoral' | 'other', Contestant>;
-  for (const side of orderOf(index, 'other')) {
-    const cluster = await host.startCluster({
-      ...settings,
-      kvd: side === 'other' ? settings.kvd : undefined,
-    });
-    contestants[side] = clusterContestant(cluster, settings, shell);
-  }
+  const clusters = await startBuilds(settings, host, index);
+  const contestants = await inTurns(index, 'other', (side) =>
+    clusterContestant(clusters[side], settings, shell),
+  );
   const contest = new Contest('other', contestants, settings, shell);
   await contest.preload(index);
   shell.say('warming up');

@@ -3,20 +3,31 @@ import type { Host } from '../../harness/host.js';
 import { usageError } from '../../harness/options.js';
 import type { Command, CommandOutput } from '../../harness/suite.js';
 import { buildSuite } from './build.js';
+import { coldSuite } from './cold.js';
 import { etcdSuite } from './etcd.js';
+import { queueComparison } from './queue.js';
 import { redisSuite } from './redis.js';
 import { tlsSuite } from './tls.js';
 
 const HELP = `Usage: npm run bench -- compare etcd [options]    durable, linearizable operations, then a kill
        npm run bench -- compare redis [options]   a Redis primary with two replicas
        npm run bench -- compare build [options]   another build of Quoral
+       npm run bench -- compare cold [options]    keys beyond the record cache, on two builds
+       npm run bench -- compare queue [options]   BullMQ on two builds
        npm run bench -- compare tls [options]     this build with and without TLS
 
 Runs the same load on Quoral and on another store or build, in alternating turns.
 Each comparison has its own --help.
 To compare with a saved result instead, use: npm run bench -- --compare FILE`;
 
-export const COMPARISONS: readonly Command[] = [etcdSuite, redisSuite, buildSuite, tlsSuite];
+export const COMPARISONS: readonly Command[] = [
+  etcdSuite,
+  redisSuite,
+  buildSuite,
+  coldSuite,
+  queueComparison,
+  tlsSuite,
+];
 
 export async function compare(args: readonly string[], host: Host): Promise<CommandOutput> {
   const [name, ...options] = args;
@@ -24,7 +35,6 @@ export async function compare(args: readonly string[], host: Host): Promise<Comm
   if (suite !== undefined) return suite.execute(options, host);
   if (args.includes('--help')) return { lines: [HELP], isComplete: true };
   const cause = name === undefined || name.startsWith('-') ? 'missing store' : `unknown store "${name}"`;
-  throw usageError(
-    `${cause}: use "compare etcd", "compare redis", "compare build" or "compare tls", or --compare FILE for a saved result`,
-  );
+  const choices = COMPARISONS.map((comparison) => `"${comparison.name}"`).join(', ');
+  throw usageError(`${cause}: use one of ${choices}, or --compare FILE for a saved result`);
 }

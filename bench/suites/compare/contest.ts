@@ -1,11 +1,11 @@
 /** Runs each load on Quoral and on a rival store in alternating turns, with the same keys and the same operations. */
 import type { Shell } from '../../harness/shell.js';
 import { preloadOver } from '../../load/preload.js';
-import { measureTurn, type Turn } from '../../load/turn.js';
+import { measureTurn } from '../../load/turn.js';
 import { needsKeys, WORKLOADS, Workload, type WorkloadName } from '../../load/workload.js';
 import type { DrivenConnection } from '../../protocols/connection.js';
 import type { ComparisonSettings } from './options.js';
-import type { Load, LoadResult, Rival, Round } from './result.js';
+import type { Load, LoadResult, Pair, Rival, Round } from './result.js';
 
 const PRELOAD_PIPELINE = 64;
 const PRELOAD_CONNECTIONS = 6;
@@ -18,7 +18,7 @@ export interface Contestant {
   connect(count: number, pipeline: number, workload: WorkloadName): Promise<readonly DrivenConnection[]>;
 }
 
-export type Contestants<R extends Rival> = Readonly<Record<'quoral' | R, Contestant>> & {
+export type Contestants<R extends Rival> = Pair<R, Contestant> & {
   /** An optional baseline that serves only unpipelined gets. */
   readonly baseline?: Contestant | undefined;
 };
@@ -26,6 +26,17 @@ export type Contestants<R extends Rival> = Readonly<Record<'quoral' | R, Contest
 /** The order alternates, because a store's background work can spill into the turn after its own. */
 export function orderOf<R extends Rival>(round: number, rival: R): readonly ('quoral' | R)[] {
   return round % 2 === 0 ? ['quoral', rival] : [rival, 'quoral'];
+}
+
+/** Runs `turn` for one store after the other, in the order of this round. */
+export async function inTurns<R extends Rival, T>(
+  round: number,
+  rival: R,
+  turn: (store: 'quoral' | R) => T | Promise<T>,
+): Promise<Pair<R, T>> {
+  const results = {} as Record<'quoral' | R, T>;
+  for (const store of orderOf(round, rival)) results[store] = await turn(store);
+  return results;
 }
 
 type ContestSettings = ComparisonSettings & {
@@ -66,15 +77,15 @@ export class Contest<R extends Rival> {
       const source = new Workload({ workload, keys: WORKLOADS[workload].keys ?? keys, seed: seed + round });
       return measureTurn({ connections, source, times: { warmupS, durationS } }, store.pids, this.#shell);
     };
-    const turns: Record<string, Turn> = {};
-    for (const store of orderOf(round, this.#rival)) turns[store] = await turnOn(this.#contestants[store]);
+    const turns = await inTurns(round, this.#rival, (store) => turnOn(this.#contestants[store]));
     const { baseline } = this.#contestants;
-    if (baseline && workload === 'get' && pipeline === 1) turns.floor = await turnOn(baseline);
-    return turns as Round<R>;
+    return baseline && workload === 'get' && pipeline === 1
+      ? { ...turns, floor: await turnOn(baseline) }
+      : turns;
   }
 }
 
-/** Runs a fixed number of rounds. Round 0 warms up the JIT compiler and caches, and is discarded. */
+/** Writes the keys, and runs a fixed number of rounds. */
 export async function runContest<R extends Rival>(
   rival: R,
   contestants: Contestants<R>,
@@ -83,11 +94,23 @@ export async function runContest<R extends Rival>(
 ): Promise<LoadResult<R>[]> {
   const contest = new Contest(rival, contestants, settings, shell);
   await contest.preload(0);
-  const results = settings.loads.map((load) => ({ load, rounds: [] as Round<R>[] }));
-  for (let round = 0; round <= settings.rounds; round++) {
+  return runRounds(settings.loads, settings.rounds, shell, (load, round) =>
+    contest.runRound(load, round, round === 0 ? settings.warmupRoundS : undefined),
+  );
+}
+
+/** Runs every load in each round. Round 0 warms up the JIT compiler and caches, and is discarded. */
+export async function runRounds<L extends { readonly name: string }, T>(
+  loads: readonly L[],
+  count: number,
+  shell: Shell,
+  runRound: (load: L, round: number) => Promise<T>,
+): Promise<{ load: L; rounds: T[] }[]> {
+  const results = loads.map((load) => ({ load, rounds: [] as T[] }));
+  for (let round = 0; round <= count; round++) {
     for (const { load, rounds } of results) {
-      shell.say(`${round === 0 ? 'warm-up round' : `round ${round} of ${settings.rounds}`}: ${load.name}`);
-      const turns = await contest.runRound(load, round, round === 0 ? settings.warmupRoundS : undefined);
+      shell.say(`${round === 0 ? 'warm-up round' : `round ${round} of ${count}`}: ${load.name}`);
+      const turns = await runRound(load, round);
       if (round > 0) rounds.push(turns);
     }
   }

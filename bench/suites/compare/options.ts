@@ -6,6 +6,7 @@ import type { Load } from './result.js';
 
 export type ComparisonSettings = Settings<{ Load: ReturnType<typeof loadOptions> }>;
 
+export const ROUNDS = integer('rounds', 5, [1, 1000], 'measured turns per load and store');
 export const PROTOCOL = oneOf('protocol NAME', 'native', ['native', 'redis'], 'native or redis');
 
 /** @param loads the loads that `--only` chooses from. */
@@ -14,7 +15,7 @@ export function loadOptions(loads: readonly Load[]) {
   const only = selection('LIST', 'workload', known, `run only these workloads: ${known.join(',')}`);
   return {
     loads: unsaved(mapped(only, (names) => loads.filter(({ workload }) => names.includes(workload)))),
-    rounds: integer('rounds', 5, [1, 1000], 'measured turns per load and store'),
+    rounds: ROUNDS,
     ...TURN_TIMES,
     keys: keyCount(100_000, 2 ** 32 - 1),
     valueBytes: VALUE_SIZE,

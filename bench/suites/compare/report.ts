@@ -3,7 +3,15 @@ import { errorCount } from '../../harness/statistics.js';
 import { duration, grouped, shown, textTable } from '../../harness/table.js';
 import type { Turn } from '../../load/turn.js';
 import type { ComparisonSettings } from './options.js';
-import { type LoadResult, type Metric, type Rival, type Summary, summarize } from './result.js';
+import {
+  type LoadResult,
+  type Measured,
+  type Metric,
+  type Pair,
+  type Rival,
+  type Summary,
+  summarize,
+} from './result.js';
 
 /** Above this share of a core, the load generator's single thread may be the bottleneck. */
 const GENERATOR_BUSY_CORES = 0.9;
@@ -16,7 +24,9 @@ export const TITLES = {
   plaintext: 'Plaintext',
 } as const;
 
-export const SERVER_METRICS: readonly [name: string, metric: Metric, format: (value: number) => string][] = [
+export type MetricRow<M> = readonly [name: string, metric: M, format: (value: number) => string];
+
+export const SERVER_METRICS: readonly MetricRow<Metric>[] = [
   ['ops/s', 'operationsPerSecond', grouped],
   ['p50', 'p50Us', duration],
   ['p99', 'p99Us', duration],
@@ -33,9 +43,13 @@ export function methodLine({ rounds, durationS, keys, valueBytes }: ComparisonSe
   return `${data}; ${rounds} × ${durationS} s per load and store, alternating, after one warm-up round`;
 }
 
+export function mediansLine(rival: Rival): string {
+  return `Values are medians over the rounds. ratio, range: median and range of Quoral / ${TITLES[rival]} per round.`;
+}
+
 export function legendLines(rival: Rival): string[] {
   return [
-    `Values are medians over the rounds. ratio, range: median and range of Quoral / ${TITLES[rival]} per round.`,
+    mediansLine(rival),
     'server µs/op: user + system CPU time of all three processes. client cores: CPU use of the load generator (one thread).',
   ];
 }
@@ -46,7 +60,22 @@ export function formatLoad<R extends Rival>(
   rival: R,
   ourTitle: string = TITLES.quoral,
 ): string[] {
-  const rows = METRICS.map(([name, metric, format]) => {
+  const turnsOf = (store: 'quoral' | R): Turn[] => rounds.map((round) => round[store]);
+  return [
+    ...metricTable(load.name, rounds, rival, METRICS, ourTitle),
+    ...warnings(ourTitle, turnsOf('quoral')),
+    ...warnings(TITLES[rival], turnsOf(rival)),
+  ];
+}
+
+export function metricTable<R extends Rival, M extends string>(
+  title: string,
+  rounds: readonly NoInfer<Pair<R, Measured<M>>>[],
+  rival: R,
+  metrics: readonly MetricRow<M>[],
+  ourTitle: string = TITLES.quoral,
+): string[] {
+  const rows = metrics.map(([name, metric, format]) => {
     const summary = summarize(rounds, rival, metric);
     return [
       `  ${name}`,
@@ -55,12 +84,7 @@ export function formatLoad<R extends Rival>(
       ...ratioCells(summary.ratio),
     ];
   });
-  const turnsOf = (store: 'quoral' | R): Turn[] => rounds.map((round) => round[store]);
-  return [
-    ...textTable([[load.name, ourTitle, TITLES[rival], 'ratio', 'range'], ...rows]),
-    ...warnings(ourTitle, turnsOf('quoral')),
-    ...warnings(TITLES[rival], turnsOf(rival)),
-  ];
+  return textTable([[title, ourTitle, TITLES[rival], 'ratio', 'range'], ...rows]);
 }
 
 /** The median and the range. */
@@ -71,9 +95,6 @@ export function ratioCells(ratio: Summary['ratio']): string[] {
 
 function warnings(title: string, turns: readonly Turn[]): string[] {
   const lines: string[] = [];
-  const errors = turns.reduce((sum, turn) => sum + errorCount(turn.errors), 0);
-  const codes = [...new Set(turns.flatMap((turn) => Object.keys(turn.errors)))].sort();
-  if (errors > 0) lines.push(`${grouped(errors)} errors, not counted as operations: ${codes.join(', ')}`);
   const lost = turns.reduce((sum, turn) => sum + turn.connectionsLost, 0);
   if (lost > 0) lines.push(`connections lost: ${grouped(lost)}`);
   if (turns.some((turn) => turn.generatorCores > GENERATOR_BUSY_CORES)) {
@@ -81,5 +102,11 @@ function warnings(title: string, turns: readonly Turn[]): string[] {
       'the load generator was saturated and may have limited throughput; CPU per operation is still valid',
     );
   }
-  return lines.map((line) => `  ! ${title}: ${line}`);
+  return [...errorWarning(title, turns), ...lines.map((line) => `  ! ${title}: ${line}`)];
+}
+
+export function errorWarning(title: string, turns: readonly Pick<Turn, 'errors'>[]): string[] {
+  const errors = turns.reduce((sum, turn) => sum + errorCount(turn.errors), 0);
+  const codes = [...new Set(turns.flatMap((turn) => Object.keys(turn.errors)))].sort().join(', ');
+  return errors === 0 ? [] : [`  ! ${title}: ${grouped(errors)} errors, not counted as operations: ${codes}`];
 }

@@ -16,13 +16,25 @@ export interface Load {
 
 export type Metric = 'operationsPerSecond' | 'p50Us' | 'p99Us' | 'serverCpuUs' | 'generatorCores';
 
+/** One value for each store. */
+export type Pair<R extends Rival, T> = Readonly<Record<'quoral' | R, T>>;
+
 /** One turn on each store, back to back. `floor` is the optional baseline of `baseline-node.ts`. */
-export type Round<R extends Rival> = Readonly<Record<'quoral' | R, Turn>> & { readonly floor?: Turn };
+export type Round<R extends Rival> = Pair<R, Turn> & { readonly floor?: Turn };
 
 export interface LoadResult<R extends Rival> {
   readonly load: Load;
   readonly rounds: readonly Round<R>[];
 }
+
+/** As {@link LoadResult}, for other kinds of load and turn. */
+export interface Series<L, R extends Rival, T> {
+  readonly load: L;
+  readonly rounds: readonly Pair<R, T>[];
+}
+
+/** A turn with these metrics, which may be unknown. */
+export type Measured<M extends string> = { readonly [K in M]?: number | null };
 
 /** Medians over the rounds; null if any round lacks the metric. */
 export interface Summary {
@@ -32,9 +44,13 @@ export interface Summary {
   readonly ratio: { readonly median: number; readonly min: number; readonly max: number } | null;
 }
 
-export function summarize<R extends Rival>(rounds: readonly Round<R>[], rival: R, metric: Metric): Summary {
-  const ours = rounds.map((round) => round.quoral[metric]);
-  const theirs = rounds.map((round) => round[rival][metric]);
+export function summarize<R extends Rival, M extends string>(
+  rounds: readonly NoInfer<Pair<R, Measured<M>>>[],
+  rival: R,
+  metric: M,
+): Summary {
+  const ours = rounds.map((round) => round.quoral[metric] ?? null);
+  const theirs = rounds.map((round) => round[rival][metric] ?? null);
   return { quoral: median(ours), rival: median(theirs), ratio: ratioPerRound(ours, theirs) };
 }
 

@@ -1,5 +1,5 @@
 /** BullMQ with its default settings, on ioredis in Sentinel mode. */
-import type { Queue } from 'bullmq';
+import type { ConnectionOptions, Queue } from 'bullmq';
 import type { Clock } from '../../../src/ports/clock.js';
 import { type Address, splitAddress } from '../../../src/ports/network.js';
 import type { Host } from '../../harness/host.js';
@@ -37,10 +37,14 @@ export function dataOf(serial: number): JobData {
   return { serial, text: TEXT };
 }
 
+export function connectionTo(sentinels: readonly Address[]): ConnectionOptions {
+  return { name: SERVICE_NAME, sentinels: sentinels.map(splitAddress) };
+}
+
 /** Imports the package on demand, to keep it out of the other suites' load generators. */
 export async function openQueue(name: string, sentinels: readonly Address[], host: Host): Promise<JobQueue> {
   const { Queue, Worker } = await import('bullmq');
-  const connection = { name: SERVICE_NAME, sentinels: sentinels.map(splitAddress) };
+  const connection = connectionTo(sentinels);
   const onError = (error: Error) => {
     // Errors with a code come from the sockets of the killed server.
     if (!('code' in error)) host.shell.say(`BullMQ: ${error.message}`);

@@ -2,12 +2,15 @@
 import { definite } from '../../../src/base/errors.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import { pause } from '../../../src/ports/pause.js';
+import { integer } from '../../harness/options.js';
 import { poll } from '../../harness/shell.js';
 import { growthPer } from '../../harness/statistics.js';
 import { LatencyHistogram, type LatencySummary } from '../../load/histogram.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
 import { longestGapMs } from '../compare/kill-timeline.js';
 import type { AddedJob, JobQueue } from './client.js';
+
+export const CONCURRENCY = integer('concurrency', 50, [1, 1000], "the worker's concurrency");
 
 const WAIT = { intervalMs: 10, limitMs: 40_000 };
 /** Lets the worker return to its blocking pop. */

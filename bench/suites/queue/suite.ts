@@ -1,6 +1,6 @@
 /** `npm run bench -- queue` */
 import type { Host } from '../../harness/host.js';
-import { integer, integers, type Values } from '../../harness/options.js';
+import { integers, type Values } from '../../harness/options.js';
 import { turnTimes } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import { type Column, duration, grouped, latencyColumns, shown, table } from '../../harness/table.js';
@@ -11,6 +11,7 @@ import { STORE_OPTIONS, STORES, type Store, storeNotes } from '../failover/store
 import { writeBacklog } from './backlog.js';
 import { openQueue } from './client.js';
 import {
+  CONCURRENCY,
   type Failover,
   measureFailover,
   measureLatency,
@@ -24,7 +25,7 @@ const IDLE_QUEUE = 'idle';
 const OPTIONS = {
   Load: {
     backlogs: integers('backlogs LIST', '1000,1000000', [100, 10_000_000], 'waiting jobs'),
-    concurrency: integer('concurrency', 50, [1, 1000], "the worker's concurrency"),
+    concurrency: CONCURRENCY,
     ...turnTimes(8, 12),
   },
   Servers: STORE_OPTIONS,

@@ -1,0 +1,45 @@
+/** The rival of the comparisons between builds: a release, another checkout, or this build again. */
+import { join } from 'node:path';
+import type { Host } from '../../harness/host.js';
+import { toggle, unsaved, usageError, type Values } from '../../harness/options.js';
+import { DATA, KVD } from '../../harness/shared-options.js';
+import type { Cluster, ClusterOptions } from '../../servers/cluster.js';
+import { RELEASES, releasedBuild } from '../../servers/releases.js';
+import { inTurns } from './contest.js';
+import type { Pair } from './result.js';
+
+type Release = keyof typeof RELEASES;
+
+/** @param release the other build, unless an option names one. */
+export function buildOptions(release: Release) {
+  return {
+    dataParent: DATA,
+    kvd: unsaved({ ...KVD, help: `the other build's dist/cli/kvd.js (release ${release}, built from git)` }),
+    isSelf: unsaved(toggle('self', 'compare this build with itself, which shows the noise')),
+  };
+}
+
+/** The other build's `kvd.js`; undefined for this build's. */
+export async function otherBuild(
+  release: Release,
+  { kvd, isSelf }: Values<{ Servers: ReturnType<typeof buildOptions> }>,
+  host: Host,
+): Promise<string | undefined> {
+  if (isSelf && kvd !== undefined) throw usageError('give either --self or --kvd, not both');
+  if (isSelf || kvd !== undefined) return kvd;
+  host.shell.say(`building release ${release}, unless it is cached`);
+  const root = await releasedBuild(RELEASES[release]);
+  if (root !== undefined) return join(root, 'dist/cli/kvd.js');
+  throw new Error(`release ${release} is not in the git history and cannot be fetched; use --kvd or --self`);
+}
+
+/** Starts a cluster of each build, in the order of this round. @param options its `kvd` is the other build's. */
+export function startBuilds(options: ClusterOptions, host: Host, round = 0): Promise<Pair<'other', Cluster>> {
+  return inTurns(round, 'other', (side) =>
+    host.startCluster({ ...options, kvd: side === 'other' ? options.kvd : undefined }),
+  );
+}
+
+export function buildsLine(kvd: string | null): string {
+  return `Quoral: this build. Other build: ${kvd ?? 'the same'}.`;
+}
