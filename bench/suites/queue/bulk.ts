@@ -1,13 +1,12 @@
 /** Steps in which one script or transaction of BullMQ changes many jobs. */
 import assert, { AssertionError } from 'node:assert/strict';
-import type { ConnectionOptions, Queue } from 'bullmq';
 import { messageOf } from '../../../src/base/errors.js';
 import type { Address } from '../../../src/ports/network.js';
 import { pause } from '../../../src/ports/pause.js';
 import type { Host } from '../../harness/host.js';
 import { growthPer } from '../../harness/statistics.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { connectionTo, dataOf, JOB_NAME } from './client.js';
+import { type ConnectionOptions, connectionTo, dataOf, JOB_NAME, loadBullmq, type Queue } from './client.js';
 
 const JOBS_PER_ADD = 100;
 const DELAY_MS = 1;
@@ -31,7 +30,7 @@ export interface BulkTurn {
 
 /** A worker's fetch first promotes the delayed jobs that are due. */
 export const preparePromotion: BulkStep = async (queue, jobs, connection, host) => {
-  const { Worker } = await import('bullmq');
+  const { Worker } = await loadBullmq();
   for (let added = 0; added < jobs; added += JOBS_PER_ADD)
     await queue.addBulk(newJobs(Math.min(JOBS_PER_ADD, jobs - added), { opts: { delay: DELAY_MS } }));
   const worker = host.closing(new Worker(queue.name, null, { connection }));
@@ -41,7 +40,7 @@ export const preparePromotion: BulkStep = async (queue, jobs, connection, host) 
 
 /** A flow is one MULTI with a script for each job. */
 export const prepareFlow: BulkStep = async ({ name: queueName }, jobs, connection, host) => {
-  const { FlowProducer } = await import('bullmq');
+  const { FlowProducer } = await loadBullmq();
   const producer = host.closing(new FlowProducer({ connection }));
   await producer.waitUntilReady();
   return () => producer.add({ name: JOB_NAME, queueName, children: newJobs(jobs, { queueName }) });
@@ -75,7 +74,7 @@ async function timeStep(
   { addresses, pids }: Servers,
   host: Host,
 ): Promise<BulkTurn> {
-  const { Queue } = await import('bullmq');
+  const { Queue } = await loadBullmq();
   const { clock } = host.shell;
   const connection = connectionTo(addresses);
   const queue = host.closing(new Queue(name, { connection }));

@@ -5,6 +5,8 @@ import { type Address, splitAddress } from '../../../src/ports/network.js';
 import type { Host } from '../../harness/host.js';
 import { SERVICE_NAME } from '../../servers/redis-sentinels.js';
 
+export type { ConnectionOptions, Queue };
+
 export const JOB_NAME = 'job';
 const TEXT = 'x'.repeat(80);
 
@@ -42,8 +44,12 @@ export function connectionTo(sentinels: readonly Address[]): ConnectionOptions {
 }
 
 /** Imports the package on demand, to keep it out of the other suites' load generators. */
+export function loadBullmq(): Promise<typeof import('bullmq')> {
+  return import('bullmq');
+}
+
 export async function openQueue(name: string, sentinels: readonly Address[], host: Host): Promise<JobQueue> {
-  const { Queue, Worker } = await import('bullmq');
+  const { Queue, Worker } = await loadBullmq();
   const connection = connectionTo(sentinels);
   const onError = (error: Error) => {
     // Errors with a code come from the sockets of the killed server.
