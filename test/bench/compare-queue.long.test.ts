@@ -4,7 +4,8 @@ import t from 'tap';
 import { Run } from './bench-run.js';
 
 t.test('two builds run jobs, a promotion and a flow', async (t) => {
-  const size = '--nodes 1 --concurrency 4 --jobs 5 --rounds 1 --duration 0.1 --warmup 0 --jit-warmup 0';
+  const size =
+    '--nodes 1 --concurrency 4 --delayed 5 --children 5 --rounds 1 --duration 0.1 --warmup 0 --jit-warmup 0';
   const run = await Run.start(t, `compare queue --self ${size}`.split(' '));
   t.equal(await run.exited, 0, run.stderr);
   const tables = [...run.stdout.matchAll(/^1 nodes, (.*?) +Quoral .*\n +(\S+) +[\d.,]+( m?s)? +\d/gm)];

@@ -19,17 +19,15 @@ const RELEASE = '0.4.0';
 const BUSY_QUEUE = 'busy';
 const BACKLOG = 1000;
 /** A worker's script promotes no more. */
-const BULK_JOBS_MAX = 1000;
+const DELAYED_JOBS_MAX = 1000;
+/** The scripts of a flow of 1,000 exceed the step limit of their MULTI. */
+const FLOW_CHILDREN = 800;
 
 const OPTIONS = {
   Load: {
     concurrency: CONCURRENCY,
-    bulkJobs: integer(
-      'jobs',
-      BULK_JOBS_MAX,
-      [1, BULK_JOBS_MAX],
-      'delayed jobs to promote, and children of a flow',
-    ),
+    delayedJobs: integer('delayed', DELAYED_JOBS_MAX, [1, DELAYED_JOBS_MAX], 'delayed jobs to promote'),
+    children: integer('children', FLOW_CHILDREN, [1, 10_000], 'children of a flow'),
     rounds: ROUNDS,
     ...turnTimes(1.5, 0.3),
     jitWarmupS: decimal('jit-warmup SECONDS', 4, [0], 'length of each timed turn in the warm-up round'),
@@ -108,7 +106,7 @@ async function measureSize(nodes: number, settings: QueueValues, host: Host): Pr
 }
 
 function queueLoads(settings: QueueValues, host: Host): QueueLoad[] {
-  const { bulkJobs, warmupS, durationS, jitWarmupS } = settings;
+  const { delayedJobs, children, warmupS, durationS, jitWarmupS } = settings;
   const steady = (concurrency: number): QueueLoad => ({
     name: `concurrency ${concurrency}`,
     speed: 'jobsPerS',
@@ -119,16 +117,16 @@ function queueLoads(settings: QueueValues, host: Host): QueueLoad[] {
         durationMs: 1000 * (round === 0 ? jitWarmupS : durationS),
       }),
   });
-  const bulk = (name: string, queue: string, step: BulkStep): QueueLoad => ({
+  const bulk = (name: string, queue: string, jobs: number, step: BulkStep): QueueLoad => ({
     name,
     speed: 'elapsedUs',
-    measure: (cluster, round) => measureBulk(step, `${queue}-${round}`, bulkJobs, cluster, host),
+    measure: (cluster, round) => measureBulk(step, `${queue}-${round}`, jobs, cluster, host),
   });
   return [
     steady(settings.concurrency),
     steady(1),
-    bulk(`promoting ${grouped(bulkJobs)} delayed jobs`, 'delayed', preparePromotion),
-    bulk(`adding a flow of ${grouped(bulkJobs)} children`, 'flow', prepareFlow),
+    bulk(`promoting ${grouped(delayedJobs)} delayed jobs`, 'delayed', delayedJobs, preparePromotion),
+    bulk(`adding a flow of ${grouped(children)} children`, 'flow', children, prepareFlow),
   ];
 }
 
