@@ -7,7 +7,7 @@ import type { Shell } from '../../harness/shell.js';
 import { growthPer } from '../../harness/statistics.js';
 import { defineSuite } from '../../harness/suite.js';
 import { grouped, shown, table } from '../../harness/table.js';
-import { groupWrittenBytes, preciseGroupCpuUs } from '../../servers/process-cpu.js';
+import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.js';
 import { RELEASES, releasedBuild } from '../../servers/releases.js';
 import { scatteredKey } from './queries.js';
 import { createKeys, STORES, type Store } from './stores.js';
@@ -86,5 +86,5 @@ async function releasedKvd(version: keyof typeof RELEASES, shell: Shell): Promis
 }
 
 function countersOf({ pids }: Store) {
-  return { cpuUs: preciseGroupCpuUs(pids), bytes: groupWrittenBytes(pids) };
+  return { cpuUs: preciseGroupCpuUs(pids), bytes: groupIo(pids, 'wchar') };
 }
