@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { SystemClock } from '../../src/os/system-clock.js';
-import { poll } from '../harness/shell.js';
+import { poll, type Shell } from '../harness/shell.js';
 import { isRunning } from './is-running.js';
 
 /** In full, because `git fetch` accepts no abbreviation. */
@@ -16,6 +16,7 @@ export const RELEASES = {
   '0.3.0': 'c3e9bae3f82ae06c4bdff00baec3acdc71f4881f',
   '0.4.0': 'bf193725bd362731030f02b50d383a14622e2799',
 };
+export type Release = keyof typeof RELEASES;
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url));
 const ESBUILD = join(CHECKOUT, 'node_modules/.bin/esbuild');
 /** Release 0.2.0 keeps its bundling step in `test/`. */
@@ -55,6 +56,14 @@ export async function releasedBuild(commit: string): Promise<string | undefined>
     await rm(draft, { recursive: true, force: true });
   }
   return release;
+}
+
+/** The `kvd.js` of a release. @param remedy ends the message if the release is unavailable. */
+export async function releasedKvd(release: Release, shell: Shell, remedy = ''): Promise<string> {
+  shell.say(`building release ${release}, unless it is cached`);
+  const root = await releasedBuild(RELEASES[release]);
+  if (root !== undefined) return join(root, 'dist/cli/kvd.js');
+  throw new Error(`release ${release} is not in the git history and cannot be fetched${remedy}`);
 }
 
 async function obtainCommit(commit: string): Promise<boolean> {

@@ -1,6 +1,8 @@
 /** Runs `npm run bench -- listing` and `new-keys` briefly. The benchmark itself checks every listing. */
+import { join } from 'node:path';
 import t from 'tap';
 import { testWith } from '../clients/tools.js';
+import { projectRoot } from '../support/project-root.js';
 import { testWithRelease } from '../support/released-build.js';
 import { Run } from './bench-run.js';
 
@@ -23,4 +25,16 @@ await testWithRelease(t, '0.3.0', 'new keys are compared with a release without 
     run.stdout,
     /no index +[\d.]+ µs +1\.00 .*\n0\.4\.0 +[\d.]+ µs .*\nthis build +[\d.]+ µs +\d+\.\d\d /,
   );
+});
+
+t.test('listing --kvd compares new keys with another build', async (t) => {
+  const run = await Run.start(t, [
+    'listing',
+    '--keys',
+    '10000',
+    '--kvd',
+    join(projectRoot(), 'dist/cli/kvd.js'),
+  ]);
+  t.equal(await run.exited, 0, run.stderr);
+  t.matchStrict(run.stdout, /\nshort +[\d.]+ \S+ +[\d.]+ \S+\nrandom +[\d.]+ \S+ +[\d.]+ \S+\n/);
 });

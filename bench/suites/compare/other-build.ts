@@ -1,14 +1,11 @@
 /** The rival of the comparisons between builds: a release, another checkout, or this build again. */
-import { join } from 'node:path';
 import type { Host } from '../../harness/host.js';
 import { toggle, unsaved, usageError, type Values } from '../../harness/options.js';
 import { DATA, KVD } from '../../harness/shared-options.js';
 import type { Cluster, ClusterOptions } from '../../servers/cluster.js';
-import { RELEASES, releasedBuild } from '../../servers/releases.js';
+import { type Release, releasedKvd } from '../../servers/releases.js';
 import { inTurns } from './contest.js';
 import type { Pair } from './result.js';
-
-type Release = keyof typeof RELEASES;
 
 /** @param release the other build, unless an option names one. */
 export function buildOptions(release: Release) {
@@ -27,10 +24,7 @@ export async function otherBuild(
 ): Promise<string | undefined> {
   if (isSelf && kvd !== undefined) throw usageError('give either --self or --kvd, not both');
   if (isSelf || kvd !== undefined) return kvd;
-  host.shell.say(`building release ${release}, unless it is cached`);
-  const root = await releasedBuild(RELEASES[release]);
-  if (root !== undefined) return join(root, 'dist/cli/kvd.js');
-  throw new Error(`release ${release} is not in the git history and cannot be fetched; use --kvd or --self`);
+  return releasedKvd(release, host.shell, '; use --kvd or --self');
 }
 
 /** Starts a cluster of each build, in the order of this round. @param options its `kvd` is the other build's. */

@@ -1,14 +1,13 @@
 /** `npm run bench -- new-keys` */
 import { randomUUID } from 'node:crypto';
-import { join } from 'node:path';
+import type { Host } from '../../harness/host.js';
 import { integer, oneOf } from '../../harness/options.js';
 import { DATA, KVD } from '../../harness/shared-options.js';
-import type { Shell } from '../../harness/shell.js';
 import { growthPer } from '../../harness/statistics.js';
 import { defineSuite } from '../../harness/suite.js';
 import { grouped, shown, table } from '../../harness/table.js';
 import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { RELEASES, releasedBuild } from '../../servers/releases.js';
+import { releasedKvd } from '../../servers/releases.js';
 import { scatteredKey } from './queries.js';
 import { createKeys, STORES, type Store } from './stores.js';
 
@@ -49,21 +48,13 @@ rewriting the index and merging. Takes about a minute, once the releases are bui
       },
       { build: 'this build', kvd: undefined },
     ];
-    const stores: Store[] = [];
-    for (const { kvd } of builds) stores.push(await STORES.quoral({ dataParent, kvd }, host));
-    const keyAt = (i: number) => (kind === 'short' ? scatteredKey(i, 0, keys) : `session:${randomUUID()}`);
-    const warmUpKeys = Math.round(keys * WARM_UP_SHARE);
-    const measuredKeys = keys - warmUpKeys;
-    await createKeys(stores, warmUpKeys, keyAt, host);
-    const before = stores.map(countersOf);
-    await createKeys(stores, measuredKeys, (i) => keyAt(warmUpKeys + i), host);
-    return {
-      builds: stores.map(countersOf).map(({ cpuUs, bytes }, i) => ({
-        build: builds[i]!.build,
-        cpuUs: growthPer(before[i]!.cpuUs, cpuUs, measuredKeys),
-        bytes: growthPer(before[i]!.bytes, bytes, measuredKeys),
-      })),
-    };
+    const load = { keys, isShort: kind === 'short', dataParent };
+    const costs = await measureNewKeys(
+      builds.map(({ kvd }) => kvd),
+      load,
+      host,
+    );
+    return { builds: builds.map(({ build }, i) => ({ build, ...costs[i]! })) };
   },
 
   report({ builds }, { keys, kind }) {
@@ -77,12 +68,24 @@ rewriting the index and merging. Takes about a minute, once the releases are bui
   },
 });
 
-async function releasedKvd(version: keyof typeof RELEASES, shell: Shell): Promise<string> {
-  shell.say(`building release ${version}, unless it is cached`);
-  const root = await releasedBuild(RELEASES[version]);
-  if (root === undefined)
-    throw new Error(`release ${version} is not in the git history and cannot be fetched`);
-  return join(root, 'dist/cli/kvd.js');
+/** The CPU time and the bytes per new key of each build. @param kvds undefined for this build. */
+export async function measureNewKeys(
+  kvds: readonly (string | undefined)[],
+  { keys, isShort, dataParent }: { keys: number; isShort: boolean; dataParent: string },
+  host: Host,
+) {
+  const stores: Store[] = [];
+  for (const kvd of kvds) stores.push(await STORES.quoral({ dataParent, kvd }, host));
+  const keyAt = (i: number) => (isShort ? scatteredKey(i, 0, keys) : `session:${randomUUID()}`);
+  const warmUpKeys = Math.round(keys * WARM_UP_SHARE);
+  const measuredKeys = keys - warmUpKeys;
+  await createKeys(stores, warmUpKeys, keyAt, host);
+  const before = stores.map(countersOf);
+  await createKeys(stores, measuredKeys, (i) => keyAt(warmUpKeys + i), host);
+  return stores.map(countersOf).map(({ cpuUs, bytes }, i) => ({
+    cpuUs: growthPer(before[i]!.cpuUs, cpuUs, measuredKeys),
+    bytes: growthPer(before[i]!.bytes, bytes, measuredKeys),
+  }));
 }
 
 function countersOf({ pids }: Store) {

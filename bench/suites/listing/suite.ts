@@ -4,13 +4,14 @@ import type { Clock } from '../../../src/ports/clock.js';
 import { pause } from '../../../src/ports/pause.js';
 import type { Host } from '../../harness/host.js';
 import { decimal, integer, type Values } from '../../harness/options.js';
-import { DATA, selection } from '../../harness/shared-options.js';
+import { DATA, KVD, selection } from '../../harness/shared-options.js';
 import { growthPer, median } from '../../harness/statistics.js';
 import { defineSuite } from '../../harness/suite.js';
 import { duration, grouped, shown, table } from '../../harness/table.js';
 import { ETCD } from '../../servers/etcd-group.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
 import { programVersion } from '../../servers/server-process.js';
+import { measureNewKeys } from './new-keys.js';
 import { QUERIES, runQuery, scatteredKey } from './queries.js';
 import { createKeys, STORES, type Store } from './stores.js';
 
@@ -28,6 +29,7 @@ const OPTIONS = {
   },
   Servers: {
     stores: selection('LIST', 'store', Object.keys(STORES), 'run only these stores: quoral,etcd'),
+    kvd: { ...KVD, help: 'instead, compare the creation of keys with this dist/cli/kvd.js' },
     dataParent: DATA,
   },
 };
@@ -38,22 +40,29 @@ export const listingSuite = defineSuite({
   about: `
 Lists random prefixes, one request at a time, on three Quoral nodes and on three etcd members in turns.
 An error or a wrong result ends the run. Takes about seven minutes, most of them to write the keys.
-Requires etcd on the PATH, except with --only quoral.`,
+Requires etcd on the PATH, except with --only quoral or --kvd.`,
   options: OPTIONS,
 
   async run(values, host) {
+    if (values.kvd !== undefined) return { creations: await compareCreation(values, host) };
     const etcdVersion = values.stores.includes('etcd') ? programVersion(ETCD) : null;
     return { etcdVersion, listings: await compareListings(values, host) };
   },
 
-  report: ({ listings }) =>
-    table(listings, [
-      [`Medians of ${ROUNDS} turns`, ({ title }) => title],
-      ['among', ({ keys }) => grouped(keys)],
-      ['store', ({ store }) => store],
-      ['latency', ({ latencyUs }) => shown(latencyUs, duration)],
-      ['CPU of all servers', ({ cpuUs }) => shown(cpuUs, duration)],
-    ]),
+  report: ({ creations, listings }) =>
+    creations !== undefined
+      ? table(creations, [
+          ['CPU per new key', ({ kind }) => kind],
+          ['this build', ({ cpuUs }) => shown(cpuUs[0]!, duration)],
+          ['other build', ({ cpuUs }) => shown(cpuUs[1]!, duration)],
+        ])
+      : table(listings, [
+          [`Medians of ${ROUNDS} turns`, ({ title }) => title],
+          ['among', ({ keys }) => grouped(keys)],
+          ['store', ({ store }) => store],
+          ['latency', ({ latencyUs }) => shown(latencyUs, duration)],
+          ['CPU of all servers', ({ cpuUs }) => shown(cpuUs, duration)],
+        ]),
 });
 
 async function compareListings(values: Values<typeof OPTIONS>, host: Host) {
@@ -97,6 +106,16 @@ async function compareListings(values: Values<typeof OPTIONS>, host: Host) {
         });
       }
     }
+  }
+  return rows;
+}
+
+async function compareCreation({ keys, kvd, dataParent }: Values<typeof OPTIONS>, host: Host) {
+  const rows = [];
+  for (const kind of ['short', 'random']) {
+    const load = { keys, isShort: kind === 'short', dataParent };
+    const costs = await host.scoped(() => measureNewKeys([undefined, kvd], load, host));
+    rows.push({ kind, cpuUs: costs.map(({ cpuUs }) => cpuUs) });
   }
   return rows;
 }
