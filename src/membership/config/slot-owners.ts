@@ -52,10 +52,10 @@ export class SlotOwners {
     this.#current = buildRing(config.members, config.replicas, hasher);
     this.#next = config.move === undefined ? undefined : ringOf(config, config.move.to, hasher);
     this.#difference = differenceOf(this.#current, this.#next ?? this.#current);
-    this.parts = Array.from({ length: PARTS }, (_, part) => this.#listsOf(part));
+    this.parts = Array.from({ length: PARTS }, (_, part) => this.listsOf(part));
   }
 
-  #listsOf(part: number): PartLists {
+  listsOf(part: number): PartLists {
     const { move } = this.#config;
     const { lists } = this.#current;
     if (move === undefined) return { owners: lists, previous: undefined, incoming: undefined };

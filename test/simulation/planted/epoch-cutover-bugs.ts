@@ -15,6 +15,7 @@ import { SLOT_COUNT } from '../../../src/ring/slot.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
 import { forceRemovedMemberComesBack } from '../scenarios/force-removed-member-comes-back.js';
 import { explored, playing } from './finders.js';
+import { withoutPreviousOwners } from './moving-bugs.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import { NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.js';
 
@@ -67,7 +68,7 @@ const nobodyHeard: PlantedBug = {
   name: 'a new owner votes as soon as the slot is its own',
   run: AFTER_WRITE,
   violation: NOT_COMMITTED,
-  plant: () => patch(SlotOwners.prototype, { previous: () => undefined }),
+  plant: withoutPreviousOwners,
 };
 
 const oneIsEnough: PlantedBug = {

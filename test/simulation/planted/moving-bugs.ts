@@ -38,12 +38,22 @@ const notFencedFromLost: PlantedBug = {
   violation: NOT_COMMITTED,
 };
 
+/** No slot has previous owners, so nobody catches up from them. */
+export function withoutPreviousOwners() {
+  const { listsOf } = SlotOwners.prototype;
+  return patch(SlotOwners.prototype, {
+    listsOf(this: SlotOwners, part: number) {
+      return { ...listsOf.call(this, part), previous: undefined };
+    },
+  });
+}
+
 const votesAtOnce: PlantedBug = {
   name: 'new owners vote before they have caught up from the previous owners',
   // With one replica, no other hides the writes that the new owner has missed.
   run: simulated({ ...MOVING, replicas: 1 }),
   violation: NOT_LINEARIZABLE,
-  plant: () => patch(SlotOwners.prototype, { previous: () => undefined }),
+  plant: withoutPreviousOwners,
 };
 
 /** `agreement-bugs.ts` has the same bug; this one tests the checker of the simulator. */
