@@ -122,7 +122,8 @@ export class Libraries {
 
   /** An append always changes its key, so every attempt that succeeds must report the same execution, with the same version. */
   #checkResult({ attempt: { appended }, answer }: Reply): void {
-    if (appended === undefined || answer.kind !== 'result' || answer.body.refused === true) return;
+    if (appended === undefined || answer.kind !== 'result') return;
+    if (answer.body.refused === true || answer.body.redirected === true) return;
     const result = `after ${foundBy(answer) || 'nothing'} at version ${answer.body.version}`;
     const first = this.#appendResults.get(appended) ?? result;
     this.#appendResults.set(appended, first);
@@ -167,5 +168,6 @@ function foundBy(answer: Answer): string {
 
 function outcomeText(answer: Answer): string {
   if (answer.kind !== 'result') return answerText(answer);
+  if (answer.body.redirected === true) return 'redirected';
   return answer.body.refused === true ? 'refused' : `found ${foundBy(answer) || 'nothing'}`;
 }
