@@ -135,6 +135,18 @@ export function copyInLoop(
 /** Above this, the runtime compares a key or copies a string faster than a loop does, despite the views that it needs. */
 export const KEY_LOOP_BYTES_MAX = 96;
 
+/** Like {@link copyRange}, but allocates no view for a key of the usual lengths. */
+export function copyKey(
+  target: Uint8Array,
+  at: number,
+  source: Uint8Array,
+  from: number,
+  length: number,
+): void {
+  if (length > KEY_LOOP_BYTES_MAX) copyRange(target, at, source, from, length);
+  else copyInLoop(target, at, source, from, length);
+}
+
 /** For ranges up to {@link KEY_LOOP_BYTES_MAX}. It is unrolled like {@link copyInLoop}. */
 export function equalInLoop(a: Uint8Array, at: number, b: Uint8Array, from: number, length: number): boolean {
   let i = 0;

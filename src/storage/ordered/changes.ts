@@ -2,7 +2,7 @@
  * Changes of keys in the order in which they happened, as the journal stores them and as a leaf keeps them until its next
  * rewrite. Each is `u16 (state << 14 | length) · position`.
  */
-import { copyInLoop, copyRange, KEY_LOOP_BYTES_MAX } from '../../base/bytes.js';
+import { copyKey } from '../../base/bytes.js';
 import { DATABASE_PREFIX_BYTES, databaseOf } from '../../base/databases.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 
@@ -45,18 +45,6 @@ export function positionLengthAt(changes: Uint8Array, at: number): number {
 
 export function changeBytesAt(changes: Uint8Array, at: number): number {
   return CHANGE_HEADER_BYTES + positionLengthAt(changes, at);
-}
-
-/** Like `copyRange`, but allocates no view for a key of the usual lengths, which the index copies several times. */
-export function copyKey(
-  target: Uint8Array,
-  at: number,
-  source: Uint8Array,
-  from: number,
-  length: number,
-): void {
-  if (length > KEY_LOOP_BYTES_MAX) copyRange(target, at, source, from, length);
-  else copyInLoop(target, at, source, from, length);
 }
 
 /** `bytes`, or a larger copy if it is shorter than `length`. */

@@ -2,10 +2,11 @@
  * The recent changes of the ordered index, from which a start restores the pending changes of the leaves. Each batch that
  * changes keys ends with one numbered entry, so the index and the records commit together.
  */
+import { copyKey } from '../../base/bytes.js';
 import type { EngineEntry } from '../../ports/storage-engine.js';
 import type { BatchTrailer } from '../group-committer.js';
 import { journalKey } from '../keyspace.js';
-import { changeBytesAt, copyKey, withRoom } from './changes.js';
+import { changeBytesAt, withRoom } from './changes.js';
 import {
   CRC_BYTES,
   type IndexStorage,

@@ -3,8 +3,8 @@
  * here looks at a shared prefix again for each entry, so the work follows the stored size even if keys are long.
  */
 
-import { latin1 } from '../../base/bytes.js';
-import { copyKey, type KeyState, LIVE, POSITION_BYTES_MAX, withRoom } from './changes.js';
+import { copyKey, latin1 } from '../../base/bytes.js';
+import { type KeyState, LIVE, POSITION_BYTES_MAX, withRoom } from './changes.js';
 import { copyContent } from './leaf-memory.js';
 
 export interface LeafContent {
