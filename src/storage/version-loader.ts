@@ -64,6 +64,7 @@ export class VersionLoader {
 
   async #loadAll(): Promise<void> {
     const { versions, trees } = this.#options;
+    if (!this.#mayContinue) return;
     // Building a tree drops the slot's entries.
     const isDue = (slot: number): boolean => versions.unloaded.has(slot) && trees.isBuilt(slot);
     for (const first of [...versions.unloaded]) {
