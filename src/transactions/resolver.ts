@@ -3,10 +3,11 @@
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { allOf } from '../base/key-window.js';
 import { provisionalBytes } from '../ops/key-view.js';
+import type { CommittedWrites } from './committed-writes.js';
 import type { Running } from './contention/running.js';
 import type { TransactionId } from './intent.js';
 import { type Holder, holderOf, type Steps } from './steps.js';
-import { decodeTransactionRecord, isRecordKey, NO_WRITES, type Writes } from './transaction-record.js';
+import { decodeTransactionRecord, isRecordKey, type Writes } from './transaction-record.js';
 
 export class Resolver {
   readonly steps: Steps;
@@ -54,14 +55,15 @@ export class Resolver {
   }
 
   /** The committed writes of a transaction. One that is still pending is aborted first. */
-  async outcomeOf(id: TransactionId): Promise<Writes> {
+  async outcomeOf(id: TransactionId): Promise<CommittedWrites> {
     const record = await this.steps.readRecord(id);
-    return (record?.state === 'pending' ? await this.steps.abort(id) : record)?.writes ?? NO_WRITES;
+    return this.steps.writesOf(record?.state === 'pending' ? await this.steps.abort(id) : record);
   }
 
   /** Releases the keys that a transaction has written, and then deletes its record. */
-  async cleanUp(id: TransactionId, writes: Writes): Promise<void> {
-    await allOf([...writes.keys()], (name) => this.#release(latin1Bytes(name), id, writes));
+  async cleanUp(id: TransactionId, writes: CommittedWrites): Promise<void> {
+    for await (const batch of writes.batches())
+      await allOf([...batch.keys()], (name) => this.#release(latin1Bytes(name), id, batch));
     await this.steps.deleteRecord(id);
   }
 
@@ -69,7 +71,8 @@ export class Resolver {
     if (await this.#running.awaitEnd(holder)) return;
     // Usually the transaction has just ended.
     if (!(await this.steps.isLocked(key, holder.id))) return;
-    await this.#release(key, holder.id, await this.#finish(holder.id).writes);
+    const writes = await this.#finish(holder.id).writes;
+    await this.#release(key, holder.id, await writes.lookUp(key));
   }
 
   #finish(id: TransactionId): Finishing {
@@ -92,6 +95,6 @@ export class Resolver {
 }
 
 interface Finishing {
-  readonly writes: Promise<Writes>;
+  readonly writes: Promise<CommittedWrites>;
   readonly done: Promise<void>;
 }

@@ -5,6 +5,7 @@ import { LASTING_MARKS_LEVEL } from '../membership/config/feature-level.js';
 import { ABSENT, type FoundKey, provisionalBytes } from '../ops/key-view.js';
 import { lastingMark } from '../version/record.js';
 import { isSameVersion, type Version } from '../version/version.js';
+import { type CommittedWrites, FlatWrites, NOTHING_COMMITTED } from './committed-writes.js';
 import { belongsTo, decodeIntent, encodeIntent, type TransactionId } from './intent.js';
 import type { Registers, StepOptions } from './registers.js';
 import {
@@ -110,6 +111,11 @@ export class Steps {
     return this.registers.read(recordKeyOf(id), (found) => recordIn(found, id));
   }
 
+  /** What a record has committed: nothing if it is missing, pending or aborted. */
+  writesOf(record: TransactionRecord | undefined): CommittedWrites {
+    return record === undefined ? NOTHING_COMMITTED : new FlatWrites(record.writes);
+  }
+
   /** Aborts the transaction if it is pending. @returns its final record; undefined if that is missing. */
   abort(id: TransactionId): Promise<TransactionRecord | undefined> {
     return this.registers.update(recordKeyOf(id), (found) => {
@@ -122,7 +128,7 @@ export class Steps {
 
   /**
    * Replaces this transaction's intent with the key's final state.
-   * @param writes those that the transaction committed. Any other key gets its previous state and version back.
+   * @param writes those that the transaction committed, or a part with this key's. A key without one gets its previous state and version back.
    * @returns whether the intent was still there.
    */
   release(key: Uint8Array, id: TransactionId, writes: Writes): Promise<boolean> {

@@ -4,11 +4,7 @@ import { latin1 } from '../../../src/base/bytes.js';
 import { Resolver } from '../../../src/transactions/resolver.js';
 import { Attempt } from '../../../src/transactions/sharing/attempt.js';
 import { Steps } from '../../../src/transactions/steps.js';
-import {
-  encodeTransactionRecord,
-  NO_WRITES,
-  recordKeyOf,
-} from '../../../src/transactions/transaction-record.js';
+import { encodeTransactionRecord, recordKeyOf } from '../../../src/transactions/transaction-record.js';
 import type { Interleaving } from './interleaving.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import { appendBoth, bug, get } from './transaction-scripts.js';
@@ -33,7 +29,7 @@ const noAbort = bug(
   () =>
     patch(Resolver.prototype, {
       async outcomeOf(id) {
-        return (await this.steps.readRecord(id))?.writes ?? NO_WRITES;
+        return this.steps.writesOf(await this.steps.readRecord(id));
       },
     }),
 );

@@ -1,6 +1,6 @@
 /** Rules that keep readers and backups from seeing part of a transaction. */
 
-import { latin1 } from '../../../src/base/bytes.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { encodeValue } from '../../../src/collections/collection.js';
 import { ManyValues } from '../../../src/gateway/redis/execution/many-values.js';
 import { LASTING_MARKS_LEVEL } from '../../../src/membership/config/feature-level.js';
@@ -54,8 +54,10 @@ const noReread = bug(
         async addRead(key, { bytes, start, length }, _r, _deadlineMs, responder, token) {
           const name = latin1(key.key());
           const { id, previous } = decodeIntent(Uint8Array.from(recordValue(bytes, start, length)));
-          const writes = (await live().readRecord(id))?.writes;
-          const { value } = writes?.get(name) ?? previous;
+          const writes = await live()
+            .writesOf(await live().readRecord(id))
+            .lookUp(latin1Bytes(name));
+          const { value } = writes.get(name) ?? previous;
           const fields = { time: 1, node: 1, expiryMs: 0, tombstone: value === undefined };
           const record = encodeRecord({ ...fields, value: encodeValue(value ?? new Uint8Array(0)) }, 0);
           responder.onRead(token, record, 0, record.length);

@@ -1,0 +1,39 @@
+/** How a node that did not run a transaction learns its writes, whatever form its record has. */
+
+import { latin1 } from '../base/bytes.js';
+import { NO_WRITES, type Writes } from './transaction-record.js';
+
+/**
+ * The results are parts of the writes, to pass to `Steps.release`. Once the record is gone they may be empty, because all
+ * written keys are released by then.
+ */
+export interface CommittedWrites {
+  /** The write of this key, if it has one. @throws KvError */
+  lookUp(key: Uint8Array): Promise<Writes>;
+  /** All writes, in parts of a bounded size. @throws KvError */
+  batches(): AsyncIterable<Writes>;
+}
+
+const BATCH_KEYS_MAX = 1024;
+
+/** Writes that are all in memory. */
+export class FlatWrites implements CommittedWrites {
+  readonly #writes: Writes;
+
+  constructor(writes: Writes) {
+    this.#writes = writes;
+  }
+
+  async lookUp(key: Uint8Array): Promise<Writes> {
+    const name = latin1(key);
+    const state = this.#writes.get(name);
+    return state === undefined ? NO_WRITES : new Map([[name, state]]);
+  }
+
+  async *batches(): AsyncIterable<Writes> {
+    const all = [...this.#writes];
+    for (let at = 0; at < all.length; at += BATCH_KEYS_MAX) yield new Map(all.slice(at, at + BATCH_KEYS_MAX));
+  }
+}
+
+export const NOTHING_COMMITTED: CommittedWrites = new FlatWrites(NO_WRITES);
