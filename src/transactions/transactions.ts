@@ -30,7 +30,7 @@ import { Forwarder } from './forwarding/forwarder.js';
 import { Inquiries } from './forwarding/inquiries.js';
 import { Receiver } from './forwarding/receiver.js';
 import { decodeIntent } from './intent.js';
-import { Job, type JobCaller, type Run, WATCH_CHANGED } from './job.js';
+import { Job, type JobCaller } from './job.js';
 import { Lanes } from './lanes.js';
 import { type LocalRecords, LocalStates } from './local-states.js';
 import { heldBytesOf } from './pages/sizes.js';
@@ -39,6 +39,7 @@ import { Registers } from './registers.js';
 import { RememberedStates } from './remembered-states.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
+import { type Run, WATCH_CHANGED } from './running/run.js';
 import { SettledUpdates } from './settled-updates.js';
 import { Speculator } from './sharing/speculation.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
@@ -136,7 +137,7 @@ export class Transactions {
     let run: Run<R> | undefined;
     try {
       for (run = await this.#runOnce(job); run === undefined; run = await this.#runOnce(job))
-        await job.beforeRerun();
+        await job.runner.beforeRerun();
     } catch (error) {
       if (error instanceof KvError && caller.memory?.mayRetry(error) !== true)
         meter.onAtomic(origin, startMs, error);
@@ -267,13 +268,7 @@ export class Transactions {
     );
     if (areUnchanged.includes(false)) return WATCH_CHANGED;
     const byName = new Map(names.map((name, i) => [name, states[i]!]));
-    let run: Run<R> | undefined;
-    try {
-      do run = job.run(byName, wallMs);
-      while (job.lacksPages && (await job.loadPages()));
-    } finally {
-      job.pages.release();
-    }
+    const run = await job.runner.runOnSnapshot(byName, wallMs);
     if (run !== undefined && job.room === 'refused') registers.requireRoom(byName, run.writes);
     return run;
   }
@@ -307,23 +302,24 @@ export class Transactions {
           job.timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs,
         );
     }
-    if (job.pages.loads >= LOCK_AFTER_LOADS || this.#writer.attracts(job)) return this.#write(job);
+    if (job.isLong || job.runner.pages.loads >= LOCK_AFTER_LOADS || this.#writer.attracts(job))
+      return this.#write(job);
     const watch = job.watched.get(name);
     const updating = (job.settles ? this.#settled : registers).update<Run<R> | undefined>(
       key,
       (found, nowMs) => {
         if (watch !== undefined && !isUnchanged(found, watch)) return { result: WATCH_CHANGED };
-        const run = job.run(new Map([[name, found]]), nowMs);
+        const run = job.runner.run(new Map([[name, found]]), nowMs);
         return { next: run?.writes.get(name), result: run };
       },
       { waitsForIntents: true, timeoutMs: job.timeoutMs, wantsFoundVersion: job.returnsVersions },
     );
     try {
       const run = await updating;
-      if (run === undefined && job.lacksPages) await job.loadPages();
+      if (run === undefined && job.runner.lacksPages) await job.runner.loadPages();
       return run;
     } finally {
-      job.pages.release();
+      job.runner.pages.release();
     }
   }
 }

@@ -4,8 +4,8 @@
  */
 import { asKvError, definite, indefinite, type KvError } from '../../base/errors.js';
 import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
-import { WATCH_CHANGED } from '../job.js';
 import { RunClock } from '../run-clock.js';
+import { WATCH_CHANGED } from '../running/run.js';
 import type { Holder, Steps } from '../steps.js';
 import { NO_WRITES, type Writes } from '../transaction-record.js';
 import type { Batch } from './batch.js';
@@ -88,7 +88,7 @@ export class Attempt {
       locks.endExemptions();
       for (const participant of batch.participants()) {
         participant.unbind();
-        if (batch.isShared && participant.job.isHeavy) participant.leave(ALONE);
+        if (batch.isShared && participant.job.runner.isHeavy) participant.leave(ALONE);
       }
     }
   }

@@ -3,7 +3,8 @@
 import type { KvError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Precedence } from '../contention/precedence.js';
-import type { Job, Run } from '../job.js';
+import type { Job } from '../job.js';
+import type { Run } from '../running/run.js';
 import type { Holder } from '../steps.js';
 
 /** Another attempt holds this key. */

@@ -4,8 +4,9 @@ import { asKvError, definite } from '../../base/errors.js';
 import { TRANSACTION_BYTES_MAX } from '../../base/limits.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
-import { failedRun, type Job, type Run, type RunInput, WATCH_CHANGED } from '../job.js';
+import type { Job } from '../job.js';
 import { heldBytesOf } from '../pages/sizes.js';
+import { failedRun, type Run, type RunInput, WATCH_CHANGED } from '../running/run.js';
 import type { ViewStates, ViewWrites } from '../view.js';
 import type { Locks } from './locks.js';
 import { ALONE, CONFLICT, DEFERRED, isPresent, type Participant } from './participant.js';
@@ -54,13 +55,15 @@ export class Series {
     let coldRuns = 0;
     for (const [i, participant] of participants.entries()) {
       const { job } = participant;
-      const { loads } = job.pages;
-      while (!participant.hasLeft && !this.#tryRun(participant))
-        await (job.lacksPages ? this.#loadPages(participant) : job.beforeRerun()).catch((error) =>
+      const { loads } = job.runner.pages;
+      while (!participant.hasLeft && !this.#tryRun(participant)) {
+        await this.#proceed(participant).catch((error) =>
           participant.leave({ kind: 'failed', error: asKvError(error) }),
         );
-      job.pages.release();
-      if (job.pages.loads > loads && ++coldRuns === PREFETCH_AFTER)
+        if (job.isLong) break;
+      }
+      job.runner.pages.release();
+      if (job.runner.pages.loads > loads && ++coldRuns === PREFETCH_AFTER)
         await this.#prefetch(participants.slice(i + 1));
     }
   }
@@ -92,30 +95,50 @@ export class Series {
     return { states: this.statesFor(job), nowMs: this.nowMs, stateBytes: lockedBytes };
   }
 
+  /** Does what a run that could not complete at once is waiting for. */
+  #proceed(participant: Participant): Promise<void> {
+    const { job } = participant;
+    if (job.isLong) return this.#runLong(participant);
+    return job.runner.lacksPages ? this.#loadPages(participant) : job.runner.beforeRerun();
+  }
+
+  async #runLong(participant: Participant): Promise<void> {
+    if (this.locks.batch.isShared) return participant.leave(ALONE);
+    const run = await participant.job.runner.runLong(this.#inputOf(participant));
+    if (run === undefined) participant.leave(CONFLICT);
+    else if (!participant.hasLeft) this.#onEnd(participant, run);
+  }
+
   async #loadPages(participant: Participant): Promise<void> {
     const { job } = participant;
-    if (this.locks.batch.isShared && job.pages.loads >= SHARED_LOADS_MAX) participant.leave(ALONE);
+    if (this.locks.batch.isShared && job.runner.pages.loads >= SHARED_LOADS_MAX) participant.leave(ALONE);
     // An intent keeps its pages, so a plain write has probably replaced it.
-    else if (!(await job.loadPages())) participant.leave(CONFLICT);
+    else if (!(await job.runner.loadPages())) participant.leave(CONFLICT);
   }
 
   #prefetch(participants: readonly Participant[]): Promise<unknown> {
-    return Promise.all(participants.filter(isPresent).map((each) => each.job.prefetch(this.#inputOf(each))));
+    return Promise.all(
+      participants.filter(isPresent).map((each) => each.job.runner.prefetch(this.#inputOf(each))),
+    );
   }
 
-  /** @returns false if the run must wait for pages, or for the next event-loop turn. */
+  /** @returns false if the run must wait for pages, for the worker, or for the next event-loop turn. */
   #tryRun(participant: Participant): boolean {
     const { job } = participant;
     if (this.hasWatchChanged(job)) this.runs.set(participant, WATCH_CHANGED);
     else if (this.lacksVersions(job)) participant.leave(DEFERRED);
     else {
-      const run = job.runAt(this.#inputOf(participant));
-      if (run === 'brief pause' || run === 'lacks pages') return false;
+      const run = job.runner.runAt(this.#inputOf(participant));
+      if (run === 'brief pause' || run === 'lacks pages' || run === 'long') return false;
       if (run === 'postponed') participant.leave({ kind: 'postponed' });
-      else if (run.isVoid) this.#onVoid(participant, run);
-      else this.#onRun(participant, run);
+      else this.#onEnd(participant, run);
     }
     return true;
+  }
+
+  #onEnd(participant: Participant, run: Run<unknown>): void {
+    if (run.isVoid) this.#onVoid(participant, run);
+    else this.#onRun(participant, run);
   }
 
   #onVoid(participant: Participant, { writes }: Run<unknown>): void {

@@ -62,7 +62,7 @@ function mayPredict(job: Job<unknown>): boolean {
 
 /** A watched key must be locked even if no run touches it. A job that has loaded pages locks its key to keep them. */
 function mayRunFirst(job: Job<unknown>): boolean {
-  return mayPredict(job) && job.watched.size === 0 && !job.isHeavy && job.pages.loads === 0;
+  return mayPredict(job) && job.watched.size === 0 && !job.runner.isHeavy && job.runner.pages.loads === 0;
 }
 
 export class SpeculativeSeries extends Series {

@@ -21,7 +21,7 @@ const { acquire, expire, validate } = Locks.prototype;
 /** The keys that the participants will write, from runs on absent keys. */
 function writesAhead({ batch }: Locks): Set<string> {
   const states = { size: 0, get: () => ({ ...ABSENT, version: NO_VERSION }) };
-  const runs = batch.participants().map(({ job }) => job.runAt({ states, nowMs: 0, stateBytes: 0 }));
+  const runs = batch.participants().map(({ job }) => job.runner.runAt({ states, nowMs: 0, stateBytes: 0 }));
   return new Set(runs.flatMap((run) => (typeof run === 'string' ? [] : [...run.writes.keys()])));
 }
 

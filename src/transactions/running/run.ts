@@ -1,0 +1,32 @@
+/** What one run of a transaction's function starts from, and what it leaves. */
+import type { TransactionOutcome } from '../request.js';
+import type { ViewStates, ViewWrites } from '../view.js';
+
+export interface RunInput {
+  readonly states: ViewStates;
+  readonly nowMs: number;
+  /** The part of the states for which this transaction pays. */
+  readonly stateBytes: number;
+}
+
+/** A run counts if it is not void, and the states that it saw held at one instant. */
+export interface Run<R> {
+  readonly writes: ViewWrites;
+  /** It missed keys, which the job now includes. */
+  readonly isVoid?: boolean;
+  readonly hasTooManyKeys?: boolean;
+  /** @throws what the function threw. */
+  outcome(): TransactionOutcome<R>;
+}
+
+export const NOTHING_WRITTEN: ViewWrites = new Map();
+export const WATCH_CHANGED: Run<never> = { writes: NOTHING_WRITTEN, outcome: () => ({ isCommitted: false }) };
+
+export function failedRun(error: unknown): Run<never> {
+  return {
+    writes: NOTHING_WRITTEN,
+    outcome() {
+      throw error;
+    },
+  };
+}

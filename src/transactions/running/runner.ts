@@ -1,0 +1,194 @@
+/** Runs one transaction's function: on the event loop within the work budget, or on the worker once it has proved long. */
+import { definite, requireKvError } from '../../base/errors.js';
+import { PagesMissing } from '../../collections/tree/page-source.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import type { PageLoader } from '../../replication/pages/page-loader.js';
+import { PagesGone } from '../../replication/pages/page-scope.js';
+import type { RoundTrips } from '../../replication/round-trips.js';
+import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import { POSTPONED, Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
+import type { Deadline } from '../deadline.js';
+import { RunPages } from '../pages/run-pages.js';
+import { heldBytesOf } from '../pages/sizes.js';
+import type { TransactionRequest } from '../request.js';
+import { RunClock } from '../run-clock.js';
+import { TOO_MANY_KEYS, TransactionView, type ViewAccess } from '../view.js';
+import { failedRun, type Run, type RunInput } from './run.js';
+
+/** How often a transaction starts over because the pages of a root that it had read were gone. */
+const RESTARTS_MAX = 4;
+/** Enough for one path in a large tree. */
+const PREFETCH_LOADS_MAX = 4;
+
+export interface RunnerParts {
+  readonly pages: PageLoader;
+  readonly work: WorkBudget;
+  readonly roundTrips: RoundTrips;
+}
+
+/** What the runs use of their job. They read each field anew. */
+export interface RunOwner {
+  readonly keys: ReadonlyMap<string, Uint8Array>;
+  readonly isReadOnly: boolean;
+  readonly deadline: Deadline;
+  readonly memory: ResultMemory | undefined;
+  addKeys(names: Iterable<string>): void;
+}
+
+export class Runner<R> {
+  readonly pages: RunPages;
+  /** A run has needed more steps than the event loop allows, so all further ones take place on the worker. */
+  isLong = false;
+  /** Its last run took the work of a whole event-loop turn. */
+  isHeavy = false;
+  /** Its last run was void for lack of pages. Call {@link loadPages}, and repeat it on the same states. */
+  lacksPages = false;
+  /** How often the pages of a root that it had read were gone. */
+  restarts = 0;
+  readonly #job: RunOwner;
+  readonly #request: TransactionRequest<R>;
+  readonly #access: ViewAccess;
+  readonly #clock: RunClock;
+  readonly #work: WorkBudget;
+  #isPostponed = false;
+  #ticket = new Ticket('transaction');
+
+  constructor(job: RunOwner, request: TransactionRequest<R>, access: ViewAccess, parts: RunnerParts) {
+    this.pages = new RunPages(parts.pages);
+    this.#job = job;
+    this.#request = request;
+    this.#access = access;
+    this.#clock = new RunClock(parts.roundTrips);
+    this.#work = parts.work;
+  }
+
+  /** Never throws. @returns undefined if the run is void. Then call {@link beforeRerun}, and include any new keys. */
+  run(states: ReadonlyMap<string, FoundKey>, wallMs: number): Run<R> | undefined {
+    const keyCount = this.#job.keys.size;
+    const run = this.runAt(this.#inputOf(states, wallMs));
+    if (!this.lacksPages) this.pages.release();
+    if (this.#job.keys.size > keyCount || this.lacksPages) this.#clock.keep();
+    return typeof run === 'string' || run.isVoid === true ? undefined : run;
+  }
+
+  /** {@link run} for states that stay valid while it loads pages or waits for the worker. @throws KvError, definite. */
+  async runOnSnapshot(states: ReadonlyMap<string, FoundKey>, wallMs: number): Promise<Run<R> | undefined> {
+    try {
+      let run: Run<R> | undefined;
+      do run = this.run(states, wallMs);
+      while (this.lacksPages && (await this.loadPages()));
+      if (!this.isLong) return run;
+      run = await this.runLong(this.#inputOf(states, wallMs));
+      if (run?.isVoid !== true) return run;
+      this.#clock.keep();
+      return undefined;
+    } finally {
+      this.pages.release();
+    }
+  }
+
+  /**
+   * Runs the function on the worker. The states must not change meanwhile.
+   * @returns undefined if pages are gone, so that the keys must be read again.
+   * @throws KvError, definite.
+   */
+  runLong(_input: RunInput): Promise<Run<R> | undefined> {
+    return Promise.reject(definite('INTERNAL', 'this node has no worker'));
+  }
+
+  /**
+   * Never throws. After a pause or a postponement, call {@link beforeRerun}; a brief pause lasts until an event-loop turn has room.
+   * After `long`, call {@link runLong}.
+   */
+  runAt(input: RunInput): Run<R> | 'lacks pages' | 'brief pause' | 'postponed' | 'long' {
+    if (this.isLong) return 'long';
+    const { view, run } = this.#evaluate(this.#ticket, input);
+    this.isHeavy = this.#ticket.steps > this.#work.limits.turnSteps;
+    this.lacksPages = view.lacksPages;
+    this.#isPostponed = run === undefined && !this.lacksPages;
+    // Made-up results may have caused whatever else has happened to the run.
+    if (this.lacksPages) return 'lacks pages';
+    const { limitError } = view;
+    if (limitError !== undefined)
+      return { ...failedRun(limitError), hasTooManyKeys: limitError.message === TOO_MANY_KEYS };
+    this.#job.addKeys(view.missing);
+    if (run === undefined) return this.#ticket.state === 'short' ? 'brief pause' : 'postponed';
+    if (!view.isVoid) return run;
+    // A run that finds new keys has made progress, so the next one waits for its turn like a new request.
+    this.#ticket = new Ticket('transaction');
+    return { ...run, writes: view.writes, isVoid: true };
+  }
+
+  /** @throws KvError if the time is up. */
+  async beforeRerun(): Promise<void> {
+    if (!this.#isPostponed) return this.#job.deadline.check();
+    const turn = new Promise<void>((resolve) => this.#work.wait(this.#ticket, resolve));
+    await this.#job.deadline.wait(turn).catch(() => {
+      this.#work.cancel(this.#ticket);
+      throw definite('BUSY', 'this node is busy with other long requests; try again after a pause');
+    });
+  }
+
+  /** @returns false if the pages are gone, so that the keys must be read again. @throws KvError, definite. */
+  async loadPages(): Promise<boolean> {
+    this.lacksPages = false;
+    try {
+      this.#job.deadline.check();
+      // In the same event-loop turn the next run would be postponed, and would lose these pages each time.
+      if (this.isHeavy)
+        await new Promise<void>((resolve) => this.#work.wait(new Ticket('transaction'), resolve));
+      await this.#job.deadline.wait(this.pages.load());
+      return true;
+    } catch (error) {
+      if (error instanceof PagesGone && this.restarts++ < RESTARTS_MAX) return false;
+      throw error;
+    }
+  }
+
+  /** Brings the pages that a run on similar states will need into the node's cache. That run reports any failure. */
+  async prefetch({ states, ...rest }: RunInput): Promise<void> {
+    // A run out of order must add no keys.
+    const input = { ...rest, states: { size: states.size, get: (name: string) => states.get(name) } };
+    try {
+      for (let loads = 0; loads < PREFETCH_LOADS_MAX; loads++) {
+        if (!this.#evaluate(new Ticket('transaction'), input).view.lacksPages) return;
+        await this.#job.deadline.wait(this.pages.load());
+      }
+    } catch (error) {
+      requireKvError(error);
+    } finally {
+      this.pages.release();
+    }
+  }
+
+  /** There is no run if it was postponed. */
+  #evaluate(ticket: Ticket, { states, nowMs, stateBytes }: RunInput) {
+    this.pages.onRun();
+    const onKept = (bytes: number) => this.#job.memory?.cover(stateBytes + bytes);
+    const view = new TransactionView({
+      states,
+      nowMs,
+      pages: this.pages,
+      access: this.#access,
+      isReadOnly: this.#job.isReadOnly,
+      onKept,
+    });
+    let run: Run<R> | undefined;
+    try {
+      const result = this.#work.attempt(ticket, () => this.#request.run(view));
+      if (result !== POSTPONED) run = { writes: view.writes, outcome: () => ({ isCommitted: true, result }) };
+    } catch (error) {
+      if (error instanceof PagesMissing) this.pages.onMissing(error);
+      run = failedRun(error);
+    }
+    return { view, run };
+  }
+
+  #inputOf(states: ReadonlyMap<string, FoundKey>, wallMs: number): RunInput {
+    let stateBytes = 0;
+    // A write to one key runs on the proposer's record, which its whole batch shares.
+    if (states.size > 1 || this.#job.isReadOnly)
+      for (const { value } of states.values()) stateBytes += heldBytesOf(value);
+    return { states, nowMs: this.#clock.next(wallMs), stateBytes };
+  }
+}
