@@ -196,6 +196,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       hasher,
       coordinator,
       records: store,
+      limits: options.transactionLimits,
       peers: () => [...peers.links()],
       recentVersionTime: () => node.background()?.collector.horizon.recentVersionTime() ?? 0,
     }),

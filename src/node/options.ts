@@ -3,6 +3,7 @@ import type { ServerOptions } from '../options/table.js';
 import type { WorkLimits } from '../scheduling/work-budget.js';
 import type { WatchLimits } from '../service/watch/limits.js';
 import type { OrderedLimits } from '../storage/ordered/stored-values.js';
+import type { TransactionLimitOptions } from '../transactions/limits.js';
 
 /** The node gets these in other units, or resolved. */
 type Converted =
@@ -49,6 +50,8 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly watchLimits?: Partial<WatchLimits & { readonly queueBytesMax: number }> | undefined;
   /** Tests lower these. */
   readonly workLimits?: Partial<WorkLimits> | undefined;
+  /** Tests lower these, so that a few keys or bytes make a transaction large. */
+  readonly transactionLimits?: TransactionLimitOptions | undefined;
   /** Tests lower these, so that a few keys fill many leaves of the ordered index. */
   readonly orderedLimits?: OrderedLimits | undefined;
   /** The maximum number of operations in a storage batch; 1000 by default. Tests lower it. */

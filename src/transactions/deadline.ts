@@ -1,21 +1,52 @@
 /** The time that a transaction, or a request that waits for one, has left. */
 import { definite, type KvError } from '../base/errors.js';
-import type { Clock } from '../ports/clock.js';
-import { pause, within } from '../ports/pause.js';
+import type { Clock, Timer } from '../ports/clock.js';
+import { pause } from '../ports/pause.js';
 import type { RoundTrips } from '../replication/round-trips.js';
 
 export class Deadline {
   /** Monotonic. */
-  readonly atMs: number;
+  atMs: number;
   readonly #clock: Clock;
   readonly #message: string;
   readonly #roundTrips: RoundTrips;
+  /** Set while it follows progress. */
+  #pace: { readonly stallMs: number; readonly endMs: number } | undefined;
 
   constructor(clock: Clock, atMs: number, message: string, roundTrips: RoundTrips) {
     this.#roundTrips = roundTrips;
     this.#clock = clock;
     this.atMs = atMs;
     this.#message = message;
+  }
+
+  /** From now on it passes after `stallMs` without progress, or after `totalMs`. */
+  followProgress(stallMs: number, totalMs: number): void {
+    this.#pace = { stallMs, endMs: this.#clock.monotonicMs() + totalMs };
+    this.onProgress();
+  }
+
+  /** Call it when a key has been locked, read or validated, a page has been moved, or a run has advanced. */
+  onProgress(): void {
+    const pace = this.#pace;
+    if (pace !== undefined) this.atMs = Math.min(pace.endMs, this.#clock.monotonicMs() + pace.stallMs);
+  }
+
+  /** Calls `then` once it has passed, in a later event-loop turn. @returns a function that cancels this. */
+  whenPassed(then: () => void): () => void {
+    let timer: Timer | undefined;
+    const arm = (atMs: number): void => {
+      timer = this.#clock.setTimer(Math.max(0, this.remainingMs), () => {
+        timer = undefined;
+        if (this.atMs > atMs) arm(this.atMs);
+        else then();
+      });
+    };
+    arm(this.atMs);
+    return () => {
+      if (timer !== undefined) this.#clock.clearTimer(timer);
+      timer = undefined;
+    };
   }
 
   get remainingMs(): number {
@@ -40,9 +71,12 @@ export class Deadline {
   }
 
   /** Waits for a promise. @throws {@link error} if the deadline comes first. */
-  async wait(pending: Promise<unknown>): Promise<void> {
-    const ended = pending.then(() => true);
-    if (!(await within(this.#clock, this.remainingMs, ended))) throw this.error;
+  wait(pending: Promise<unknown>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      // After a stall of this node, the reply may be waiting in a socket.
+      const cancel = this.whenPassed(() => this.#clock.defer(() => reject(this.error)));
+      void pending.then(() => resolve(), reject).then(cancel);
+    });
   }
 
   /** @throws {@link error} if the deadline has passed afterwards. */

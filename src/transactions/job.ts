@@ -4,6 +4,7 @@ import { latin1, latin1Bytes } from '../base/bytes.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Deadline } from './deadline.js';
+import type { SizeLimits } from './limits.js';
 import type { Program, Sender, TransactionRequest } from './request.js';
 import { Runner, type RunnerParts } from './running/runner.js';
 import type { ViewAccess, ViewStates } from './view.js';
@@ -12,6 +13,11 @@ const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
 
 /** A chain of wrong predictions finds one key per run, whereas void runs can double their keys. */
 const MISPREDICTIONS_MAX = 3;
+export interface JobParts extends RunnerParts {
+  /** Those of a small transaction. */
+  readonly limits: SizeLimits;
+}
+
 export interface JobCaller {
   readonly access: ViewAccess;
   /** Covers the values that the transaction reads and writes, and its result. */
@@ -47,6 +53,9 @@ export class Job<R> {
   mispredictions = 0;
   /** It shares no attempt. */
   isAlone = false;
+  /** It has been admitted as the node's large transaction. It is alone, and its deadline follows its progress. */
+  isLarge = false;
+  limits: SizeLimits;
   readonly #declaredCount: number;
   #hasDroppedKeys = false;
 
@@ -55,12 +64,13 @@ export class Job<R> {
     request: TransactionRequest<R>,
     { access, memory }: JobCaller,
     deadline: Deadline,
-    parts: RunnerParts,
+    parts: JobParts,
   ) {
     this.number = number;
     this.sender = request.sender;
     this.program = request.sender === undefined ? request.program : undefined;
     this.memory = memory;
+    this.limits = parts.limits;
     this.runner = new Runner(this, request, access, parts);
     this.deadline = deadline;
     this.timeoutMs = request.timeoutMs ?? 0;

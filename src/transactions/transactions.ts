@@ -30,8 +30,14 @@ import { Forwarder } from './forwarding/forwarder.js';
 import { Inquiries } from './forwarding/inquiries.js';
 import { Receiver } from './forwarding/receiver.js';
 import { decodeIntent } from './intent.js';
-import { Job, type JobCaller } from './job.js';
+import { Job, type JobCaller, type JobParts } from './job.js';
 import { Lanes } from './lanes.js';
+import {
+  LimitError,
+  type TransactionLimitOptions,
+  type TransactionLimits,
+  transactionLimits,
+} from './limits.js';
 import { type LocalRecords, LocalStates } from './local-states.js';
 import { heldBytesOf } from './pages/sizes.js';
 import type { ProgramHost } from './program.js';
@@ -39,7 +45,7 @@ import { Registers } from './registers.js';
 import { RememberedStates } from './remembered-states.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
-import { type Run, WATCH_CHANGED } from './running/run.js';
+import { failedRun, type Run, WATCH_CHANGED } from './running/run.js';
 import { SettledUpdates } from './settled-updates.js';
 import { Speculator } from './sharing/speculation.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
@@ -56,6 +62,7 @@ export interface TransactionsOptions {
   readonly records: LocalRecords;
   readonly peers: () => readonly RemotePeer[];
   readonly recentVersionTime: SnapshotParts['recentVersionTime'];
+  readonly limits?: TransactionLimitOptions | undefined;
 }
 
 export interface TransactionCaller extends JobCaller {
@@ -73,6 +80,7 @@ const LOCK_AFTER_LOADS = 2;
 export class Transactions {
   readonly counters = newCounters(TRANSACTION_COUNTERS);
   readonly claims: Claims;
+  readonly limits: TransactionLimits;
   /** Also for forwarded atomic operations. */
   readonly inquiries: Inquiries;
   /** Set when the node is composed. */
@@ -85,6 +93,7 @@ export class Transactions {
   readonly #writer: Writer;
   readonly #forwarder: Forwarder;
   readonly #receiver: Receiver;
+  readonly #jobParts: JobParts;
   #jobs = 0;
 
   constructor(options: TransactionsOptions) {
@@ -109,6 +118,13 @@ export class Transactions {
       roundTrips,
     });
     this.claims = contention.claims;
+    this.limits = transactionLimits(options.limits);
+    this.#jobParts = {
+      pages: coordinator.pages,
+      work: coordinator.work,
+      roundTrips,
+      limits: this.limits.small,
+    };
     this.#clock = clock;
     this.#coordinator = coordinator;
     this.#parts = { clock, registers, resolver, contention, recentVersionTime };
@@ -127,17 +143,20 @@ export class Transactions {
     const { meter } = this.#coordinator;
     const { origin } = caller;
     const startMs = meter.nowMs();
-    const job = new Job(
-      ++this.#jobs,
-      request,
-      caller,
-      this.#deadlineIn(request.timeoutMs),
-      this.#coordinator,
-    );
+    const job = new Job(++this.#jobs, request, caller, this.#deadlineIn(request.timeoutMs), this.#jobParts);
     let run: Run<R> | undefined;
     try {
-      for (run = await this.#runOnce(job); run === undefined; run = await this.#runOnce(job))
-        await job.runner.beforeRerun();
+      run = await this.#repeat(job).catch((error) => {
+        if (error instanceof LimitError) return failedRun(error);
+        throw error;
+      });
+      if (run.exceeded !== undefined && job.sender === undefined) {
+        job.isLarge = job.isAlone = true;
+        job.program = undefined;
+        job.limits = this.limits.large;
+        job.deadline.followProgress(this.limits.stallMs, this.limits.totalMs);
+        run = await this.#repeat(job);
+      }
     } catch (error) {
       if (error instanceof KvError && caller.memory?.mayRetry(error) !== true)
         meter.onAtomic(origin, startMs, error);
@@ -223,6 +242,14 @@ export class Transactions {
     return new Deadline(this.#clock, this.#clock.monotonicMs() + ms, OVERDUE, this.#coordinator.roundTrips);
   }
 
+  async #repeat<R>(job: Job<R>): Promise<Run<R>> {
+    for (;;) {
+      const run = await this.#runOnce(job);
+      if (run !== undefined) return run;
+      await job.runner.beforeRerun();
+    }
+  }
+
   /** @returns undefined if the run was void. */
   #runOnce<R>(job: Job<R>): Promise<Run<R> | undefined> {
     // Only an attempt makes the offer that the sender relies on.
@@ -243,7 +270,7 @@ export class Transactions {
     }
     try {
       const run = await this.#writer.run(job);
-      return run?.hasTooManyKeys === true && job.dropPredictedKeys() ? undefined : run;
+      return run?.exceeded === 'keysMax' && job.dropPredictedKeys() ? undefined : run;
     } catch (error) {
       const code = error instanceof KvError && error.definite ? error.code : undefined;
       if (code === 'TOO_LARGE' && job.dropPredictedKeys()) return undefined;

@@ -3,7 +3,6 @@
 import { latin1 } from '../base/bytes.js';
 import { storedKey } from '../base/databases.js';
 import { definite, KvError, requireKvError } from '../base/errors.js';
-import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import { currentMeter, spend, spendOnCopy } from '../base/work-meter.js';
 import { isPaged } from '../collections/collection.js';
 import { PagesMissing } from '../collections/tree/page-source.js';
@@ -11,9 +10,9 @@ import { evaluate } from '../ops/evaluate.js';
 import { requireValueSize } from '../ops/fields.js';
 import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
 import type { Outcome } from '../ops/operation-type.js';
-import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import { NO_VERSION } from '../version/version.js';
+import { LimitError, type SizeLimits } from './limits.js';
 import type { RunPages } from './pages/run-pages.js';
 import { heldBytesOf } from './pages/sizes.js';
 
@@ -39,11 +38,10 @@ export interface ViewOptions {
   readonly nowMs: number;
   readonly access: ViewAccess;
   readonly isReadOnly: boolean;
+  readonly limits: SizeLimits;
   /** Receives the total size of what the run keeps, and may throw a KvError. */
   readonly onKept?: (bytes: number) => void;
 }
-
-export const TOO_MANY_KEYS = `a transaction that writes may use at most ${TRANSACTION_KEYS_MAX} keys; split it`;
 
 const KEY_STEPS = 30;
 /** A run may add this many keys, or as many as it already has. */
@@ -251,14 +249,14 @@ export class TransactionView {
 
   #stateOf(name: string): FoundKey {
     spend(KEY_STEPS);
-    const { states, isReadOnly } = this.#options;
+    const { states, isReadOnly, limits } = this.#options;
     const state = this.#written.get(name) ?? states.get(name) ?? this.#predict(name);
     if (state !== undefined) return this.#bound(name, state);
     this.misses++;
     // After a made-up result, the run may name keys that no real one uses.
     if (this.lacksPages) return UNREAD;
-    const room = isReadOnly ? Number.POSITIVE_INFINITY : TRANSACTION_KEYS_MAX - states.size;
-    if (room <= 0) this.#exceed(TOO_MANY_KEYS);
+    const room = isReadOnly ? Number.POSITIVE_INFINITY : limits.keysMax - states.size;
+    if (room <= 0) this.#exceed('keysMax');
     // Only the first missing key is certainly needed: the run may touch the others because that one read as absent.
     if (this.missing.size < Math.min(room, Math.max(this.#missingMin, states.size))) this.missing.add(name);
     return UNREAD;
@@ -303,7 +301,7 @@ export class TransactionView {
   /** Counts bytes that the run has copied against its limit. @throws KvError */
   charge(bytes: number): void {
     this.#copiedBytes += bytes;
-    if (this.#copiedBytes > SEQUENCE_BYTES_MAX) this.#exceed(TOO_MUCH_COPIED);
+    if (this.#copiedBytes > this.#options.limits.copiedBytesMax) this.#exceed('copiedBytesMax');
   }
 
   /** Reserves memory for bytes that outlive the run, such as its reply. @throws KvError, which fails the whole attempt. */
@@ -324,8 +322,8 @@ export class TransactionView {
     this.keep(bytes - before);
   }
 
-  #exceed(message: string): never {
-    this.limitError ??= definite('TOO_LARGE', message);
+  #exceed(limit: keyof SizeLimits): never {
+    this.limitError ??= new LimitError(limit, this.#options.limits);
     throw this.limitError;
   }
 }

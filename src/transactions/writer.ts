@@ -2,17 +2,16 @@
 
 import { definite, type KvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
-import { TRANSACTION_KEYS_MAX } from '../base/limits.js';
 import type { Random } from '../ports/random.js';
 import { Precedence } from './contention/precedence.js';
 import type { Forwarder } from './forwarding/forwarder.js';
 import type { Job } from './job.js';
+import { LimitError } from './limits.js';
 import type { Resolver } from './resolver.js';
 import { type Run, WATCH_CHANGED } from './running/run.js';
 import { BatchRunner, type BatchRunnerParts } from './sharing/batch-runner.js';
 import { Batches } from './sharing/batches.js';
 import { type AttemptResult, type Blocker, Participant } from './sharing/participant.js';
-import { TOO_MANY_KEYS } from './view.js';
 
 export interface WriterParts extends BatchRunnerParts {
   readonly random: Random;
@@ -65,7 +64,7 @@ export class Writer {
    * @throws KvError, which is definite unless the commit may have happened.
    */
   async run<R>(job: Job<R>): Promise<Run<R> | undefined> {
-    if (job.keys.size > TRANSACTION_KEYS_MAX) throw definite('TOO_LARGE', TOO_MANY_KEYS);
+    if (job.keys.size > job.limits.keysMax) throw new LimitError('keysMax', job.limits);
     const claimant = new Precedence(this.#parts.contention, job.deadline);
     try {
       return await this.#repeat(job, claimant);
@@ -75,7 +74,7 @@ export class Writer {
   }
 
   async #repeat<R>(job: Job<R>, claimant: Precedence): Promise<Run<R> | undefined> {
-    const { clock, contention, forwarder } = this.#parts;
+    const { contention, forwarder } = this.#parts;
     // The sender may reach replicas that this node does not.
     let failuresLeft = job.sender === undefined ? FAILURES_MAX : 0;
     let blockers: readonly Blocker[] | undefined;
@@ -89,12 +88,7 @@ export class Writer {
       if (forwarded !== undefined) return forwarded;
       if (blockers !== undefined) await this.#waitFor(blockers, job);
       job.deadline.check();
-      const participant = new Participant(
-        job,
-        hashes,
-        job.conflicts >= CLAIM_AFTER ? claimant : undefined,
-        clock,
-      );
+      const participant = new Participant(job, hashes, job.conflicts >= CLAIM_AFTER ? claimant : undefined);
       this.#batches.add(participant);
       const result = (await participant.result) as AttemptResult<R>;
       this.#count(result);
@@ -106,7 +100,9 @@ export class Writer {
       if (result.kind === 'alone' || result.kind === 'postponed') return undefined;
       if (result.kind === 'unknown') throw result.error;
       if (result.kind === 'failed' && (!isTransient(result.error) || failuresLeft-- === 0))
-        throw definite(result.error.code, result.error.message, result.error);
+        throw result.error.definite
+          ? result.error
+          : definite(result.error.code, result.error.message, result.error);
       blockers = result.kind === 'conflict' ? result.blockers : undefined;
       if (blockers !== undefined) this.#onConflict(participant, blockers);
     }

@@ -2,6 +2,7 @@
  * Runs BullMQ's own scripts as a producer and a worker with default settings do, without a node. Each script has its own view, and
  * sees the writes of those before it. A batch of them is then stored and decoded again, like a shared attempt.
  */
+
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { encode } from '@msgpack/msgpack';
@@ -13,6 +14,7 @@ import { ABSENT, type FoundKey } from '../../src/ops/key-view.js';
 import type { PageLoader } from '../../src/replication/pages/page-loader.js';
 import { POSTPONED, Ticket, WorkBudget } from '../../src/scheduling/work-budget.js';
 import type { Script } from '../../src/scripting/script.js';
+import { SMALL_LIMITS } from '../../src/transactions/limits.js';
 import { RunPages } from '../../src/transactions/pages/run-pages.js';
 import { TransactionView } from '../../src/transactions/view.js';
 import { NO_VERSION } from '../../src/version/version.js';
@@ -94,6 +96,7 @@ export class QueueJobs {
     });
     const get = (name: string) => this.#written.get(name) ?? this.stored.get(name) ?? MISSING_KEY;
     const view = new TransactionView({
+      limits: SMALL_LIMITS,
       states: { size: keys.length, get },
       pages: new RunPages(this.#loader),
       nowMs: this.#nowMs,

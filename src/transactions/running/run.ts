@@ -1,4 +1,5 @@
 /** What one run of a transaction's function starts from, and what it leaves. */
+import { LimitError, type SizeLimits } from '../limits.js';
 import type { TransactionOutcome } from '../request.js';
 import type { ViewStates, ViewWrites } from '../view.js';
 
@@ -14,7 +15,8 @@ export interface Run<R> {
   readonly writes: ViewWrites;
   /** It missed keys, which the job now includes. */
   readonly isVoid?: boolean;
-  readonly hasTooManyKeys?: boolean;
+  /** The limit at which it has failed. */
+  readonly exceeded?: keyof SizeLimits | undefined;
   /** @throws what the function threw. */
   outcome(): TransactionOutcome<R>;
 }
@@ -25,6 +27,7 @@ export const WATCH_CHANGED: Run<never> = { writes: NOTHING_WRITTEN, outcome: () 
 export function failedRun(error: unknown): Run<never> {
   return {
     writes: NOTHING_WRITTEN,
+    exceeded: error instanceof LimitError ? error.limit : undefined,
     outcome() {
       throw error;
     },

@@ -8,11 +8,12 @@ import type { RoundTrips } from '../../replication/round-trips.js';
 import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import { POSTPONED, Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
 import type { Deadline } from '../deadline.js';
+import type { SizeLimits } from '../limits.js';
 import { RunPages } from '../pages/run-pages.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { TransactionRequest } from '../request.js';
 import { RunClock } from '../run-clock.js';
-import { TOO_MANY_KEYS, TransactionView, type ViewAccess } from '../view.js';
+import { TransactionView, type ViewAccess } from '../view.js';
 import { failedRun, type Run, type RunInput } from './run.js';
 
 /** How often a transaction starts over because the pages of a root that it had read were gone. */
@@ -30,6 +31,7 @@ export interface RunnerParts {
 export interface RunOwner {
   readonly keys: ReadonlyMap<string, Uint8Array>;
   readonly isReadOnly: boolean;
+  readonly limits: SizeLimits;
   readonly deadline: Deadline;
   readonly memory: ResultMemory | undefined;
   addKeys(names: Iterable<string>): void;
@@ -109,8 +111,7 @@ export class Runner<R> {
     // Made-up results may have caused whatever else has happened to the run.
     if (this.lacksPages) return 'lacks pages';
     const { limitError } = view;
-    if (limitError !== undefined)
-      return { ...failedRun(limitError), hasTooManyKeys: limitError.message === TOO_MANY_KEYS };
+    if (limitError !== undefined) return failedRun(limitError);
     this.#job.addKeys(view.missing);
     if (run === undefined) return this.#ticket.state === 'short' ? 'brief pause' : 'postponed';
     if (!view.isVoid) return run;
@@ -171,6 +172,7 @@ export class Runner<R> {
       pages: this.pages,
       access: this.#access,
       isReadOnly: this.#job.isReadOnly,
+      limits: this.#job.limits,
       onKept,
     });
     let run: Run<R> | undefined;

@@ -4,16 +4,15 @@
  */
 
 import { latin1Bytes } from '../../base/bytes.js';
-import { asKvError, definite } from '../../base/errors.js';
+import { asKvError } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
-import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
 import type { FoundKey } from '../../ops/key-view.js';
-import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../ops/sequence.js';
 import type { Clock } from '../../ports/clock.js';
 import { within } from '../../ports/pause.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
+import { LimitError } from '../limits.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { Holder, Observation, Steps } from '../steps.js';
 import type { Writes } from '../transaction-record.js';
@@ -146,7 +145,10 @@ export class Locks {
     for (const participant of this.batch.participants()) {
       const names = [...participant.job.keys.keys()].filter((name) => this.#lacks(name));
       if (names.some((name) => this.#lost.has(name))) continue;
-      if (this.batch.isShared && this.states.size + wanted.size + names.length > TRANSACTION_KEYS_MAX)
+      if (
+        this.batch.isShared &&
+        this.states.size + wanted.size + names.length > participant.job.limits.keysMax
+      )
         participant.leave(ALONE);
       else for (const name of names) wanted.get(name)?.push(participant) ?? wanted.set(name, [participant]);
     }
@@ -191,8 +193,8 @@ export class Locks {
     // A straggler's lock comes after the serialization point.
     if (this.#lost.has(name)) return;
     const bytes = heldBytesOf(previous.value);
-    if (this.#bytes + bytes > SEQUENCE_BYTES_MAX) {
-      const error = definite('TOO_LARGE', TOO_MUCH_COPIED);
+    if (this.#bytes + bytes > payer.job.limits.copiedBytesMax) {
+      const error = new LimitError('copiedBytesMax', payer.job.limits);
       return this.#lose(name, this.batch.isShared ? ALONE : { kind: 'failed', error });
     }
     try {

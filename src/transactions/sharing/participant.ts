@@ -1,7 +1,6 @@
 /** One transaction's part in one attempt, from its wait for a batch to its result. */
 
 import type { KvError } from '../../base/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
 import type { Precedence } from '../contention/precedence.js';
 import type { Job } from '../job.js';
 import type { Run } from '../running/run.js';
@@ -49,21 +48,19 @@ export class Participant {
   waits = 0;
   /** The locked values for which its reservation pays. */
   lockedBytes = 0;
-  readonly #clock: Clock;
-  readonly #timer: Timer;
+  readonly #stopTimer: () => void;
   #resolve!: (result: AttemptResult<unknown>) => void;
   #isBound = false;
   #isOverdue = false;
 
-  constructor(job: Job<unknown>, hashes: readonly number[], claimant: Precedence | undefined, clock: Clock) {
+  constructor(job: Job<unknown>, hashes: readonly number[], claimant: Precedence | undefined) {
     this.claimant = claimant;
     this.job = job;
     this.hashes = hashes;
     this.result = new Promise((resolve) => {
       this.#resolve = resolve;
     });
-    this.#clock = clock;
-    this.#timer = clock.setTimer(Math.max(0, job.deadline.remainingMs), () => {
+    this.#stopTimer = job.deadline.whenPassed(() => {
       this.#isOverdue = true;
       this.#leaveIfOverdue();
     });
@@ -83,7 +80,7 @@ export class Participant {
   leave(result: AttemptResult<unknown>): void {
     if (this.hasLeft) return;
     this.hasLeft = true;
-    if (!this.#isOverdue) this.#clock.clearTimer(this.#timer);
+    this.#stopTimer();
     this.#resolve(result);
   }
 

@@ -1,17 +1,15 @@
 /** Runs an attempt's participants one after another on its locked states. Each sees the writes of those before it. */
 import { latin1Bytes } from '../../base/bytes.js';
-import { asKvError, definite } from '../../base/errors.js';
-import { TRANSACTION_BYTES_MAX } from '../../base/limits.js';
+import { asKvError } from '../../base/errors.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import type { Job } from '../job.js';
+import { LimitError } from '../limits.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import { failedRun, type Run, type RunInput, WATCH_CHANGED } from '../running/run.js';
 import type { ViewStates, ViewWrites } from '../view.js';
 import type { Locks } from './locks.js';
 import { ALONE, CONFLICT, DEFERRED, isPresent, type Participant } from './participant.js';
-
-const TOO_MUCH_WRITTEN = `a transaction on several keys may write at most ${TRANSACTION_BYTES_MAX} bytes of keys and values; split it`;
 
 /** Once this many participants have had to load pages, the others load theirs together. */
 const PREFETCH_AFTER = 2;
@@ -156,18 +154,19 @@ export class Series {
   #onRun(participant: Participant, run: Run<unknown>): void {
     let bytes = 0;
     for (const [name, state] of run.writes) bytes += bytesOf(name, state);
-    const { keys, isAlone } = participant.job;
+    const { keys, isAlone, limits } = participant.job;
+    const { writtenBytesMax } = limits;
     // The size of a paged collection includes the new pages of earlier participants.
     if (
-      bytes > TRANSACTION_BYTES_MAX &&
+      bytes > writtenBytesMax &&
       [...run.writes.keys()].some((name) => isPaged(this.writes.get(name)?.value))
     )
       participant.leave(DEFERRED);
     // On its own, a transaction on one key needs no record.
-    else if (bytes > TRANSACTION_BYTES_MAX && keys.size === 1 && !isAlone) participant.leave(ALONE);
-    else if (bytes > TRANSACTION_BYTES_MAX)
-      this.runs.set(participant, failedRun(definite('TOO_LARGE', TOO_MUCH_WRITTEN)));
-    else if (this.#bytesWith(run.writes) > TRANSACTION_BYTES_MAX) participant.leave(DEFERRED);
+    else if (bytes > writtenBytesMax && keys.size === 1 && !isAlone) participant.leave(ALONE);
+    else if (bytes > writtenBytesMax)
+      this.runs.set(participant, failedRun(new LimitError('writtenBytesMax', limits)));
+    else if (this.#bytesWith(run.writes) > writtenBytesMax) participant.leave(DEFERRED);
     else {
       this.runs.set(participant, run);
       this.#append(run.writes);

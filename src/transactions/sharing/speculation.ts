@@ -3,7 +3,6 @@
  * locks then find the same states.
  */
 import { latin1Bytes } from '../../base/bytes.js';
-import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
 import { RecencyMap } from '../../base/recency-map.js';
 import { isCollection, recordBytesOf } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
@@ -20,8 +19,6 @@ import type { Participant } from './participant.js';
 import { Series } from './series.js';
 
 const REMEMBERED_KEYS_MAX = 4096;
-/** Per transaction and per series. Leaves room for the right keys after a wrong prediction. */
-const KEYS_MAX = TRANSACTION_KEYS_MAX / 2;
 /** For the predicted states of all attempts on this node. No request pays for them, so none fails because of them. */
 const BYTES_MAX = 8 * 1024 * 1024;
 /** Per series. The lock would make the same blocking read, and finds the record cached instead. */
@@ -49,10 +46,15 @@ export class Speculator {
     return (
       participants.some(({ hashes }) => this.#firstKeys.has(hashes[0]!)) &&
       participants.every(({ job }) => mayRunFirst(job)) &&
-      batch.keys.size <= KEYS_MAX &&
+      batch.keys.size <= keysMaxOf(participants[0]!.job) &&
       [...batch.keys.values()].every((key) => this.local.peek(key) !== undefined)
     );
   }
+}
+
+/** Per transaction and per series. Leaves room for the right keys after a wrong prediction. */
+function keysMaxOf(job: Job<unknown>): number {
+  return job.limits.keysMax / 2;
 }
 
 /** On a full replica, a needless lock would leave a tombstone. */
@@ -108,7 +110,7 @@ export class SpeculativeSeries extends Series {
         return known ?? predicted.get(name);
       },
       predict: (name, writtenCount) => {
-        if (!isAllowed || Math.max(keys.size, predicted.size) >= KEYS_MAX) return undefined;
+        if (!isAllowed || Math.max(keys.size, predicted.size) >= keysMaxOf(job)) return undefined;
         const key = latin1Bytes(name);
         const state = this.#predict(name, key, () => writtenCount + guessesLeft-- > 0);
         if (state === undefined) return undefined;
