@@ -68,8 +68,8 @@ t.test('a replica that has another configuration is asked again, and the client 
 });
 
 /** A two-phase write to three replicas, of which the first has accepted it. */
-function acceptedOnce(w: number) {
-  const rig = coordinating(3);
+function acceptedOnce(w: number, isCatchingUp = false) {
+  const rig = coordinating(3, isCatchingUp);
   rig.peers[2]!.unsureUntilMs = Number.POSITIVE_INFINITY;
   const { coordinator, first, second, id: queryId, answer } = writing(rig, w);
   for (const peer of [first, second]) coordinator.onReply(peer, queryId, reply.plain('same'));
@@ -86,6 +86,27 @@ for (const w of [2, 3])
     coordinator.onReply(peers[1]!, id, reply.unsure(false));
     t.equal(answer(), 'done');
   });
+
+t.test('a new owner is asked again until it votes, if a replica fails during the write', async (t) => {
+  const { coordinator, clock, peers, sent, id, answer } = acceptedOnce(2, true);
+  coordinator.onReply(peers[2]!, id, reply.unsure(true));
+  clock.advance(20);
+  t.equal(sent().length, 0, 'not while the others can form a majority');
+  coordinator.onReply(peers[1]!, id, reply.plain('lost'));
+  for (const next of [new Reply().unsure(true), new Reply().applied(false)]) {
+    clock.advance(40);
+    t.strictSame([answer(), sent().length], ['', 1]);
+    coordinator.onReply(peers[2]!, id, next);
+  }
+  t.equal(answer(), 'done');
+});
+
+t.test('a replica that recovers lost data is not asked again', async (t) => {
+  const { coordinator, peers, id, answer } = acceptedOnce(2);
+  coordinator.onReply(peers[2]!, id, reply.unsure(true));
+  coordinator.onReply(peers[1]!, id, reply.plain('lost'));
+  t.equal(answer(), 'QUORUM_UNAVAILABLE?');
+});
 
 for (const superseded of [new Reply().named('stale', 1e15, 7), new Reply().unsure(false)])
   t.test(

@@ -18,7 +18,7 @@ import type { CarriedPages } from './carried-pages.js';
 import type { Objections } from './objections.js';
 import { OwnRecord } from './own-record.js';
 import { ReplacedRecord } from './replaced-record.js';
-import { BLOCKED, DECLINED, DEFERRED, GRANTED, IDLE, PASSED, PENDING } from './replica-states.js';
+import { BLOCKED, DECLINED, DEFERRED, GRANTED, IDLE, NON_VOTING, PASSED, PENDING } from './replica-states.js';
 import { awaitsPages, type Request, type RequestContext, resetArray } from './request.js';
 import { UNKNOWN, WAIT, type WriteDecision, WriteQuorum } from './write-quorum.js';
 
@@ -137,6 +137,7 @@ export class AcceptRound {
         if (this.#firstRound === 'query' && reply.isPassed) quorum.lost++;
         else if (reply.isNonVoting || this.#missedQuery(replica)) quorum.uninformed++;
         else quorum.unsure++;
+        if (this.#willVote(reply)) this.#states[replica] = NON_VOTING;
         break;
       case 'refused':
         if (this.#isTemporary(reply)) break;
@@ -159,7 +160,7 @@ export class AcceptRound {
 
   decide(): WriteDecision {
     const decision = this.quorum.decide();
-    return decision === UNKNOWN && this.#mayRetryPassed ? WAIT : decision;
+    return decision === UNKNOWN && (this.#mayRetryPassed || this.#needsNewVote()) ? WAIT : decision;
   }
 
   /**
@@ -191,7 +192,15 @@ export class AcceptRound {
 
   /** Whether {@link resend} has anything to do. */
   get hasReplicasToRetry(): boolean {
-    return this.#states.includes(DEFERRED) || this.#states.includes(BLOCKED) || this.#mayRetryPassed;
+    const states = this.#states;
+    return (
+      states.includes(DEFERRED) || states.includes(BLOCKED) || this.#mayRetryPassed || this.#needsNewVote()
+    );
+  }
+
+  /** Only a new owner, once it has caught up, can still complete the majority. */
+  #needsNewVote(): boolean {
+    return this.#states.includes(NON_VOTING) && !this.isCrossing && this.quorum.decide() === UNKNOWN;
   }
 
   /** A replica replies differently once the proposer that it promised has released its ballot. */
@@ -200,7 +209,7 @@ export class AcceptRound {
   }
 
   /**
-   * Sends the record again to blocked, passed and deferred replicas. The local replica's reply may close the round during the call.
+   * Sends the record again to each replica whose reply may change. The local replica's reply may close the round during the call.
    * @returns whether one of them is down, which can change the decision.
    */
   resend(): boolean {
@@ -212,6 +221,9 @@ export class AcceptRound {
         this.quorum.outstanding++;
       } else if (this.#states[i] === PASSED && this.#mayRetryPassed) {
         this.quorum.passed--;
+        this.quorum.outstanding++;
+      } else if (this.#states[i] === NON_VOTING && this.#needsNewVote()) {
+        this.quorum.uninformed--;
         this.quorum.outstanding++;
       } else if (this.#states[i] !== DEFERRED) continue;
       this.#states[i] = PENDING;
@@ -287,6 +299,11 @@ export class AcceptRound {
   #isTemporary({ kind, code }: Reply): boolean {
     if (kind === 'refused') return this.#request.isTransient(code) || awaitsPages(code, this.record);
     return kind === 'unsure' && this.quorum.needsVotes && this.#request.isCatchingUp;
+  }
+
+  /** Whether an UNSURE for a two-phase write comes from a new owner that is still catching up. */
+  #willVote({ isNonVoting, isPassed }: Reply): boolean {
+    return isNonVoting && !isPassed && this.#firstRound === 'query' && this.#request.isCatchingUp;
   }
 
   /** A node that became a replica after the version query, even in place of its own lost disk, may not know the promises since then. */

@@ -16,6 +16,8 @@ export const DECLINED = 5;
 export const REFUSED = 6;
 /** It made a promise that may skip the record. The record is sent again while the round is undecided. */
 export const PASSED = 7;
+/** It is a new owner that cannot vote yet. The record is sent again if the others cannot form a majority. */
+export const NON_VOTING = 8;
 
 export function countState(states: readonly number[], state: number): number {
   let count = 0;
