@@ -321,6 +321,7 @@ export class NativeSession implements FrameConsumer, Responder {
   onEnd(): void {
     this.#hasEnded = true;
     this.waits.endAll('gone');
+    this.memory.account.presence.leave();
     this.#endIfDone();
   }
 

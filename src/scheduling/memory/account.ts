@@ -3,6 +3,7 @@
  * about to allocate. The budget decides who waits.
  */
 import { definite, type KvError } from '../../base/errors.js';
+import { Presence } from '../presence.js';
 import { ALLOWANCE_BYTES, countHolder, type Ledger, type OutputKind, type Shared } from './ledger.js';
 
 export type ReservationKind = 'loading' | 'results';
@@ -25,6 +26,8 @@ export interface AccountOptions {
   readonly unsentBytesMax?: number;
   /** The client set no timeout, so a wait for memory is backpressure and does not count against one. */
   readonly waitsWithoutDeadline?: boolean;
+  /** For an account that serves one request of another account's client. */
+  readonly presence?: Presence;
 }
 
 /** On whose behalf a request reserves memory. */
@@ -32,6 +35,8 @@ export interface Payer {
   readonly account: MemoryAccount;
   /** The place of its reply among the client's replies, or 0 if they have no order. An account's waiters are served in this order. */
   readonly replyIndex: number;
+  /** The client set no timeout for this request. By default, the account's `waitsWithoutDeadline`. */
+  readonly isPatient?: boolean | undefined;
 }
 
 /** A request that waits for a reservation. Exactly one of its methods is called, never during {@link MemoryAccount.wait}. */
@@ -79,6 +84,7 @@ const WAITER_BYTES = 512;
 export class MemoryAccount {
   readonly consumer: Consumer | undefined;
   readonly arbiter: Arbiter;
+  readonly presence: Presence;
   waitsWithoutDeadline: boolean;
   /** The size of the last record that the client read. It predicts the next, if no local replica knows better. */
   expectedRecordBytes = 0;
@@ -110,6 +116,7 @@ export class MemoryAccount {
     this.arbiter = arbiter;
     this.#ledger = arbiter.ledger;
     this.consumer = options.consumer;
+    this.presence = options.presence ?? new Presence();
     this.#unsentBytesMax = options.unsentBytesMax ?? UNSENT_BYTES_MAX_DEFAULT;
     this.waitsWithoutDeadline = options.waitsWithoutDeadline === true;
   }
@@ -283,6 +290,7 @@ export class MemoryAccount {
     this.#receiving = this.#running = this.#shared = this.#reordered = this.#unsent = 0;
     this.arbiter.onReceived(this);
     this.arbiter.onChange(this);
+    if (this.consumer !== undefined) this.presence.leave();
   }
 
   // The rest is for the budget.

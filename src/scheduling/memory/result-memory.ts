@@ -5,6 +5,7 @@
  */
 import { definite, KvError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import type { Presence } from '../presence.js';
 import { clientGoneError, MemoryAccount, type Payer } from './account.js';
 import { overdueError } from './budget.js';
 import { UNRESERVED_BYTES_MAX } from './ledger.js';
@@ -21,6 +22,8 @@ export interface ResultOptions {
 export class ResultMemory {
   /** The request's timeout, less its waits. */
   timeoutMs: number;
+  /** No client chose that timeout, so it applies to each step, and a long wait does not count. */
+  readonly isPatient: boolean;
   readonly #account: MemoryAccount;
   readonly #replyIndex: number;
   readonly #isWrite: boolean;
@@ -32,10 +35,11 @@ export class ResultMemory {
   #isEnded = false;
 
   constructor(
-    { account, replyIndex }: Payer,
+    { account, replyIndex, isPatient = account.waitsWithoutDeadline }: Payer,
     { isWrite = false, timeoutMs = 0, recordBytes = 0 }: ResultOptions = {},
   ) {
     this.#account = account;
+    this.isPatient = isPatient;
     // A request with a record goes before the reads of the same index, which would load more.
     this.#replyIndex = recordBytes > 0 ? replyIndex - 0.5 : replyIndex;
     this.#isWrite = isWrite;
@@ -43,10 +47,14 @@ export class ResultMemory {
     this.timeoutMs = timeoutMs;
   }
 
+  get presence(): Presence {
+    return this.#account.presence;
+  }
+
   /** The account for the attempt's reads. Those that still wait when the attempt fails are dropped. */
   get reads(): MemoryAccount {
-    const { arbiter, waitsWithoutDeadline } = this.#account;
-    this.#reads ??= new MemoryAccount(arbiter, { waitsWithoutDeadline });
+    const { arbiter, presence, waitsWithoutDeadline } = this.#account;
+    this.#reads ??= new MemoryAccount(arbiter, { presence, waitsWithoutDeadline });
     return this.#reads;
   }
 

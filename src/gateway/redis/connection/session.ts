@@ -55,6 +55,9 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     this.#pipeline = new Pipeline(this, this.#input);
     this.id = host.clients.add(this);
     this.faults.addCleanup(() => this.kill());
+    // A close arrives behind the pipelined requests.
+    this.memory.account.presence.onWaiting = (isWaiting) =>
+      isWaiting ? this.#input.beginBacklog() : this.#input.endBacklog();
   }
 
   /**
@@ -96,6 +99,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     this.#input.hasEnded = true;
     // A half-close cannot be told from a close, so an element sent now could be lost.
     if (this.waiting !== undefined) this.#stopRequests('gone');
+    this.memory.account.presence.leave();
     this.#endIfDone();
   }
 
