@@ -19,6 +19,7 @@ export const USAGE = `npm run sim -- [options]
   --ordered               with listings in key order, and tiny ordered indexes
   --pages                 like --transactions, on collections with tiny pages
   --queues                with blocking pops and streams, for 30 virtual seconds by default; --pages makes their pages tiny
+  --large                 with thresholds so low that most transactions are large or long; alone, it implies --transactions
   --latency 300ms         in three regions, with unequal round trips up to this, and jitter
   --beyond                losses beyond the tolerated faults, on 1 to 5 nodes; takes only --nodes, --engine and --trace
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
@@ -71,6 +72,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       watch: { type: 'boolean', default: false },
       ordered: { type: 'boolean', default: false },
       pages: { type: 'boolean', default: false },
+      large: { type: 'boolean', default: false },
       queues: { type: 'boolean', default: false },
       latency: { type: 'string' },
       scenario: { type: 'string' },
@@ -99,6 +101,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ...(values.watch ? { watch: true } : {}),
     ...(values.ordered ? { ordered: true } : {}),
     ...(values.pages ? { pages: true } : {}),
+    ...(values.large ? { large: true } : {}),
     ...(values.queues ? { queues: true } : {}),
     ...(values.latency === undefined ? {} : { latencyMs: parseLatencyMs(values.latency) }),
   };
@@ -140,6 +143,7 @@ export function commandOf(seed: number, given: GivenOptions): string {
     ordered,
     pages,
     queues,
+    large,
     latencyMs,
   } = given;
   const parts = [
@@ -149,13 +153,14 @@ export function commandOf(seed: number, given: GivenOptions): string {
     ...(ordered ? ['--ordered'] : []),
     ...(pages ? ['--pages'] : []),
     ...(queues ? ['--queues'] : []),
+    ...(large ? ['--large'] : []),
     ...(latencyMs === undefined ? [] : [`--latency ${latencyMs}ms`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
     ...(engine === undefined ? [] : [`--engine ${engine}`]),
     ...(faults === undefined ? [] : [`--faults ${faultsText(faults)}`]),
     ...(virtualSeconds === undefined ||
-    (virtualSeconds === VIRTUAL_SECONDS_DEFAULT && !transactions && !pages && !queues)
+    (virtualSeconds === VIRTUAL_SECONDS_DEFAULT && !transactions && !pages && !queues && !large)
       ? []
       : [`--virtual-seconds ${virtualSeconds}`]),
   ];

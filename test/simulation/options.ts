@@ -73,6 +73,8 @@ export interface SimulationOptions {
   readonly queues?: true;
   /** Tiny pages (`pages/`), and collections in the keys of transactions. Without `queues`, it implies `transactions`. It is never drawn. */
   readonly pages?: true;
+  /** Tiny thresholds (`transactions/large.ts`). Without `queues`, it implies `transactions`. It is never drawn. */
+  readonly large?: true;
   /** With `ordered`: the cluster starts below the feature level of the index, and is upgraded under load. */
   readonly upgrade?: boolean;
   /** Spreads the machines over three regions, with round trips of up to this long between them. It is never drawn. */
@@ -185,14 +187,14 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     backupEveryMs: pick(BACKUP_EVERY_MS),
   };
   const known = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
-  const hasTransactions = given.transactions ?? (given.queues ? undefined : given.pages);
+  const hasTransactions = given.transactions ?? (given.queues ? undefined : (given.pages ?? given.large));
   const options = {
     seed,
     ...drawn,
     ...(isContended ? CONTENDED : {}),
     ...(hasTransactions || given.queues ? TRANSACTIONAL : {}),
     ...(hasTransactions && { transactions: hasTransactions }),
-    ...(given.pages ? { backupEveryMs: drawn.backupEveryMs || 5000 } : {}),
+    ...(given.pages || given.large ? { backupEveryMs: drawn.backupEveryMs || 5000 } : {}),
     // The checker of transactions expects the lasting marks of the same level.
     ...(given.ordered ? { upgrade: seed % 4 === 0 && !hasTransactions } : {}),
     ...(given.latencyMs === undefined ? {} : acrossRegions(drawn)),

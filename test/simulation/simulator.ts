@@ -42,6 +42,7 @@ import { PageWatch, pageOptionsOf } from './pages/page-watch.js';
 import { QueueWorkload } from './queues/workload.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
 import { groupsOf } from './transactions/groups.js';
+import { largeOptionsOf } from './transactions/large.js';
 import { TransactionWorkload } from './transactions/workload.js';
 import { type LineSink, MessageWatch, Transcript } from './transcript.js';
 import { named, nameOf, Values, valueNamed } from './values.js';
@@ -162,6 +163,7 @@ class Simulation {
         watchLimits: watchLimitsOf(options),
         ...orderedOptionsOf(options),
         ...pageOptionsOf(options),
+        ...largeOptionsOf(options),
       },
       delayMs,
       onLog: (node, level, message, fields) => {

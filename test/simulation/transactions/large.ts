@@ -1,0 +1,18 @@
+/** Thresholds so low that the transactions of a run, which have two to four short keys, are often large or long. */
+import { SeededRandom } from '../../../src/base/seeded-random.js';
+import type { NodeOptions } from '../../../src/node/options.js';
+import { pick } from '../fault.js';
+import type { SimulationOptions } from '../options.js';
+
+const KEYS_MAX = [1, 2, 3] as const;
+const WRITTEN_BYTES_MAX = [24, 100, 100_000] as const;
+
+export function largeOptionsOf({ large, seed }: SimulationOptions): Partial<NodeOptions> {
+  if (!large) return {};
+  const random = new SeededRandom(seed + 72);
+  return {
+    transactionLimits: {
+      small: { keysMax: pick(KEYS_MAX, random), writtenBytesMax: pick(WRITTEN_BYTES_MAX, random) },
+    },
+  };
+}
