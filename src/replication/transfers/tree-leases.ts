@@ -23,6 +23,8 @@ import type { Parts } from '../replica/local-parts.js';
 
 const lease = s.string;
 const key = s.where(s.bytes, ({ length }) => keyLengthProblem(length) === undefined);
+/** The pages belong to a transaction that must finish, even on a full replica. */
+const admitted = s.optional(s.boolean);
 const page = s.convert(
   s.tuple(s.bytes, s.bytes),
   ([name, bytes]): NamedPage | undefined =>
@@ -35,8 +37,8 @@ export const TREE_LEASE = peerRpc('TREE_LEASE', 0x57, {
   mayWait: true,
   request: s.steps({
     pin: { lease, key, root: s.bytes },
-    put: { lease, key, pages: s.array(page) },
-    complete: { lease, key, root: s.bytes },
+    put: { lease, key, pages: s.array(page), admitted },
+    complete: { lease, key, root: s.bytes, admitted },
     release: { lease },
   }),
   reply: s.map({ done: s.boolean }),
@@ -60,6 +62,7 @@ const TERMS = {
 const COMPLETION_WAIT_MS = 250;
 
 type Purpose = keyof typeof TERMS;
+type Step<Name> = Extract<LeaseRequest, { step: Name }>;
 type Release = () => void;
 
 interface Lease {
@@ -107,8 +110,8 @@ export class TreeLeases {
       request.key,
       request.step === 'pin' ? request.root : undefined,
     );
-    if (request.step === 'complete') return this.#complete(lease, request.root, sender);
-    if (request.step === 'put' && request.pages.length > 0) await this.#store(lease.key, request.pages);
+    if (request.step === 'complete') return this.#complete(lease, request, sender);
+    if (request.step === 'put' && request.pages.length > 0) await this.#store(lease.key, request);
     return true;
   }
 
@@ -150,19 +153,26 @@ export class TreeLeases {
   }
 
   /** Waiting for the log paces the upload. */
-  async #store(key: KeyRef, pages: readonly NamedPage[]): Promise<void> {
+  async #store(key: KeyRef, { pages, admitted = false }: Step<'put'>): Promise<void> {
     const { replica, space, committer } = this.#parts;
     if (!pages.every(({ name, bytes }) => checkPage(name, bytes, key.hashLo)))
       throw definite('BAD_REQUEST', 'a page fails its checksum');
-    if (space.shortage !== undefined) throw definite('NO_SPACE', noSpaceMessage(this.#name, space.shortage));
-    if (!replica.storePages(key, pages)) throw definite('CONFIG_CHANGING', 'it does not store this key now');
+    if (space.shortage !== undefined && !admitted)
+      throw definite('NO_SPACE', noSpaceMessage(this.#name, space.shortage));
+    if (!replica.pageGate.store(key, pages, admitted))
+      throw definite('CONFIG_CHANGING', 'it does not store this key now');
     await committer.whenCommitted();
   }
 
   /** If the slot has moved during the upload, only the sender may have the first pages. */
-  async #complete(lease: Lease, root: Uint8Array, sender: ReplicaPeer | undefined): Promise<boolean> {
+  async #complete(
+    lease: Lease,
+    { root, admitted }: Step<'complete'>,
+    sender: ReplicaPeer | undefined,
+  ): Promise<boolean> {
     const { clock, completion } = this.#parts;
-    lease.completion ??= completion.complete(lease.key, root, sender).catch((error: unknown) => {
+    const options = admitted === true ? { isWanted: () => true } : {};
+    lease.completion ??= completion.complete(lease.key, root, sender, options).catch((error: unknown) => {
       crashOnAssertion(clock, error);
       return undefined;
     });

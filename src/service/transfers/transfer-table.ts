@@ -2,14 +2,14 @@
 import { definite } from '../../base/errors.js';
 import type { Random } from '../../ports/random.js';
 import { randomId } from '../../ports/random-id.js';
+import { type LeaseContext, LeasedTree, lostTransfer } from '../../replication/transfers/leased-tree.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { type RestorePosition, TRANSFER_LEASE_MS } from '../../wire/requests/parts.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import type { PinnedCollection, PinnedContext } from '../cluster/pinned-collection.js';
-import { type LeaseContext, LeasedTree, lostTransfer } from './leased-tree.js';
 import type { Upload } from './upload.js';
 
-export interface TransferContext extends LeaseContext, PinnedContext {
+export interface TransferContext extends Pick<LeaseContext, 'clock' | 'leases'>, PinnedContext {
   readonly random: Random;
 }
 

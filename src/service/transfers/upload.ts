@@ -11,9 +11,9 @@ import { PART_HEADER_BYTES } from '../../collections/parts.js';
 import { lengthAt, varintBytes } from '../../collections/strings.js';
 import type { TreeBuilder } from '../../collections/tree-builder.js';
 import { requireCollectionSize } from '../../ops/collections/workspace.js';
+import type { LeasedTree } from '../../replication/transfers/leased-tree.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
-import type { LeasedTree } from './leased-tree.js';
 
 export interface UploadOptions {
   readonly builder: TreeBuilder;

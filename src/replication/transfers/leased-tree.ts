@@ -1,19 +1,24 @@
-/** The leases that one transfer has on the replicas of its key (`replication/transfers/tree-leases.ts`). */
+/** The leases that one transfer has on the replicas of its key (`tree-leases.ts`). */
 
 import { asKvError, definite, type KvError } from '../../base/errors.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
 import { majority } from '../../membership/config/cluster-config.js';
+import type { Clock } from '../../ports/clock.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { pause, within } from '../../ports/pause.js';
-import { batchesOf } from '../../replication/pages/batches.js';
-import { holders, type ReplicaPeer } from '../../replication/peer.js';
-import { type LeaseRequest, TREE_LEASE, type TreeLeases } from '../../replication/transfers/tree-leases.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import type { ClusterParts } from '../cluster/parts.js';
+import type { PeerRpc } from '../../wire/peer-rpc.js';
+import { batchesOf } from '../pages/batches.js';
+import { holders, type Placement, type ReplicaPeer } from '../peer.js';
+import { type LeaseRequest, TREE_LEASE, type TreeLeases } from './tree-leases.js';
 
-export interface LeaseContext extends Pick<ClusterParts, 'clock' | 'coordinator' | 'peers' | 'self'> {
-  readonly leases: TreeLeases;
+export interface LeaseContext {
+  readonly clock: Clock;
+  readonly coordinator: { readonly placement: Placement };
+  readonly peers: { call<Q, R>(name: string, rpc: PeerRpc<Q, R>, request: Q, timeoutMs: number): Promise<R> };
+  readonly self: { readonly name: string };
+  readonly leases: Pick<TreeLeases, 'onRequest'>;
 }
 
 const CALL_TIMEOUT_MS = 5000;
@@ -33,9 +38,12 @@ export class LeasedTree {
   /** A member with a step in flight is sent no other, so a slow one cannot fill its link. */
   readonly #busy = new Set<string>();
   #renewal: LeaseRequest;
+  readonly #room: { readonly admitted?: true };
   #isReleased = false;
 
-  constructor(context: LeaseContext, id: string, key: KeyRef) {
+  /** @param isAdmitted full replicas store the pages too. Needs feature level 8. */
+  constructor(context: LeaseContext, id: string, key: KeyRef, isAdmitted = false) {
+    this.#room = isAdmitted ? { admitted: true } : {};
     this.#context = context;
     this.#slot = slotOf(key.hashHi);
     this.#subject = { lease: id, key: key.key() };
@@ -53,12 +61,12 @@ export class LeasedTree {
   async put(all: readonly NamedPage[]): Promise<void> {
     const sized = all.map((page) => ({ ...page, length: page.bytes.length }));
     for (const pages of batchesOf(sized, MESSAGE_BYTES_MAX))
-      await this.#askMajority({ step: 'put', ...this.#subject, pages });
+      await this.#askMajority({ step: 'put', ...this.#subject, ...this.#room, pages });
   }
 
   /** Resolves with whether a majority has the whole tree by now. @throws KvError */
   complete(root: Uint8Array): Promise<boolean> {
-    return this.#askMajority({ step: 'complete', ...this.#subject, root });
+    return this.#askMajority({ step: 'complete', ...this.#subject, ...this.#room, root });
   }
 
   renew(): void {
