@@ -1,5 +1,4 @@
 /** `npm run bench -- heavy`: a node's memory, and the delay of another client's GET, under each of `loads.ts`. Linux only. */
-import { writeFileSync } from 'node:fs';
 import { messageOf } from '../../../src/base/errors.js';
 import { pause } from '../../../src/ports/pause.js';
 import { optionalText, unsaved, usageError } from '../../harness/options.js';
@@ -10,7 +9,7 @@ import { grouped, table } from '../../harness/table.js';
 import type { Cluster } from '../../servers/cluster.js';
 import { freeAddress } from '../../servers/free-ports.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { processMib } from '../../servers/process-memory.js';
+import { processMib, resetPeakMemory } from '../../servers/process-memory.js';
 import { Clients } from './clients.js';
 import { HEAVY_LOADS, type HeavyLoad } from './loads.js';
 
@@ -67,8 +66,7 @@ async function measure(load: HeavyLoad, cluster: Cluster, { clock }: Shell) {
     const probe = other.open();
     await other.run([['SET', 'probe', '1']], probe);
     await load.prepare?.(clients);
-    // Resets the peak resident size.
-    for (const pid of cluster.pids) writeFileSync(`/proc/${pid}/clear_refs`, '5');
+    cluster.pids.forEach(resetPeakMemory);
     const [startMs, startBytes] = [clock.monotonicMs(), clients.receivedBytes];
     let [outcome, probeProblem]: (string | undefined)[] = [];
     void load

@@ -1,10 +1,12 @@
-/** Writes the keys of waiting jobs directly, which is several times as fast as BullMQ's script. */
+/** Writes the keys of jobs directly, which is several times as fast as BullMQ's script. */
 import type { Address } from '../../../src/ports/network.js';
 import type { Host } from '../../harness/host.js';
 import { connectIoredis, execute, type Redis } from '../../protocols/ioredis.js';
 import { dataOf, JOB_NAME } from './client.js';
 
-const JOBS_PER_PIPELINE = 128;
+type Word = string | number;
+
+const COMMANDS_PER_PIPELINE = 128;
 const IDS_PER_PUSH = 2000;
 /** A timeout on a saturated machine should not end a load of minutes. */
 const TRIES_MAX = 5;
@@ -12,7 +14,23 @@ const CONNECTIONS = 4;
 const TIMEOUT_MS = 60_000;
 
 /** The queue must be new. */
-export function writeBacklog(name: string, jobs: number, address: Address, host: Host): Promise<void> {
+export async function writeBacklog(name: string, jobs: number, address: Address, host: Host): Promise<void> {
+  await writeJobs(name, jobs, {}, address, host);
+  await host.scoped(async () => {
+    const client = await connectIoredis(address, TIMEOUT_MS, host);
+    for (let first = 0; first < jobs; first += IDS_PER_PUSH)
+      await client.lpush(`bull:${name}:wait`, ...indexesFrom(first, IDS_PER_PUSH, jobs).map((i) => i + 1));
+  });
+}
+
+/** Writes the hashes of the jobs 1 to `jobs` of a new queue, and its counter. The caller lists them in a state. */
+export async function writeJobs(
+  name: string,
+  jobs: number,
+  moreFields: Readonly<Record<string, Word>>,
+  address: Address,
+  host: Host,
+): Promise<void> {
   const prefix = `bull:${name}:`;
   const fields = Object.entries({
     name: JOB_NAME,
@@ -21,29 +39,36 @@ export function writeBacklog(name: string, jobs: number, address: Address, host:
     timestamp: Math.floor(host.shell.clock.wallMs()),
     delay: 0,
     priority: 0,
+    ...moreFields,
   }).flat();
-  let lastId = 0;
+  const commandOf = (id: number) =>
+    id === 0 ? ['set', `${prefix}id`, jobs] : ['hset', `${prefix}${id}`, ...fields];
+  await writeEach(jobs + 1, commandOf, address, host);
+}
 
-  const idsAfter = (id: number, count: number) =>
-    Array.from({ length: Math.min(count, jobs - id) }, (_, i) => id + 1 + i);
-
-  async function writeHashes(client: Redis): Promise<void> {
-    while (lastId < jobs) {
-      const commands = idsAfter(lastId, JOBS_PER_PIPELINE).map((id) => ['hset', `${prefix}${id}`, ...fields]);
-      lastId += commands.length;
+/** Sends `count` idempotent commands in pipelines, on several connections. */
+export function writeEach(
+  count: number,
+  commandOf: (index: number) => Word[],
+  address: Address,
+  host: Host,
+): Promise<void> {
+  let next = 0;
+  async function write(client: Redis): Promise<void> {
+    while (next < count) {
+      const commands = indexesFrom(next, COMMANDS_PER_PIPELINE, count).map(commandOf);
+      next += commands.length;
       await withRetries(() => execute(client.pipeline(commands)));
     }
   }
-
   return host.scoped(async () => {
-    const clients = await Promise.all(
-      Array.from({ length: CONNECTIONS }, () => connectIoredis(address, TIMEOUT_MS, host)),
-    );
-    await Promise.all(clients.map(writeHashes));
-    for (let id = 0; id < jobs; id += IDS_PER_PUSH)
-      await clients[0]!.lpush(`${prefix}wait`, ...idsAfter(id, IDS_PER_PUSH));
-    await clients[0]!.set(`${prefix}id`, jobs);
+    const connect = () => connectIoredis(address, TIMEOUT_MS, host);
+    await Promise.all((await Promise.all(Array.from({ length: CONNECTIONS }, connect))).map(write));
   });
+}
+
+function indexesFrom(first: number, count: number, end: number): number[] {
+  return Array.from({ length: Math.min(count, end - first) }, (_, i) => first + i);
 }
 
 function withRetries(write: () => Promise<unknown>, triesLeft = TRIES_MAX): Promise<unknown> {

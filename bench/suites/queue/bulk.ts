@@ -41,7 +41,9 @@ export const preparePromotion: BulkStep = async (queue, jobs, connection, host) 
 /** A flow is one MULTI with a script for each job. */
 export const prepareFlow: BulkStep = async ({ name: queueName }, jobs, connection, host) => {
   const { FlowProducer } = await loadBullmq();
-  const producer = host.closing(new FlowProducer({ connection }));
+  const producer = new FlowProducer({ connection });
+  // `close` would wait for a flow that may never end.
+  host.track({ stop: () => producer.disconnect() });
   await producer.waitUntilReady();
   return () => producer.add({ name: JOB_NAME, queueName, children: newJobs(jobs, { queueName }) });
 };

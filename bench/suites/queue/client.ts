@@ -1,11 +1,11 @@
 /** BullMQ with its default settings, on ioredis in Sentinel mode. */
-import type { ConnectionOptions, Queue } from 'bullmq';
+import type { ConnectionOptions, Queue, Worker, WorkerOptions } from 'bullmq';
 import type { Clock } from '../../../src/ports/clock.js';
 import { type Address, splitAddress } from '../../../src/ports/network.js';
 import type { Host } from '../../harness/host.js';
 import { SERVICE_NAME } from '../../servers/redis-sentinels.js';
 
-export type { ConnectionOptions, Queue };
+export type { ConnectionOptions, Queue, Worker, WorkerOptions };
 
 export const JOB_NAME = 'job';
 const TEXT = 'x'.repeat(80);

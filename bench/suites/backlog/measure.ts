@@ -1,0 +1,73 @@
+/** Measures one situation at one size. Linux only. */
+
+import type { Address } from '../../../src/ports/network.js';
+import { pause } from '../../../src/ports/pause.js';
+import type { Host } from '../../harness/host.js';
+import type { Shell } from '../../harness/shell.js';
+import type { LatencySummary } from '../../load/histogram.js';
+import { processGroupCpuUs } from '../../servers/process-cpu.js';
+import { processMib, resetPeakMemory } from '../../servers/process-memory.js';
+import { startProbe } from './probe.js';
+import { openScene, type Situation } from './situation.js';
+
+const QUIET_MS = 200;
+/** Of one core, per server. An idle node needs about a third of this. */
+const QUIET_SHARE = 0.05;
+const SETTLE_MS_MAX = 60_000;
+
+export interface Servers {
+  /** All clients use this one. */
+  readonly address: Address;
+  readonly pids: readonly number[];
+}
+
+export interface Measurement {
+  readonly elapsedUs: number;
+  /** Of all servers, including their cleanup after the reply. */
+  readonly cpuUs: number;
+  /** Of the largest server. */
+  readonly peakMib: number;
+  /** Of the other client. */
+  readonly latencyUs: LatencySummary;
+}
+
+/** @throws if the situation, its check or a request of the other client fails. */
+export async function measure(
+  situation: Situation,
+  name: string,
+  size: number,
+  { address, pids }: Servers,
+  host: Host,
+): Promise<Measurement> {
+  const { clock } = host.shell;
+  const step = await situation.prepare(await openScene(name, size, address, host));
+  await settle(pids, host.shell);
+  const stopProbe = await startProbe(address, host);
+  pids.forEach(resetPeakMemory);
+  const [startMs, startCpuUs] = [clock.monotonicMs(), cpuUsOf(pids)];
+  const check = await step();
+  const elapsedUs = 1000 * (clock.monotonicMs() - startMs);
+  const { latencyUs, problem } = await stopProbe();
+  const cpuUs = (await settle(pids, host.shell)) - startCpuUs;
+  const peakMib = Math.max(...pids.map((pid) => processMib(pid, 'VmHWM')));
+  await check();
+  if (problem !== undefined) throw new Error(`the other client: ${problem}`);
+  return { elapsedUs, cpuUs, peakMib, latencyUs };
+}
+
+/** Waits until the servers are idle. @returns their CPU time when they became so. */
+async function settle(pids: readonly number[], { clock }: Shell): Promise<number> {
+  const quietUs = 1000 * QUIET_MS * QUIET_SHARE * pids.length;
+  for (let waitedMs = 0; ; waitedMs += QUIET_MS) {
+    const beforeUs = cpuUsOf(pids);
+    await pause(clock, QUIET_MS);
+    if (cpuUsOf(pids) - beforeUs <= quietUs || waitedMs >= SETTLE_MS_MAX) return beforeUs;
+  }
+}
+
+/** In ticks of 10 ms, because the precise figure omits threads that have ended. */
+function cpuUsOf(pids: readonly number[]): number {
+  const cpuUs = processGroupCpuUs(pids);
+  if (cpuUs === undefined) throw new Error('a server ended');
+  return cpuUs;
+}
