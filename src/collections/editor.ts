@@ -65,13 +65,27 @@ export abstract class Editor {
 
   /** Call it before a loop over the elements with these ranks, so that their missing pages are loaded together. */
   prefetchRanks(ranks: readonly number[]): void {
-    // The last section gives the ranks of a sorted set.
-    if (ranks.length > 1) this.section(WIDTHS[this.type].length - 1).prefetchRanks(ranks);
+    if (ranks.length > 1) this.ranked().prefetchRanks(ranks);
+  }
+
+  /** The same for a range that is not empty. */
+  prefetchRange([from, to]: readonly [number, number]): void {
+    this.ranked().prefetchRange(from, to);
+  }
+
+  /** How many of the first or last elements with ranks in [from, to) fill about `bytesMax`: at least one, if there is any. */
+  countAtEnd(ranks: readonly [from: number, to: number], bytesMax: number, isLast = false): number {
+    return this.ranked().countAtEnd(ranks, bytesMax, isLast);
   }
 
   /** The current contents, if the collection exists. */
   seal(): Collection | undefined {
     return this.exists ? this.from.withEdits(this.sections) : undefined;
+  }
+
+  /** The section that gives the elements their ranks. */
+  protected ranked(): SectionEditor {
+    return this.entries;
   }
 
   /** Opens a section on first use. Most commands on a stream need two of its six. */

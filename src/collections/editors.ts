@@ -90,6 +90,10 @@ export class SortedSetEditor extends NamedEditor {
     this.#byScore = this.section(1);
   }
 
+  protected override ranked(): SectionEditor {
+    return this.#byScore;
+  }
+
   scoreOf(member: string): number | undefined {
     const key = this.entries.get(member);
     return key === undefined ? undefined : scoreIn(key);

@@ -74,6 +74,8 @@ export class Entries implements SectionEditor {
 
   prefetchRanks(): void {}
 
+  prefetchRange(): void {}
+
   // By rank.
 
   slice(from = 0, to = this.count): string[] {
@@ -98,6 +100,11 @@ export class Entries implements SectionEditor {
       end += this.#pages[at]!.count;
     }
     return end;
+  }
+
+  /** It assumes entries of average length. */
+  countAtEnd([from, to]: readonly [number, number], bytesMax: number): number {
+    return from < to ? Math.min(to - from, Math.ceil((bytesMax * this.count) / this.bytes)) : 0;
   }
 
   insertAt(rank: number, entry: readonly string[]): void {

@@ -29,10 +29,14 @@ export interface SectionEditor {
   slice(from?: number, to?: number): string[];
   /** The rank after the whole pages that fit in `bytesMax`, from the one with rank `from` on. That page always counts. */
   endWithin(from: number, bytesMax: number): number;
+  /** How many of the first or last entries with ranks in [from, to) fill about `bytesMax`: at least one, if there is any. It reads no leaf. */
+  countAtEnd(ranks: readonly [from: number, to: number], bytesMax: number, isLast: boolean): number;
   /** Removes the entries with ranks in [from, to). Pages that lie within the range are not read. */
   removeRange(from: number, to: number): void;
   /** Reports the missing pages of all these entries at once, so that a loop over them is not repeated for each. */
   prefetchRanks(ranks: readonly number[]): void;
+  /** The same for the ranks in [from, to), which must not be empty. */
+  prefetchRange(from: number, to: number): void;
 
   // In an unsorted section.
 

@@ -81,6 +81,8 @@ export function sequenceOf(
           meter.isExhausted = false;
           break;
         }
+        // A reply in pieces needs a read of its own. Only a sequence that may end early has such operations.
+        if (result.rest !== undefined) break;
         answerBytes += encodedBytesMax(result);
         copiedBytes += copiedBytesOf(next);
         const isTooMuch = answerBytes + copiedBytes > SEQUENCE_BYTES_MAX;

@@ -100,6 +100,41 @@ export function countWithin(reader: NodeReader, top: Node, bytesMax: number): nu
 }
 
 /**
+ * How many entries at one end of the ranks [from, to) lie in leaves that have at most `bytesMax` together. The first leaf always counts.
+ * It reads only inner pages of that range. The result is wrong if one is missing.
+ */
+export function countAtEnd(
+  reader: NodeReader,
+  top: Node,
+  [from, to]: readonly [number, number],
+  bytesMax: number,
+  isLast: boolean,
+): number {
+  if (!(top instanceof Inner) || top.bytes <= bytesMax || to - from < 2) return to - from;
+  let [count, left] = [0, bytesMax];
+  const visit = (node: Inner, nodeStart: number): void => {
+    spend(LEVEL_STEPS);
+    const outermost = isLast ? Math.min(node.count, to - nodeStart) - 1 : Math.max(0, from - nodeStart);
+    let { index, start } = childWithRank(node, outermost);
+    for (start += nodeStart; ; index += isLast ? -1 : 1) {
+      const [size, bytes] = [node.countAt(index), node.bytesAt(index)];
+      const covered = Math.min(to, start + size) - Math.max(from, start);
+      const isTakenWhole = node.height === 1 || (covered === size && bytes <= left);
+      const child = isTakenWhole ? undefined : reader.child(node, index);
+      if (child !== undefined) visit(child as Inner, start);
+      else {
+        left -= isTakenWhole ? bytes : (bytes * covered) / size;
+        if (left >= 0 || count === 0) count += covered;
+      }
+      if (left < 0 || count === to - from || index === (isLast ? 0 : node.size - 1)) return;
+      start += isLast ? -node.countAt(index - 1) : size;
+    }
+  };
+  visit(top, 0);
+  return count;
+}
+
+/**
  * The leaves with the ranks in [from, to).
  * @throws PagesMissing for a whole level at a time, or KvError `TOO_LARGE` as soon as a level shows that there are too many.
  */

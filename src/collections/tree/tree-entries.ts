@@ -12,6 +12,7 @@ import type { Node } from './node.js';
 import type { NodeReader } from './node-reader.js';
 import {
   bytesBefore,
+  countAtEnd,
   countWithin,
   leavesIn,
   type Path,
@@ -91,6 +92,14 @@ export class TreeEntries implements SectionEditor {
     const path = this.#locate(from);
     const bytes = bytesBefore(path) + Math.max(bytesMax, path.node.bytes);
     return this.#require(countWithin(this.#reader, this.#top, bytes));
+  }
+
+  countAtEnd(ranks: readonly [number, number], bytesMax: number, isLast: boolean): number {
+    return this.#require(countAtEnd(this.#reader, this.#top, ranks, bytesMax, isLast));
+  }
+
+  prefetchRange(from: number, to: number): void {
+    leavesIn(this.#reader, this.#top, from, to);
   }
 
   insertAt(rank: number, entry: Entry): void {

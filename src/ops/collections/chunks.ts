@@ -2,18 +2,19 @@
 import type { Editor } from '../../collections/editor.js';
 import type { Ranks } from './arguments.js';
 
-const FIRST_BYTES = 256;
-const CHUNK_BYTES_MAX = 4 * 1024 * 1024;
+export const FIRST_CHUNK_BYTES = 256;
+export const CHUNK_GROWTH = 8;
+export const CHUNK_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Consecutive ranges that cover the first `length` ranks. Their sizes assume elements of average length. */
 export function* growingChunks(
   { size, bytes }: Pick<Editor, 'size' | 'bytes'>,
   length = size,
 ): Generator<Ranks> {
-  for (let from = 0, chunkBytes = FIRST_BYTES; from < length; ) {
+  for (let from = 0, chunkBytes = FIRST_CHUNK_BYTES; from < length; ) {
     const to = Math.min(length, from + Math.ceil((chunkBytes * size) / bytes));
     yield [from, to];
     from = to;
-    chunkBytes = Math.min(8 * chunkBytes, CHUNK_BYTES_MAX);
+    chunkBytes = Math.min(CHUNK_GROWTH * chunkBytes, CHUNK_BYTES_MAX);
   }
 }

@@ -3,10 +3,27 @@ import { addDecimals, formatDecimal, parseDecimal } from '../decimal.js';
 import { isInt64, NOT_AN_INTEGER, parseInt64 } from '../fields.js';
 import { badArgument, wrongArity } from './arguments.js';
 import { inGroup } from './command.js';
-import { mapReply, OK, pairsReply, type Reply } from './reply.js';
+import { type RankedRows, rangeReply } from './long-replies.js';
+import { OK, pairsReply, type Reply } from './reply.js';
 import { parseSample, sample } from './sampling.js';
 import { SCAN_SYNTAX, scan } from './scanning.js';
 import type { Workspace } from './workspace.js';
+
+const PAIRS: RankedRows<'hash'> = {
+  type: 'hash',
+  shape: 'map',
+  read: (hash, from, to) => hash.pairs(from, to),
+};
+const FIELDS: RankedRows<'hash'> = {
+  type: 'hash',
+  shape: 'array',
+  read: (hash, from, to) => hash.pairs(from, to).map(([field]) => field),
+};
+const VALUES: RankedRows<'hash'> = {
+  type: 'hash',
+  shape: 'array',
+  read: (hash, from, to) => hash.pairs(from, to).map(([, value]) => value),
+};
 
 export const HASH_COMMANDS = inGroup('hash', [
   {
@@ -79,7 +96,7 @@ export const HASH_COMMANDS = inGroup('hash', [
     access: 'read',
     since: '2.0.0',
     summary: 'Returns all fields and values, sorted by field.',
-    run: ([key], keys) => mapReply(keys.open(key!, 'hash').pairs()),
+    run: ([key], keys) => rangeReply(keys, key!, PAIRS),
   },
   {
     name: 'hkeys',
@@ -88,11 +105,7 @@ export const HASH_COMMANDS = inGroup('hash', [
     access: 'read',
     since: '2.0.0',
     summary: 'Returns all fields, sorted.',
-    run: ([key], keys) =>
-      keys
-        .open(key!, 'hash')
-        .pairs()
-        .map(([field]) => field),
+    run: ([key], keys) => rangeReply(keys, key!, FIELDS),
   },
   {
     name: 'hvals',
@@ -101,11 +114,7 @@ export const HASH_COMMANDS = inGroup('hash', [
     access: 'read',
     since: '2.0.0',
     summary: 'Returns all values, in the order of their fields.',
-    run: ([key], keys) =>
-      keys
-        .open(key!, 'hash')
-        .pairs()
-        .map(([, value]) => value),
+    run: ([key], keys) => rangeReply(keys, key!, VALUES),
   },
   {
     name: 'hlen',
@@ -236,6 +245,8 @@ function addToField([key, field, increment]: readonly string[], keys: Workspace)
 function randomFields([key, ...args]: readonly string[], keys: Workspace): Reply {
   const options = args.length === 0 ? undefined : parseSample(args, 'WITHVALUES');
   const hash = keys.open(key!, 'hash');
+  if (options !== undefined && options.count >= hash.size)
+    return rangeReply(keys, key!, options.hasOption ? { ...PAIRS, shape: 'pairs' } : FIELDS);
   const pairs = sample(
     { editor: hash, slice: (from, to) => hash.pairs(from, to) },
     options?.count ?? 1,

@@ -1,11 +1,9 @@
 /** The commands on lists. The left end is the head, at index 0. */
 import type { ListEditor } from '../../collections/editors.js';
 import {
-  atLeast,
   badArgument,
   integer,
   keyword,
-  negatable,
   parseMultiPop,
   popCount,
   ranksAtEnd,
@@ -15,10 +13,18 @@ import {
 } from './arguments.js';
 import { growingChunks } from './chunks.js';
 import { inGroup } from './command.js';
+import { findPositions } from './list-positions.js';
+import { type RankedRows, rangeReply } from './long-replies.js';
 import { NIL_ARRAY, OK, type Reply } from './reply.js';
 import type { Workspace } from './workspace.js';
 
 export type End = 'LEFT' | 'RIGHT';
+
+const ELEMENTS: RankedRows<'list'> = {
+  type: 'list',
+  shape: 'array',
+  read: (list, from, to) => list.elements(from, to),
+};
 
 export const LIST_COMMANDS = inGroup('list', [
   {
@@ -124,7 +130,7 @@ export const LIST_COMMANDS = inGroup('list', [
     run: ([key, start, stop], keys) => {
       const [first, last] = [integer(start!), integer(stop!)];
       const list = keys.open(key!, 'list');
-      return list.elements(...ranksWithin(first, last, list.size));
+      return rangeReply(keys, key!, ELEMENTS, { ranks: ranksWithin(first, last, list.size) });
     },
   },
   {
@@ -278,7 +284,7 @@ function insert([key, where, pivot, element]: readonly string[], keys: Workspace
   if (offset < 0) throw syntaxError();
   const list = keys.open(key!, 'list');
   if (list.size === 0) return 0;
-  const [at] = indexesOf(list, pivot!, { isFromTail: false, countMax: 1, lengthMax: 0 });
+  const [at] = indexesOf(list, pivot!, { isFromTail: false, countMax: 1 });
   if (at === undefined) return -1;
   list.insert(at + offset, element!);
   return list.size;
@@ -293,7 +299,6 @@ function remove([key, countText, element]: readonly string[], keys: Workspace): 
   const indexes = indexesOf(list, element!, {
     isFromTail: count < 0,
     countMax: Math.abs(count),
-    lengthMax: 0,
   });
   if (list.isPaged || indexes.length <= SINGLE_REMOVALS_MAX)
     removeEach(list, count < 0 ? indexes : indexes.reverse());
@@ -325,39 +330,16 @@ function trim([key, start, stop]: readonly string[], keys: Workspace): Reply {
   return OK;
 }
 
-const RANK_IS_ZERO =
-  "RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list";
-
-function findPositions([key, element, ...args]: readonly string[], keys: Workspace): Reply {
-  let [rank, lengthMax] = [1, 0];
-  let count: number | undefined;
-  for (let i = 0; i < args.length; i += 2) {
-    const [option, value] = [keyword(args[i]), args[i + 1]];
-    if (value === undefined) throw syntaxError();
-    if (option === 'RANK') rank = negatable(value);
-    else if (option === 'COUNT') count = atLeast(0, value, "COUNT can't be negative");
-    else if (option === 'MAXLEN') lengthMax = atLeast(0, value, "MAXLEN can't be negative");
-    else throw syntaxError();
-    if (rank === 0) throw badArgument(RANK_IS_ZERO);
-  }
-  const skipped = Math.abs(rank) - 1;
-  const search = { isFromTail: rank < 0, countMax: count === 0 ? 0 : skipped + (count ?? 1), lengthMax };
-  const indexes = indexesOf(keys.open(key!, 'list'), element!, search).slice(skipped);
-  return count === undefined ? indexes[0] : indexes;
-}
-
 /** A maximum of 0 means no limit. */
 interface Search {
   readonly isFromTail: boolean;
   readonly countMax: number;
-  /** How many elements are compared. */
-  readonly lengthMax: number;
 }
 
-function indexesOf(list: ListEditor, element: string, { isFromTail, countMax, lengthMax }: Search): number[] {
+function indexesOf(list: ListEditor, element: string, { isFromTail, countMax }: Search): number[] {
   const indexes: number[] = [];
   const { size } = list;
-  for (const [done, end] of growingChunks(list, Math.min(size, lengthMax || size))) {
+  for (const [done, end] of growingChunks(list)) {
     const part = isFromTail ? list.elements(size - end, size - done).reverse() : list.elements(done, end);
     for (let i = part.indexOf(element); i >= 0; i = part.indexOf(element, i + 1))
       if (indexes.push(isFromTail ? size - 1 - done - i : done + i) === countMax) return indexes;

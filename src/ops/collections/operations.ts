@@ -7,10 +7,11 @@ import { latin1 } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { COLLECTION_BYTES_MAX } from '../../base/limits.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
-import { Collection } from '../../collections/collection.js';
+import { Collection, isPaged } from '../../collections/collection.js';
 import { arrayField, type Body, bytesField, integerField } from '../../wire/body.js';
 import { EXPIRE } from '../expiry.js';
 import { expiryField, requireInteger } from '../fields.js';
+import type { KeyState } from '../key-view.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
 import type { Done, OperationType } from '../operation-type.js';
 import { COLLECTION_COMMANDS } from './all.js';
@@ -18,7 +19,7 @@ import { wrongArity } from './arguments.js';
 import type { CollectionCommand } from './command.js';
 import { encodeReply, REPLY_BYTES_MAX } from './reply.js';
 import { isTextualCursor, SCAN_SYNTAX } from './scanning.js';
-import { type RunSettings, Workspace } from './workspace.js';
+import { type Continuation, type RunSettings, Workspace } from './workspace.js';
 
 export type CommandArgs = RunSettings & {
   /** The name of a command whose only key is its first argument. */
@@ -30,12 +31,20 @@ export type CommandArgs = RunSettings & {
   readonly protocol: 2 | 3;
   /** A larger reply could not reach the client, so the command fails and changes nothing. */
   readonly replyBytesMax?: number | undefined;
+  /** The caller of a read can stream, so a reply from more than this many bytes of a tree is left to `rest`. */
+  readonly pieceBytes?: number | undefined;
   /** A write also gives the key this expiry, as Unix time in ms, even if it changes no element. */
   readonly expiry?: number | undefined;
 };
 
-/** `reply` is encoded in the requested version of RESP. Only a read has `exists`. */
-export type CommandResult = { readonly reply: Uint8Array; readonly exists?: boolean };
+export type CommandResult = {
+  /** In the requested version of RESP. */
+  readonly reply: Uint8Array;
+  /** Only for a read. */
+  readonly exists?: boolean;
+  /** Set if the reply comes in pieces, from {@link runPiece}. `reply` is then empty. Such a result cannot leave its node. */
+  readonly rest?: Continuation | undefined;
+};
 
 /** An operation does not know its key, and these commands only pass it to the workspace. */
 const THE_KEY = '';
@@ -71,6 +80,23 @@ export function runCommand(
   { protocol, replyBytesMax }: Pick<CommandArgs, 'protocol' | 'replyBytesMax'>,
 ): { readonly reply: Uint8Array; readonly changes: ReturnType<Workspace['changes']> } {
   return { reply: encodeReply(command.run(args, keys), protocol, replyBytesMax), changes: keys.changes() };
+}
+
+/**
+ * The next piece of a reply, which may be empty. The last has no `rest`.
+ * @param state and `nowMs` must be the same for all pieces.
+ * @throws KvError, or PagesMissing
+ */
+export function runPiece(
+  operation: CommandArgs,
+  rest: Continuation,
+  state: KeyState,
+  nowMs: number,
+): CommandResult {
+  const keys = new Workspace(() => state, operation, nowMs);
+  keys.pieceBytes = operation.pieceBytes;
+  const reply = encodeReply(rest(keys), operation.protocol, operation.replyBytesMax);
+  return { reply, rest: keys.rest };
 }
 
 /** Pays for decoding the arguments after a command's key. @throws KvError */
@@ -115,6 +141,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         keyName: bytesField(body, 'keyName'),
         protocol: body.protocol === 2 ? 2 : 3,
         replyBytesMax: integerField(body, 'replyBytesMax', 0, REPLY_BYTES_MAX),
+        pieceBytes: integerField(body, 'pieceBytes', 1, COLLECTION_BYTES_MAX),
         bytesMax: requireInteger(body, 'bytesMax', 0, COLLECTION_BYTES_MAX),
         seed: requireInteger(body, 'seed', 0),
         expiry: expiryField(body, nowMs),
@@ -122,12 +149,14 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
     },
     apply(operation, found, nowMs) {
       const keys = new Workspace(() => found, operation, nowMs);
+      if (access === 'read' && isPaged(found.value)) keys.pieceBytes = operation.pieceBytes;
       const { reply, changes } = runCommand(
         COLLECTION_COMMANDS.get(operation.command)!,
         wordsOf(operation),
         keys,
         operation,
       );
+      if (keys.rest !== undefined) return { result: { reply, exists: true, rest: keys.rest } };
       if (access === 'read') return { result: { reply, exists: found.value !== undefined } };
       const { expiry } = operation;
       const changed = changes[0]?.[1];

@@ -16,6 +16,29 @@ export const REPLY_BYTES_MAX = 32 * 1024 * 1024;
 
 export const OK: Reply = (reply) => reply.status('OK');
 export const NIL_ARRAY: Reply = (reply) => reply.nilArray();
+/** It adds no bytes. */
+export const NOTHING: Reply = () => {};
+
+export type Shape = 'array' | 'set' | 'map' | 'pairs';
+
+/** A reply of rows: whole, or as a header followed by any number of `rows`. The rows of `map` and `pairs` are pairs. */
+interface Layout {
+  whole(rows: readonly Reply[]): Reply;
+  header(count: number): Reply;
+  rows(rows: readonly Reply[]): Reply;
+}
+
+export const SHAPES: Readonly<Record<Shape, Layout>> = {
+  array: { whole: (rows) => rows, header: (count) => (reply) => reply.array(count), rows: inSequence },
+  set: { whole: setReply, header: (count) => (reply) => reply.set(count), rows: inSequence },
+  map: { whole: mapReply, header: (count) => (reply) => reply.map(count), rows: flatPairs },
+  pairs: {
+    whole: pairsReply,
+    header: (count) => (reply) => reply.array(reply.protocol === 3 ? count : 2 * count),
+    rows: (rows: readonly Pair[]) => (reply) =>
+      write(reply.protocol === 3 ? inSequence(rows) : flatPairs(rows)),
+  },
+};
 
 const ITEM_STEPS = 10;
 const DOUBLE_STEPS = 50;
@@ -40,6 +63,19 @@ export function encodeReply(reply: Reply, protocol: 2 | 3, bytesMax = REPLY_BYTE
 export function doubleReply(value: number | undefined): Reply {
   spend(DOUBLE_STEPS);
   return value === undefined ? undefined : (reply) => reply.double(value);
+}
+
+/** The replies one after another, without a header. */
+export function inSequence(replies: Iterable<Reply>): Reply {
+  return () => {
+    for (const reply of replies) write(reply);
+  };
+}
+
+function flatPairs(pairs: readonly Pair[]): Reply {
+  return () => {
+    for (const pair of pairs) writeAll(pair);
+  };
 }
 
 export function setReply(members: readonly Reply[]): Reply {

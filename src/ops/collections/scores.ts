@@ -1,6 +1,7 @@
 /** The scores of sorted sets, as arguments and in replies. */
 import type { Scored } from '../../collections/editors.js';
 import { badArgument } from './arguments.js';
+import type { RankedRows } from './long-replies.js';
 import { doubleReply, type Pair, pairsReply, type Reply } from './reply.js';
 
 const DECIMAL = /^[+-]?(\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
@@ -32,4 +33,20 @@ export function scoredPair([member, value]: Scored): Pair {
 
 export function membersReply(members: readonly Scored[], hasScores: boolean): Reply {
   return hasScores ? pairsReply(members.map(scoredPair)) : members.map(([member]) => member);
+}
+
+const MEMBERS: RankedRows<'zset'> = {
+  type: 'zset',
+  shape: 'array',
+  read: (set, from, to) => set.range(from, to).map(([member]) => member),
+};
+const SCORED_MEMBERS: RankedRows<'zset'> = {
+  type: 'zset',
+  shape: 'pairs',
+  read: (set, from, to) => set.range(from, to).map(scoredPair),
+};
+
+/** {@link membersReply} for a range of one sorted set. */
+export function memberRows(hasScores: boolean): RankedRows<'zset'> {
+  return hasScores ? SCORED_MEMBERS : MEMBERS;
 }

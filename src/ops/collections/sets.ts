@@ -11,11 +11,18 @@ import {
   syntaxError,
 } from './arguments.js';
 import { inGroup } from './command.js';
+import { type RankedRows, rangeReply } from './long-replies.js';
 import { type Reply, setReply } from './reply.js';
 import { sample } from './sampling.js';
 import { SCAN_SYNTAX, scan } from './scanning.js';
 import { difference, intersection, intersectionSize, union } from './set-algebra.js';
 import type { Workspace } from './workspace.js';
+
+const MEMBERS: RankedRows<'set'> = {
+  type: 'set',
+  shape: 'set',
+  read: (set, from, to) => set.members(from, to),
+};
 
 export const SET_COMMANDS = inGroup('set', [
   {
@@ -88,7 +95,7 @@ export const SET_COMMANDS = inGroup('set', [
     access: 'read',
     since: '1.0.0',
     summary: 'Returns all members, sorted.',
-    run: ([key], keys) => setReply(keys.open(key!, 'set').members()),
+    run: ([key], keys) => rangeReply(keys, key!, MEMBERS),
   },
   {
     name: 'spop',
@@ -219,7 +226,10 @@ function pop([key, count, extra]: readonly string[], keys: Workspace): Reply {
 
 function randomMembers([key, count, extra]: readonly string[], keys: Workspace): Reply {
   if (extra !== undefined) throw syntaxError();
-  return count === undefined ? choose(key!, 1, keys)[0] : choose(key!, negatable(count), keys);
+  if (count === undefined) return choose(key!, 1, keys)[0];
+  const wanted = negatable(count);
+  const isAll = wanted >= keys.open(key!, 'set').size;
+  return isAll ? rangeReply(keys, key!, { ...MEMBERS, shape: 'array' }) : choose(key!, wanted, keys);
 }
 
 function choose(key: string, count: number, keys: Workspace): string[] {

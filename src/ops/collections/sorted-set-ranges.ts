@@ -3,8 +3,9 @@ import { AFTER_ALL } from '../../collections/editor.js';
 import type { Scored, SortedSetEditor } from '../../collections/editors.js';
 import { badArgument, integer, keyword, type Ranks, ranksWithin, syntaxError } from './arguments.js';
 import { inGroup } from './command.js';
+import { rangeReply } from './long-replies.js';
 import type { Reply } from './reply.js';
-import { membersReply, parseDouble } from './scores.js';
+import { memberRows, parseDouble } from './scores.js';
 import type { Workspace } from './workspace.js';
 
 type By = 'rank' | 'score' | 'member';
@@ -83,8 +84,10 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
     keyUse: 'store',
     since: '6.2.0',
     summary: 'Stores a range of members. Returns their number.',
-    run: ([destination, ...args], keys) =>
-      storeMembers(destination!, select(args, { isStore: true }, keys).members, keys),
+    run([destination, ...args], keys) {
+      const { ranks } = select(args, { isStore: true }, keys);
+      return storeMembers(destination!, keys.open(args[0]!, 'zset').range(...ranks), keys);
+    },
   },
   {
     name: 'zcount',
@@ -156,8 +159,8 @@ function removeRange(by: By, [key, min, max]: readonly string[], keys: Workspace
 }
 
 function readRange(args: readonly string[], form: Form, keys: Workspace): Reply {
-  const { members, hasScores } = select(args, form, keys);
-  return membersReply(members, hasScores);
+  const selection = select(args, form, keys);
+  return rangeReply(keys, args[0]!, memberRows(selection.hasScores), selection);
 }
 
 function select([key, start, stop, ...rest]: readonly string[], form: Form, keys: Workspace) {
@@ -169,12 +172,11 @@ function select([key, start, stop, ...rest]: readonly string[], form: Form, keys
     if (isReversed) [from, to] = [set.size - to, set.size - from];
   } else {
     const length = offset < 0 ? 0 : Math.min(to - from - offset, count < 0 ? set.size : count);
-    if (length <= 0) return { members: [], hasScores };
+    if (length <= 0) return { ranks: [0, 0] as Ranks, hasScores };
     from = isReversed ? to - offset - length : from + offset;
     to = from + length;
   }
-  const members = set.range(from, to);
-  return { members: isReversed ? members.reverse() : members, hasScores };
+  return { ranks: [from, to] as Ranks, isReversed, hasScores };
 }
 
 function parseOptions(args: readonly string[], form: Form) {

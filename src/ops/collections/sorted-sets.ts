@@ -4,10 +4,11 @@ import type { Scored, SortedSetEditor } from '../../collections/editors.js';
 import { doubleText } from '../../wire/resp/double-text.js';
 import { badArgument, keyword, parseMultiPop, popCount, ranksAtEnd, syntaxError } from './arguments.js';
 import { type ArgumentAt, inGroup } from './command.js';
+import { rangeReply } from './long-replies.js';
 import { doubleReply, NIL_ARRAY, type Reply } from './reply.js';
 import { parseSample, sample } from './sampling.js';
 import { SCAN_SYNTAX, scan } from './scanning.js';
-import { membersReply, score, scoredPair } from './scores.js';
+import { memberRows, membersReply, score, scoredPair } from './scores.js';
 import type { Workspace } from './workspace.js';
 
 const ADD_OPTIONS = ['NX', 'XX', 'GT', 'LT', 'CH', 'INCR'];
@@ -254,6 +255,8 @@ function popFromFirst(args: readonly string[], keys: Workspace): Reply {
 function randomMembers([key, ...args]: readonly string[], keys: Workspace): Reply {
   const options = args.length === 0 ? undefined : parseSample(args, 'WITHSCORES');
   const set = keys.open(key!, 'zset');
+  if (options !== undefined && options.count >= set.size)
+    return rangeReply(keys, key!, memberRows(options.hasOption));
   const members = sample(
     { editor: set, slice: (from, to) => set.range(from, to) },
     options?.count ?? 1,

@@ -3,6 +3,7 @@ import type { GroupEditor, PendingQuery } from '../../collections/stream/group-e
 import { justAfter } from '../../collections/stream/id.js';
 import { integer, keyword, syntaxError } from './arguments.js';
 import { inGroup } from './command.js';
+import { searchReply } from './long-replies.js';
 import { NIL_ARRAY, type Reply } from './reply.js';
 import {
   idArgument,
@@ -18,6 +19,8 @@ import type { Workspace } from './workspace.js';
 type Listing = Required<PendingQuery> & { readonly idleMsMin: number };
 
 const CHUNK_GROWTH = 4;
+/** The estimated size of a pending entry. */
+const ENTRY_BYTES = 64;
 
 export const STREAM_PENDING_COMMANDS = inGroup('stream', [
   {
@@ -41,8 +44,8 @@ export const STREAM_PENDING_COMMANDS = inGroup('stream', [
     summary: 'Counts or lists the pending entries of a consumer group.',
     run([key, name, ...filters], keys) {
       const listing = filters.length === 0 ? undefined : parseListing(filters);
-      const group = requireGroup(keys, key!, name!);
-      return listing === undefined ? summarize(group) : list(group, listing, keys);
+      if (listing === undefined) return summarize(requireGroup(keys, key!, name!));
+      return searchReply(keys, (each, left) => list(requireGroup(each, key!, name!), left, each), listing);
     },
   },
 ]);
@@ -68,9 +71,12 @@ function summarize(group: GroupEditor): Reply {
 }
 
 /** IDLE may skip any number of entries, so it reads growing chunks. */
-function list(group: GroupEditor, listing: Listing, keys: Workspace): Reply {
+function list(group: GroupEditor, listing: Listing, keys: Workspace) {
   const rows: Reply[] = [];
+  let unread = Math.ceil((keys.pieceBytes ?? Number.POSITIVE_INFINITY) / ENTRY_BYTES);
   for (let { from, count } = listing; rows.length < listing.count; count *= CHUNK_GROWTH) {
+    if (unread === 0) return { rows, next: { ...listing, from, count: listing.count - rows.length } };
+    count = Math.min(count, unread);
     const chunk = group.pending({ ...listing, from, count });
     for (const { id, consumer, deliveredMs, deliveries } of chunk) {
       const idle = idleMs(keys, deliveredMs);
@@ -79,6 +85,7 @@ function list(group: GroupEditor, listing: Listing, keys: Workspace): Reply {
     }
     if (chunk.length < count) break;
     from = justAfter(chunk.at(-1)!.id);
+    unread -= count;
   }
-  return rows;
+  return { rows, next: undefined };
 }

@@ -9,8 +9,9 @@ import {
   partsOfId,
   type StreamId,
 } from '../../collections/stream/id.js';
-import { badArgument, integer, keyword, syntaxError, wrongArity } from './arguments.js';
+import { badArgument, integer, keyword, type Ranks, syntaxError, wrongArity } from './arguments.js';
 import { inGroup } from './command.js';
+import { type RankedRows, rangeReply } from './long-replies.js';
 import { NIL_ARRAY, OK, type Reply } from './reply.js';
 import {
   entryReply,
@@ -25,6 +26,12 @@ import type { Workspace } from './workspace.js';
 
 /** The lowest and the highest id that XADD may choose. */
 type IdChoice = readonly [lowest: StreamId, highest: StreamId];
+
+const ENTRIES: RankedRows<'stream'> = {
+  type: 'stream',
+  shape: 'array',
+  read: (stream, from, to) => stream.range(from, to).map(entryReply),
+};
 
 export const STREAM_COMMANDS = inGroup('stream', [
   {
@@ -145,11 +152,10 @@ function range(args: readonly string[], keys: Workspace, isReversed: boolean): R
   }
   const stream = keys.open(args[0]!, 'stream');
   if (count <= 0) return stream.exists ? NIL_ARRAY : [];
-  const [from, to] = [stream.countBelow(start), stream.countBelow(end)];
-  const entries = isReversed
-    ? stream.range(Math.max(from, to - count), to).reverse()
-    : stream.range(from, Math.min(to, from + count));
-  return entries.map(entryReply);
+  const from = stream.countBelow(start);
+  const to = Math.max(from, stream.countBelow(end));
+  const ranks: Ranks = isReversed ? [Math.max(from, to - count), to] : [from, Math.min(to, from + count)];
+  return rangeReply(keys, args[0]!, ENTRIES, { ranks, isReversed });
 }
 
 function setId(args: readonly string[], keys: Workspace): Reply {

@@ -6,6 +6,7 @@ import { type CollectionType, isCollection, typeOf, type ValueType } from '../..
 import type { Editor } from '../../collections/editor.js';
 import { EDITORS, type EditorOf } from '../../collections/editors.js';
 import { ABSENT, type KeyState } from '../key-view.js';
+import { NOTHING, type Reply } from './reply.js';
 
 /** What a run takes from the node that received the command, so that it gives the same result anywhere. */
 export type RunSettings = {
@@ -14,6 +15,9 @@ export type RunSettings = {
   /** For the commands that choose elements at random. */
   readonly seed: number;
 };
+
+/** Makes the next piece of a reply (`long-replies.ts`) from the state that the command has read. It is pure, like the command. */
+export type Continuation = (keys: Workspace) => Reply;
 
 interface OpenKey {
   readonly key: string;
@@ -25,6 +29,10 @@ interface OpenKey {
 export class Workspace {
   /** Unix time, by the clock of the node that runs the command. */
   readonly nowMs: number;
+  /** Set if the reply may come in pieces: a run should read about this many bytes. */
+  pieceBytes: number | undefined;
+  /** Set if the reply of this run is incomplete. */
+  rest: Continuation | undefined;
   readonly #load: (key: string) => KeyState;
   readonly #settings: RunSettings;
   #first: OpenKey | undefined;
@@ -42,6 +50,12 @@ export class Workspace {
   get random(): SeededRandom {
     this.#random ??= new SeededRandom(this.#settings.seed);
     return this.#random;
+  }
+
+  /** Only if {@link pieceBytes} is set. @returns an empty piece. */
+  continueWith(rest: Continuation): Reply {
+    this.rest = rest;
+    return NOTHING;
   }
 
   /** The type before this run; undefined if the key is absent. */

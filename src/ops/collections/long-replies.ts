@@ -1,0 +1,122 @@
+/**
+ * Replies that grow with their collection. If the caller can stream, a long one is made in *pieces*: the command's run replies nothing
+ * and leaves a continuation, which makes the next piece from the same state and leaves another. A piece ends between two rows.
+ */
+import type { CollectionType } from '../../collections/collection.js';
+import type { EditorOf } from '../../collections/editors.js';
+import type { Ranks } from './arguments.js';
+import { inSequence, NOTHING, type Reply, SHAPES, type Shape } from './reply.js';
+import type { Workspace } from './workspace.js';
+
+/** A piece reads about this many bytes of leaves. */
+export const PIECE_BYTES_DEFAULT = 256 * 1024;
+/** A search with more rows runs a second time, once their number is known. */
+const KEPT_ROWS_MAX = 64;
+
+/** A reply with one row for each element in a range of ranks. */
+export interface RankedRows<Type extends CollectionType> {
+  readonly type: Type;
+  readonly shape: Shape;
+  /** The rows of the ranks in [from, to), in ascending order. */
+  read(editor: EditorOf<Type>, from: number, to: number): Reply[];
+}
+
+export interface Selection {
+  readonly ranks: Ranks;
+  readonly isReversed?: boolean;
+}
+
+type Piece = [rows: Reply, rest: Selection | undefined];
+
+/** @param selection by default, all elements. */
+export function rangeReply<Type extends CollectionType>(
+  keys: Workspace,
+  key: string,
+  rows: RankedRows<Type>,
+  selection?: Selection,
+): Reply {
+  const editor = keys.open(key, rows.type);
+  const all = selection ?? { ranks: [0, editor.size] };
+  const [from, to] = all.ranks;
+  const shape = SHAPES[rows.shape];
+  const pieceBytes = keys.pieceBytes ?? PIECE_BYTES_DEFAULT;
+  if (!editor.isPaged || editor.countAtEnd(all.ranks, pieceBytes, all.isReversed) === to - from)
+    return shape.whole(readRows(editor, rows, all));
+  const header = shape.header(to - from);
+  if (keys.pieceBytes !== undefined) {
+    const piece = (later: Workspace, left: Selection, before: Reply): Reply => {
+      const [reply, rest] = takePiece(later.open(key, rows.type), rows, left, pieceBytes);
+      if (rest !== undefined) later.continueWith((next) => piece(next, rest, NOTHING));
+      return inSequence([before, reply]);
+    };
+    return keys.continueWith((later) => piece(later, all, header));
+  }
+  // As objects, all rows at once would take many times the size of the reply.
+  editor.prefetchRange(all.ranks);
+  return inSequence(
+    (function* () {
+      yield header;
+      for (let left: Selection | undefined = all; left !== undefined; ) {
+        const [reply, rest]: Piece = takePiece(editor, rows, left, pieceBytes);
+        yield reply;
+        left = rest;
+      }
+    })(),
+  );
+}
+
+function takePiece<Type extends CollectionType>(
+  editor: EditorOf<Type>,
+  rows: RankedRows<Type>,
+  { ranks, isReversed = false }: Selection,
+  pieceBytes: number,
+): Piece {
+  const [from, to] = ranks;
+  const count = editor.countAtEnd(ranks, pieceBytes, isReversed);
+  const taken: Ranks = isReversed ? [to - count, to] : [from, from + count];
+  const left: Ranks = isReversed ? [from, to - count] : [from + count, to];
+  return [
+    SHAPES[rows.shape].rows(readRows(editor, rows, { ranks: taken, isReversed })),
+    count < to - from ? { ranks: left, isReversed } : undefined,
+  ];
+}
+
+function readRows<Type extends CollectionType>(
+  editor: EditorOf<Type>,
+  rows: RankedRows<Type>,
+  { ranks, isReversed }: Selection,
+): Reply[] {
+  const read = rows.read(editor, ranks[0], ranks[1]);
+  return isReversed ? read.reverse() : read;
+}
+
+/** Reads up to about `keys.pieceBytes` from a cursor on, or without that limit to the end. `next` is undefined at the end. */
+export type Search<Cursor> = (keys: Workspace, cursor: Cursor) => { rows: Reply[]; next: Cursor | undefined };
+
+/**
+ * An array of the rows that a search finds.
+ * @param ofFew replaces the array if there are few rows.
+ */
+export function searchReply<Cursor>(
+  keys: Workspace,
+  search: Search<Cursor>,
+  start: Cursor,
+  ofFew: (rows: readonly Reply[]) => Reply = SHAPES.array.whole,
+): Reply {
+  const send = (later: Workspace, cursor: Cursor): Reply => {
+    const { rows, next } = search(later, cursor);
+    if (next !== undefined) later.continueWith((each) => send(each, next));
+    return SHAPES.array.rows(rows);
+  };
+  const count = (later: Workspace, cursor: Cursor, before: number, kept: readonly Reply[]): Reply => {
+    const { rows, next } = search(later, cursor);
+    if (before === 0 && next === undefined) return ofFew(rows);
+    const total = before + rows.length;
+    const few = total <= KEPT_ROWS_MAX ? [...kept, ...rows] : [];
+    if (next !== undefined) return later.continueWith((each) => count(each, next, total, few));
+    if (few.length === total) return ofFew(few);
+    later.continueWith((each) => send(each, start));
+    return SHAPES.array.header(total);
+  };
+  return count(keys, start, 0, []);
+}
