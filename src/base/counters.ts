@@ -61,6 +61,7 @@ export const TRANSACTION_COUNTERS = {
     'transaction_forwarded_total',
     'Contended transactions that this node has sent to another.',
   ),
+  large: counter('transaction_large_total', 'Transactions that this node has admitted as large.'),
   aborts: counter(
     'transaction_aborts_total',
     'Times that a transaction left an attempt without a commit: after a conflict, a changed WATCH or a failure.',

@@ -51,7 +51,7 @@ export function defaultTimeoutMs(roundTripMs: number): number {
 export const LEGACY_REQUEST_MS_MAX = REQUEST_TIMEOUT_MS_MAX / 2;
 
 /**
- * Most keys in a transaction that writes several keys, including those that it only reads or watches. BullMQ removes 1000 jobs in one
+ * Most keys in a small transaction that writes several keys, including those that it only reads or watches. BullMQ removes 1000 jobs in one
  * script, with six keys or more each.
  */
 export const TRANSACTION_KEYS_MAX = 8192;
@@ -61,6 +61,9 @@ export const CLAIMED_KEYS_MAX = 4096;
 
 /** Most bytes of keys and new values that such a transaction may write. They must fit in one record. */
 export const TRANSACTION_BYTES_MAX = 12 * 1024 * 1024;
+
+/** The default of the longest time that a large transaction may take. */
+export const TRANSACTION_SECONDS_DEFAULT = 600;
 
 /** Latest expiry, in milliseconds since 1970: the year 2109, after the packed clock ends in 2089. */
 export const EXPIRY_MS_MAX = 2 ** 42;

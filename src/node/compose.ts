@@ -40,6 +40,7 @@ import { DiskWatch } from '../storage/disk-watch.js';
 import { HintStore } from '../storage/hint-store.js';
 import { MemoryMonitor } from '../storage/memory-monitor.js';
 import { Space } from '../storage/space.js';
+import { transactionLimits } from '../transactions/limits.js';
 import { Transactions } from '../transactions/transactions.js';
 import { versionNode } from '../version/version.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
@@ -196,7 +197,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       hasher,
       coordinator,
       records: store,
-      limits: options.transactionLimits,
+      limits: transactionLimits(options.transactionLimits, limitBytes),
       peers: () => [...peers.links()],
       recentVersionTime: () => node.background()?.collector.horizon.recentVersionTime() ?? 0,
     }),

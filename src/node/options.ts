@@ -13,6 +13,9 @@ type Converted =
   | 'cacheMb'
   | 'maxMemory'
   | 'maxCollectionSize'
+  | 'maxTransactionKeys'
+  | 'maxTransactionSize'
+  | 'maxTransactionTime'
   | 'storage';
 
 export interface NodeOptions extends Omit<ServerOptions, Converted> {
@@ -50,7 +53,7 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly watchLimits?: Partial<WatchLimits & { readonly queueBytesMax: number }> | undefined;
   /** Tests lower these. */
   readonly workLimits?: Partial<WorkLimits> | undefined;
-  /** Tests lower these, so that a few keys or bytes make a transaction large. */
+  /** By default they follow from `memoryLimitBytes`. Tests lower the small ones, so that a few keys make a transaction large. */
   readonly transactionLimits?: TransactionLimitOptions | undefined;
   /** Tests lower these, so that a few keys fill many leaves of the ordered index. */
   readonly orderedLimits?: OrderedLimits | undefined;

@@ -5,7 +5,11 @@
  * The entries' types and comments are published with `quoral/server`. The server bundle imports only types from here.
  */
 
-import { COLLECTION_BYTES_MAX, COLLECTION_BYTES_MAX_DEFAULT } from '../base/limits.js';
+import {
+  COLLECTION_BYTES_MAX,
+  COLLECTION_BYTES_MAX_DEFAULT,
+  TRANSACTION_SECONDS_DEFAULT,
+} from '../base/limits.js';
 import { REPLICAS_MAX, WEIGHT_MAX } from '../membership/config/cluster-config.js';
 import { FOUNDERS_MAX } from '../membership/startup/founders.js';
 import { LOG_LEVELS } from '../ports/log.js';
@@ -230,6 +234,21 @@ const TABLE = {
   maxCollectionSize: option(size(COLLECTION_BYTES_MIN, COLLECTION_BYTES_MAX, '512KiB or 12MiB'), {
     fallback: COLLECTION_BYTES_MAX_DEFAULT,
     help: 'largest size of a hash, set, sorted set or list, such as 1MiB',
+  }),
+  /** The most keys that a transaction may use; 0 for a default that grows with the memory limit. */
+  maxTransactionKeys: option(orZero(integer('n', 100, 10_000_000)), {
+    fallback: 0,
+    help: 'most keys of a transaction or script; 0 to follow --max-memory',
+  }),
+  /** The most that a transaction may write: bytes, a size such as `'64MiB'`, or 0 for an eighth of the memory limit. */
+  maxTransactionSize: option(orZero(size(COLLECTION_BYTES_MIN, COLLECTION_BYTES_MAX, '64MiB')), {
+    fallback: 0,
+    help: 'most that a transaction or script may write, such as 64MiB; 0 to follow --max-memory',
+  }),
+  /** Seconds after which a transaction fails even though it makes progress. */
+  maxTransactionTime: option(integer('seconds', 10, 86_400), {
+    fallback: TRANSACTION_SECONDS_DEFAULT,
+    help: 'longest time for a large transaction',
   }),
   /** Lines below this level are not logged. */
   logLevel: option(oneOf('level', LOG_LEVELS), {

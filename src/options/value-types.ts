@@ -79,7 +79,11 @@ export function integer(placeholder: string, min: number, max: number): ValueTyp
   };
 }
 
-export function orZero({ placeholder, allowed, parse }: ValueType<number>): ValueType<number> {
+export function orZero<Input>({
+  placeholder,
+  allowed,
+  parse,
+}: ValueType<number, Input>): ValueType<number, Input> {
   return {
     placeholder,
     allowed: `0, or ${allowed}`,

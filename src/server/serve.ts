@@ -176,6 +176,13 @@ async function makeNode(
       cacheBytes: options.cacheMb * MIB,
       memoryLimitBytes,
       collectionBytesMax: options.maxCollectionSize,
+      transactionLimits: {
+        large: {
+          keysMax: options.maxTransactionKeys || undefined,
+          writtenBytesMax: options.maxTransactionSize || undefined,
+        },
+        totalMs: options.maxTransactionTime * 1000,
+      },
       founderWaitMs: options.founderWait * 1000,
       tombstoneGraceMs: options.tombstoneGrace * 1000,
       autoRemoveAfterMs: options.autoRemoveAfter * 1000,

@@ -6,6 +6,7 @@ import { majority, quorumOf } from '../membership/config/cluster-config.js';
 import { LEASES_LEVEL, RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
 import type { MemoryBudget } from '../scheduling/memory/budget.js';
 import type { WorkBudget } from '../scheduling/work-budget.js';
+import type { TransactionLimits } from '../transactions/limits.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
@@ -89,6 +90,10 @@ export class Service {
       access,
       newPrecedence: () => transactions.newPrecedence(),
     });
+  }
+
+  get transactionLimits(): TransactionLimits {
+    return this.#backend.transactions.limits;
   }
 
   get featureLevel(): number {

@@ -75,7 +75,7 @@ export { PromiseResponder };
 
 export interface Backend extends TransferBackend {
   readonly forwarding: Forwarding;
-  readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims' | 'newPrecedence'>;
+  readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims' | 'limits' | 'newPrecedence'>;
   readonly watches: Pick<Watches, 'open'>;
   readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping'>;
   readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;

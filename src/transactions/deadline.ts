@@ -4,32 +4,64 @@ import type { Clock, Timer } from '../ports/clock.js';
 import { pause } from '../ports/pause.js';
 import type { RoundTrips } from '../replication/round-trips.js';
 
+/** After this many tries that got no further than an earlier one, repeating its steps gains no time. */
+const FRUITLESS_TRIES_MAX = 3;
+
 export class Deadline {
   /** Monotonic. */
   atMs: number;
   readonly #clock: Clock;
   readonly #message: string;
   readonly #roundTrips: RoundTrips;
+  /** The time that it allows at its start, and after progress. */
+  #spanMs: number;
   /** Set while it follows progress. */
-  #pace: { readonly stallMs: number; readonly endMs: number } | undefined;
+  #total: { readonly endMs: number; readonly message: string } | undefined;
+  /** The steps of the present try, and those of the best earlier one. */
+  #steps = 0;
+  #bestSteps = 0;
+  #fruitlessTries = 0;
+  /** When a try last got further than all earlier ones. */
+  #advancedMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, atMs: number, message: string, roundTrips: RoundTrips) {
     this.#roundTrips = roundTrips;
     this.#clock = clock;
     this.atMs = atMs;
+    this.#spanMs = this.remainingMs;
     this.#message = message;
   }
 
-  /** From now on it passes after `stallMs` without progress, or after `totalMs`. */
-  followProgress(stallMs: number, totalMs: number): void {
-    this.#pace = { stallMs, endMs: this.#clock.monotonicMs() + totalMs };
-    this.onProgress();
+  /** From now on it passes after `stallMs` without progress, or after `totalMs` with that message. */
+  followProgress(stallMs: number, totalMs: number, message: string): void {
+    this.#spanMs = stallMs;
+    this.#total = { endMs: this.#clock.monotonicMs() + totalMs, message };
+    this.#steps = this.#bestSteps = this.#fruitlessTries = 0;
+    this.restart();
+  }
+
+  /** The time up to now does not count, except towards the total. */
+  restart(): void {
+    this.atMs = Math.min(this.#total?.endMs ?? Infinity, this.#clock.monotonicMs() + this.#spanMs);
   }
 
   /** Call it when a key has been locked, read or validated, a page has been moved, or a run has advanced. */
   onProgress(): void {
-    const pace = this.#pace;
-    if (pace !== undefined) this.atMs = Math.min(pace.endMs, this.#clock.monotonicMs() + pace.stallMs);
+    const isNew = ++this.#steps > this.#bestSteps;
+    if (isNew) this.#advancedMs = this.#clock.monotonicMs();
+    if (this.#total !== undefined && (isNew || this.#fruitlessTries < FRUITLESS_TRIES_MAX)) this.restart();
+  }
+
+  /** The steps so far are lost, and will be repeated. */
+  onRetry(): void {
+    if (this.#steps <= this.#bestSteps) this.#fruitlessTries++;
+    this.#bestSteps = Math.max(this.#bestSteps, this.#steps);
+    this.#steps = 0;
+  }
+
+  /** Whether it has passed, although there was progress in the second half of its time. */
+  get hasCutProgressShort(): boolean {
+    return this.remainingMs <= 0 && this.#advancedMs > this.atMs - this.#spanMs / 2;
   }
 
   /** Calls `then` once it has passed, in a later event-loop turn. @returns a function that cancels this. */
@@ -55,7 +87,7 @@ export class Deadline {
 
   /** Definite, so check the deadline only before a step that decides. */
   get error(): KvError {
-    return definite('QUORUM_TIMEOUT', this.#message);
+    return definite('QUORUM_TIMEOUT', this.atMs === this.#total?.endMs ? this.#total.message : this.#message);
   }
 
   /** @throws {@link error} if it has passed. */

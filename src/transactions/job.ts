@@ -4,18 +4,22 @@ import { latin1, latin1Bytes } from '../base/bytes.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Deadline } from './deadline.js';
-import type { SizeLimits } from './limits.js';
-import type { Program, Sender, TransactionRequest } from './request.js';
+import type { SizeLimits, TransactionLimits } from './limits.js';
+import type { InputSize, Program, Sender, TransactionRequest } from './request.js';
 import { Runner, type RunnerParts } from './running/runner.js';
 import type { ViewAccess, ViewStates } from './view.js';
 
 const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
+const NO_INPUT: InputSize = { bytes: 0, heldBytes: 0 };
 
 /** A chain of wrong predictions finds one key per run, whereas void runs can double their keys. */
 const MISPREDICTIONS_MAX = 3;
+
 export interface JobParts extends RunnerParts {
   /** Those of a small transaction. */
   readonly limits: SizeLimits;
+  /** The limits that the request would have as a large transaction. Undefined if it must stay small. */
+  ceilingOf(request: TransactionRequest<unknown>): SizeLimits | undefined;
 }
 
 export interface JobCaller {
@@ -37,6 +41,9 @@ export class Job<R> {
   readonly deadline: Deadline;
   /** The caller's timeout for a transaction that is a single step; 0 for the default. */
   readonly timeoutMs: number;
+  /** No client has chosen a timeout. */
+  readonly isPatient: boolean;
+  readonly inputSize: InputSize;
   readonly memory: ResultMemory | undefined;
   readonly sender: Sender | undefined;
   readonly runner: Runner<R>;
@@ -56,7 +63,10 @@ export class Job<R> {
   /** It has been admitted as the node's large transaction. It is alone, and its deadline follows its progress. */
   isLarge = false;
   limits: SizeLimits;
-  readonly #declaredCount: number;
+  declaredCount: number;
+  /** Of a large job: each resolves when an attempt has released its keys, or has given up. */
+  readonly cleanUps: Promise<void>[] = [];
+  #ceiling: SizeLimits | undefined;
   #hasDroppedKeys = false;
 
   constructor(
@@ -74,15 +84,18 @@ export class Job<R> {
     this.runner = new Runner(this, request, access, parts);
     this.deadline = deadline;
     this.timeoutMs = request.timeoutMs ?? 0;
+    this.isPatient = isPatient(request, memory);
+    this.inputSize = request.inputSize ?? NO_INPUT;
+    this.#ceiling = parts.ceilingOf(request);
     this.watched = request.watched ?? NOTHING_WATCHED;
     this.isReadOnly = request.isReadOnly === true;
     this.returnsVersions = request.returnsVersions === true;
     this.hasClaim = request.hasClaim === true;
     this.settles = request.settles === true;
     for (const key of request.keys) this.keys.set(latin1(key), key);
+    this.declaredCount = this.keys.size;
     // A snapshot checks its watches afterwards, and needs no values of those keys.
-    if (!this.isReadOnly) this.addKeys(this.watched.keys());
-    this.#declaredCount = this.keys.size;
+    if (!this.isReadOnly) this.#declareWatched();
   }
 
   /** Its runs take place on the worker. It shares no attempt, and locks even a single key. */
@@ -91,7 +104,7 @@ export class Job<R> {
   }
 
   get hasUndeclaredKeys(): boolean {
-    return this.keys.size > this.#declaredCount;
+    return this.keys.size > this.declaredCount;
   }
 
   /** Not after a restart, because it would predict the same root, whose pages are gone. */
@@ -105,9 +118,47 @@ export class Job<R> {
    */
   dropPredictedKeys(): boolean {
     if (this.mispredictions === 0 || !this.hasUndeclaredKeys || this.#hasDroppedKeys) return false;
-    for (const name of [...this.keys.keys()].slice(this.#declaredCount)) this.keys.delete(name);
+    this.dropUndeclaredKeys();
     this.#hasDroppedKeys = true;
     return true;
+  }
+
+  dropUndeclaredKeys(): void {
+    let index = 0;
+    for (const name of this.keys.keys()) if (index++ >= this.declaredCount) this.keys.delete(name);
+  }
+
+  get mayBecomeLarge(): boolean {
+    return this.#ceiling !== undefined;
+  }
+
+  /** Whether reaching this limit only makes the job large. Locks would not help a reader to hold more values. */
+  mayExceed(limit: keyof SizeLimits): boolean {
+    if (this.isReadOnly && limit === 'copiedBytesMax') return false;
+    return this.#ceiling !== undefined && this.#ceiling[limit] > this.limits[limit];
+  }
+
+  /** It starts again, with the keys that it has found. */
+  becomeLarge({ large, stallMs, totalMs }: TransactionLimits): void {
+    this.isLarge = this.isAlone = true;
+    this.limits = large;
+    this.#ceiling = undefined;
+    this.conflicts = this.mispredictions = 0;
+    if (this.isReadOnly) this.#declareWatched();
+    this.memory?.leaveBudget(this.inputSize.heldBytes);
+    const overdue = `the transaction had no effect, because it took over ${totalMs / 1000} s; split it, or raise kvd --max-transaction-time`;
+    if (this.isPatient) this.deadline.followProgress(stallMs, totalMs, overdue);
+  }
+
+  /** A large job keeps its admission until the returned function is called. */
+  beginAttempt(): (() => void) | undefined {
+    if (!this.isLarge) return undefined;
+    let onCleanedUp!: () => void;
+    const cleanedUp = new Promise<void>((resolve) => {
+      onCleanedUp = resolve;
+    });
+    this.cleanUps.push(cleanedUp);
+    return onCleanedUp;
   }
 
   /** Whether one of these states differs from its watch. */
@@ -122,4 +173,19 @@ export class Job<R> {
   addKeys(names: Iterable<string>): void {
     for (const name of names) if (!this.keys.has(name)) this.keys.set(name, latin1Bytes(name));
   }
+
+  #declareWatched(): void {
+    if (this.watched.size === 0) return;
+    this.dropUndeclaredKeys();
+    this.addKeys(this.watched.keys());
+    this.declaredCount = this.keys.size;
+  }
+}
+
+/** Whether no client has chosen the request's timeout. */
+export function isPatient(
+  { timeoutMs }: TransactionRequest<unknown>,
+  memory: ResultMemory | undefined,
+): boolean {
+  return !timeoutMs || memory?.isPatient === true;
 }

@@ -1,6 +1,11 @@
 /** What a small transaction may use, and what a large one may (`src/docs/large-transactions.md`). */
 import { KvError } from '../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '../base/limits.js';
+import {
+  REQUEST_TIMEOUT_MS_MAX,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_KEYS_MAX,
+  TRANSACTION_SECONDS_DEFAULT,
+} from '../base/limits.js';
 import { SEQUENCE_BYTES_MAX } from '../ops/sequence.js';
 
 export interface SizeLimits {
@@ -22,9 +27,11 @@ export interface TransactionLimits {
   readonly totalMs: number;
 }
 
-export interface TransactionLimitOptions extends Partial<Pick<TransactionLimits, 'stallMs' | 'totalMs'>> {
+type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
+
+export interface TransactionLimitOptions extends Optional<Pick<TransactionLimits, 'stallMs' | 'totalMs'>> {
   readonly small?: Partial<SizeLimits>;
-  readonly large?: Partial<SizeLimits>;
+  readonly large?: Optional<SizeLimits>;
 }
 
 export const SMALL_LIMITS: SizeLimits = {
@@ -33,28 +40,55 @@ export const SMALL_LIMITS: SizeLimits = {
   copiedBytesMax: SEQUENCE_BYTES_MAX,
 };
 
-export function transactionLimits(options: TransactionLimitOptions = {}): TransactionLimits {
+const MIB = 1024 * 1024;
+/** The defaults grow with the memory limit up to this. A node without one counts as having half. */
+const MEMORY_BYTES_MAX = 2048 * MIB;
+/** A node under load needs this much without any large transaction. */
+const BASE_MEMORY_BYTES = 128 * MIB;
+const KEYS_PER_MIB = 1000;
+/** The old values, the new ones and their record are all in memory at once. */
+const WRITTEN_SHARE = 1 / 8;
+
+/** @param memoryLimitBytes the node's memory limit; 0 for none. */
+export function transactionLimits(
+  options: TransactionLimitOptions = {},
+  memoryLimitBytes = 0,
+): TransactionLimits {
+  const memoryBytes = Math.min(memoryLimitBytes || MEMORY_BYTES_MAX / 2, MEMORY_BYTES_MAX);
+  const affordableKeys = Math.floor((memoryBytes - BASE_MEMORY_BYTES) / MIB) * KEYS_PER_MIB;
+  const {
+    keysMax = Math.max(2 * TRANSACTION_KEYS_MAX, affordableKeys),
+    writtenBytesMax = Math.floor(memoryBytes * WRITTEN_SHARE),
+    copiedBytesMax = Math.max(SEQUENCE_BYTES_MAX, 2 * writtenBytesMax),
+  } = options.large ?? {};
+  const small = { ...SMALL_LIMITS, ...options.small };
   return {
-    small: { ...SMALL_LIMITS, ...options.small },
-    large: { ...SMALL_LIMITS, keysMax: 500_000, ...options.large },
+    small: {
+      keysMax: Math.min(small.keysMax, keysMax),
+      writtenBytesMax: Math.min(small.writtenBytesMax, writtenBytesMax),
+      copiedBytesMax: Math.min(small.copiedBytesMax, copiedBytesMax),
+    },
+    large: { keysMax, writtenBytesMax, copiedBytesMax },
     stallMs: options.stallMs ?? REQUEST_TIMEOUT_MS_MAX,
-    totalMs: options.totalMs ?? 600_000,
+    totalMs: options.totalMs ?? TRANSACTION_SECONDS_DEFAULT * 1000,
   };
 }
 
-const MESSAGES: Record<keyof SizeLimits, (most: number) => string> = {
-  keysMax: (most) => `a transaction that writes may use at most ${most} keys; split it`,
-  writtenBytesMax: (most) =>
-    `a transaction on several keys may write at most ${most} bytes of keys and values; split it`,
-  copiedBytesMax: (most) => `the transaction copies more than ${most} bytes; split it`,
+const PROBLEMS: Record<keyof SizeLimits, (most: number) => string> = {
+  keysMax: (most) => `a transaction may use at most ${most} keys`,
+  writtenBytesMax: (most) => `a transaction may write at most ${most} bytes of keys and values`,
+  copiedBytesMax: (most) => `the transaction copies more than ${most} bytes`,
 };
 
 /** Definite. It makes a small transaction large, and fails a large one. */
 export class LimitError extends KvError {
   readonly limit: keyof SizeLimits;
 
-  constructor(limit: keyof SizeLimits, limits: SizeLimits) {
-    super('TOO_LARGE', MESSAGES[limit](limits[limit]), { definite: true });
+  /** @param remedy by default, to raise the option. */
+  constructor(limit: keyof SizeLimits, limits: SizeLimits, remedy?: string) {
+    const option = limit === 'keysMax' ? '--max-transaction-keys' : '--max-transaction-size';
+    const advice = `split it, or ${remedy ?? `raise kvd ${option}`}`;
+    super('TOO_LARGE', `${PROBLEMS[limit](limits[limit])}; ${advice}`, { definite: true });
     this.limit = limit;
   }
 }

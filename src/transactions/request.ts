@@ -20,6 +20,10 @@ export interface TransactionRequest<R> {
   readonly settles?: boolean | undefined;
   /** 0 or absent for the default. */
   readonly timeoutMs?: number | undefined;
+  /** It fails instead of becoming large, because its caller can split it. */
+  readonly staysSmall?: boolean | undefined;
+  /** For a request that can be very long. */
+  readonly inputSize?: InputSize | undefined;
   /** Lets the transaction be forwarded while nodes contend for its keys. */
   readonly program?: Program<R> | undefined;
   /** Set if another member has forwarded it. */
@@ -29,6 +33,13 @@ export interface TransactionRequest<R> {
    * must not refer to values of the view.
    */
   run(view: TransactionView): R;
+}
+
+export interface InputSize {
+  /** Of its keys and values. It will probably write as much. */
+  readonly bytes: number;
+  /** What the caller's account counts for it while it runs. */
+  readonly heldBytes: number;
 }
 
 /** Not committed: a watched key has changed. */

@@ -1,12 +1,11 @@
 /** Reads several keys without locks: in passes, until a pass agrees with the one before. */
 
-import { definite } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { CLAIMED_KEYS_MAX } from '../base/limits.js';
 import { copyValue } from '../collections/collection.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { pairOf } from '../ops/keys.js';
-import { isUnchanged, SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../ops/sequence.js';
+import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import { isSameVersion, type Version } from '../version/version.js';
@@ -14,6 +13,7 @@ import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
 import { hasExpired } from './expiry.js';
+import { LimitError, SMALL_LIMITS } from './limits.js';
 import { heldBytesOf } from './pages/sizes.js';
 import type { Registers, StepOptions } from './registers.js';
 import type { Resolver } from './resolver.js';
@@ -66,11 +66,11 @@ export class Snapshot {
 
   /**
    * States that all held at one instant: between two passes that found the same versions.
-   * @param mayWeaken whether to return the result of {@link together} if the keys keep changing.
+   * @param mayGiveUp whether to return undefined if the keys keep changing.
    */
-  async atOneInstant(mayWeaken: boolean): Promise<TimedStates> {
+  async atOneInstant(mayGiveUp: boolean): Promise<TimedStates | undefined> {
     let [earlierTime, time, wallMs] = [0, 0, 0];
-    const isDone = await this.#repeat(true, mayWeaken ? CLAIM_PASS : Number.POSITIVE_INFINITY, async () => {
+    const isDone = await this.#repeat(true, mayGiveUp ? CLAIM_PASS : Number.POSITIVE_INFINITY, async () => {
       [earlierTime, time] = [time, this.#parts.recentVersionTime()];
       wallMs = this.#parts.clock.wallMs();
       return this.pass((before) => {
@@ -81,7 +81,7 @@ export class Snapshot {
         };
       });
     });
-    return isDone ? { states: this.#states as FoundKey[], wallMs } : this.together(undefined);
+    return isDone ? { states: this.#states as FoundKey[], wallMs } : undefined;
   }
 
   /**
@@ -125,6 +125,7 @@ export class Snapshot {
           await this.#deadline.sleep(Math.min(2 ** (count - BACKOFF_PASS), BACKOFF_MS_MAX));
         if (count >= TURN_PASS) {
           this.#deadline.check();
+          this.#deadline.onRetry();
           precedence ??= new Precedence(this.#parts.contention, this.#deadline);
           const keys = this.#keys.length <= CLAIMED_KEYS_MAX ? this.#keys : [...this.#changed];
           await precedence.takeTurn(keys, 'cluster');
@@ -156,6 +157,7 @@ export class Snapshot {
       await this.#deadline.wait(this.#parts.resolver.clear(key, reading));
       reading = await this.#read(i, watch);
     }
+    this.#deadline.onProgress();
     if (reading === 'same') return true;
     if (watch !== undefined || isHolder(reading)) this.#changed.add(key);
     this.#keep(i, isHolder(reading) ? undefined : reading);
@@ -180,7 +182,8 @@ export class Snapshot {
 
   #keep(i: number, state: FoundKey | undefined): void {
     this.#bytes += heldBytesOf(state?.value) - heldBytesOf(this.#states[i]?.value);
-    if (this.#bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
+    if (this.#bytes > SMALL_LIMITS.copiedBytesMax)
+      throw new LimitError('copiedBytesMax', SMALL_LIMITS, 'read fewer keys');
     this.#memory?.cover(this.#bytes);
     this.#states[i] = state;
   }

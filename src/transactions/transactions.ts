@@ -22,6 +22,7 @@ import type { KeyHasher } from '../ring/hash.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Version } from '../version/version.js';
 import type { RpcHandler } from '../wire/peer-rpc.js';
+import { Admission } from './admission.js';
 import type { Claims } from './contention/claims.js';
 import { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
@@ -30,14 +31,9 @@ import { Forwarder } from './forwarding/forwarder.js';
 import { Inquiries } from './forwarding/inquiries.js';
 import { Receiver } from './forwarding/receiver.js';
 import { decodeIntent } from './intent.js';
-import { Job, type JobCaller, type JobParts } from './job.js';
+import { isPatient, Job, type JobCaller, type JobParts } from './job.js';
 import { Lanes } from './lanes.js';
-import {
-  LimitError,
-  type TransactionLimitOptions,
-  type TransactionLimits,
-  transactionLimits,
-} from './limits.js';
+import { LimitError, type TransactionLimits } from './limits.js';
 import { type LocalRecords, LocalStates } from './local-states.js';
 import { heldBytesOf } from './pages/sizes.js';
 import type { ProgramHost } from './program.js';
@@ -45,7 +41,7 @@ import { Registers } from './registers.js';
 import { RememberedStates } from './remembered-states.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
-import { failedRun, type Run, WATCH_CHANGED } from './running/run.js';
+import { type Run, WATCH_CHANGED } from './running/run.js';
 import { SettledUpdates } from './settled-updates.js';
 import { Speculator } from './sharing/speculation.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
@@ -62,7 +58,7 @@ export interface TransactionsOptions {
   readonly records: LocalRecords;
   readonly peers: () => readonly RemotePeer[];
   readonly recentVersionTime: SnapshotParts['recentVersionTime'];
-  readonly limits?: TransactionLimitOptions | undefined;
+  readonly limits: TransactionLimits;
 }
 
 export interface TransactionCaller extends JobCaller {
@@ -93,6 +89,7 @@ export class Transactions {
   readonly #writer: Writer;
   readonly #forwarder: Forwarder;
   readonly #receiver: Receiver;
+  readonly #admission: Admission;
   readonly #jobParts: JobParts;
   #jobs = 0;
 
@@ -118,12 +115,19 @@ export class Transactions {
       roundTrips,
     });
     this.claims = contention.claims;
-    this.limits = transactionLimits(options.limits);
+    this.limits = options.limits;
+    const admission = new Admission({
+      limits: this.limits,
+      counters,
+      featureLevel: () => registers.featureLevel,
+    });
+    this.#admission = admission;
     this.#jobParts = {
       pages: coordinator.pages,
       work: coordinator.work,
       roundTrips,
       limits: this.limits.small,
+      ceilingOf: (request) => admission.ceilingOf(request),
     };
     this.#clock = clock;
     this.#coordinator = coordinator;
@@ -143,20 +147,12 @@ export class Transactions {
     const { meter } = this.#coordinator;
     const { origin } = caller;
     const startMs = meter.nowMs();
-    const job = new Job(++this.#jobs, request, caller, this.#deadlineIn(request.timeoutMs), this.#jobParts);
+    const timeoutMs = isPatient(request, caller.memory) ? this.limits.stallMs : request.timeoutMs;
+    const job = new Job(++this.#jobs, request, caller, this.#deadlineIn(timeoutMs), this.#jobParts);
     let run: Run<R> | undefined;
     try {
-      run = await this.#repeat(job).catch((error) => {
-        if (error instanceof LimitError) return failedRun(error);
-        throw error;
-      });
-      if (run.exceeded !== undefined && job.sender === undefined) {
-        job.isLarge = job.isAlone = true;
-        job.program = undefined;
-        job.limits = this.limits.large;
-        job.deadline.followProgress(this.limits.stallMs, this.limits.totalMs);
-        run = await this.#repeat(job);
-      }
+      run = this.#admission.isLargeFromStart(job) ? undefined : await this.#runSmall(job);
+      run ??= await this.#admission.run(job, () => this.#repeat(job));
     } catch (error) {
       if (error instanceof KvError && caller.memory?.mayRetry(error) !== true)
         meter.onAtomic(origin, startMs, error);
@@ -242,9 +238,15 @@ export class Transactions {
     return new Deadline(this.#clock, this.#clock.monotonicMs() + ms, OVERDUE, this.#coordinator.roundTrips);
   }
 
+  /** @returns undefined if the job must start again as a large one. */
+  #runSmall<R>(job: Job<R>): Promise<Run<R> | undefined> {
+    return this.#repeat(job).catch((error) => void this.#admission.requirePromotion(job, error));
+  }
+
   async #repeat<R>(job: Job<R>): Promise<Run<R>> {
     for (;;) {
       const run = await this.#runOnce(job);
+      if (run?.exceeded !== undefined) throw new LimitError(run.exceeded, job.limits);
       if (run !== undefined) return run;
       await job.runner.beforeRerun();
     }
@@ -254,6 +256,7 @@ export class Transactions {
   #runOnce<R>(job: Job<R>): Promise<Run<R> | undefined> {
     // Only an attempt makes the offer that the sender relies on.
     if (job.sender !== undefined) return this.#writer.run(job);
+    if (job.isLarge && job.keys.size > 0) return this.#write(job);
     if (job.isReadOnly || job.keys.size === 0) return definitely(this.#read(job));
     if (job.keys.size === 1) return this.#updateOneKey(job);
     // A node that is no member has no feature level, and its first step reports the real cause.
@@ -270,8 +273,11 @@ export class Transactions {
     }
     try {
       const run = await this.#writer.run(job);
-      return run?.exceeded === 'keysMax' && job.dropPredictedKeys() ? undefined : run;
+      return run?.exceeded === 'keysMax' && !job.mayExceed('keysMax') && job.dropPredictedKeys()
+        ? undefined
+        : run;
     } catch (error) {
+      if (error instanceof LimitError && job.mayExceed(error.limit)) throw error;
       const code = error instanceof KvError && error.definite ? error.code : undefined;
       if (code === 'TOO_LARGE' && job.dropPredictedKeys()) return undefined;
       const isFull = code === 'NO_SPACE';
@@ -312,9 +318,13 @@ export class Transactions {
       const options = { waitsForIntents: true, timeoutMs: job.timeoutMs, account: job.memory?.reads };
       return this.#parts.registers.read(keys[0]!, copy, options);
     }
+    const mayLock = job.mayExceed('keysMax') && keys.length <= this.limits.large.keysMax;
+    const keysMax = Math.min(CLAIMED_KEYS_MAX, mayLock ? job.limits.keysMax : Infinity);
+    const snapshot = new Snapshot(this.#parts, keys, job.deadline, job.memory);
     // Writers cannot be held back from so many keys, or by older members.
-    const mayWeaken = keys.length > CLAIMED_KEYS_MAX || !this.#isEnabled;
-    return new Snapshot(this.#parts, keys, job.deadline, job.memory).atOneInstant(mayWeaken);
+    const states = await snapshot.atOneInstant(keys.length > keysMax || !this.#isEnabled);
+    if (states === undefined && mayLock) throw new LimitError('keysMax', job.limits);
+    return states ?? snapshot.together(undefined);
   }
 
   async #updateOneKey<R>(job: Job<R>): Promise<Run<R> | undefined> {

@@ -3,6 +3,7 @@
 import { definite, type KvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import type { Random } from '../ports/random.js';
+import type { RemotePeer } from '../replication/peer.js';
 import { Precedence } from './contention/precedence.js';
 import type { Forwarder } from './forwarding/forwarder.js';
 import type { Job } from './job.js';
@@ -84,7 +85,7 @@ export class Writer {
       // A claim outlasts only the plain writes that were already in flight. It must not hold back others during a wait.
       if (target !== undefined || blockers?.length !== 0) claimant.end();
       else claimant.stopRenewing();
-      const forwarded = target && (await forwarder.run(job, hashes, target));
+      const forwarded = target && (await this.#forward(job, hashes, target));
       if (forwarded !== undefined) return forwarded;
       if (blockers !== undefined) await this.#waitFor(blockers, job);
       job.deadline.check();
@@ -103,9 +104,19 @@ export class Writer {
         throw result.error.definite
           ? result.error
           : definite(result.error.code, result.error.message, result.error);
+      job.deadline.onRetry();
       blockers = result.kind === 'conflict' ? result.blockers : undefined;
       if (blockers !== undefined) this.#onConflict(participant, blockers);
     }
+  }
+
+  /** The arbiter runs no large transaction, and may have used up the time before it returns one. */
+  async #forward<R>(job: Job<R>, hashes: readonly number[], target: RemotePeer): Promise<Run<R> | undefined> {
+    const { remainingMs } = job.deadline;
+    const run = await this.#parts.forwarder.run(job, hashes, target);
+    if (job.isPatient && job.mayBecomeLarge && job.deadline.remainingMs < remainingMs / 2)
+      job.deadline.restart();
+    return run;
   }
 
   #count(result: AttemptResult<unknown>): void {

@@ -51,6 +51,9 @@ test('defaults', async (t) => {
     cacheMb: 64,
     maxMemory: 'auto',
     maxCollectionSize: 512 * 2 ** 20,
+    maxTransactionKeys: 0,
+    maxTransactionSize: 0,
+    maxTransactionTime: 600,
     logLevel: 'info',
   });
 });
@@ -108,6 +111,9 @@ const samples: Record<OptionKey, { typed: [string, string, unknown]; parsed: [un
     cacheMb: { typed: ['0', '1', 2], parsed: [0, 1, 2] },
     maxMemory: { typed: ['1.5GiB', 'off', 200_000_000], parsed: [1.5 * 2 ** 30, 0, 200_000_000] },
     maxCollectionSize: { typed: ['1GiB', '1.5MB', 1024], parsed: [2 ** 30, 1_500_000, 1024] },
+    maxTransactionKeys: { typed: ['100', '0', 200], parsed: [100, 0, 200] },
+    maxTransactionSize: { typed: ['64MiB', '0', 1024], parsed: [2 ** 26, 0, 1024] },
+    maxTransactionTime: { typed: ['10', '20', 30], parsed: [10, 20, 30] },
     logLevel: { typed: ['debug', 'warn', 'error'], parsed: ['debug', 'warn', 'error'] },
   };
 

@@ -1,7 +1,6 @@
 /** Transactions on a virtual cluster: their results, their limits, and progress under contention and failures. */
 
 import t from 'tap';
-import { TRANSACTION_BYTES_MAX, TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { Request } from '../../src/replication/coordinator/request.js';
@@ -17,11 +16,6 @@ import { add, bytes, get, sessionOn, snapshot, text, transfer } from './rig.js';
 
 const sum = (values: readonly unknown[]) =>
   values.reduce((total: number, each) => total + Number(each ?? 0), 0);
-const failureOf = (pending: Promise<unknown>) =>
-  pending.then(
-    () => ({}),
-    ({ code, definite }) => ({ code, definite }),
-  );
 
 t.test('on a healthy cluster', async (t) => {
   const cluster = await Cluster.formed();
@@ -99,19 +93,6 @@ t.test('on a healthy cluster', async (t) => {
     await cluster.until(transfer(b, 'x', 'y'));
     t.strictSame(await guarded(), { isCommitted: false });
     t.equal(await cluster.until(get(b, 'z')), '2');
-  });
-
-  await t.test('beyond the limits it is refused, and changes nothing', async (t) => {
-    const keys = Array.from({ length: TRANSACTION_KEYS_MAX + 1 }, (_, i) => bytes(`k${i}`));
-    const refused = { code: 'TOO_LARGE', definite: true };
-    t.strictSame(await cluster.until(failureOf(a.transact({ keys, run: () => {} }))), refused);
-    const state = { value: new Uint8Array(TRANSACTION_BYTES_MAX / 2), expiryMs: 0 };
-    const large = a.transact({
-      keys: keys.slice(0, 2),
-      run: (view) => keys.slice(0, 2).map((key) => view.write(key, state)),
-    });
-    t.strictSame(await cluster.until(failureOf(large)), refused);
-    t.equal(await cluster.until(get(b, 'k0')), undefined);
   });
 });
 

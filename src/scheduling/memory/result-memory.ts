@@ -33,6 +33,8 @@ export class ResultMemory {
   #wantedBytes = 0;
   #reads: MemoryAccount | undefined;
   #isEnded = false;
+  /** Set once it has left the budget: the size of its input. */
+  #inputBytes: number | undefined;
 
   constructor(
     { account, replyIndex, isPatient = account.waitsWithoutDeadline }: Payer,
@@ -110,7 +112,7 @@ export class ResultMemory {
       isWrite: this.#isWrite,
       keepsRecord: this.#recordBytes > 0,
     };
-    this.#free();
+    this.free();
     await new Promise<void>((onGranted, onRefused) =>
       account.wait({ ...request, kind: 'results', bytes, deadlineMs, onGranted, onRefused }),
     );
@@ -120,16 +122,28 @@ export class ResultMemory {
 
   /** Waits, without a reservation, for an earlier request that lacks memory. @throws KvError, definite. */
   async waitBehind(earlier: Promise<void>, deadlineMs: number): Promise<void> {
-    this.#free();
+    this.free();
     await earlier;
     const leftMs = deadlineMs - this.#account.arbiter.nowMs();
     if (leftMs <= 0) throw overdueError();
     this.timeoutMs = Math.min(this.timeoutMs, leftMs);
   }
 
+  /**
+   * For the node's one large transaction, which may run for minutes, and would keep the budget full. Its input and its results no
+   * longer count there, and it never waits. The limit for one request still holds.
+   */
+  leaveBudget(inputBytes: number): void {
+    this.free();
+    this.#inputBytes = inputBytes;
+    this.#account.addRunning(-inputBytes);
+  }
+
   end(): void {
     this.#isEnded = true;
-    this.#free();
+    if (this.#inputBytes !== undefined) this.#account.addRunning(this.#inputBytes);
+    this.#inputBytes = undefined;
+    this.free();
   }
 
   #growTo(total: number): KvError | undefined {
@@ -139,6 +153,7 @@ export class ResultMemory {
     if (account.isClosed && !this.#isWrite) return clientGoneError();
     if (total <= reserved) return undefined;
     if (total > requestBytesMax) return tooLarge(requestBytesMax);
+    if (this.#inputBytes !== undefined) return undefined;
     if (account.tryReserve('results', total - reserved, this.#replyIndex, reserved + this.#recordBytes)) {
       this.#reservedBytes = total;
       return undefined;
@@ -149,7 +164,8 @@ export class ResultMemory {
     return definite('TOO_LARGE', 'the result exceeds its reservation');
   }
 
-  #free(): void {
+  /** Gives up the reservation, as a request must before any long wait. */
+  free(): void {
     this.#account.release('results', this.#reservedBytes);
     this.#reservedBytes = this.#wantedBytes = 0;
     this.#reads = undefined;

@@ -54,9 +54,11 @@ export class BatchRunner {
     const { clock, contention, counters, lanes, roundTrips } = this.#parts;
     const attempt = new Attempt(batch, { id, coordinator: contention.members.ownName }, this.#parts);
     counters.attempts++;
+    const onCleanedUp = batch.participants()[0]?.job.beginAttempt();
     const decision = await attempt.decide();
     // The releases start before the replies, so that they are ahead of each client's next request.
     const released = attempt.cleanUp().then((isLaneFree) => isLaneFree && lanes.free(id));
+    if (onCleanedUp !== undefined) void released.then(onCleanedUp, onCleanedUp);
     const cleanUp = within(clock, roundTrips.waitMs(CLEANUP_MS_MAX, CLEANUP_ROUND_TRIPS), released);
     this.cleanUps.add(cleanUp);
     attempt.announce(decision);

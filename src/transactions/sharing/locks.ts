@@ -124,6 +124,7 @@ export class Locks {
         if (!(await this.steps.isUnchanged(latin1Bytes(name), first, options))) this.#forget(name);
       } else if (!(await this.steps.isLocked(this.#touched.get(name)!, this.owner.id, options, true)))
         this.#lose(name, CONFLICT);
+      this.batch.deadline.onProgress();
     });
     return this.states.size === names.length;
   }
@@ -203,6 +204,7 @@ export class Locks {
       payer.leave({ kind: 'failed', error: asKvError(error) });
       return this.#lose(name, DEFERRED);
     }
+    payer.job.deadline.onProgress();
     payer.lockedBytes += bytes;
     this.#bytes += bytes;
     this.states.set(name, previous);

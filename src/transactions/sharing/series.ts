@@ -4,7 +4,7 @@ import { asKvError } from '../../base/errors.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import type { Job } from '../job.js';
-import { LimitError } from '../limits.js';
+import { LimitError, type SizeLimits } from '../limits.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import { failedRun, type Run, type RunInput, WATCH_CHANGED } from '../running/run.js';
 import type { ViewStates, ViewWrites } from '../view.js';
@@ -140,6 +140,8 @@ export class Series {
   }
 
   #onVoid(participant: Participant, { writes }: Run<unknown>): void {
+    const { keys, limits } = participant.job;
+    if (keys.size >= limits.keysMax && this.#outgrows(participant, 'keysMax')) return;
     if (this.#mayDiscover) {
       this.isVoid = true;
       // The next participant may name its keys after a counter that this one has incremented.
@@ -152,6 +154,7 @@ export class Series {
   }
 
   #onRun(participant: Participant, run: Run<unknown>): void {
+    if (run.exceeded !== undefined && this.#outgrows(participant, run.exceeded)) return;
     let bytes = 0;
     for (const [name, state] of run.writes) bytes += bytesOf(name, state);
     const { keys, isAlone, limits } = participant.job;
@@ -165,12 +168,19 @@ export class Series {
     // On its own, a transaction on one key needs no record.
     else if (bytes > writtenBytesMax && keys.size === 1 && !isAlone) participant.leave(ALONE);
     else if (bytes > writtenBytesMax)
-      this.runs.set(participant, failedRun(new LimitError('writtenBytesMax', limits)));
+      this.#onRun(participant, failedRun(new LimitError('writtenBytesMax', limits)));
     else if (this.#bytesWith(run.writes) > writtenBytesMax) participant.leave(DEFERRED);
     else {
       this.runs.set(participant, run);
       this.#append(run.writes);
     }
+  }
+
+  /** Whether the participant leaves in order to become large. No client sees its error, so it needs no validation. */
+  #outgrows(participant: Participant, limit: keyof SizeLimits): boolean {
+    const { job } = participant;
+    if (job.mayExceed(limit)) participant.leave({ kind: 'failed', error: new LimitError(limit, job.limits) });
+    return participant.hasLeft;
   }
 
   #bytesWith(writes: ViewWrites): number {

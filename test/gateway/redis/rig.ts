@@ -44,6 +44,7 @@ import type { Forwarding } from '../../../src/service/forwarding.js';
 import { PubSub } from '../../../src/service/pubsub/pubsub.js';
 import { Service } from '../../../src/service/service.js';
 import { MISSING } from '../../../src/storage/record-store.js';
+import { transactionLimits } from '../../../src/transactions/limits.js';
 import { Transactions } from '../../../src/transactions/transactions.js';
 import { encodeRecord } from '../../../src/version/record.js';
 import type { Body } from '../../../src/wire/body.js';
@@ -233,6 +234,7 @@ export class Rig {
           length: 0,
         },
         peers: () => [],
+        limits: transactionLimits(),
         recentVersionTime: () => 0,
       }),
       backups: {} as never,

@@ -4,6 +4,7 @@
  */
 import { keyLengthProblem } from '../../../base/limits.js';
 import type { Watch } from '../../../ops/sequence.js';
+import type { InputSize } from '../../../transactions/request.js';
 import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { type KnownCommand, keyIndexes } from '../catalog/command.js';
@@ -24,6 +25,7 @@ export type WatchedKeys = ReadonlyMap<string, Watch | undefined>;
 export interface EndedTransaction<Context> {
   readonly commands: readonly QueuedCommand<Context>[];
   readonly watched: WatchedKeys;
+  readonly input: InputSize;
   /** A command was rejected while queueing, so none is executed. */
   readonly isDirty: boolean;
 }
@@ -44,12 +46,18 @@ const BYTES_MAX = REQUEST_LIMITS.requestBytesMax;
 const TOO_MUCH_WATCHED = `ERR watched keys are over the limit of ${BYTES_MAX} bytes; send UNWATCH or EXEC`;
 
 export class Transaction<Context = never> {
+  readonly #queuedBytesMax: number;
   #isOpen = false;
   #isDirty = false;
   #commands: QueuedCommand<Context>[] = [];
   #bytes = 0;
   #watched = new Map<string, Watch | undefined>();
   #watchedBytes = 0;
+
+  /** @param writtenBytesMax of a transaction. The queue has as much again for the overhead of its commands. */
+  constructor(writtenBytesMax = 0) {
+    this.#queuedBytesMax = Math.max(BYTES_MAX, 2 * writtenBytesMax);
+  }
 
   /** Whether the connection is inside MULTI. */
   get isOpen(): boolean {
@@ -93,7 +101,8 @@ export class Transaction<Context = never> {
     if (this.#isDirty) return undefined;
     const copy = args.clone();
     this.#bytes += copy.bytes.length + COMMAND_BYTES;
-    if (this.#bytes > BYTES_MAX) return `ERR a transaction is over the limit of ${BYTES_MAX} bytes`;
+    if (this.#bytes > this.#queuedBytesMax)
+      return `ERR a transaction is over the limit of ${this.#queuedBytesMax} bytes; split it, or raise kvd --max-transaction-size`;
     this.#commands.push({ command, name: command.fullName, args: copy, keys: [...keys] });
     return undefined;
   }
@@ -131,7 +140,8 @@ export class Transaction<Context = never> {
 
   /** Clears the transaction and the watched keys, and returns their previous state. */
   end(): EndedTransaction<Context> {
-    const ended = { commands: this.#commands, watched: this.#watched, isDirty: this.#isDirty };
+    const input = { bytes: this.#bytes - this.count * COMMAND_BYTES, heldBytes: this.#bytes };
+    const ended = { commands: this.#commands, watched: this.#watched, input, isDirty: this.#isDirty };
     this.#isOpen = false;
     this.#isDirty = false;
     this.#commands = [];

@@ -15,11 +15,13 @@ import { latin1Bytes } from '../../../base/bytes.js';
 import { definite, KvError, requireKvError } from '../../../base/errors.js';
 import { allOf } from '../../../base/key-window.js';
 import { pairOf } from '../../../ops/keys.js';
-import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED, type Watch } from '../../../ops/sequence.js';
+import { SEQUENCE_BYTES_MAX, type Watch } from '../../../ops/sequence.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
 import { SELECT } from '../../../service/access/permission.js';
 import type { ServiceSession } from '../../../service/session.js';
+import { LimitError } from '../../../transactions/limits.js';
+import type { InputSize } from '../../../transactions/request.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { refusalOf } from '../catalog/authorization.js';
 import { keyIndexes } from '../catalog/command.js';
@@ -83,7 +85,7 @@ function discarded({ code, message }: KvError): ReplyError {
 async function executeInto(
   replies: Replies,
   context: CommandContext,
-  { commands: queuedCommands, watched }: EndedTransaction<CommandContext>,
+  { commands: queuedCommands, watched, input }: EndedTransaction<CommandContext>,
 ): Promise<Reply> {
   const { session } = context;
   const { commands, lastDatabase } = placed(session, queuedCommands);
@@ -103,7 +105,7 @@ async function executeInto(
   if (scans.length > 0) await readEachAlone(session, scans, replies);
   const key = onlyKey(onKeys, watched);
   const committed = await (key === undefined
-    ? runTransaction(session, onKeys, watched, replies)
+    ? runTransaction(session, onKeys, watched, replies, input)
     : runSequence(session, onKeys, key, watched.get(key)));
   if (committed === undefined) return CHANGED;
   for (const [i, queued] of onKeys.entries()) replies.set(queued, committed[i]!);
@@ -336,6 +338,7 @@ async function runTransaction(
   commands: readonly PlacedCommand[],
   watched: Watches,
   earlier: Replies,
+  inputSize?: InputSize,
 ): Promise<readonly BufferedReply[] | undefined> {
   if (commands.length === 0 && watched.size === 0) return [];
   const checked = commands.map((queued) => ({ ...queued, refusal: refusalNow(session, queued) }));
@@ -354,6 +357,7 @@ async function runTransaction(
         keys,
         watched,
         isReadOnly,
+        inputSize,
         run: runAll,
         program: listProgram(session, list),
       }),
@@ -362,7 +366,11 @@ async function runTransaction(
     if (!(error instanceof KvError && error.definite)) throw error;
     // The memory budget's limit depends on the node, and so must not decide which guarantee a transaction has.
     const areValuesTooLarge =
-      error.message === TOO_MUCH_COPIED && isReadOnly && !hasRun && commands.length > 0;
+      error instanceof LimitError &&
+      error.limit === 'copiedBytesMax' &&
+      isReadOnly &&
+      !hasRun &&
+      commands.length > 0;
     if (!areValuesTooLarge || commands.some(({ command }) => command.needsView)) throw discarded(error);
   }
   await readEachAlone(session, commands, earlier);

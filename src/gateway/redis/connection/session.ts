@@ -30,7 +30,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   readonly host: RedisHost;
   readonly id: number;
   readonly commands = COMMANDS;
-  readonly transaction = new Transaction<CommandContext>();
+  readonly transaction: Transaction<CommandContext>;
   readonly messageOrder = new MessageOrder();
   runStatistics: RunStatistics | undefined;
   multiKeyMode: MultiKeyMode;
@@ -51,6 +51,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   ) {
     super(connection, flusher, host, caller, faults, output);
     this.host = host;
+    this.transaction = new Transaction(host.service.transactionLimits.large.writtenBytesMax);
     this.multiKeyMode = host.multiKeyMode;
     this.#pipeline = new Pipeline(this, this.#input);
     this.id = host.clients.add(this);

@@ -109,7 +109,8 @@ export class OperationRunner implements Runner {
  */
 export async function transactCounted<R>(
   session: Session,
-  request: ViewRequest<R> & Pick<TransactionRequest<Counted<R>>, 'watched' | 'program'>,
+  request: ViewRequest<R> &
+    Pick<TransactionRequest<Counted<R>>, 'watched' | 'program' | 'staysSmall' | 'inputSize'>,
 ): Promise<R | undefined> {
   const running = transactGuessing(session, {
     ...request,
