@@ -28,3 +28,6 @@ export function search<State extends object>({ initial, steps, violation }: Mode
 
 /** Sets are bit masks. */
 export const includes = (set: number, subset: number) => (set & subset) === subset;
+
+export const replaced = <T>(items: readonly T[], at: number, item: T) =>
+  items.map((each, i) => (i === at ? item : each));

@@ -4,7 +4,7 @@
  *
  * The state lists every serial history that explains the replies so far, so a violation is one of strict serializability itself.
  */
-import type { Model } from './search.js';
+import { type Model, replaced } from './search.js';
 
 const SERIAL = 'some serial order explains all replies';
 const FLUSHED = 'a transaction that begins after a fence sees no flushed value';
@@ -97,8 +97,6 @@ const RUNNING: Transaction = {
   isLockValid: false,
 };
 const resultOf = (i: number) => FIRST_WRITTEN + i;
-const replaced = <T>(items: readonly T[], at: number, item: T) =>
-  items.map((each, i) => (i === at ? item : each));
 
 function written(cell: Cell, value: number): Cell {
   const version = cell.highest + 1;
