@@ -187,7 +187,7 @@ export class ServiceSession {
     const permission = value === undefined ? permissions.DEL : permissions.SET;
     const problem = this.#problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
-    else if (!this.#claims.holdsWrite(key.hashLo, length))
+    else if (!this.#claims.holdsWrite(key, length))
       this.#put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
     else
       this.#putAfterClaims(
@@ -212,14 +212,14 @@ export class ServiceSession {
   ): void {
     const copy = value && copyBytes(value);
     const length = copy?.length ?? 0;
-    void this.#released(key.hashLo, length, timeoutMs).then(
+    void this.#released(key, length, timeoutMs).then(
       () => this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token),
       (error: KvError) => responder.onError(token, error.code, error.message, true),
     );
   }
 
-  #released(hashLo: number, bytes: number, timeoutMs: number): Promise<void> {
-    return this.#claims.released(hashLo, bytes, timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs);
+  #released(key: KeyRef, bytes: number, timeoutMs: number): Promise<void> {
+    return this.#claims.released(key, bytes, timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs);
   }
 
   #put(
@@ -298,11 +298,11 @@ export class ServiceSession {
     if (accessOf(operation) === 'read') return executor.read(key, operation, r, execution);
     const claims = this.#claims;
     if (claims.isEmpty) return forwarding.write(key, operation, execution);
-    const { hashLo } = executor.keyRef(key);
+    const ref = executor.keyRef(key);
     const bytes = encodedBytesMax(operation);
-    if (!claims.holdsWrite(hashLo, bytes)) return forwarding.write(key, operation, execution);
+    if (!claims.holdsWrite(ref, bytes)) return forwarding.write(key, operation, execution);
     const copy = copyBytes(key);
-    return this.#released(hashLo, bytes, timeoutMs).then(() => forwarding.write(copy, operation, execution));
+    return this.#released(ref, bytes, timeoutMs).then(() => forwarding.write(copy, operation, execution));
   }
 
   /**

@@ -10,6 +10,7 @@ const FRUITLESS_TRIES_MAX = 3;
 export class Deadline {
   /** Monotonic. */
   atMs: number;
+  readonly #startMs: number;
   readonly #clock: Clock;
   readonly #message: string;
   readonly #roundTrips: RoundTrips;
@@ -29,6 +30,7 @@ export class Deadline {
     this.#clock = clock;
     this.atMs = atMs;
     this.#spanMs = this.remainingMs;
+    this.#startMs = clock.monotonicMs();
     this.#message = message;
   }
 
@@ -79,6 +81,10 @@ export class Deadline {
       if (timer !== undefined) this.#clock.clearTimer(timer);
       timer = undefined;
     };
+  }
+
+  get elapsedMs(): number {
+    return this.#clock.monotonicMs() - this.#startMs;
   }
 
   get remainingMs(): number {

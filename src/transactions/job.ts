@@ -144,6 +144,7 @@ export class Job<R> {
     this.limits = large;
     this.#ceiling = undefined;
     this.conflicts = this.mispredictions = 0;
+    this.#hasDroppedKeys = false;
     if (this.isReadOnly) this.#declareWatched();
     this.memory?.leaveBudget(this.inputSize.heldBytes);
     const overdue = `the transaction had no effect, because it took over ${totalMs / 1000} s; split it, or raise kvd --max-transaction-time`;

@@ -331,10 +331,10 @@ export class Transactions {
     const { registers } = this.#parts;
     const [name, key] = job.keys.entries().next().value!;
     if (!this.claims.isEmpty && !job.hasClaim) {
-      const { hashLo } = registers.keyRef(key);
-      if (this.claims.holdsWrite(hashLo, key.length))
+      const ref = registers.keyRef(key);
+      if (this.claims.holdsWrite(ref, key.length))
         await this.claims.released(
-          hashLo,
+          ref,
           key.length,
           job.timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs,
         );

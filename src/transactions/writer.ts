@@ -80,7 +80,9 @@ export class Writer {
     let failuresLeft = job.sender === undefined ? FAILURES_MAX : 0;
     let blockers: readonly Blocker[] | undefined;
     for (;;) {
-      const hashes = Array.from(job.keys.values(), contention.hashOf);
+      if (!job.isLarge && !contention.claims.large.isEmpty) await this.#passLargeClaims(job, claimant);
+      // A large attempt has a claim of its own, and takes no turn.
+      const hashes = job.isLarge ? [] : Array.from(job.keys.values(), contention.hashOf);
       const target = forwarder.targetOf(job, hashes);
       // A claim outlasts only the plain writes that were already in flight. It must not hold back others during a wait.
       if (target !== undefined || blockers?.length !== 0) claimant.end();
@@ -89,7 +91,11 @@ export class Writer {
       if (forwarded !== undefined) return forwarded;
       if (blockers !== undefined) await this.#waitFor(blockers, job);
       job.deadline.check();
-      const participant = new Participant(job, hashes, job.conflicts >= CLAIM_AFTER ? claimant : undefined);
+      const participant = new Participant(
+        job,
+        hashes,
+        job.conflicts >= CLAIM_AFTER && !job.isLarge ? claimant : undefined,
+      );
       this.#batches.add(participant);
       const result = (await participant.result) as AttemptResult<R>;
       this.#count(result);
@@ -117,6 +123,17 @@ export class Writer {
     if (job.isPatient && job.mayBecomeLarge && job.deadline.remainingMs < remainingMs / 2)
       job.deadline.restart();
     return run;
+  }
+
+  /** Waits for the large attempts that have claimed one of the keys. @throws KvError, definite. */
+  async #passLargeClaims(job: Job<unknown>, claimant: Precedence): Promise<void> {
+    const { large } = this.#parts.contention.claims;
+    for (const key of job.keys.values()) {
+      const ended = large.endOf(this.#parts.steps.registers.keyRef(key));
+      if (ended === undefined) continue;
+      claimant.end();
+      await job.deadline.wait(ended);
+    }
   }
 
   #count(result: AttemptResult<unknown>): void {

@@ -103,14 +103,18 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
       isOwed: state.isOwed && key !== 0,
     });
     if (writes < scenario.writes) {
-      if (key === 1 || cell.version === 0) yield [`set ${key}`, write(key === 0 ? CONSUMED : FIRST_WRITTEN + writes)];
+      if (key === 1 || cell.version === 0)
+        yield [`set ${key}`, write(key === 0 ? CONSUMED : FIRST_WRITTEN + writes)];
       if (key === 0 && cell.value !== ABSENT) yield [`delete ${key}`, write(ABSENT)];
     }
     if (cell.hasIntent) return;
     const { value } = found(state, key);
     yield [`get ${key}`, { histories: histories.filter((history) => history[key] === value) }];
     if (cell.value === ABSENT && cell.version > 0)
-      yield [`collect ${key}`, { cells: replaced(cells, key, { ...cell, version: 0, watermark: cell.version }) }];
+      yield [
+        `collect ${key}`,
+        { cells: replaced(cells, key, { ...cell, version: 0, watermark: cell.version }) },
+      ];
   }
 
   function* acquiringSteps(state: State, key: number): Iterable<Step> {
@@ -120,17 +124,22 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
       cell.value !== LEASED ||
       !holds('an expiring key gets a lock') ||
       !holds('only a locked value outlives its expiry');
-    if (key === 0 && held === null && mayObserve) yield [`observe ${key}`, { held: replaced(state.held, key, cell) }];
+    if (key === 0 && held === null && mayObserve)
+      yield [`observe ${key}`, { held: replaced(state.held, key, cell) }];
     if (cell.hasIntent || held?.hasIntent) return;
     const intent = { ...cell, hasIntent: true };
-    yield [`lock ${key}`, { held: replaced(state.held, key, intent), cells: replaced(state.cells, key, intent) }];
+    yield [
+      `lock ${key}`,
+      { held: replaced(state.held, key, intent), cells: replaced(state.cells, key, intent) },
+    ];
   }
 
   /** The states at the start of a round. */
   function statesOf({ held, due, isOld }: State): number[] {
     let isExpired = due === 'young' || (due === 'old' && !holds('an old request evaluates no later expiry'));
     if (!isOld && !holds('a young request evaluates expiry in every round')) isExpired = false;
-    if (isOld && !holds('an old request evaluates expiry as of the moment when it became old')) isExpired = false;
+    if (isOld && !holds('an old request evaluates expiry as of the moment when it became old'))
+      isExpired = false;
     return held.map((cell) => (cell!.value === LEASED && isExpired ? ABSENT : cell!.value));
   }
 
@@ -176,7 +185,8 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
     if (scenario.value === LEASED && !isOld) yield ['the request becomes old', { isOld: true }];
     if (scenario.value === LEASED && due === 'no') {
       const isOwed = isOld && state.held[0]?.value === LEASED && state.cells[0]!.value === LEASED;
-      const histories = isOld && state.cells[0]!.hasIntent ? state.histories : state.histories.map(withoutLease);
+      const histories =
+        isOld && state.cells[0]!.hasIntent ? state.histories : state.histories.map(withoutLease);
       yield ['the expiry time passes', { due: isOld ? 'old' : 'young', isOwed, histories }];
     }
     for (const key of KEYS) yield* otherSteps(state, key);

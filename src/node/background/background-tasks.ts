@@ -123,6 +123,7 @@ export function createBackgroundTasks(
     log,
     hasher,
     graceMs,
+    isDeferred: () => parts.transactions.claims.large.defersCollection,
     peer: (member) => peers.get(member),
   });
   const detection = new FailureDetection(parts, ports, name);

@@ -45,6 +45,8 @@ export interface TombstoneCollectorOptions extends Omit<SlotCollectionOptions, '
   readonly log: Log;
   /** The minimum age of a collected tombstone. Must exceed the time that any message is in flight. */
   readonly graceMs: number;
+  /** Whether this node should start no collection for now. Expiry goes on. */
+  readonly isDeferred: () => boolean;
 }
 
 /** A slot that is due, with the number of records that its round will read. */
@@ -160,7 +162,8 @@ export class TombstoneCollector {
     const { placement } = coordinator;
     const current = this.horizon.current();
     // A flush adds a few tombstones to every slot at a time, so each pass would read the whole store again.
-    const horizon = coordinator.flushFences.isDeletingUpTo(current) ? 0 : current;
+    const horizon =
+      coordinator.flushFences.isDeletingUpTo(current) || this.#options.isDeferred() ? 0 : current;
     const untilMs = this.#expiredUntilMs();
     const toExpire: DueSlot[] = [];
     const toCollect: DueSlot[] = [];

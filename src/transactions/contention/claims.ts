@@ -5,9 +5,13 @@
 import { definite } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { within } from '../../ports/pause.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import { LargeClaims } from './large-claims.js';
 
 /** A claim ends by itself this long after its last renewal, in case its transaction has died. */
 const CLAIM_MS = 1000;
+/** The time between the renewals of a claim or a turn. */
+export const RENEW_MS = 300;
 /** Beyond this much memory, further writes are not held back. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 const WRITE_OVERHEAD_BYTES = 1024;
@@ -20,6 +24,7 @@ interface Claim {
 }
 
 export class Claims {
+  readonly large: LargeClaims;
   readonly #clock: Clock;
   readonly #byName = new Map<string, Claim>();
   readonly #byHash = new Map<number, Set<Claim>>();
@@ -27,15 +32,24 @@ export class Claims {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.large = new LargeClaims(clock);
   }
 
   get isEmpty(): boolean {
-    return this.#byHash.size === 0;
+    return this.#byHash.size === 0 && this.large.isEmpty;
   }
 
   /** Whether a write of this size must wait for {@link released}. */
-  holdsWrite(hashLo: number, bytes: number): boolean {
-    return !this.isEmpty && this.#byHash.has(hashLo >>> 0) && this.#heldBytes + bytes < HELD_BYTES_MAX;
+  holdsWrite(key: KeyRef, bytes: number): boolean {
+    if (this.isEmpty || this.#heldBytes + bytes >= HELD_BYTES_MAX) return false;
+    return this.#byHash.has(key.hashLo >>> 0) || this.large.endOf(key) !== undefined;
+  }
+
+  /** The ends of the key's present claims. */
+  #endsOf(key: KeyRef): Promise<void>[] {
+    const ends = [...(this.#byHash.get(key.hashLo >>> 0) ?? [])].map(({ ended }) => ended);
+    const large = this.large.endOf(key);
+    return large === undefined ? ends : [...ends, large];
   }
 
   /**
@@ -43,8 +57,8 @@ export class Claims {
    * @param timeoutMs the write's.
    * @throws KvError, which is definite, if that time passes first.
    */
-  async released(hashLo: number, bytes: number, timeoutMs: number): Promise<void> {
-    const ended = Promise.all([...(this.#byHash.get(hashLo >>> 0) ?? [])].map((claim) => claim.ended));
+  async released(key: KeyRef, bytes: number, timeoutMs: number): Promise<void> {
+    const ended = Promise.all(this.#endsOf(key));
     this.#heldBytes += bytes + WRITE_OVERHEAD_BYTES;
     const hasEnded = (await within(this.#clock, timeoutMs, ended)) !== undefined;
     this.#heldBytes -= bytes + WRITE_OVERHEAD_BYTES;

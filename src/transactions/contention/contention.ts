@@ -8,7 +8,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { TransactionId } from '../intent.js';
-import { Claims } from './claims.js';
+import { Claims, RENEW_MS } from './claims.js';
 import { Members, type MembersOptions } from './members.js';
 import { CONTEND } from './rpcs.js';
 import { Running } from './running.js';
@@ -86,10 +86,13 @@ export class Contention {
 
   onUnclaim(member: string, id: string): void {
     this.claims.remove(`${member} ${id}`);
+    this.claims.large.remove(member, id);
   }
 
   async onContend(member: string, request: RequestOf<typeof CONTEND>): Promise<ReplyOf<typeof CONTEND>> {
     if (request.step === 'await') return this.running.onAwait(request.id);
+    if (request.step === 'hold')
+      return { parts: this.claims.large.add(member, request, RENEW_MS + this.members.patienceMs) };
     const { step, id, hashes = [] } = request;
     if (step === 'turn') return this.turns.onTurn(member, { id, hashes, isBrief: request.brief === true });
     if (step === 'release') this.turns.onRelease(member, id);

@@ -3,10 +3,10 @@ import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
 import type { Timer } from '../../ports/clock.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import type { Deadline } from '../deadline.js';
+import { RENEW_MS } from './claims.js';
 import type { Contention } from './contention.js';
 import type { TakenTurn } from './turns.js';
 
-const RENEW_MS = 300;
 /** A claim that has not helped in this many tries is replaced, so that the writes that it holds back get through. */
 const TRIES_PER_CLAIM = 3;
 

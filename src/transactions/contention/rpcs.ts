@@ -4,6 +4,7 @@ import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
+import { KEY_NUMBER_BYTES } from './large-claims.js';
 
 /** The name of a turn or a claim, and the hashes of its keys. */
 const named = {
@@ -19,6 +20,22 @@ export const CONTEND = peerRpc('CONTEND', 0x75, {
     release: named,
     claim: { ...named, hold: s.flag },
     unclaim: named,
+    hold: {
+      id: s.string,
+      since: s.count,
+      at: s.count,
+      keys: s.optional(
+        s.where(
+          s.bytes,
+          ({ length }) => length % KEY_NUMBER_BYTES === 0 && length <= KEY_NUMBER_BYTES * CLAIMED_KEYS_MAX,
+        ),
+      ),
+    },
   }),
-  reply: s.map({ state: s.lenient(s.oneOf('running', 'ended', 'unknown')), granted: s.flag, waited: s.flag }),
+  reply: s.map({
+    state: s.lenient(s.oneOf('running', 'ended', 'unknown')),
+    granted: s.flag,
+    waited: s.flag,
+    parts: s.lenient(s.count),
+  }),
 });

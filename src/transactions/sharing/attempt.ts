@@ -40,11 +40,11 @@ export class Attempt {
   /** The committed writes. Undefined if the commit is undecided. */
   #committed: Writes | undefined = NO_WRITES;
 
-  constructor(batch: Batch, owner: Holder, parts: AttemptParts) {
+  constructor(batch: Batch, owner: Holder, parts: AttemptParts, locks = new Locks(batch, owner, parts)) {
     this.batch = batch;
     this.owner = owner;
     this.steps = parts.steps;
-    this.locks = new Locks(batch, owner, parts);
+    this.locks = locks;
     this.#parts = parts;
     this.#runClock = new RunClock(parts.roundTrips);
   }

@@ -2,16 +2,15 @@
 import type { TransactionCounters } from '../../base/counters.js';
 import { asKvError } from '../../base/errors.js';
 import { within } from '../../ports/pause.js';
-import type { Contention } from '../contention/contention.js';
 import { Precedence } from '../contention/precedence.js';
 import type { TransactionId } from '../intent.js';
 import type { Lanes } from '../lanes.js';
-import { Attempt, type AttemptParts } from './attempt.js';
+import { LargeAttempt, type LargeAttemptParts } from '../large/large-attempt.js';
+import { Attempt } from './attempt.js';
 import type { Batch } from './batch.js';
 
-export interface BatchRunnerParts extends AttemptParts {
+export interface BatchRunnerParts extends LargeAttemptParts {
   readonly lanes: Lanes;
-  readonly contention: Contention;
   readonly counters: TransactionCounters;
 }
 
@@ -52,7 +51,8 @@ export class BatchRunner {
 
   async #attempt(batch: Batch, id: TransactionId): Promise<void> {
     const { clock, contention, counters, lanes, roundTrips } = this.#parts;
-    const attempt = new Attempt(batch, { id, coordinator: contention.members.ownName }, this.#parts);
+    const owner = { id, coordinator: contention.members.ownName };
+    const attempt = new (batch.first.job.isLarge ? LargeAttempt : Attempt)(batch, owner, this.#parts);
     counters.attempts++;
     const onCleanedUp = batch.participants()[0]?.job.beginAttempt();
     const decision = await attempt.decide();

@@ -8,7 +8,7 @@ export const PARTICIPANTS_MAX = 256;
 const KEYS_MAX = 1024;
 
 export class Batch {
-  /** The keys of its turn, by key in Latin-1. */
+  /** The keys of its turn, by key in Latin-1. A large transaction claims its keys instead. */
   readonly keys = new Map<string, Uint8Array>();
   /** The members that have forwarded a participant; undefined stands for this node. */
   readonly sources = new Set<string | undefined>();
@@ -28,6 +28,10 @@ export class Batch {
     return this.#participants.filter(isPresent);
   }
 
+  get first(): Participant {
+    return this.#participants[0]!;
+  }
+
   get isShared(): boolean {
     return this.#participants.length > 1;
   }
@@ -38,7 +42,7 @@ export class Batch {
   }
 
   hasRoomFor(job: Job<unknown>): boolean {
-    if (job.isAlone || this.#participants[0]!.job.isAlone) return false;
+    if (job.isAlone || this.first.job.isAlone) return false;
     return this.#participants.length < PARTICIPANTS_MAX && this.keys.size + job.keys.size <= KEYS_MAX;
   }
 
@@ -47,7 +51,7 @@ export class Batch {
     this.#participants.push(participant);
     this.sources.add(sender?.name);
     if (deadline.atMs > this.deadline.atMs) this.deadline = deadline;
-    for (const [name, key] of keys) this.keys.set(name, key);
+    if (!participant.job.isLarge) for (const [name, key] of keys) this.keys.set(name, key);
   }
 
   /** Adds the followers that need no further lock. */

@@ -36,6 +36,7 @@ export class Batches {
 
   add(participant: Participant): void {
     const { job } = participant;
+    if (job.isLarge) return void this.#options.run(new Batch(participant));
     let running: Batch | undefined;
     let forming: Batch | undefined;
     for (const name of job.keys.keys()) {

@@ -10,6 +10,7 @@ import type { FoundKey } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
 import { within } from '../../ports/pause.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
+import type { Contention } from '../contention/contention.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
 import { LimitError } from '../limits.js';
@@ -23,6 +24,7 @@ export interface LockParts {
   readonly clock: Clock;
   readonly steps: Steps;
   readonly roundTrips: RoundTrips;
+  readonly contention: Contention;
 }
 
 /** Participants that have all their keys wait about this long for those of the others. */
@@ -181,6 +183,9 @@ export class Locks {
   async #lock(name: string, key: Uint8Array, payer: Participant): Promise<void> {
     // The attempt may have ended during a straggler's read.
     if (this.#lost.has(name)) return;
+    const { large } = this.#parts.contention.claims;
+    if (!large.isEmpty && large.endOf(this.steps.registers.keyRef(key)) !== undefined)
+      return this.#lose(name, CONFLICT);
     const { timeoutMs } = this.batch.deadline.step();
     this.#touched.set(name, key);
     const skipsRoomCheck = payer.job.room === 'unneeded';
@@ -238,8 +243,10 @@ export class Locks {
     for (const name of keys.keys()) {
       const setback = this.#lost.get(name);
       if (setback?.kind === 'failed') return setback;
-      if (setback?.kind === 'conflict') blockers = [...(blockers ?? []), ...setback.blockers];
-      else other ??= setback;
+      if (setback?.kind === 'conflict') {
+        blockers ??= [];
+        blockers.push(...setback.blockers);
+      } else other ??= setback;
     }
     return blockers === undefined ? other : { kind: 'conflict', blockers };
   }

@@ -104,7 +104,7 @@ export class Series {
     if (this.locks.batch.isShared) return participant.leave(ALONE);
     const run = await participant.job.runner.runLong(this.#inputOf(participant));
     if (run === undefined) participant.leave(CONFLICT);
-    else if (!participant.hasLeft) this.#onEnd(participant, run);
+    else if (!participant.hasLeft) this.onEnd(participant, run);
   }
 
   async #loadPages(participant: Participant): Promise<void> {
@@ -128,13 +128,15 @@ export class Series {
     else {
       const run = job.runner.runAt(this.#inputOf(participant));
       if (run === 'brief pause' || run === 'lacks pages' || run === 'long') return false;
-      if (run === 'postponed') participant.leave({ kind: 'postponed' });
-      else this.#onEnd(participant, run);
+      if (run !== 'postponed') this.onEnd(participant, run);
+      // A large attempt would lose too much if it released its keys.
+      else if (job.isLarge) return false;
+      else participant.leave({ kind: 'postponed' });
     }
     return true;
   }
 
-  #onEnd(participant: Participant, run: Run<unknown>): void {
+  protected onEnd(participant: Participant, run: Run<unknown>): void {
     if (run.isVoid) this.#onVoid(participant, run);
     else this.#onRun(participant, run);
   }
@@ -195,6 +197,6 @@ export class Series {
   }
 }
 
-function bytesOf(name: string, state: KeyState | undefined): number {
+export function bytesOf(name: string, state: KeyState | undefined): number {
   return state === undefined ? 0 : name.length + heldBytesOf(state.value);
 }

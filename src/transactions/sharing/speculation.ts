@@ -22,7 +22,7 @@ const REMEMBERED_KEYS_MAX = 4096;
 /** For the predicted states of all attempts on this node. No request pays for them, so none fails because of them. */
 const BYTES_MAX = 8 * 1024 * 1024;
 /** Per series. The lock would make the same blocking read, and finds the record cached instead. */
-const BLOCKING_READS_MAX = 128;
+export const BLOCKING_READS_MAX = 128;
 
 /** Chooses the batches that run before any lock. Where all keys are declared, a wrong prediction would cost a run, and a right one save none. */
 export class Speculator {
@@ -58,13 +58,19 @@ function keysMaxOf(job: Job<unknown>): number {
 }
 
 /** On a full replica, a needless lock would leave a tombstone. */
-function mayPredict(job: Job<unknown>): boolean {
+export function mayPredict(job: Job<unknown>): boolean {
   return job.mayPredict && !job.returnsVersions && job.room === 'assumed';
 }
 
 /** A watched key must be locked even if no run touches it. A job that has loaded pages locks its key to keep them. */
 function mayRunFirst(job: Job<unknown>): boolean {
-  return mayPredict(job) && job.watched.size === 0 && !job.runner.isHeavy && job.runner.pages.loads === 0;
+  return (
+    mayPredict(job) &&
+    !job.isLarge &&
+    job.watched.size === 0 &&
+    !job.runner.isHeavy &&
+    job.runner.pages.loads === 0
+  );
 }
 
 export class SpeculativeSeries extends Series {
@@ -165,7 +171,7 @@ export class SpeculativeSeries extends Series {
   }
 }
 
-function isSameState(a: FoundKey, b: FoundKey | undefined): boolean {
+export function isSameState(a: FoundKey, b: FoundKey | undefined): boolean {
   if (a === b) return true;
   if (b === undefined || a.expiryMs !== b.expiryMs || !isSameVersion(a.version, b.version)) return false;
   if (a.value === undefined || b.value === undefined) return a.value === b.value;

@@ -1,0 +1,102 @@
+/**
+ * The claims of the members' large attempts (`src/docs/large-transactions.md`), as this node knows them. Such a claim covers every key
+ * of its attempt and may last minutes, so it names keys by 53 bits of their hashes: a collision would hold back an unrelated write.
+ */
+import { u64At } from '../../base/bytes.js';
+import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import { type KeyRef, keyNumber } from '../../ring/key-ref.js';
+import { KeyNumbers } from './key-numbers.js';
+
+export const KEY_NUMBER_BYTES = 8;
+/** Further keys of a claim are ignored. */
+const KEYS_MAX = 2 ** 22;
+/** Tombstone GC waits for claims at most this long, until there has been none for a while. */
+const DEFERRAL_MS_MAX = 300_000;
+const DEFERRAL_GAP_MS = 30_000;
+
+/** One request of a claim's owner. It renews the lease. */
+export interface ClaimPart {
+  readonly id: string;
+  /** The wall time at which the transaction arrived. */
+  readonly since: number;
+  /** The number of parts before this one. */
+  readonly at: number;
+  readonly keys?: Uint8Array | undefined;
+}
+
+interface Claim {
+  readonly id: string;
+  readonly since: number;
+  readonly keys: KeyNumbers;
+  readonly ended: Promise<void>;
+  readonly end: () => void;
+  parts: number;
+  timer?: Timer;
+}
+
+export class LargeClaims {
+  readonly #clock: Clock;
+  /** By member, which runs one large attempt at a time. */
+  readonly #claims = new Map<string, Claim>();
+  #deferral = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get isEmpty(): boolean {
+    return this.#claims.size === 0;
+  }
+
+  /** Whether tombstone GC should wait. A new watermark would make an attempt lock the absent keys that it has only read. */
+  get defersCollection(): boolean {
+    if (![...this.#claims.values()].some(({ keys }) => keys.size > CLAIMED_KEYS_MAX)) return false;
+    const nowMs = this.#clock.monotonicMs();
+    const { firstMs, lastMs } = this.#deferral;
+    this.#deferral = { firstMs: nowMs - lastMs > DEFERRAL_GAP_MS ? nowMs : firstMs, lastMs: nowMs };
+    return nowMs - this.#deferral.firstMs < DEFERRAL_MS_MAX;
+  }
+
+  /** Resolves when a present claim on the key has ended. Undefined if there is none. */
+  endOf({ hashHi, hashLo }: KeyRef): Promise<void> | undefined {
+    for (const { keys, ended } of this.#claims.values())
+      if (keys.has(keyNumber(hashHi, hashLo))) return ended;
+    return undefined;
+  }
+
+  /** Undefined if the member has no claim. */
+  sinceOf(member: string): number | undefined {
+    return this.#claims.get(member)?.since;
+  }
+
+  /** Starts or renews a claim, which ends by itself after `leaseMs`. @returns the number of its parts that have arrived. */
+  add(member: string, { id, since, at, keys }: ClaimPart, leaseMs: number): number {
+    const known = this.#claims.get(member);
+    if (known !== undefined && known.id !== id) this.remove(member, known.id);
+    const claim = this.#claims.get(member) ?? newClaim(id, since);
+    this.#claims.set(member, claim);
+    if (claim.timer !== undefined) this.#clock.clearTimer(claim.timer);
+    claim.timer = this.#clock.setTimer(leaseMs, () => this.remove(member, id));
+    if (keys === undefined || at !== claim.parts) return claim.parts;
+    for (let i = 0; i < keys.length && claim.keys.size < KEYS_MAX; i += KEY_NUMBER_BYTES)
+      claim.keys.add(u64At(keys, i));
+    return ++claim.parts;
+  }
+
+  remove(member: string, id: string): void {
+    const claim = this.#claims.get(member);
+    if (claim?.id !== id) return;
+    this.#claims.delete(member);
+    this.#clock.clearTimer(claim.timer!);
+    claim.end();
+  }
+}
+
+function newClaim(id: string, since: number): Claim {
+  let end!: () => void;
+  const ended = new Promise<void>((resolve) => {
+    end = resolve;
+  });
+  return { id, since, keys: new KeyNumbers(), parts: 0, ended, end };
+}

@@ -1,0 +1,89 @@
+/** The claim of one large attempt: sends its keys to all members, and renews its lease until the attempt is decided. */
+import { viewOf, writeU64 } from '../../base/bytes.js';
+import type { Timer } from '../../ports/clock.js';
+import type { RemotePeer } from '../../replication/peer.js';
+import { keyNumber } from '../../ring/key-ref.js';
+import { RENEW_MS } from '../contention/claims.js';
+import type { Contention } from '../contention/contention.js';
+import { KEY_NUMBER_BYTES } from '../contention/large-claims.js';
+import type { Registers } from '../registers.js';
+
+export class Claimant {
+  readonly #contention: Contention;
+  readonly #registers: Registers;
+  readonly #id: string;
+  readonly #since: number;
+  /** Kept for a member that comes up, or whose lease runs out. */
+  readonly #parts: Uint8Array[] = [];
+  /** How many of them each member has. Undefined stands for this node. */
+  readonly #received = new Map<RemotePeer | undefined, number>();
+  #timer: Timer | undefined;
+  #hasEnded = false;
+
+  /** @param since the wall time at which the transaction arrived. */
+  constructor(contention: Contention, registers: Registers, since: number) {
+    this.#contention = contention;
+    this.#registers = registers;
+    this.#id = contention.nextId();
+    this.#since = Math.max(0, Math.round(since));
+  }
+
+  /** Resolves when the members that answer hold back other writes to these keys. Never rejects. */
+  add(keys: readonly Uint8Array[]): Promise<unknown> {
+    const part = new Uint8Array(keys.length * KEY_NUMBER_BYTES);
+    const view = viewOf(part);
+    for (const [i, key] of keys.entries()) {
+      const { hashHi, hashLo } = this.#registers.keyRef(key);
+      writeU64(view, i * KEY_NUMBER_BYTES, keyNumber(hashHi, hashLo));
+    }
+    this.#parts.push(part);
+    return this.#renew();
+  }
+
+  /** How the large attempt of another member ranks against this one. Undefined if it has none. */
+  rankOf(member: string): 'older' | 'younger' | undefined {
+    const { claims, members } = this.#contention;
+    const since = claims.large.sinceOf(member);
+    if (since === undefined || member === members.ownName) return undefined;
+    return since < this.#since || (since === this.#since && member < members.ownName) ? 'older' : 'younger';
+  }
+
+  end(): void {
+    const contention = this.#contention;
+    const { members } = contention;
+    this.#hasEnded = true;
+    this.#stopTimer();
+    contention.onUnclaim(members.ownName, this.#id);
+    for (const peer of this.#received.keys())
+      if (peer !== undefined) members.tell(peer, { step: 'unclaim', id: this.#id });
+  }
+
+  #renew(): Promise<unknown> {
+    const { clock, members } = this.#contention;
+    if (this.#hasEnded) return Promise.resolve();
+    this.#stopTimer();
+    this.#timer = clock.setTimer(RENEW_MS, () => {
+      this.#timer = undefined;
+      void this.#renew();
+    });
+    return Promise.all([undefined, ...members.live].map((peer) => this.#send(peer)));
+  }
+
+  async #send(peer: RemotePeer | undefined): Promise<void> {
+    const contention = this.#contention;
+    const { members } = contention;
+    do {
+      const at = this.#received.get(peer) ?? 0;
+      this.#received.set(peer, at);
+      const body = { step: 'hold', id: this.#id, since: this.#since, at, keys: this.#parts[at] } as const;
+      const reply = await (peer ? members.ask(peer, body) : contention.onContend(members.ownName, body));
+      if (reply?.parts === undefined) return;
+      this.#received.set(peer, reply.parts);
+    } while (!this.#hasEnded && this.#received.get(peer)! < this.#parts.length);
+  }
+
+  #stopTimer(): void {
+    if (this.#timer !== undefined) this.#contention.clock.clearTimer(this.#timer);
+    this.#timer = undefined;
+  }
+}

@@ -1,0 +1,79 @@
+/** The rounds of a large transaction's attempt. `src/docs/large-transactions.md` explains each rule. */
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { WATCH_CHANGED } from '../running/run.js';
+import { Attempt, type AttemptParts, type Decision } from '../sharing/attempt.js';
+import type { Batch } from '../sharing/batch.js';
+import type { Holder } from '../steps.js';
+import { Claimant } from './claimant.js';
+import { type LargeLockParts, LargeLocks } from './large-locks.js';
+import { LargeSeries } from './large-series.js';
+
+export interface LargeAttemptParts extends AttemptParts, LargeLockParts {}
+
+/** No small transaction lasts longer, so none is affected by what holds afterwards. `cli/docs/guarantees.md` states this time. */
+const EXACT_EXPIRY_MS = REQUEST_TIMEOUT_MS_MAX;
+
+export class LargeAttempt extends Attempt {
+  declare readonly locks: LargeLocks;
+  readonly #parts: LargeAttemptParts;
+  readonly #claimant: Claimant;
+  /** The wall time after which no key expires under its lock. */
+  readonly #lastExpiryMs: number;
+
+  constructor(batch: Batch, owner: Holder, parts: LargeAttemptParts) {
+    const wallMs = parts.clock.wallMs();
+    const arrivalMs = wallMs - Math.floor(batch.first.job.deadline.elapsedMs);
+    const claimant = new Claimant(parts.contention, parts.steps.registers, arrivalMs);
+    super(batch, owner, parts, new LargeLocks(batch, owner, parts, claimant));
+    this.#parts = parts;
+    this.#claimant = claimant;
+    this.#lastExpiryMs = Math.max(wallMs, arrivalMs + EXACT_EXPIRY_MS);
+  }
+
+  override decide(): Promise<Decision> {
+    return super.decide().finally(() => this.#claimant.end());
+  }
+
+  override async prepare(): Promise<LargeSeries | undefined> {
+    const { locks } = this;
+    const participant = this.batch.first;
+    const { job } = participant;
+    let series: LargeSeries | undefined;
+    for (; !participant.hasLeft; this.round++) {
+      await locks.acquire(series?.writes);
+      const hasFired = job.hasWatchChanged(locks.states);
+      // An expiry that fires a watch must be committed.
+      if (hasFired && locks.expired.size === 0) participant.leave({ kind: 'done', run: WATCH_CHANGED });
+      if (participant.hasLeft) break;
+      if (locks.hasMispredicted) job.mispredictions++;
+      locks.hasMispredicted = false;
+      // The serialization point, if the last run saw these states and validation succeeds.
+      const expiryMs = this.expiryMs();
+      await locks.expireAll(expiryMs);
+      const run = series?.runs.get(participant);
+      if (
+        series === undefined ||
+        run === undefined ||
+        locks.hasChanged ||
+        (hasFired && run !== WATCH_CHANGED)
+      ) {
+        locks.hasChanged = false;
+        series = new LargeSeries(locks, series?.nowMs ?? expiryMs, this.#parts.speculator.local);
+        await series.run(participant, this.#parts.clock);
+        continue;
+      }
+      // Such a failure tells nothing of the states, and has no effect.
+      if (run.exceeded !== undefined) participant.leave({ kind: 'done', run });
+      else if (await this.confirm(series)) return series;
+      participant.unbind();
+    }
+    return undefined;
+  }
+
+  /** The time as of which the locked states expire. */
+  expiryMs(): number {
+    const wallMs = this.#parts.clock.wallMs();
+    const isOld = this.batch.first.job.deadline.elapsedMs >= EXACT_EXPIRY_MS;
+    return isOld ? Math.min(wallMs, this.#lastExpiryMs) : wallMs;
+  }
+}

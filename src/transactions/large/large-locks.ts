@@ -1,0 +1,275 @@
+/**
+ * The keys of a large attempt. Each is claimed, and then observed, or locked if that is not enough. A restart would lose minutes of work,
+ * so the attempt waits for a held key, and locks a key again that fails validation.
+ */
+import { equalBytes } from '../../base/bytes.js';
+import { asKvError, type KvError } from '../../base/errors.js';
+import { forEachKey, PARALLEL } from '../../base/key-window.js';
+import { isPaged } from '../../collections/collection.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import { within } from '../../ports/pause.js';
+import { EXPIRED, hasExpired } from '../expiry.js';
+import type { Job } from '../job.js';
+import { LimitError } from '../limits.js';
+import { heldBytesOf } from '../pages/sizes.js';
+import type { Resolver } from '../resolver.js';
+import type { Batch } from '../sharing/batch.js';
+import { type LockParts, Locks } from '../sharing/locks.js';
+import { CONFLICT, type Participant } from '../sharing/participant.js';
+import { isSameState } from '../sharing/speculation.js';
+import type { Holder, Observation } from '../steps.js';
+import { NO_WRITES, type Writes } from '../transaction-record.js';
+import type { Claimant } from './claimant.js';
+import { slicesOf } from './slices.js';
+
+export interface LargeLockParts extends LockParts {
+  readonly resolver: Resolver;
+}
+
+/** The concurrent steps. Another client's request waits for about this many on each node that it passes. */
+const WIDTH = 2 * PARALLEL;
+/** How often a step is repeated that failed without effect, and after what pause. */
+const REPEATS_MAX = 3;
+const REPEAT_PAUSE_MS = 100;
+/** The holder of a key has this long before it counts as its node's large attempt, and that long if there is none. */
+const SMALL_HOLDER_MS = 500;
+const SMALL_HOLDER_ROUND_TRIPS = 8;
+const HOLDER_WAITS_MAX = 10;
+/** After this many failed validations no key is observed, and after that many the attempt ends. */
+const LOCK_ALL_AFTER = 3;
+const VALIDATIONS_MAX = 6;
+const RECORD_CHECK_MS = 1000;
+
+export class LargeLocks extends Locks {
+  /** The states that the last run assumed for keys that are not acquired yet. */
+  readonly predicted = new Map<string, FoundKey>();
+  /** Whether a state differs from the one that the last run saw, and whether that was a prediction. */
+  hasChanged = false;
+  hasMispredicted = false;
+  readonly #participant: Participant;
+  readonly #job: Job<unknown>;
+  readonly #parts: LargeLockParts;
+  readonly #claimant: Claimant;
+  /** So many of the first keys of the job are claimed. */
+  #claimedCount = 0;
+  readonly #observed = new Map<string, Observation>();
+  /** The keys without a record, by watermark. Most observed keys share one of these. */
+  readonly #absences = new Map<number | undefined, Observation>();
+  /** The keys that have failed validation, and are not locked again yet. */
+  readonly #invalid = new Set<string>();
+  /** The keys that may hold an intent of this attempt. */
+  readonly #touched = new Map<string, Uint8Array>();
+  #firstExpiryMs = Number.POSITIVE_INFINITY;
+  #failedValidations = 0;
+  #checkedMs: number;
+
+  constructor(batch: Batch, owner: Holder, parts: LargeLockParts, claimant: Claimant) {
+    super(batch, owner, parts);
+    this.#participant = batch.first;
+    this.#job = batch.first.job;
+    this.#parts = parts;
+    this.#claimant = claimant;
+    this.#checkedMs = parts.clock.monotonicMs();
+  }
+
+  /** Gives each key of the job a state, unless the participant leaves. @param writes those of the last run. @throws KvError */
+  override async acquire(writes: Writes = NO_WRITES): Promise<void> {
+    const { keys, watched } = this.#job;
+    const mayObserve = this.#failedValidations < LOCK_ALL_AFTER;
+    const needsLock = (name: string) =>
+      !mayObserve || writes.has(name) || watched.has(name) || this.#invalid.has(name);
+    const isWanted = (name: string) =>
+      !this.states.has(name) || this.#invalid.has(name) || (this.#observed.has(name) && needsLock(name));
+    const acquire = async (name: string) => {
+      if (needsLock(name) || !(await this.#observe(name))) await this.#lock(name);
+    };
+    await this.#claim();
+    // The watch of an absent key fires once the GC watermark has passed it.
+    await this.#forEach(watched.keys(), acquire, isWanted);
+    await this.#forEach(keys.keys(), acquire, isWanted);
+  }
+
+  /** {@link Locks.expire} in slices. */
+  async expireAll(nowMs: number): Promise<void> {
+    if (nowMs < this.#firstExpiryMs) return;
+    for await (const slice of slicesOf(this.states, this.#parts.clock))
+      for (const [name, state] of slice) {
+        if (!hasExpired(state, nowMs)) continue;
+        this.states.set(name, EXPIRED);
+        this.expired.set(name, EXPIRED);
+        this.hasChanged = true;
+      }
+  }
+
+  /** After a failure, call {@link acquire}, and validate all keys again. @throws KvError */
+  override async validate(): Promise<boolean> {
+    const { steps } = this;
+    await this.#forEach(this.states.keys(), async (name) => {
+      const [key, first, options] = [this.#keyOf(name), this.#observed.get(name), this.#job.deadline.step()];
+      const isValid = first
+        ? steps.isUnchanged(key, first, options)
+        : steps.isLocked(key, this.owner.id, options, true);
+      if (!(await isValid)) this.#invalid.add(name);
+    });
+    if (this.#invalid.size === 0) return !this.#participant.hasLeft;
+    if (++this.#failedValidations === VALIDATIONS_MAX) this.#participant.leave(CONFLICT);
+    else await this.#checkRecord();
+    return false;
+  }
+
+  /** The job's first keys go first: they are the declared ones, for which others probably wait. Ends early if no release succeeds. */
+  override async release(writes: Writes): Promise<boolean> {
+    const touched = this.#touched;
+    const leading: Uint8Array[] = [];
+    let seen = 0;
+    for (const [name, key] of this.#job.keys) {
+      if (seen++ === WIDTH) break;
+      if (touched.delete(name)) leading.push(key);
+    }
+    for (const each of [this.states, this.predicted, this.#observed]) each.clear();
+    const release = (key: Uint8Array) => this.steps.release(key, this.owner.id, writes);
+    let failures = (await forEachKey(leading, release, WIDTH, false)).errors.length;
+    for await (const slice of slicesOf(touched.values(), this.#parts.clock)) {
+      const { errors } = await forEachKey(slice, release, WIDTH, false);
+      if (errors.length === slice.length) return false;
+      failures += errors.length;
+    }
+    return failures === 0;
+  }
+
+  #keyOf(name: string): Uint8Array {
+    return this.#job.keys.get(name)!;
+  }
+
+  async #claim(): Promise<void> {
+    const { keys, deadline } = this.#job;
+    if (this.#claimedCount === keys.size) return;
+    let position = 0;
+    for await (const slice of slicesOf(keys.values(), this.#parts.clock)) {
+      const fresh = slice.slice(Math.max(0, this.#claimedCount - position));
+      position += slice.length;
+      if (this.#participant.hasLeft) return;
+      if (fresh.length === 0) continue;
+      await this.#claimant.add(fresh);
+      deadline.onProgress();
+    }
+    this.#claimedCount = position;
+  }
+
+  /** Takes one step for each wanted key, until the participant leaves. @throws KvError */
+  async #forEach(
+    names: Iterable<string>,
+    step: (name: string) => Promise<void>,
+    isWanted: (name: string) => boolean = () => true,
+  ): Promise<void> {
+    const { clock } = this.#parts;
+    const { deadline } = this.#job;
+    const take = async (name: string): Promise<void> => {
+      if (this.#participant.hasLeft) return;
+      await step(name);
+      deadline.onProgress();
+    };
+    for await (const slice of slicesOf(names, clock)) {
+      if (clock.monotonicMs() - this.#checkedMs >= RECORD_CHECK_MS) await this.#checkRecord();
+      for (let [pending, repeats] = [slice.filter(isWanted), 0]; pending.length > 0; repeats++) {
+        if (repeats > 0) await deadline.sleep(repeats * REPEAT_PAUSE_MS);
+        const { failures } = await forEachKey(pending, take, WIDTH, false);
+        for (const { error } of failures)
+          if (repeats === REPEATS_MAX || !mayPass(asKvError(error))) throw error;
+        pending = failures.map(({ index }) => pending[index]!);
+      }
+      if (this.#participant.hasLeft) return;
+    }
+  }
+
+  /** Ends the attempt if another node has aborted it. Only the commit relies on the record, so a failed read is ignored. */
+  async #checkRecord(): Promise<void> {
+    const isAborted = await this.steps.readRecord(this.owner.id).then(
+      (record) => record?.state !== 'pending',
+      () => false,
+    );
+    this.#checkedMs = this.#parts.clock.monotonicMs();
+    if (isAborted) this.#participant.leave(CONFLICT);
+  }
+
+  /** @returns false if the key needs a lock. Only an intent keeps a value from expiring, and keeps the pages of a root. */
+  async #observe(name: string): Promise<boolean> {
+    let first = await this.steps.observe(this.#keyOf(name), this.#job.deadline.step());
+    if (first === undefined || first.state.expiryMs !== 0 || isPaged(first.state.value)) return false;
+    if (first.record.time === 0) {
+      first = this.#absences.get(first.state.watermark) ?? first;
+      this.#absences.set(first.state.watermark, first);
+    }
+    this.#keep(name, first.state);
+    this.#observed.set(name, first);
+    return true;
+  }
+
+  async #lock(name: string): Promise<void> {
+    const key = this.#keyOf(name);
+    const { deadline, room } = this.#job;
+    while (!this.#participant.hasLeft) {
+      const options = { timeoutMs: deadline.step().timeoutMs, skipsRoomCheck: room === 'unneeded' };
+      this.#touched.set(name, key);
+      const result = await this.steps.lock(key, this.owner, options).catch((cause) => {
+        const error = asKvError(cause);
+        // This id must never lock the key again.
+        if (!error.definite) this.#participant.leave({ kind: 'failed', error });
+        throw error;
+      });
+      if (result.kind === 'locked') {
+        this.#observed.delete(name);
+        this.#invalid.delete(name);
+        return this.#keep(name, result.previous);
+      }
+      await this.#waitFor(key, result.holder);
+    }
+  }
+
+  /**
+   * Returns when the holder has let go of the key, or the participant has left. A small attempt never waits, and a large one waits
+   * long only for a younger one, so no cycle lasts. A transaction keeps its age, so it cannot lose for ever.
+   */
+  async #waitFor(key: Uint8Array, holder: Holder): Promise<void> {
+    const { clock, resolver, roundTrips } = this.#parts;
+    const participant = this.#participant;
+    if (equalBytes(holder.id, this.owner.id)) return participant.leave(CONFLICT);
+    const cleared = resolver.clear(key, holder).then(() => true);
+    const waitMs = roundTrips.waitMs(SMALL_HOLDER_MS, SMALL_HOLDER_ROUND_TRIPS);
+    for (let waits = 0; !(await within(clock, waitMs, cleared)) && !participant.hasLeft; ) {
+      const rank = this.#claimant.rankOf(holder.coordinator);
+      if (rank === 'younger') this.#job.deadline.onProgress();
+      else if (rank === 'older' || ++waits === HOLDER_WAITS_MAX)
+        return participant.leave({ kind: 'conflict', blockers: [{ key, holder }] });
+    }
+  }
+
+  /** @throws KvError if the job may not hold so many bytes. */
+  #keep(name: string, state: FoundKey): void {
+    const participant = this.#participant;
+    const { limits, memory } = this.#job;
+    const [before, predicted] = [this.states.get(name), this.predicted.get(name)];
+    const bytes = participant.lockedBytes + heldBytesOf(state.value) - heldBytesOf(before?.value);
+    try {
+      if (bytes > limits.copiedBytesMax) throw new LimitError('copiedBytesMax', limits);
+      if (!participant.hasLeft) memory?.cover(bytes);
+    } catch (error) {
+      participant.leave({ kind: 'failed', error: asKvError(error) });
+      throw error;
+    }
+    participant.lockedBytes = bytes;
+    if (!isSameState(state, before ?? predicted)) {
+      this.hasChanged = true;
+      this.hasMispredicted ||= predicted !== undefined;
+    }
+    if (state.expiryMs !== 0) this.#firstExpiryMs = Math.min(this.#firstExpiryMs, state.expiryMs);
+    this.predicted.delete(name);
+    this.expired.delete(name);
+    this.states.set(name, state);
+  }
+}
+
+/** Whether the cause of a step's failure may be gone after a pause. */
+function mayPass({ code }: KvError): boolean {
+  return code === 'BUSY' || code.startsWith('QUORUM_');
+}

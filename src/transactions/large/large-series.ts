@@ -1,0 +1,87 @@
+/** One run of a large transaction: on the states that its attempt has acquired, and on predictions for all other keys. */
+import { latin1Bytes } from '../../base/bytes.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import type { Clock } from '../../ports/clock.js';
+import { EXPIRED, hasExpired } from '../expiry.js';
+import type { Job } from '../job.js';
+import { LimitError } from '../limits.js';
+import { type LocalStates, UNKNOWN } from '../local-states.js';
+import { heldBytesOf } from '../pages/sizes.js';
+import { failedRun, type Run } from '../running/run.js';
+import type { Participant } from '../sharing/participant.js';
+import { bytesOf, Series } from '../sharing/series.js';
+import { BLOCKING_READS_MAX, mayPredict } from '../sharing/speculation.js';
+import { copyOf } from '../snapshot.js';
+import { MISSING_MIN, type ViewStates } from '../view.js';
+import type { LargeLocks } from './large-locks.js';
+import { slicesOf } from './slices.js';
+
+/** A run may guess that this many keys are absent for each one that is known. A wrong guess costs two reads, and no lock. */
+const GUESSES_PER_KEY = 32;
+
+export class LargeSeries extends Series {
+  declare readonly locks: LargeLocks;
+  readonly #local: LocalStates;
+  #run: Run<unknown> | undefined;
+  #predictedBytes = 0;
+  #guesses = 0;
+  #blockingReadsLeft = BLOCKING_READS_MAX;
+  readonly #mayBlock = () => this.#blockingReadsLeft-- > 0;
+  readonly #guessesMax: number;
+
+  constructor(locks: LargeLocks, nowMs: number, local: LocalStates) {
+    super(locks, nowMs, true);
+    this.#local = local;
+    this.#guessesMax = GUESSES_PER_KEY * Math.max(MISSING_MIN, locks.states.size);
+  }
+
+  /** Runs the transaction, and collects its writes. Those of a void run are a guess at the keys that need locks. */
+  async run(participant: Participant, clock: Clock): Promise<void> {
+    await this.runAll([participant]);
+    const run = this.#run;
+    if (run === undefined) return;
+    const { limits } = participant.job;
+    let bytes = 0;
+    for await (const slice of slicesOf(run.writes, clock))
+      for (const [name, state] of slice) bytes += bytesOf(name, state);
+    const counted =
+      bytes > limits.writtenBytesMax ? failedRun(new LimitError('writtenBytesMax', limits)) : run;
+    for await (const slice of slicesOf(counted.writes, clock))
+      for (const [name, state] of slice) this.writes.set(name, state);
+    this.isVoid = run.isVoid === true;
+    if (!this.isVoid) this.runs.set(participant, counted);
+  }
+
+  override statesFor(job: Job<unknown>): ViewStates {
+    const { states, predicted } = this.locks;
+    const isAllowed = mayPredict(job);
+    return {
+      get size() {
+        return job.keys.size;
+      },
+      get hasPredictions() {
+        return predicted.size > 0;
+      },
+      get: (name) => states.get(name) ?? predicted.get(name),
+      predict: (name) => (isAllowed ? this.#predict(name, job) : undefined),
+    };
+  }
+
+  protected override onEnd(_participant: Participant, run: Run<unknown>): void {
+    this.#run = run;
+  }
+
+  /** A cold or remote key is guessed to be absent. The next round reads all of them together. */
+  #predict(name: string, { keys, limits }: Job<unknown>): FoundKey | undefined {
+    if (keys.size >= limits.keysMax) return undefined;
+    const key = latin1Bytes(name);
+    const found = this.#local.peek(key, this.#mayBlock);
+    if (found === undefined || (found === UNKNOWN && this.#guesses++ >= this.#guessesMax)) return undefined;
+    this.#predictedBytes += heldBytesOf(found.value);
+    if (this.locks.batch.first.lockedBytes + this.#predictedBytes > limits.copiedBytesMax) return undefined;
+    const state = hasExpired(found, this.nowMs) ? EXPIRED : found.value === undefined ? found : copyOf(found);
+    keys.set(name, key);
+    this.locks.predicted.set(name, state);
+    return state;
+  }
+}
