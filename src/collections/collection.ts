@@ -19,7 +19,7 @@ import {
 } from './flat.js';
 import type { SectionEditor } from './section-editor.js';
 import { plain } from './strings.js';
-import type { NamedPage, PageSource } from './tree/page-source.js';
+import type { NamedPage, PageName, PageSource } from './tree/page-source.js';
 import { isTreeEncoding, lengthOfTree } from './tree/root.js';
 import { Tree } from './tree/tree.js';
 import type { TreeEntries } from './tree/tree-entries.js';
@@ -96,6 +96,11 @@ export class Collection {
   /** After {@link store}: the pages that the decoded root lacked, children first. They include those that came packed. */
   get freshPages(): readonly NamedPage[] {
     return this.isPaged ? this.#tree().freshPages : NO_PAGES;
+  }
+
+  /** The {@link freshPages} of a tree, without a pass over them. */
+  get freshPagesByName(): ReadonlyMap<PageName, Uint8Array> {
+    return this.#tree().freshPagesByName;
   }
 
   /** About how many bytes a write of this value must send. */

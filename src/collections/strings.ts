@@ -82,12 +82,16 @@ export function compareAt(source: Uint8Array, at: number, text: string): number 
 /** @returns the offset after them. */
 export function writeStrings(target: Target, start: number, strings: readonly string[]): number {
   let at = start;
-  for (const text of strings) {
-    let rest = text.length;
-    for (; rest >= 0x80; rest >>>= 7) target[at++] = (rest & 0x7f) | 0x80;
-    target[at++] = rest;
-    at = writeText(target, at, text);
-  }
+  for (const text of strings) at = writeText(target, writeLength(target, at, text.length), text);
+  return at;
+}
+
+/** @returns the offset after the varint. */
+export function writeLength(target: Uint8Array, start: number, length: number): number {
+  let at = start;
+  let rest = length;
+  for (; rest >= 0x80; rest >>>= 7) target[at++] = (rest & 0x7f) | 0x80;
+  target[at++] = rest;
   return at;
 }
 

@@ -197,6 +197,11 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       hasher,
       coordinator,
       records: store,
+      leasing: {
+        self,
+        peers,
+        leases: { onRequest: (request) => node.background()!.pageTasks.leases.onRequest(request) },
+      },
       limits: transactionLimits(options.transactionLimits, limitBytes),
       peers: () => [...peers.links()],
       recentVersionTime: () => node.background()?.collector.horizon.recentVersionTime() ?? 0,

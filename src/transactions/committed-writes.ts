@@ -1,6 +1,7 @@
 /** How a node that did not run a transaction learns its writes, whatever form its record has. */
 
 import { latin1 } from '../base/bytes.js';
+import { PagesGone } from '../replication/pages/page-scope.js';
 import { NO_WRITES, type Writes } from './transaction-record.js';
 
 /**
@@ -37,3 +38,39 @@ export class FlatWrites implements CommittedWrites {
 }
 
 export const NOTHING_COMMITTED: CommittedWrites = new FlatWrites(NO_WRITES);
+
+/**
+ * Writes in the tree of a live record, whose pages are freed once it is gone. A missing page never means that a key was not written:
+ * only the record can tell whether the transaction is finished, or the page is merely out of reach.
+ */
+export class PagedWrites implements CommittedWrites {
+  readonly #tree: CommittedWrites;
+  readonly #hasRecord: () => Promise<boolean>;
+
+  constructor(tree: CommittedWrites, hasRecord: () => Promise<boolean>) {
+    this.#tree = tree;
+    this.#hasRecord = hasRecord;
+  }
+
+  async lookUp(key: Uint8Array): Promise<Writes> {
+    try {
+      return await this.#tree.lookUp(key);
+    } catch (error) {
+      await this.requireFinished(error);
+      return NO_WRITES;
+    }
+  }
+
+  async *batches(): AsyncIterable<Writes> {
+    try {
+      yield* this.#tree.batches();
+    } catch (error) {
+      await this.requireFinished(error);
+    }
+  }
+
+  /** @throws `error`, unless the record is gone. */
+  async requireFinished(error: unknown): Promise<void> {
+    if (!(error instanceof PagesGone) || (await this.#hasRecord())) throw error;
+  }
+}

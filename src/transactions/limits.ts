@@ -25,11 +25,14 @@ export interface TransactionLimits {
   readonly stallMs: number;
   /** The time of a large transaction, from its admission. */
   readonly totalMs: number;
+  /** A larger record is paged. */
+  readonly flatRecordBytesMax: number;
 }
 
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
 
-export interface TransactionLimitOptions extends Optional<Pick<TransactionLimits, 'stallMs' | 'totalMs'>> {
+export interface TransactionLimitOptions
+  extends Optional<Pick<TransactionLimits, 'stallMs' | 'totalMs' | 'flatRecordBytesMax'>> {
   readonly small?: Partial<SizeLimits>;
   readonly large?: Optional<SizeLimits>;
 }
@@ -71,6 +74,7 @@ export function transactionLimits(
     large: { keysMax, writtenBytesMax, copiedBytesMax },
     stallMs: options.stallMs ?? REQUEST_TIMEOUT_MS_MAX,
     totalMs: options.totalMs ?? TRANSACTION_SECONDS_DEFAULT * 1000,
+    flatRecordBytesMax: options.flatRecordBytesMax ?? 512 * 1024,
   };
 }
 

@@ -1,12 +1,14 @@
 /** The atomic steps of the transaction protocol (`src/docs/transactions.md`). Each reads or updates one key. */
 import { latin1 } from '../base/bytes.js';
+import { requireKvError } from '../base/errors.js';
 import { copyValue } from '../collections/collection.js';
 import { LASTING_MARKS_LEVEL } from '../membership/config/feature-level.js';
 import { ABSENT, type FoundKey, provisionalBytes } from '../ops/key-view.js';
 import { lastingMark } from '../version/record.js';
 import { isSameVersion, type Version } from '../version/version.js';
-import { type CommittedWrites, FlatWrites, NOTHING_COMMITTED } from './committed-writes.js';
+import { type CommittedWrites, FlatWrites, NOTHING_COMMITTED, PagedWrites } from './committed-writes.js';
 import { belongsTo, decodeIntent, encodeIntent, type TransactionId } from './intent.js';
+import type { OnProgress, RecordTrees } from './record/record-trees.js';
 import type { Registers, StepOptions } from './registers.js';
 import {
   decodeTransactionRecord,
@@ -15,6 +17,7 @@ import {
   recordKeyOf,
   type TransactionRecord,
   type Writes,
+  type WrittenState,
 } from './transaction-record.js';
 
 /** The transaction that holds a key. */
@@ -34,10 +37,18 @@ export interface Observation {
   readonly record: Version;
 }
 
+export interface UploadOptions {
+  readonly onProgress?: OnProgress;
+}
+
+const ignore = (): void => {};
+
 export class Steps {
   readonly registers: Registers;
+  readonly trees: RecordTrees;
 
-  constructor(registers: Registers) {
+  constructor(registers: Registers, trees: RecordTrees) {
+    this.trees = trees;
     this.registers = registers;
   }
 
@@ -98,8 +109,16 @@ export class Steps {
     return found.isProvisional !== true && !this.registers.isFlushed(key, record.time);
   }
 
-  /** @returns false if the record is no longer pending. */
-  commit(id: TransactionId, writes: Writes, round?: number): Promise<boolean> {
+  /** Large writes are uploaded first. @returns false if the record is no longer pending. */
+  commit(id: TransactionId, writes: Writes, round?: number, options?: UploadOptions): Promise<boolean> {
+    if (!this.trees.needsTree(writes)) return this.storeCommit(id, writes, round);
+    return this.trees.withRecord(recordKeyOf(id), writes, options?.onProgress ?? ignore, (root) =>
+      this.storeCommit(id, root, round),
+    );
+  }
+
+  /** The atomic step of {@link commit}. */
+  storeCommit(id: TransactionId, writes: TransactionRecord['writes'], round?: number): Promise<boolean> {
     const next = encodeTransactionRecord({ id, state: 'committed', writes, round });
     return this.registers.update(recordKeyOf(id), (found) =>
       recordIn(found, id)?.state === 'pending' ? { next, result: true } : { result: false },
@@ -113,7 +132,11 @@ export class Steps {
 
   /** What a record has committed: nothing if it is missing, pending or aborted. */
   writesOf(record: TransactionRecord | undefined): CommittedWrites {
-    return record === undefined ? NOTHING_COMMITTED : new FlatWrites(record.writes);
+    if (record === undefined) return NOTHING_COMMITTED;
+    const { id, writes } = record;
+    if (!(writes instanceof Uint8Array)) return new FlatWrites(writes);
+    const hasRecord = async () => (await this.readRecord(id)) !== undefined;
+    return new PagedWrites(this.trees.open(recordKeyOf(id), writes), hasRecord);
   }
 
   /** Aborts the transaction if it is pending. @returns its final record; undefined if that is missing. */
@@ -131,8 +154,22 @@ export class Steps {
    * @param writes those that the transaction committed, or a part with this key's. A key without one gets its previous state and version back.
    * @returns whether the intent was still there.
    */
-  release(key: Uint8Array, id: TransactionId, writes: Writes): Promise<boolean> {
+  release(key: Uint8Array, id: TransactionId, writes: Writes, options?: UploadOptions): Promise<boolean> {
     const written = writes.get(latin1(key));
+    if (written === undefined || !this.trees.needsUpload(written)) return this.storeRelease(key, id, written);
+    const upload = { isWanted: () => this.isLocked(key, id), onProgress: options?.onProgress ?? ignore };
+    return this.trees
+      .withPages(key, written, upload, (state) => this.storeRelease(key, id, state))
+      .catch(async (error: unknown) => {
+        requireKvError(error);
+        // The pages of the record, and those of the intent, are freed once the intent is gone.
+        if (await this.isLocked(key, id)) throw error;
+        return false;
+      });
+  }
+
+  /** The atomic step of {@link release}. */
+  storeRelease(key: Uint8Array, id: TransactionId, written: WrittenState | undefined): Promise<boolean> {
     return this.registers.update(key, (found) => {
       if (!belongsTo(found, id)) return { result: false };
       if (written !== undefined) {

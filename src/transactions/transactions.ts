@@ -18,6 +18,7 @@ import type { Random } from '../ports/random.js';
 import type { IntentWait } from '../replication/coordinator/blocked-requests.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { RemotePeer } from '../replication/peer.js';
+import type { LeaseContext } from '../replication/transfers/leased-tree.js';
 import type { KeyHasher } from '../ring/hash.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Version } from '../version/version.js';
@@ -37,6 +38,7 @@ import { LimitError, type TransactionLimits } from './limits.js';
 import { type LocalRecords, LocalStates } from './local-states.js';
 import { heldBytesOf } from './pages/sizes.js';
 import type { ProgramHost } from './program.js';
+import { RecordTrees } from './record/record-trees.js';
 import { Registers } from './registers.js';
 import { RememberedStates } from './remembered-states.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
@@ -56,6 +58,8 @@ export interface TransactionsOptions {
   readonly hasher: KeyHasher;
   readonly coordinator: Coordinator;
   readonly records: LocalRecords;
+  /** How it reaches the replicas' leases. */
+  readonly leasing: Pick<LeaseContext, 'self' | 'peers' | 'leases'>;
   readonly peers: () => readonly RemotePeer[];
   readonly recentVersionTime: SnapshotParts['recentVersionTime'];
   readonly limits: TransactionLimits;
@@ -97,9 +101,12 @@ export class Transactions {
     const { clock, random, coordinator, recentVersionTime } = options;
     const { counters } = this;
     const { roundTrips } = coordinator;
+    this.limits = options.limits;
     const remembered = new RememberedStates(coordinator.memory.ledger);
     const registers = new Registers(coordinator, options.hasher, remembered);
-    const steps = new Steps(registers);
+    const flatBytesMax = this.limits.flatRecordBytesMax;
+    const trees = new RecordTrees({ ...options.leasing, clock, random, coordinator, flatBytesMax });
+    const steps = new Steps(registers, trees);
     const contention = new Contention({
       ...options,
       roundTrips,
@@ -115,7 +122,6 @@ export class Transactions {
       roundTrips,
     });
     this.claims = contention.claims;
-    this.limits = options.limits;
     const admission = new Admission({
       limits: this.limits,
       counters,

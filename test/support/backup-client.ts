@@ -8,6 +8,7 @@ import type { Cluster } from './cluster.js';
 export class BackupClient {
   /** The keys and values read so far. */
   readonly content = new Map<string, string>();
+  readonly bytes = new Map<string, Uint8Array>();
   begun: Body = {};
   cursor: unknown;
   readonly #cluster: Cluster;
@@ -30,6 +31,7 @@ export class BackupClient {
       for (const record of unpackRecords(page.records as Uint8Array)) {
         const key = Buffer.from(record.key).toString();
         if (this.content.has(key)) throw new Error(`${key} is listed twice`);
+        this.bytes.set(key, encodeValue(record.value));
         this.content.set(key, Buffer.from(encodeValue(record.value)).toString());
       }
       this.cursor = page.cursor;

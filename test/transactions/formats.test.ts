@@ -4,20 +4,24 @@ import assert from 'node:assert/strict';
 import t from 'tap';
 import { wholeOf } from '../../src/base/bytes.js';
 import { encodeValue, isCollection, type Value } from '../../src/collections/collection.js';
+import { Leaf } from '../../src/collections/tree/leaf.js';
+import { encodeRoot } from '../../src/collections/tree/root.js';
 import { foundByRead, type KeyState, provisionalBytes } from '../../src/ops/key-view.js';
 import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
 import { decodeIntent, encodeIntent, ID_BYTES } from '../../src/transactions/intent.js';
 import {
   decodeTransactionRecord,
   encodeTransactionRecord,
-  stateAfter,
+  type Writes,
 } from '../../src/transactions/transaction-record.js';
 import {
   copyClientHeader,
+  encodeRecord,
   headerOf,
   isClientValueShape,
   isRecordShape,
   receiptsStart,
+  recordRoot,
   recordVersion,
   valueStart,
 } from '../../src/version/record.js';
@@ -76,7 +80,7 @@ t.test('a transaction record', async (t) => {
         const decoded = decodeTransactionRecord(provisionalBytes(encodeTransactionRecord(record)));
         const [actual, expected] = [decoded, record].map((each) => ({
           ...each,
-          writes: [...each.writes].map(([key, state]) => [key, plain(state)]),
+          writes: [...(each.writes as Writes)].map(([key, state]) => [key, plain(state)]),
         }));
         assert.deepEqual(actual, expected);
       }
@@ -88,19 +92,16 @@ t.test('a transaction record', async (t) => {
     });
 });
 
-t.test('only the record of the same transaction decides an intent', async (t) => {
-  const [own, other] = [new Uint8Array(ID_BYTES), new Uint8Array(ID_BYTES).fill(1)];
-  const previous = { value: undefined, expiryMs: 0, version: { time: 1, node: 2 } };
-  const written = { value: Uint8Array.of(7), expiryMs: 0 };
-  const after = (key: string, id?: Uint8Array) =>
-    stateAfter(
-      { id: own, coordinator: 'a', previous },
-      Buffer.from(key),
-      id && { id, state: 'committed', writes: new Map([['k', written]]) },
-    );
-  t.strictSame(
-    [after('k', own), after('j', own), after('k', other), after('k')],
-    [written, previous, previous, previous],
+t.test('a paged transaction record ends with its root', async () => {
+  const root = encodeRoot(1, [new Leaf(2)]);
+  fc.assert(
+    fc.property(id, fc.option(fc.integer({ min: 1 })), (id, round) => {
+      const record = { id, state: 'committed', writes: root, ...(round !== null && { round }) } as const;
+      const state = encodeTransactionRecord(record);
+      assert.deepEqual(decodeTransactionRecord(provisionalBytes(state)), record);
+      const fields = { ...state, value: provisionalBytes(state), time: 1, node: 2, tombstone: false };
+      assert.deepEqual([...recordRoot(encodeRecord(fields, 0))!], [...root]);
+    }),
   );
 });
 

@@ -81,10 +81,14 @@ export class Tree {
   }
 
   get freshPages(): NamedPage[] {
-    assert(this.#root !== undefined, 'an edited tree is stored before its pages are sent');
     const pages: NamedPage[] = [];
-    for (const [name, bytes] of this.#fresh.pages) pages.push({ name, bytes });
+    for (const [name, bytes] of this.freshPagesByName) pages.push({ name, bytes });
     return pages;
+  }
+
+  get freshPagesByName(): PagesByName {
+    assert(this.#root !== undefined, 'an edited tree is stored before its pages are sent');
+    return this.#fresh.pages;
   }
 
   /** That of an edited tree still includes the fresh pages that its edits have replaced. */

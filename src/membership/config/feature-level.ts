@@ -37,7 +37,10 @@ export const WHOLE_LIMITS_LEVEL = 8;
 export const INQUIRIES_LEVEL = 8;
 /** Replicas report their GC watermark to a read, so a transaction need not lock a key that it only reads. */
 export const UNLOCKED_READS_LEVEL = 8;
-/** Members wait for a transaction that holds many keys for long. An older release would stall on its intents, and time out. */
+/**
+ * Members wait for a transaction that holds many keys for long, and its record may be paged. An older release would stall on its
+ * intents, and could not read the record.
+ */
 export const LARGE_TRANSACTIONS_LEVEL = 8;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = WITNESS_LEVEL;

@@ -69,6 +69,11 @@ export class LeasedTree {
     return this.#askMajority({ step: 'complete', ...this.#subject, ...this.#room, root });
   }
 
+  /** Waits until a majority has the whole tree. @throws KvError */
+  async completeAll(root: Uint8Array, onWait: () => void): Promise<void> {
+    while (!(await this.complete(root))) onWait();
+  }
+
   renew(): void {
     if (!this.#isReleased) this.#notify(this.#renewal);
   }

@@ -6,7 +6,7 @@
  * transaction must get the same outcome. The cut has only the records of the transactions that were in flight.
  */
 
-import { latin1 } from '../../base/bytes.js';
+import { equalBytes, latin1 } from '../../base/bytes.js';
 import { definite, type KvError, messageOf } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
@@ -16,11 +16,12 @@ import type { Stragglers } from '../../replication/stragglers.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { slotOf } from '../../ring/slot.js';
 import { after, engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
+import type { CommittedWrites } from '../../transactions/committed-writes.js';
 import { decodeIntent } from '../../transactions/intent.js';
 import {
   decodeTransactionRecord,
+  type NewPages,
   recordKeyOf,
-  stateAfter,
   type TransactionRecord,
 } from '../../transactions/transaction-record.js';
 import { isProvisional, recordValue, recordVersion } from '../../version/record.js';
@@ -28,6 +29,9 @@ import { compareVersions, NO_VERSION, type Version } from '../../version/version
 
 /** The views of one cut. */
 export type CutViews = Pick<ScanContext, 'placement' | 'ask'>;
+
+/** Reads the writes of a paged record from the pages that the views keep. */
+export type OpenTree = (key: Uint8Array, root: Uint8Array) => CommittedWrites;
 
 /** What one view holds under the key of a transaction record. */
 interface Vote {
@@ -44,17 +48,33 @@ export class BackupIntents {
   readonly #hasher: KeyHasher;
   readonly #stragglers: Stragglers;
   readonly #records = new Map<string, Promise<TransactionRecord | undefined>>();
+  readonly #openTree: OpenTree;
+  readonly #newPages = new Map<string, NewPages>();
 
-  constructor(views: CutViews, hasher: KeyHasher, stragglers: Stragglers) {
+  constructor(views: CutViews, hasher: KeyHasher, stragglers: Stragglers, openTree: OpenTree) {
+    this.#openTree = openTree;
     this.#stragglers = stragglers;
     this.#views = views;
     this.#hasher = hasher;
   }
 
-  /** @throws KvError `QUORUM_UNAVAILABLE` if the transaction's record has no majority of views. */
+  /** @throws KvError `QUORUM_UNAVAILABLE` if the transaction's record has no majority of views, or none supplies a page of it. */
   async resolve(key: Uint8Array, record: Uint8Array): Promise<KeyState> {
-    const intent = decodeIntent(recordValue(record, 0, record.length));
-    return stateAfter(intent, key, await this.recordAt(recordKeyOf(intent.id)));
+    const { id, previous } = decodeIntent(recordValue(record, 0, record.length));
+    const [name, recordKey] = [latin1(key), recordKeyOf(id)];
+    const found = await this.recordAt(recordKey);
+    // The record of another transaction counts as missing.
+    if (found === undefined || !equalBytes(found.id, id)) return previous;
+    const { writes } = found;
+    const part = writes instanceof Uint8Array ? await this.#openTree(recordKey, writes).lookUp(key) : writes;
+    const written = part.get(name);
+    if (written?.newPages !== undefined) this.#newPages.set(name, written.newPages);
+    return written ?? previous;
+  }
+
+  /** The pages that the resolved state of a key lacks. */
+  newPagesOf(key: Uint8Array): NewPages | undefined {
+    return this.#newPages.get(latin1(key));
   }
 
   /** The transaction record that this key has in the cut. */

@@ -18,6 +18,7 @@ import { slotOf } from '../../ring/slot.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import { after, engineKey } from '../../storage/keyspace.js';
+import type { NewPages } from '../../transactions/transaction-record.js';
 import { type BackupRecord, isStreamOrPart } from '../../wire/backup-records.js';
 import { PinnedCollection, type PinnedContext } from './pinned-collection.js';
 
@@ -27,6 +28,8 @@ export interface BackupTreesOptions {
   readonly placement: ScanPlacement;
   /** Whether the client's file can hold parts and streams. */
   readonly takesParts: boolean;
+  /** The pages of a key's collection that are in the record of a transaction. */
+  readonly newPagesOf: (key: Uint8Array) => NewPages | undefined;
 }
 
 export interface RecordsPage {
@@ -114,15 +117,26 @@ export class BackupTrees {
   }
 
   #pinned(record: BackupRecord): PinnedCollection {
-    const { context, placement } = this.#options;
-    const key = this.#keyOf(record);
-    const members = placement.owners(slotOf(key.hashHi)).map(({ name }) => name);
-    return new PinnedCollection(context, key, record.value as Collection, members);
+    const { context, placement, newPagesOf } = this.#options;
+    return pinnedInCut(context, placement, record.key, record.value as Collection, newPagesOf(record.key));
   }
 
   #keyOf({ key }: BackupRecord): KeyRef {
     return this.#options.context.coordinator.pages.keyRef(key);
   }
+}
+
+/** A tree that the views of a cut keep. @param placement the owners at the cut. */
+export function pinnedInCut(
+  context: PinnedContext,
+  placement: ScanPlacement,
+  keyBytes: Uint8Array,
+  collection: Collection,
+  newPages?: NewPages,
+): PinnedCollection {
+  const key = context.coordinator.pages.keyRef(keyBytes);
+  const members = placement.owners(slotOf(key.hashHi)).map(({ name }) => name);
+  return new PinnedCollection(context, key, collection, members, newPages);
 }
 
 /** The first section with entries from this one on; −1 if there is none. */

@@ -5,6 +5,7 @@
 
 import { compareBytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
+import { Collection } from '../../collections/collection.js';
 import { COLLECTIONS_LEVEL, PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import { randomId } from '../../ports/random-id.js';
 import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.js';
@@ -17,13 +18,14 @@ import type { RangeMember } from '../../replication/ranges/run-quorum.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
+import { TreeReader } from '../../transactions/record/tree-reader.js';
 import { isPlainRecord, packRecords } from '../../wire/backup-records.js';
 import type { Body } from '../../wire/body.js';
 import { callLocally, type PeerRpc } from '../../wire/peer-rpc.js';
 import type { BACKUP_RPC } from '../../wire/requests/backup.js';
 import type { StepReply } from '../../wire/requests/client-rpc.js';
 import { BackupIntents, type CutViews } from './backup-intents.js';
-import { BackupTrees, isPartCursor, type RecordsPage, scanPositionOf } from './backup-trees.js';
+import { BackupTrees, isPartCursor, pinnedInCut, type RecordsPage, scanPositionOf } from './backup-trees.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
 import type { ClusterParts, ClusterPorts } from './parts.js';
 
@@ -99,14 +101,24 @@ export class Backups implements BackupMembers {
         return this.#watch(members, name, this.#reads.fetchRange(peer, { ...range, backup: id }));
       },
     };
+    const intents = new BackupIntents(views, this.#ports.hasher, coordinator.stragglers, (key, root) => {
+      const tree = pinnedInCut(this.#parts, views.placement, key, Collection.decode(root));
+      return new TreeReader((read) => tree.evaluate(read), coordinator.pages.pageBytes);
+    });
+    const newPagesOf = (key: Uint8Array) => intents.newPagesOf(key);
     this.#running.set(id, {
       id,
       cut,
       anyType,
       members,
       views,
-      intents: new BackupIntents(views, this.#ports.hasher, coordinator.stragglers),
-      trees: new BackupTrees({ context: this.#parts, placement: views.placement, takesParts: parts }),
+      intents,
+      trees: new BackupTrees({
+        context: this.#parts,
+        placement: views.placement,
+        takesParts: parts,
+        newPagesOf,
+      }),
       cursor,
       hasServedAll: false,
       ...times,

@@ -12,6 +12,7 @@ import { PageScope, type PageSupply } from '../../replication/pages/page-scope.j
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { NewPages } from '../../transactions/transaction-record.js';
 import type { ClusterParts } from './parts.js';
 
 export type PinnedContext = Pick<ClusterParts, 'coordinator' | 'fetcher' | 'pages' | 'peers' | 'self'>;
@@ -24,8 +25,17 @@ export class PinnedCollection {
   readonly #context: PinnedContext;
   readonly #key: KeyRef;
   readonly #members: readonly string[];
+  readonly #newPages: NewPages | undefined;
 
-  constructor(context: PinnedContext, key: KeyRef, collection: Collection, members: readonly string[]) {
+  /** @param newPages those that only the record of a transaction has. */
+  constructor(
+    context: PinnedContext,
+    key: KeyRef,
+    collection: Collection,
+    members: readonly string[],
+    newPages?: NewPages,
+  ) {
+    this.#newPages = newPages;
     this.collection = collection;
     this.#context = context;
     this.#key = key;
@@ -48,7 +58,7 @@ export class PinnedCollection {
       throw definite('BAD_REQUEST', `the collection has no entry ${rank} in section ${section}`);
     const bytesMax = PAGES_PER_PART * this.#context.coordinator.pages.pageBytes;
     const { part, count } = await new ResultMemory(payer).run(async (memory) => {
-      const read = await this.#evaluate((bound) => readPart(bound, section, rank, bytesMax));
+      const read = await this.evaluate((bound) => readPart(bound, section, rank, bytesMax));
       memory.cover(read.part.length);
       return read;
     });
@@ -57,11 +67,11 @@ export class PinnedCollection {
 
   /** The flat encoding. The caller reserves its memory. @throws KvError */
   encode(): Promise<Uint8Array> {
-    return this.#evaluate((bound) => bound.encode());
+    return this.evaluate((bound) => bound.encode());
   }
 
   /** The pages are kept, and paid for, only until it ends. */
-  #evaluate<T>(read: (bound: Collection) => T): Promise<T> {
+  evaluate<T>(read: (bound: Collection) => T): Promise<T> {
     const scope = new PageScope(this.#supply());
     const bound = this.collection.bind(scope.source(this.#key));
     return scope
@@ -91,6 +101,7 @@ export class PinnedCollection {
       for (const [i, bytes] of found.entries()) if (bytes !== undefined) loaded.set(missing[i]!.name, bytes);
       missing = missing.filter(({ name }) => !loaded.has(name));
     };
+    if (this.#newPages !== undefined) keep(await this.#newPages.find(missing));
     if (this.#members.includes(self.name)) keep(await pages.verify(this.#key, missing));
     for (const name of this.#members) {
       const peer = peers.get(name);

@@ -139,7 +139,8 @@ export class Attempt {
   async commit(series: Series): Promise<Decision> {
     try {
       const round = this.#hasOffered ? this.round : undefined;
-      return (await this.steps.commit(this.owner.id, series.writes, round))
+      const onProgress = () => this.batch.deadline.onProgress();
+      return (await this.steps.commit(this.owner.id, series.writes, round, { onProgress }))
         ? { kind: 'committed', series }
         : CONFLICT;
     } catch (error) {

@@ -68,9 +68,9 @@ export class Series {
 
   /** Call it before the commit, so that the record and the releases have the same pages. */
   namePages(): void {
-    const { registers } = this.locks.steps;
+    const { registers, trees } = this.locks.steps;
     for (const [name, state] of this.writes)
-      if (isPaged(state.value))
+      if (isPaged(state.value) || trees.isOversized(state.value))
         this.writes.set(name, { ...state, value: registers.namePages(latin1Bytes(name), state.value) });
   }
 

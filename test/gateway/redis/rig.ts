@@ -233,6 +233,7 @@ export class Rig {
           start: 0,
           length: 0,
         },
+        leasing: {} as never,
         peers: () => [],
         limits: transactionLimits(),
         recentVersionTime: () => 0,

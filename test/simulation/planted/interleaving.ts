@@ -46,6 +46,11 @@ const STEP_NAMES = [
   'release',
   'deleteRecord',
 ] as const;
+/** The methods that make a step once its pages are uploaded. */
+const AFTER_UPLOADS = [
+  ['storeCommit', 'commit'],
+  ['storeRelease', 'release'],
+] as const;
 /** `get` is any read of a key, by a client or by the protocol. Names in capitals are peer RPCs. */
 type StepName = (typeof STEP_NAMES)[number] | 'get' | 'FORWARD' | 'OFFER';
 
@@ -192,17 +197,19 @@ export class Interleaving {
     };
     // A method of `Steps` calls `Registers` before it returns, which tells the kind of that call.
     let current: StepName | undefined;
-    const named = STEP_NAMES.map((name) => {
-      const method = Steps.prototype[name] as (...args: unknown[]) => unknown;
-      return patch(Steps.prototype, {
-        [name](this: Steps, ...args: unknown[]) {
-          current = name;
-          const result = method.apply(this, args);
-          current = undefined;
-          return result;
-        },
-      });
-    });
+    const named = [...STEP_NAMES.map((name) => [name, name] as const), ...AFTER_UPLOADS].map(
+      ([methodName, name]) => {
+        const method = Steps.prototype[methodName] as (...args: unknown[]) => unknown;
+        return patch(Steps.prototype, {
+          [methodName](this: Steps, ...args: unknown[]) {
+            current = name;
+            const result = method.apply(this, args);
+            current = undefined;
+            return result;
+          },
+        });
+      },
+    );
     return undoAll(
       ...named,
       patch(Registers.prototype, {

@@ -15,7 +15,7 @@ import { type PlantedBug, patch } from './planted-bug.js';
 import { appendBoth, bug, commitWithoutRelease, get, SMALL_RUN } from './transaction-scripts.js';
 import { NOT_SERIALIZABLE } from './violations.js';
 
-const { release } = Steps.prototype;
+const { storeRelease } = Steps.prototype;
 const { cleanUp } = Attempt.prototype;
 const { begin: beginLane } = Lanes.prototype;
 const { sweep } = Resolver.prototype;
@@ -67,7 +67,7 @@ const releasesAnyIntent = bug(
   },
   () =>
     patch(Steps.prototype, {
-      release(key, id, writes) {
+      storeRelease(key, id, written) {
         const update: Registers['update'] = (_, change) =>
           this.registers.update(key, (found, nowMs) => {
             if (found.isProvisional !== true) return change(found, nowMs);
@@ -75,7 +75,7 @@ const releasesAnyIntent = bug(
             value.set(id);
             return change({ ...found, value }, nowMs);
           });
-        return release.call(new Steps({ update } as Registers), key, id, writes);
+        return storeRelease.call(new Steps({ update } as Registers, this.trees), key, id, written);
       },
     }),
 );

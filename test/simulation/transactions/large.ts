@@ -6,12 +6,14 @@ import type { SimulationOptions } from '../options.js';
 
 const KEYS_MAX = [1, 2, 3] as const;
 const WRITTEN_BYTES_MAX = [24, 100, 100_000] as const;
+const FLAT_RECORD_BYTES_MAX = [0, 200, 100_000] as const;
 
 export function largeOptionsOf({ large, seed }: SimulationOptions): Partial<NodeOptions> {
   if (!large) return {};
   const random = new SeededRandom(seed + 72);
   return {
     transactionLimits: {
+      flatRecordBytesMax: pick(FLAT_RECORD_BYTES_MAX, random),
       small: { keysMax: pick(KEYS_MAX, random), writtenBytesMax: pick(WRITTEN_BYTES_MAX, random) },
     },
   };

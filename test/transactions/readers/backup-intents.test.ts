@@ -1,5 +1,6 @@
 /** Which transaction record a backup takes when the views of its cut differ. */
 
+import assert from 'node:assert/strict';
 import t from 'tap';
 import { latin1, toBytes } from '../../../src/base/bytes.js';
 import { encodeValue } from '../../../src/collections/collection.js';
@@ -63,6 +64,7 @@ function intentsOver(views: string[]): BackupIntents {
     },
     hasher,
     new Stragglers(new VirtualClock(), new RoundTrips()),
+    () => assert.fail('no record is paged'),
   );
 }
 
@@ -88,6 +90,11 @@ t.test('a commit counts unless the views prove that no majority had it', async (
   };
   for (const [views, value] of Object.entries(cases))
     t.equal(await resolve(intentsOver(views.split(' '))), value, views);
+});
+
+t.test('a key that the transaction did not write keeps its state', async (t) => {
+  const { value } = await intentsOver(['committed']).resolve(toBytes('other'), INTENT);
+  t.equal(latin1(encodeValue(value!)), 'old');
 });
 
 t.test('without a majority it fails, and an outcome stays once it is known', async (t) => {

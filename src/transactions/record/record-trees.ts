@@ -1,0 +1,172 @@
+/**
+ * Moves what is too large for one step of a transaction to and from the replicas: the writes of a paged record, and the new pages
+ * of a released collection (`src/docs/large-transactions.md`).
+ */
+
+import { latin1Bytes } from '../../base/bytes.js';
+import { TRANSACTION_BYTES_MAX } from '../../base/limits.js';
+import { Semaphore } from '../../base/semaphore.js';
+import { Collection, isCollection, isPaged, type Value } from '../../collections/collection.js';
+import type { NamedPage } from '../../collections/tree/page-source.js';
+import { LARGE_TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
+import { randomId } from '../../ports/random-id.js';
+import { noMajorityRoomError } from '../../replication/coordinator/room.js';
+import type { Coordinator } from '../../replication/coordinator.js';
+import { type LeaseContext, LeasedTree } from '../../replication/transfers/leased-tree.js';
+import { heldBytesOf } from '../pages/sizes.js';
+import type { Writes, WrittenState } from '../transaction-record.js';
+import { TreeReader } from './tree-reader.js';
+import { PAGES_PER_SLICE, writeTree } from './tree-writer.js';
+
+export interface RecordTreesOptions extends LeaseContext {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly coordinator: Pick<Coordinator, 'pages' | 'placement'>;
+  /** Larger writes are paged, and more new pages of a collection are uploaded ahead of its release. */
+  readonly flatBytesMax: number;
+}
+
+/** Called after each slice. */
+export type OnProgress = () => void;
+
+/** What a key costs to encode and decode, in bytes of a value. */
+const KEY_WEIGHT = 64;
+const KEYS_PER_TURN = 4096;
+/** Each holds one slice in memory. */
+const RELEASES_MAX = 8;
+
+export class RecordTrees {
+  readonly #options: RecordTreesOptions;
+  readonly #releases = new Semaphore(RELEASES_MAX);
+  readonly #pause = () => new Promise<void>((resolve) => this.#options.clock.defer(resolve));
+
+  constructor(options: RecordTreesOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the record of these writes is paged. */
+  needsTree(writes: Writes): boolean {
+    let bytes = 0;
+    for (const [name, { value }] of writes) {
+      bytes += KEY_WEIGHT + name.length + heldBytesOf(value);
+      if (bytes > this.#options.flatBytesMax) return this.#mayPage();
+    }
+    return false;
+  }
+
+  /** Whether the new pages of a state must be uploaded before its release. */
+  needsUpload({ value, newPages }: WrittenState): boolean {
+    return newPages !== undefined || (isPaged(value) && this.isOversized(value));
+  }
+
+  /** Whether a value is a collection with more new bytes than a release should carry. */
+  isOversized(value: Value | undefined): value is Collection {
+    return isCollection(value) && value.freshBytes > this.#options.flatBytesMax && this.#mayPage();
+  }
+
+  /** Uploads the writes under the record's key, and keeps them there until `commit` ends. @throws KvError, definite unless from `commit`. */
+  async withRecord<T>(
+    key: Uint8Array,
+    writes: Writes,
+    onProgress: OnProgress,
+    commit: (root: Uint8Array) => Promise<T>,
+  ): Promise<T> {
+    const needsRoom = (await this.#valueBytesOf(writes)) > TRANSACTION_BYTES_MAX;
+    return this.#leased(key, !needsRoom, async (tree) => {
+      const put = (pages: readonly NamedPage[]) => tree.put(pages).then(onProgress);
+      const root = await this.#options.coordinator.pages.using((scope) =>
+        writeTree(writes, { source: scope.source(key), put, pause: this.#pause }),
+      );
+      await tree.completeAll(root, onProgress);
+      if (needsRoom) await this.#requireRoom(writes);
+      return commit(root);
+    });
+  }
+
+  /**
+   * Uploads the new pages of a paged collection under its key, even to full replicas, and keeps them there until `release` ends.
+   * @param isWanted asked first, because the upload may have waited for others.
+   * @param release gets the state without those pages.
+   * @returns false if it was not wanted. @throws KvError
+   */
+  withPages(
+    key: Uint8Array,
+    { value, expiryMs, newPages }: WrittenState,
+    { isWanted, onProgress }: { isWanted(): Promise<boolean>; readonly onProgress: OnProgress },
+    release: (state: WrittenState) => Promise<boolean>,
+  ): Promise<boolean> {
+    const upload = async (tree: LeasedTree): Promise<boolean> => {
+      for await (const pages of newPages?.slices() ?? slicesOf(value as Collection)) {
+        await tree.put(pages);
+        onProgress();
+      }
+      const root = (value as Collection).recordValue();
+      await tree.completeAll(root, onProgress);
+      return release({ value: Collection.decode(root), expiryMs });
+    };
+    return this.#releases.run(1, async () => (await isWanted()) && this.#leased(key, true, upload));
+  }
+
+  /** The writes of a committed record, from the present replicas of its key. */
+  open(key: Uint8Array, root: Uint8Array): TreeReader {
+    const { pages } = this.#options.coordinator;
+    const tree = Collection.decode(root);
+    return new TreeReader(
+      (read) => pages.using((scope) => scope.run(() => read(tree.bind(scope.source(key))))),
+      pages.pageBytes,
+    );
+  }
+
+  #mayPage(): boolean {
+    return this.#options.coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL;
+  }
+
+  async #leased<T>(key: Uint8Array, isAdmitted: boolean, use: (tree: LeasedTree) => Promise<T>): Promise<T> {
+    const { coordinator, random } = this.#options;
+    const tree = new LeasedTree(this.#options, randomId(random), coordinator.pages.keyRef(key), isAdmitted);
+    try {
+      return await use(tree);
+    } finally {
+      tree.release();
+    }
+  }
+
+  async #valueBytesOf(writes: Writes): Promise<number> {
+    let bytes = 0;
+    await this.#forEach(writes, (_name, { value }) => {
+      bytes += heldBytesOf(value);
+    });
+    return bytes;
+  }
+
+  /** Releases always pass, and the locks may have checked for room minutes ago. @throws KvError `NO_SPACE` */
+  #requireRoom(writes: Writes): Promise<void> {
+    const { coordinator } = this.#options;
+    return this.#forEach(writes, (name, { value }) => {
+      const growth = value && (isPaged(value) ? 'key' : 'bytes');
+      const error = noMajorityRoomError(
+        coordinator.placement,
+        coordinator.pages.keyRef(latin1Bytes(name)),
+        growth,
+      );
+      if (error !== undefined) throw error;
+    });
+  }
+
+  async #forEach(writes: Writes, visit: (name: string, state: WrittenState) => void): Promise<void> {
+    let count = 0;
+    for (const [name, state] of writes) {
+      if (++count % KEYS_PER_TURN === 0) await this.#pause();
+      visit(name, state);
+    }
+  }
+}
+
+function* slicesOf({ freshPagesByName }: Collection): Iterable<NamedPage[]> {
+  const pages: NamedPage[] = [];
+  for (const [name, bytes] of freshPagesByName)
+    if (pages.push({ name, bytes }) === PAGES_PER_SLICE) yield pages.splice(0);
+  yield pages;
+}
