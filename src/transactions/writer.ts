@@ -154,7 +154,7 @@ export class Writer {
     contention.noteContended(contended.some((hash) => hashes.includes(hash)) ? contended : hashes);
   }
 
-  /** Waits for the attempts that were in the way. No attempt waits with it, so waits cannot deadlock. */
+  /** Waits for the attempts that were in the way. It holds no key meanwhile. */
   async #waitFor(blockers: readonly Blocker[], { deadline, conflicts }: Job<unknown>): Promise<void> {
     const { resolver, random, roundTrips } = this.#parts;
     const cleared = allOf(blockers, ({ key, holder }) => resolver.clear(key, holder));
