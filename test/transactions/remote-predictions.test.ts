@@ -2,13 +2,18 @@
 import t, { type Test } from 'tap';
 import { TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
 import { LuaEngine } from '../../src/scripting/lua-engine.js';
+import { SMALL_LIMITS } from '../../src/transactions/limits.js';
 import { Steps } from '../../src/transactions/steps.js';
 import { CREDENTIALS, PASSWORD } from '../gateway/redis/secured-rig.js';
 import { Cluster } from '../support/cluster.js';
 import { longTest } from '../support/long-test.js';
 import { RespClient } from '../support/resp-client.js';
 
-const cluster = await Cluster.formed({ nodes: [...'abcde'], credentials: { ...CREDENTIALS, passwords: [] } });
+const cluster = await Cluster.formed({
+  nodes: [...'abcde'],
+  credentials: { ...CREDENTIALS, passwords: [] },
+  options: { transactionLimits: { large: SMALL_LIMITS } },
+});
 const connect = (node: string) => RespClient.connect(cluster, node);
 const [a, b] = [await connect('a'), await connect('b')];
 let names = 0;

@@ -7,6 +7,7 @@ import { pairOf } from '../../src/ops/keys.js';
 import { pause } from '../../src/ports/pause.js';
 import { runConditional } from '../../src/service/conditional-transaction.js';
 import { Turns } from '../../src/transactions/contention/turns.js';
+import { SMALL_LIMITS } from '../../src/transactions/limits.js';
 import { PARTICIPANTS_MAX } from '../../src/transactions/sharing/batch.js';
 import { Steps } from '../../src/transactions/steps.js';
 import type { TransactionView } from '../../src/transactions/view.js';
@@ -16,7 +17,7 @@ import { longTest } from '../support/long-test.js';
 import { holdKey } from './held-key.js';
 import { add, bytes, countersOn, get, sessionOn, snapshot, text, transfer } from './rig.js';
 
-const cluster = await Cluster.formed();
+const cluster = await Cluster.formed({ options: { transactionLimits: { large: SMALL_LIMITS } } });
 const [a, b] = [sessionOn(cluster, 'a'), sessionOn(cluster, 'b')];
 const { lock, isLocked } = Steps.prototype;
 const range = (length: number) => Array.from({ length }, (_, i) => i);

@@ -1,6 +1,5 @@
 /** Redis transactions and commands on several keys, on a virtual cluster. */
 import t, { type Test } from 'tap';
-import { TRANSACTION_KEYS_MAX } from '../../../src/base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { show } from '../../clients/resp-reply.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
@@ -156,10 +155,13 @@ t.test('MGET and EXISTS read a key twice only after a transaction has written on
 
 if (IS_LONG)
   t.test('a transaction over the limits is refused, unless it only reads', async (t) => {
-    const { cluster, client } = await start({ nodes: ['a'] });
-    const keys = Array.from({ length: TRANSACTION_KEYS_MAX + 1 }, (_, i) => `k${i}`).join(' ');
+    const { cluster, client } = await start({
+      nodes: ['a'],
+      options: { transactionLimits: { large: { keysMax: 400, writtenBytesMax: 12_000_000 } } },
+    });
+    const keys = Array.from({ length: 401 }, (_, i) => `k${i}`).join(' ');
     const exec = (...lines: string[]) => cluster.until(lastOf(client, 'MULTI', ...lines, 'EXEC'));
-    t.matchStrict(await exec('SET k0 1', `DEL ${keys}`), /^-EXECABORT .*8192 keys/);
+    t.matchStrict(await exec('SET k0 1', `DEL ${keys}`), /^-EXECABORT .*400 keys/);
     t.equal(await exec(`EXISTS ${keys}`), '[:0]');
     t.matchStrict(await exec('SETRANGE a 7000000 x', 'SETRANGE b 7000000 x'), /^-EXECABORT .* bytes/);
     t.equal(await client.run('EXISTS', 'a', 'b', 'k0'), ':0');

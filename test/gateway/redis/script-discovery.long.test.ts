@@ -2,13 +2,17 @@
 import t, { type Test } from 'tap';
 import { TRANSACTION_KEYS_MAX } from '../../../src/base/limits.js';
 import { LuaEngine } from '../../../src/scripting/lua-engine.js';
+import { SMALL_LIMITS } from '../../../src/transactions/limits.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 
 const KEYS = 100;
 const SUM = (KEYS * (KEYS + 1)) / 2;
 
-const cluster = await Cluster.formed({ nodes: [...'abcd'] });
+const cluster = await Cluster.formed({
+  nodes: [...'abcd'],
+  options: { transactionLimits: { large: SMALL_LIMITS } },
+});
 const [client, writer] = [await RespClient.connect(cluster, 'a'), await RespClient.connect(cluster, 'b')];
 const FILL = `for i = 1, 1000 do redis.call('set', 'n' .. i, i) end
   for i = 1, ${KEYS} do

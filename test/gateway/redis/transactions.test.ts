@@ -321,7 +321,9 @@ t.test('a pipeline goes on after EXEC, and a closed connection leaves nothing', 
 });
 
 longTest('CLIENT LIST shows a queued transaction, whose size is limited', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.formed({
+    options: { transactionLimits: { large: { writtenBytesMax: 2 ** 25 } } },
+  });
   const client = await RespClient.connect(cluster, cluster.names[0]!);
   const other = await RespClient.connect(cluster, cluster.names[0]!);
   t.matchStrict(await other.run('CLIENT', 'LIST'), /flags=N .* multi=-1 /);
