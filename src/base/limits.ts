@@ -70,7 +70,7 @@ export const EXPIRY_MS_MAX = 2 ** 42;
 /** A smaller timestamp would be in 1973 or earlier, and is almost certainly a current time in seconds. */
 export const TIMESTAMP_MS_MIN = 100_000_000_000;
 
-/** The most conditions and operations in one TRANSACT or `POST /v1/txn`. */
+/** Every node allows this many conditions and operations in one TRANSACT or `POST /v1/txn`, or as many as it allows keys. */
 export const TRANSACTION_STEPS_MAX = 16_384;
 
 /** The range of a rebalance's rate limit, in bytes per second. At a lower rate a move would effectively never finish. */

@@ -27,6 +27,8 @@ export type SequenceArgs = {
   readonly absentSince?: number | undefined;
   /** The sequence may end early. It does before the operation that would exceed this total of results, or a limit. */
   readonly answerBytesMax?: number | undefined;
+  /** An operation's own `TOO_LARGE` ends the sequence early, or else fails it, so that its caller can try a transaction. */
+  readonly stopsAtLimit?: boolean | undefined;
 };
 
 /** For each operation that ran, its result, or the `code` and `message` of its error. Null if the watched key has changed. */
@@ -59,9 +61,10 @@ export function sequenceOf(
         if: body.if,
         absentSince: integerField(body, 'absentSince', 0, Number.MAX_SAFE_INTEGER),
         answerBytesMax: integerField(body, 'answerBytesMax', 0, SEQUENCE_BYTES_MAX),
+        stopsAtLimit: body.stopsAtLimit === true || undefined,
       };
     },
-    apply({ operations, if: version, absentSince, answerBytesMax }, found, nowMs) {
+    apply({ operations, if: version, absentSince, answerBytesMax, stopsAtLimit }, found, nowMs) {
       if (version !== undefined && !isUnchanged(found, { if: version, absentSince }))
         return { result: { answers: null } };
       const view = new KeyView(found);
@@ -83,6 +86,10 @@ export function sequenceOf(
         }
         // A reply in pieces needs a read of its own. Only a sequence that may end early has such operations.
         if (result.rest !== undefined) break;
+        if (stopsAtLimit === true && result.code === 'TOO_LARGE') {
+          if (mayEndEarly) break;
+          throw definite('TOO_LARGE', String(result.message));
+        }
         answerBytes += encodedBytesMax(result);
         copiedBytes += copiedBytesOf(next);
         const isTooMuch = answerBytes + copiedBytes > SEQUENCE_BYTES_MAX;

@@ -13,10 +13,11 @@ import type { FoundKey, KeyState } from '../ops/key-view.js';
 import type { Operation, ResultOf } from '../ops/table.js';
 import type { ClusterClock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
-import type { AtomicOperation } from '../replication/atomic/operation.js';
+import { type AtomicOperation, GAVE_UP } from '../replication/atomic/operation.js';
 import type { RequestMeter } from '../replication/coordinator/request-meter.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { LegacyId } from '../replication/legacy-hooks.js';
+import { bytesOfPages } from '../replication/pages/batches.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
 import type { Payer } from '../scheduling/memory/account.js';
@@ -54,6 +55,8 @@ export interface Execution extends Partial<Payer> {
   readonly wantsVersion?: boolean | undefined;
   readonly identity?: RetryIdentity | undefined;
   readonly order?: WriteOrder | undefined;
+  /** A long write fails early with {@link GAVE_UP}. */
+  readonly mayGiveUp?: boolean | undefined;
 }
 
 /** Takes over a write on a contended key before it has had any effect. Undefined leaves it with this node. */
@@ -193,6 +196,9 @@ interface Ordering {
 /** No client sees this error. */
 const BLOCKED = definite('BUSY', 'an earlier write to the key is waiting for memory');
 
+/** An operation that may give up does so instead of loading more pages within its timeout. */
+const MISSED_BYTES_MAX = 8 * 1024 * 1024;
+
 interface StepCallbacks {
   readonly meter: RequestMeter;
   readonly log: Log | undefined;
@@ -206,6 +212,7 @@ interface StepCallbacks {
 /** One write as the proposer sees it. */
 class AtomicStep implements AtomicOperation {
   readonly isPaced = true;
+  readonly mayGiveUp: boolean;
   readonly wantsVersion: boolean;
   readonly request: RequestId | undefined;
   readonly legacyId: LegacyId | undefined;
@@ -214,9 +221,11 @@ class AtomicStep implements AtomicOperation {
   readonly #callbacks: StepCallbacks;
   readonly #startMs: number;
   #result: Body | undefined;
+  #missedBytes = 0;
 
   constructor(operation: Operation, execution: Execution, callbacks: StepCallbacks) {
     this.wantsVersion = execution.wantsVersion === true;
+    this.mayGiveUp = execution.mayGiveUp === true;
     this.request = execution.identity?.request;
     this.legacyId = execution.identity?.legacyId;
     this.#operation = operation;
@@ -235,6 +244,8 @@ class AtomicStep implements AtomicOperation {
       return next;
     } catch (error) {
       if (error === BLOCKED || memory?.mayRetry(error)) ordering?.place.joinLine();
+      if (error instanceof PagesMissing && this.mayGiveUp) this.#missedBytes += bytesOfPages(error.refs);
+      if (this.#missedBytes > MISSED_BYTES_MAX) throw GAVE_UP;
       if (error instanceof KvError || error instanceof PagesMissing) throw error;
       // An operation is pure, so its bug has changed nothing, and the rest of the batch can go on.
       const fields = { op: this.#operation.op, error: messageOf(error), stack: stackOf(error) };
@@ -272,7 +283,7 @@ class AtomicStep implements AtomicOperation {
   onError(code: ErrorCode, message: string, isDefinite: boolean): void {
     if (message === BLOCKED.message) return this.#callbacks.resolve(this.#callbacks.ordering!.startLater());
     const error = new KvError(code, message, { definite: isDefinite });
-    this.#count(error);
+    if (message !== GAVE_UP.message) this.#count(error);
     this.#callbacks.reject(error);
   }
 

@@ -11,7 +11,11 @@ import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js
 import { assert, type KvError } from '../base/errors.js';
 import { FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
 import { featureProblem, requireMembership } from '../membership/availability.js';
-import { COLLECTIONS_LEVEL, ORDERED_KEYS_LEVEL } from '../membership/config/feature-level.js';
+import {
+  COLLECTIONS_LEVEL,
+  LARGE_TRANSACTIONS_LEVEL,
+  ORDERED_KEYS_LEVEL,
+} from '../membership/config/feature-level.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
@@ -99,6 +103,8 @@ export interface ExecuteOptions {
   /** The version must be that of exactly this write. Other writes that wait for the key then need a step of their own. */
   readonly wantsVersion?: boolean;
   readonly identity?: RetryIdentity | undefined;
+  /** The caller repeats a long write as a transaction (`long-writes.ts`). */
+  readonly mayGiveUp?: boolean;
 }
 
 /** The version of a plain write, and whether the accepting replicas held a value before. */
@@ -293,7 +299,9 @@ export class ServiceSession {
     if (problem !== undefined) return Promise.reject(problem);
     const { origin, account, replyIndex, writeOrder: order } = this;
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity } = options;
-    const execution = { origin, account, replyIndex, timeoutMs, wantsVersion, identity, order };
+    const mayGiveUp =
+      options.mayGiveUp && this.#coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL;
+    const execution = { origin, account, replyIndex, timeoutMs, wantsVersion, identity, mayGiveUp, order };
     const { executor, forwarding } = this.#backend;
     if (accessOf(operation) === 'read') return executor.read(key, operation, r, execution);
     const claims = this.#claims;

@@ -6,6 +6,7 @@ import { FRAME_BYTES_MAX, requireKey, TRANSACTION_STEPS_MAX } from '../base/limi
 import { pairOf } from '../ops/keys.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation } from '../ops/table.js';
+import type { TransactionLimits } from '../transactions/limits.js';
 import type { TransactionView } from '../transactions/view.js';
 import type { Body } from '../wire/body.js';
 import { replyCrcOf } from '../wire/requests/transact.js';
@@ -31,9 +32,10 @@ export type TransactionStep = (KeyOperation | { readonly command: CollectionTran
 const RESULTS_BYTES_MAX = FRAME_BYTES_MAX - 1024;
 
 /** Gateways call this before they parse the steps. @throws KvError `TOO_LARGE` */
-export function requireStepCount(count: number): void {
-  if (count <= TRANSACTION_STEPS_MAX) return;
-  const limit = `the limit is ${TRANSACTION_STEPS_MAX}, so split it`;
+export function requireStepCount(count: number, { large }: TransactionLimits): void {
+  const countMax = Math.max(TRANSACTION_STEPS_MAX, large.keysMax);
+  if (count <= countMax) return;
+  const limit = `the limit is ${countMax}, so split it, or raise kvd --max-transaction-keys`;
   throw definite('TOO_LARGE', `the transaction has ${count} conditions and operations; ${limit}`);
 }
 

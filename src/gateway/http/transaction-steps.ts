@@ -77,7 +77,7 @@ export function parseTransaction(body: Uint8Array, host: GatewayHost): JsonTrans
     throw invalid('the body must be JSON such as {"conditions":[],"operations":[{"op":"get","key":"k"}]}');
   requireKnown(fields, ['conditions', 'operations']);
   const [conditions, operations] = [stepsIn(fields, 'conditions'), stepsIn(fields, 'operations')];
-  requireStepCount(conditions.length + operations.length);
+  requireStepCount(conditions.length + operations.length, host.service.transactionLimits);
   return {
     conditions: conditions.map((step, i) => inStep('conditions', i, () => parseCondition(step))),
     operations: operations.map((step, i) =>

@@ -44,7 +44,7 @@ function commit(
   { conditions = [], operations = [], reservation, claimed, budget = 0 }: RequestOf<typeof COMMIT_RPC>,
 ): Promise<ReplyOf<typeof COMMIT_RPC>> {
   return host.service.reservations.use(reservation, () => {
-    requireStepCount(conditions.length + operations.length);
+    requireStepCount(conditions.length + operations.length, host.service.transactionLimits);
     const startMs = ttlStartMs(host.clock);
     const transaction = {
       conditions: conditions.map((step, i) => inStep('conditions', i, () => conditionOf(step))),
@@ -62,7 +62,7 @@ async function preview(
   store: ServiceSession,
   { preview: given = [], budget = 0 }: RequestOf<typeof PREVIEW_RPC>,
 ): Promise<Body> {
-  requireStepCount(given.length);
+  requireStepCount(given.length, host.service.transactionLimits);
   const startMs = ttlStartMs(host.clock);
   const steps = given.map((step) => operationOf(host, step, startMs));
   return PREVIEW_RPC.reply.write(await runPreview(store, steps, budget)) as Body;
@@ -75,7 +75,7 @@ function reserve(
   claims: ClientClaims,
   { reserve: keys, age, claim }: RequestOf<typeof RESERVE_RPC>,
 ): Promise<ReplyOf<typeof RESERVE_RPC>> {
-  requireStepCount(keys.length);
+  requireStepCount(keys.length, host.service.transactionLimits);
   keys.forEach(requireKey);
   for (const key of keys) {
     const problem = access.maySee(key) ? undefined : access.keyProblem(WRITE, key);

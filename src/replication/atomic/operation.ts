@@ -3,7 +3,7 @@
  * outcome.
  */
 
-import type { ErrorCode } from '../../base/errors.js';
+import { definite, type ErrorCode } from '../../base/errors.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import type { Version } from '../../version/version.js';
 import type { RequestId } from '../../wire/request-id.js';
@@ -37,6 +37,8 @@ export interface AtomicOperation {
   readonly seesIntents?: boolean;
   /** {@link apply} runs within the work budget, which may move it and the operations behind it to a later batch. */
   readonly isPaced?: boolean;
+  /** A paced one fails with {@link GAVE_UP} instead of holding the event loop for long. */
+  readonly mayGiveUp?: boolean;
   /** The result is an intent whose transaction checks for itself that the replicas have room. */
   readonly skipsRoomCheck?: boolean;
   /**
@@ -54,3 +56,6 @@ export interface AtomicOperation {
   onDone(version: Version, isFast: boolean): void;
   onError(code: ErrorCode, message: string, isDefinite: boolean): void;
 }
+
+/** No client sees this error. */
+export const GAVE_UP = definite('TOO_LARGE', 'the write is too long for an atomic operation');

@@ -5,7 +5,7 @@ import { AccessRig } from '../../service/access/rig.js';
 import { brief } from '../../support/frame-client.js';
 import { HttpRig } from './rig.js';
 
-const rig = await HttpRig.formed();
+const rig = await HttpRig.formed({ options: { transactionLimits: { large: { keysMax: 16_400 } } } });
 const txn = (body: unknown) => rig.ask('POST /v1/txn', { body: JSON.stringify(body) });
 const isWritten = async () => (await rig.ask('GET /v1/kv/w')).status !== 404;
 const WRITE = { op: 'set', key: 'w', value: 'x' };
@@ -100,7 +100,7 @@ t.test('an invalid body names its step, and writes nothing', async (t) => {
     [condition({ version: null }), /"version" must be/],
   ];
   for (const [body, detail] of cases) t.matchStrict((await txn(body)).json(), { status: 400, detail });
-  t.equal((await txn({ operations: Array(16_385).fill(WRITE) })).status, 413);
+  t.equal((await txn({ operations: Array(16_401).fill(WRITE) })).status, 413);
   const batch = await rig.ask('POST /v1/kv/batch', {
     body: JSON.stringify({ ...WRITE, ttl: { toString: 1 } }),
   });

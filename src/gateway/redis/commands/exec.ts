@@ -1,6 +1,6 @@
 /**
  * EXEC. The commands on keys take effect together: as one sequence if they are plain commands on one key, which can be
- * forwarded while the key is contended, and otherwise on the view of a transaction.
+ * forwarded while the key is contended. Otherwise, or if the sequence reaches a limit, they run on the view of a transaction.
  *
  * The other commands run once, outside the transaction. Those that read the whole keyspace, such as KEYS, run before
  * it, and only if it does not write. The rest run after the commit. Beside a script, PUBLISH runs on the view too, so
@@ -104,9 +104,13 @@ async function executeInto(
 
   if (scans.length > 0) await readEachAlone(session, scans, replies);
   const key = onlyKey(onKeys, watched);
+  const onView = () => runTransaction(session, onKeys, watched, replies, input);
   const committed = await (key === undefined
-    ? runTransaction(session, onKeys, watched, replies, input)
-    : runSequence(session, onKeys, key, watched.get(key)));
+    ? onView()
+    : runSequence(session, onKeys, key, watched.get(key), input).catch((error: unknown) => {
+        if (!(error instanceof KvError && error.definite && error.code === 'TOO_LARGE')) throw error;
+        return onView();
+      }));
   if (committed === undefined) return CHANGED;
   for (const [i, queued] of onKeys.entries()) replies.set(queued, committed[i]!);
   await runAfterCommit(session, commands, replies);
@@ -318,11 +322,16 @@ async function runSequence(
   commands: readonly PlacedCommand[],
   key: string,
   watch: Watch | undefined,
+  input: InputSize,
 ): Promise<readonly BufferedReply[] | undefined> {
   const sequence = new KeySequence();
   const replies = commands.map((queued) => run(session, queued, sequence, refusalNow(session, queued)));
   const { store } = session;
-  const isCommitted = await inDatabase(store, 0, () => sequence.commit(store, latin1Bytes(key), watch));
+  // A sequence may write more than a transaction.
+  const mayGiveUp = input.bytes <= session.host.service.transactionLimits.small.writtenBytesMax;
+  const isCommitted = await inDatabase(store, 0, () =>
+    sequence.commit(store, latin1Bytes(key), watch, mayGiveUp),
+  );
   return isCommitted ? Promise.all(replies) : undefined;
 }
 

@@ -4,9 +4,10 @@
  */
 
 import { assert, definite, type ErrorCode } from '../../../base/errors.js';
-import type { Watch } from '../../../ops/sequence.js';
+import type { SequenceArgs, Watch } from '../../../ops/sequence.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { Executed } from '../../../service/executor.js';
+import type { ServiceSession } from '../../../service/session.js';
 import type { Version } from '../../../version/version.js';
 import type { Body } from '../../../wire/body.js';
 import { type Keys, writeOperation } from './key-writes.js';
@@ -42,11 +43,17 @@ export class KeySequence implements Keys {
    * @returns false if the key was watched and has changed.
    * @throws KvError
    */
-  async commit(keys: Keys, key: Uint8Array, watch: Watch | undefined): Promise<boolean> {
+  async commit(
+    store: ServiceSession,
+    key: Uint8Array,
+    watch: Watch | undefined,
+    mayGiveUp: boolean,
+  ): Promise<boolean> {
     const operations = this.#close();
     // Every command has failed already, and the user may have no access to the key.
     if (operations.length === 0 && watch === undefined) return true;
-    const { result, version } = await keys.execute(key, { op: 'sequence', operations, ...watch });
+    const sequence = { op: 'sequence', operations, ...watch, ...limitRuleOf(operations) } as const;
+    const { result, version } = await store.execute(key, sequence, { mayGiveUp });
     if (result.answers === null) return false;
     this.#answer(result.answers, version);
     return true;
@@ -59,7 +66,8 @@ export class KeySequence implements Keys {
    */
   async commitLeading(keys: Keys, key: Uint8Array, answerBytesMax: number): Promise<number> {
     const operations = this.#close();
-    const { result, version } = await keys.execute(key, { op: 'sequence', operations, answerBytesMax });
+    const sequence = { op: 'sequence', operations, answerBytesMax, ...limitRuleOf(operations) } as const;
+    const { result, version } = await keys.execute(key, sequence);
     this.#answer(result.answers!, version);
     return result.answers!.length;
   }
@@ -81,4 +89,10 @@ export class KeySequence implements Keys {
       else reject(definite(answer.code as ErrorCode, String(answer.message)));
     }
   }
+}
+
+/** A command on a collection has higher limits when it runs alone or in a transaction. */
+function limitRuleOf(operations: readonly Operation[]): Pick<SequenceArgs, 'stopsAtLimit'> {
+  const hasCommand = operations.some(({ op }) => op === 'changeCollection' || op === 'readCollection');
+  return hasCommand ? { stopsAtLimit: true } : {};
 }

@@ -7,6 +7,7 @@ import type { Origin } from '../../../base/origin.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import type { Executed } from '../../../service/executor.js';
+import { executeAnyLength } from '../../../service/long-writes.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { Responder, ServiceSession } from '../../../service/session.js';
 import { holdsCollection, isAbsent, valueStart } from '../../../version/record.js';
@@ -66,6 +67,8 @@ export class DirectRunner extends OperationRunner implements Responder {
     key: Uint8Array,
     operation: O,
   ): Promise<Executed<ResultOf<O>>> {
+    if (operation.op === 'changeCollection')
+      return executeAnyLength(this.#store, key, operation) as Promise<Executed<ResultOf<O>>>;
     if (this.#entry.role !== 'read') return super.execute(key, operation);
     const { reads } = this.#entry.invocation.host.service;
     const name = latin1(storedKey(this.#store.database, key));

@@ -1,0 +1,71 @@
+/** Every kind of request that outgrows a small transaction, or an atomic operation, still completes. */
+import t from 'tap';
+import { TRANSACT } from '../../src/wire/message-type.js';
+import { budgetRig, times, type Words } from '../budgets/rig.js';
+import { encodeCommand } from '../support/resp-client.js';
+import { countersOn } from '../transactions/rig.js';
+
+const COUNT = 30;
+const rig = await budgetRig(['a', 'b'], {
+  transactionLimits: { small: { keysMax: 16, writtenBytesMax: 10_000 } },
+  pageBytes: 256,
+});
+const { cluster, admin } = rig;
+
+async function pipeline(commands: readonly Words[]): Promise<string[]> {
+  admin.replies.length = 0;
+  admin.send(Buffer.concat(commands.map(encodeCommand)));
+  await cluster.eventually(() => admin.replies.length === commands.length);
+  return [...admin.replies];
+}
+
+const multi = async (commands: readonly Words[]) =>
+  (await pipeline([['MULTI'], ...commands, ['EXEC']])).at(-1);
+const setting = (prefix: string, from: number, to: number): Words => [
+  'EVAL',
+  `for i = ${from}, ${to} do redis.call('incr', '${prefix}' .. i) end`,
+  '2',
+  'p',
+  'q',
+];
+const operationsOn = <K>(prefix: string, encode: (text: string) => K) =>
+  times(COUNT, (i) => ({ op: 'set', key: encode(`${prefix}${i}`), value: encode('1') }));
+
+const ROUTES: Record<string, (prefix: string) => Promise<unknown>> = {
+  'a MULTI of SETs': (prefix) => multi(times(COUNT, (i) => ['SET', `${prefix}${i}`, '1'])),
+  'a MULTI of scripts': (prefix) => multi(times(COUNT, (i) => setting(prefix, i, i))),
+  'a script': (prefix) => admin.run(...setting(prefix, 0, COUNT - 1)),
+  'one of several pipelined scripts': (prefix) =>
+    pipeline([setting(prefix, 0, 1), setting(prefix, 2, COUNT - 3), setting(prefix, COUNT - 2, COUNT - 1)]),
+  MSETNX: (prefix) => admin.run('MSETNX', ...times(COUNT, (i) => [`${prefix}${i}`, '1']).flat()),
+  'POST /v1/txn': (prefix) =>
+    cluster.until(rig.http('POST /v1/txn', JSON.stringify({ operations: operationsOn(prefix, String) }))),
+  async TRANSACT(prefix) {
+    const client = cluster.client('a');
+    await cluster.until(client.connect());
+    await cluster.until(
+      client.call(TRANSACT, { operations: operationsOn(prefix, (text) => Buffer.from(text)) }),
+    );
+  },
+};
+
+for (const [name, send] of Object.entries(ROUTES))
+  t.test(`${name} becomes large`, async (t) => {
+    const before = countersOn(cluster, 'a').large;
+    await send(name);
+    const values = await admin.run('MGET', ...times(COUNT, (i) => `${name}${i}`));
+    t.equal(values, `[${times(COUNT, () => '"1"').join(', ')}]`);
+    t.equal(countersOn(cluster, 'a').large - before, 1);
+  });
+
+t.test('pipelined scripts that are small do not become large together', async (t) => {
+  const before = countersOn(cluster, 'a').large;
+  t.strictSame(new Set(await pipeline(times(COUNT, (i) => setting('each', i, i)))), new Set(['$-1']));
+  t.equal(countersOn(cluster, 'a').large, before);
+});
+
+t.test('a long MULTI makes no small attempt', async (t) => {
+  const before = countersOn(cluster, 'a').attempts;
+  t.equal(await multi(times(2, (i) => ['SET', `long${i}`, 'x'.repeat(6000)])), '[+OK, +OK]');
+  t.equal(countersOn(cluster, 'a').attempts - before, 1);
+});
