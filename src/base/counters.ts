@@ -57,6 +57,10 @@ export const TRANSACTION_COUNTERS = {
     'transaction_attempts_total',
     'Runs of the commit protocol on this node. Transactions that wait together share one.',
   ),
+  longRuns: counter(
+    'transaction_long_runs_total',
+    'Runs of scripts and transactions on the worker thread of this node.',
+  ),
   forwarded: counter(
     'transaction_forwarded_total',
     'Contended transactions that this node has sent to another.',

@@ -56,6 +56,9 @@ export const LEGACY_REQUEST_MS_MAX = REQUEST_TIMEOUT_MS_MAX / 2;
  */
 export const TRANSACTION_KEYS_MAX = 8192;
 
+/** The steps of a long run, apart from those that it gets for its data. They take a second or two. */
+export const LONG_STEPS_DEFAULT = 200_000_000;
+
 /** Most keys of a turn or a claim; peers refuse more. A transaction of the library must be able to claim all its keys. */
 export const CLAIMED_KEYS_MAX = 4096;
 

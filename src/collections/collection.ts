@@ -67,6 +67,12 @@ export class Collection {
     return collection;
   }
 
+  /** The inverse of {@link recordValue} and {@link freshPages}, for a tree. */
+  static withPages(root: Uint8Array, pages: readonly NamedPage[]): Collection {
+    const collection = Collection.decode(root);
+    return pages.length === 0 ? collection : collection.#withTree(collection.#tree().withFresh(pages));
+  }
+
   static of(type: CollectionType, sections: readonly Section[]): Collection {
     const collection = new Collection(VALUE_TYPES.indexOf(type), flatLength(sections), false);
     collection.#sections = sections;

@@ -203,6 +203,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
         leases: { onRequest: (request) => node.background()!.pageTasks.leases.onRequest(request) },
       },
       limits: transactionLimits(options.transactionLimits, limitBytes),
+      worker: ports.worker,
       peers: () => [...peers.links()],
       recentVersionTime: () => node.background()?.collector.horizon.recentVersionTime() ?? 0,
     }),

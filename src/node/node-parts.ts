@@ -16,6 +16,7 @@ import type { PositionNote } from '../ports/position-note.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
 import type { TlsStatus } from '../ports/tls.js';
 import type { ProcessMemory, Usage } from '../ports/usage.js';
+import type { Worker } from '../ports/worker.js';
 import type { Hints } from '../replication/hints/hints.js';
 import type { LogHistory } from '../replication/recovery/log-history.js';
 import type { WitnessedPositions } from '../replication/recovery/witnessed-positions.js';
@@ -38,6 +39,7 @@ export interface NodePorts extends ClusterPorts {
   readonly disk?: Disk | undefined;
   readonly crypto: Crypto;
   readonly luaBinary: LuaBinary;
+  readonly worker: Worker;
   /** Absent for a node that authenticates neither peers nor clients. */
   readonly credentials?: Credentials | undefined;
   readonly usage: () => Usage;

@@ -8,6 +8,7 @@
 import {
   COLLECTION_BYTES_MAX,
   COLLECTION_BYTES_MAX_DEFAULT,
+  LONG_STEPS_DEFAULT,
   TRANSACTION_SECONDS_DEFAULT,
 } from '../base/limits.js';
 import { REPLICAS_MAX, WEIGHT_MAX } from '../membership/config/cluster-config.js';
@@ -249,6 +250,11 @@ const TABLE = {
   maxTransactionTime: option(integer('seconds', 10, 86_400), {
     fallback: TRANSACTION_SECONDS_DEFAULT,
     help: 'longest time for a large transaction',
+  }),
+  /** The work after which a script is stopped, in steps of about 10 ns. It gets more for each argument and element. 200 million by default. */
+  maxScriptSteps: option(integer('n', 20_000_000, 1_000_000_000_000), {
+    fallback: LONG_STEPS_DEFAULT,
+    help: 'steps after which a script is stopped, besides those that it gets for its data',
   }),
   /** Lines below this level are not logged. */
   logLevel: option(oneOf('level', LOG_LEVELS), {

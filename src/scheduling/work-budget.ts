@@ -8,21 +8,34 @@
 
 import { newCounters, WORK_COUNTERS } from '../base/counters.js';
 import { definite } from '../base/errors.js';
+import { LONG_STEPS_DEFAULT } from '../base/limits.js';
 import { type Allowance, WorkMeter } from '../base/work-meter.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import { type Lane, WorkQueue } from './work-queue.js';
 
 export interface WorkLimits {
-  /** One operation or transaction may take this many steps. */
+  /** One run that cannot leave the event loop may take this many steps. */
   readonly atomicSteps: number;
+  /** One that can leaves for the worker thread after this many. */
+  readonly loopSteps: number;
+  /** It may take this many there, and more for its data. */
+  readonly longSteps: number;
   /** After this many steps of long runs, a turn starts no more of them. Short runs have as many again. */
   readonly turnSteps: number;
 }
 
-export const WORK_LIMITS: WorkLimits = { atomicSteps: 100_000_000, turnSteps: 2_000_000 };
+export const WORK_LIMITS: WorkLimits = {
+  atomicSteps: 100_000_000,
+  loopSteps: 4_000_000,
+  longSteps: LONG_STEPS_DEFAULT,
+  turnSteps: 2_000_000,
+};
 
 /** The run was discarded or has not begun. Call {@link WorkBudget.wait}, and then repeat it. */
 export const POSTPONED = Symbol('postponed');
+
+/** The run was discarded, and must leave the event loop. */
+export const TOO_LONG = Symbol('too long');
 
 const TRIALS_PER_TURN = 20;
 const MINIMAL_RUNS_PER_TURN = 400;
@@ -66,7 +79,7 @@ export class WorkBudget {
   /** Since the node started. */
   readonly counters = newCounters(WORK_COUNTERS);
   readonly #clock: Clock;
-  readonly #allowances: Readonly<Record<Allowance['kind'] | 'unlimited', Allowance>>;
+  readonly #allowances: Readonly<Record<Allowance['kind'] | 'unlimited' | 'loop', Allowance>>;
   readonly #long = new WorkQueue<{ readonly ticket: Ticket; readonly resume: () => void }>();
   /** Runs that wait only for a turn with room for their trial. */
   readonly #short: (() => void)[] = [];
@@ -85,7 +98,8 @@ export class WorkBudget {
     this.#clock = clock;
     this.limits = { ...WORK_LIMITS, ...limits };
     const { atomicSteps, turnSteps } = this.limits;
-    this.trialSteps = Math.min(atomicSteps, turnSteps / TRIALS_PER_TURN);
+    const loopSteps = Math.min(atomicSteps, this.limits.loopSteps);
+    this.trialSteps = Math.min(loopSteps, turnSteps / TRIALS_PER_TURN);
     const error = definite(
       'TOO_LARGE',
       `the request exceeds the work limit of ${atomicSteps} steps; split it`,
@@ -94,11 +108,12 @@ export class WorkBudget {
     this.#allowances = {
       unlimited: { ...common, kind: 'whole', stepsMax: Number.POSITIVE_INFINITY },
       whole: { ...common, kind: 'whole', stepsMax: atomicSteps },
+      loop: { ...common, kind: 'whole', stepsMax: loopSteps },
       trial: { ...common, kind: 'trial', stepsMax: this.trialSteps },
       minimal: {
         ...common,
         kind: 'minimal',
-        stepsMax: Math.min(atomicSteps, turnSteps / MINIMAL_RUNS_PER_TURN),
+        stepsMax: Math.min(loopSteps, turnSteps / MINIMAL_RUNS_PER_TURN),
       },
     };
   }
@@ -114,7 +129,14 @@ export class WorkBudget {
    */
   attempt<T>(ticket: Ticket, run: () => T): T | typeof POSTPONED {
     const allowance = this.#admit(ticket);
-    return allowance === undefined ? POSTPONED : this.#runWithin(allowance, ticket, run);
+    return allowance === undefined ? POSTPONED : (this.#runWithin(allowance, ticket, run) as T);
+  }
+
+  /** {@link attempt} for a run that can take place on the worker instead. @throws what `run` throws. */
+  attemptIfShort<T>(ticket: Ticket, run: () => T): T | typeof POSTPONED | typeof TOO_LONG {
+    const allowance = this.#admit(ticket);
+    if (allowance === undefined) return POSTPONED;
+    return this.#runWithin(allowance.kind === 'whole' ? this.#allowances.loop : allowance, ticket, run);
   }
 
   /** {@link attempt} for a caller that cannot wait. Other long work makes up for it. */
@@ -200,7 +222,7 @@ export class WorkBudget {
     return state === 'woken' || (this.#long.size + this.#woken.size === 0 && this.#shortSteps < turnSteps);
   }
 
-  #runWithin<T>(allowance: Allowance, ticket: Ticket, run: () => T): T | typeof POSTPONED {
+  #runWithin<T>(allowance: Allowance, ticket: Ticket, run: () => T): T | typeof POSTPONED | typeof TOO_LONG {
     const meter = new WorkMeter(allowance);
     try {
       const result = meter.measure(run);
@@ -212,6 +234,7 @@ export class WorkBudget {
     }
     if (allowance.kind === 'trial') ticket.state = 'long';
     if (allowance.kind !== 'whole') return POSTPONED;
+    if (allowance === this.#allowances.loop) return TOO_LONG;
     this.counters.refusals++;
     throw allowance.error;
   }

@@ -1,6 +1,6 @@
 /** The limits of one run of a script. They count work and not time, so a script passes or fails alike on every machine. */
 
-/** A step is about one Lua instruction, or a few nanoseconds of other work. */
+/** For a compilation, and for a run that is given no other limit. A step is about one Lua instruction, or a few nanoseconds of other work. */
 export const SCRIPT_STEPS_MAX = 20_000_000;
 
 /** The steps that a `redis.call` costs, apart from copying its arguments and its reply. */

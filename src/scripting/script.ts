@@ -51,6 +51,8 @@ export type ScriptValue =
 export interface StepMeter {
   /** Counts work towards the run's limit. @throws LimitError */
   charge(steps: number): void;
+  /** Raises the run's limit to this many steps. */
+  allow(stepsMax: number): void;
 }
 
 export interface CompileBudget {
@@ -65,7 +67,7 @@ export interface RunRequest {
   readonly argv: readonly Uint8Array[];
   /** Seeds `math.random`. Equal requests with equal replies from `call` give equal results. */
   readonly seed: number;
-  /** An integer, if the limit is below `SCRIPT_STEPS_MAX`. */
+  /** An integer; `SCRIPT_STEPS_MAX` by default. */
   readonly stepsMax?: number;
   /**
    * Executes a command for `redis.call` or `redis.pcall`, and returns the reply that a client of `protocol` would get: a failed

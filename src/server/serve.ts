@@ -24,6 +24,7 @@ import { systemCrypto } from '../os/system-crypto.js';
 import { systemRandom } from '../os/system-random.js';
 import { TcpNetwork, type TcpNetworkOptions } from '../os/tcp-network.js';
 import type { TlsFiles } from '../os/tls-files.js';
+import { WorkerThread } from '../os/worker-thread.js';
 import type { Clock } from '../ports/clock.js';
 import type { Credentials } from '../ports/credentials.js';
 import type { Log } from '../ports/log.js';
@@ -33,6 +34,7 @@ import { memoryLimit } from './memory-limit.js';
 import { openEngine } from './open-engine.js';
 import { openTls } from './open-tls.js';
 import { type HttpSettings, httpAddressOf, serveHttp } from './serve-http.js';
+import { WORKER_FILE } from './worker-entry.js';
 
 /** The user's options, and what only the calling program knows about its installation. */
 export type ServeOptions = ServerOptions &
@@ -183,6 +185,7 @@ async function makeNode(
         },
         totalMs: options.maxTransactionTime * 1000,
       },
+      workLimits: { longSteps: options.maxScriptSteps },
       founderWaitMs: options.founderWait * 1000,
       tombstoneGraceMs: options.tombstoneGrace * 1000,
       autoRemoveAfterMs: options.autoRemoveAfter * 1000,
@@ -202,6 +205,7 @@ async function makeNode(
       hasher: await loadKeyHasher(),
       crypto: systemCrypto,
       luaBinary: installedLuaBinary,
+      worker: new WorkerThread({ file: WORKER_FILE, memory, memoryLimitBytes }),
       credentials,
       usage: processUsage,
       memory,

@@ -11,7 +11,7 @@ import { type RunSettings, requireWholeSize } from '../ops/collections/workspace
 import type { SetArgs } from '../ops/keys.js';
 import type { Operation } from '../ops/table.js';
 import type { Random } from '../ports/random.js';
-import { ScanHandles } from './scan-handles.js';
+import { type Handles, ScanHandles } from './scan-handles.js';
 
 export type CommandOperation = Extract<Operation, { readonly op: 'readCollection' | 'changeCollection' }>;
 
@@ -19,14 +19,15 @@ export interface CollectionsOptions {
   readonly bytesMax: number;
   readonly random: Random;
   readonly placement: () => Availability;
+  readonly scanHandles?: Handles;
 }
 
 export class Collections {
-  readonly scanHandles: ScanHandles;
+  readonly scanHandles: Handles;
   readonly #options: CollectionsOptions;
 
   constructor(options: CollectionsOptions) {
-    this.scanHandles = new ScanHandles(options.random);
+    this.scanHandles = options.scanHandles ?? new ScanHandles(options.random);
     this.#options = options;
   }
 

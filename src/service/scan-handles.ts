@@ -11,6 +11,8 @@ const ENTRY_BYTES = 128;
 /** Lua prints up to 14 digits exactly. */
 const HANDLE_HIGH_BITS = 14;
 
+export type Handles = Pick<ScanHandles, 'issue' | 'resolve'>;
+
 export class ScanHandles {
   readonly #random: Random;
   readonly #waiting = new Table();

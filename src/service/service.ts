@@ -16,6 +16,7 @@ import type { ClientRouting } from './cluster/client-routing.js';
 import type { ReadyCheck } from './cluster/readiness.js';
 import type { Collections } from './collections.js';
 import type { FaultBoundary } from './fault-boundary.js';
+import { programNodeOf } from './programs/node.js';
 import type { PubSub } from './pubsub/pubsub.js';
 import type { Reads } from './reads/reads.js';
 import { Reservations } from './reservations.js';
@@ -25,7 +26,7 @@ import { PageValues } from './scan/page-values.js';
 import { type Backend, ServiceSession } from './session.js';
 import { SlowLog } from './slow-log.js';
 
-export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pages'> {
+export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pages' | 'programNode'> {
   readonly readiness: () => readonly ReadyCheck[];
   readonly pubsub: PubSub;
   readonly routing: ClientRouting;
@@ -54,6 +55,7 @@ export class Service {
       slowLog: this.slowLog,
       pages: new PageValues(options.executor.coordinator),
       guards: new ResponderGuards(),
+      programNode: programNodeOf(options),
     };
     this.authenticator = options.authenticator;
     this.blocking = options.blocking;
@@ -94,6 +96,11 @@ export class Service {
 
   get transactionLimits(): TransactionLimits {
     return this.#backend.transactions.limits;
+  }
+
+  /** Ends a long script of this node, which then has no effect. @returns whether there was one. */
+  killScript(): boolean {
+    return this.#backend.transactions.longQueue.killScript();
   }
 
   get featureLevel(): number {

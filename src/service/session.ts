@@ -10,12 +10,8 @@ import { copyBytes, latin1Bytes } from '../base/bytes.js';
 import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js';
 import { assert, type KvError } from '../base/errors.js';
 import { FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
-import { featureProblem, requireMembership } from '../membership/availability.js';
-import {
-  COLLECTIONS_LEVEL,
-  LARGE_TRANSACTIONS_LEVEL,
-  ORDERED_KEYS_LEVEL,
-} from '../membership/config/feature-level.js';
+import { requireMembership } from '../membership/availability.js';
+import { LARGE_TRANSACTIONS_LEVEL, ORDERED_KEYS_LEVEL } from '../membership/config/feature-level.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
@@ -31,13 +27,13 @@ import { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Claims } from '../transactions/contention/claims.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
 import type { Transactions } from '../transactions/transactions.js';
-import type { ViewAccess } from '../transactions/view.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import type { OWNERS_RPC, RING_RPC } from '../wire/requests/admin.js';
 import type { ReplyOf } from '../wire/requests/client-rpc.js';
 import { CallerAccess } from './access/caller-access.js';
-import { hasSeparateAccesses, type KeyAccess, keyAccessOf, READ, WRITE } from './access/key-access.js';
+import { READ, WRITE } from './access/key-access.js';
+import { KeyChecks } from './access/key-checks.js';
 import * as permissions from './access/permission.js';
 import type { Caller } from './access/principal.js';
 import { UserAdmin } from './access/user-admin.js';
@@ -62,6 +58,7 @@ import {
   rangeOf,
 } from './listing/request.js';
 import { listPage, listPages, mayReadRange } from './listing/session-listing.js';
+import type { ProgramNode } from './programs/node.js';
 import type { ResponderGuards } from './responder-guards.js';
 import { RestoreSteps } from './restore/restore-steps.js';
 import type { PageValues } from './scan/page-values.js';
@@ -79,7 +76,10 @@ export { PromiseResponder };
 
 export interface Backend extends TransferBackend {
   readonly forwarding: Forwarding;
-  readonly transactions: Pick<Transactions, 'run' | 'readTogether' | 'claims' | 'limits' | 'newPrecedence'>;
+  readonly transactions: Pick<
+    Transactions,
+    'run' | 'readTogether' | 'claims' | 'limits' | 'longQueue' | 'newPrecedence'
+  >;
   readonly watches: Pick<Watches, 'open'>;
   readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping'>;
   readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;
@@ -93,6 +93,7 @@ export interface Backend extends TransferBackend {
   readonly slowLog: SlowLog;
   readonly pages: PageValues;
   readonly guards: ResponderGuards;
+  readonly programNode: ProgramNode;
 }
 
 export interface ExecuteOptions {
@@ -136,6 +137,7 @@ export class ServiceSession {
   readonly #backend: Backend;
   readonly #coordinator: Coordinator;
   readonly #claims: Claims;
+  readonly #checks: KeyChecks;
   /**
    * The Redis gateway checks each command by its own name, before the command reaches this session. For the other
    * protocols, each method checks the permission of the equivalent command. Keys are checked here for all.
@@ -154,7 +156,13 @@ export class ServiceSession {
     this.account = this.#coordinator.memory.nodeAccount;
     this.#claims = backend.transactions.claims;
     this.#checksCommands = caller.origin !== FROM_REDIS;
+    this.#checks = new KeyChecks(this.access, this.#checksCommands, this.#coordinator);
     this.#wantsVersions = caller.origin !== FROM_REDIS;
+  }
+
+  /** What this caller's programs need of the node. */
+  get programNode(): ProgramNode {
+    return this.#backend.programNode;
   }
 
   /** The session's timeout, or else the cluster's default. */
@@ -168,7 +176,7 @@ export class ServiceSession {
     responder.account = unguarded.account ?? this.account;
     responder.replyIndex = unguarded.replyIndex ?? this.replyIndex;
     const key = this.#storedRef(given);
-    const problem = this.#problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
+    const problem = this.#checks.problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
     if (problem === undefined) this.#coordinator.get(key, r, timeoutMs, responder, token);
     else responder.onError(token, problem.code, problem.message, true);
   }
@@ -191,7 +199,7 @@ export class ServiceSession {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
     const key = this.#storedRef(given);
     const permission = value === undefined ? permissions.DEL : permissions.SET;
-    const problem = this.#problemWith(permission, WRITE, key.bytes, key.start, key.length);
+    const problem = this.#checks.problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
     else if (!this.#claims.holdsWrite(key, length))
       this.#put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
@@ -295,7 +303,7 @@ export class ServiceSession {
     options: ExecuteOptions = {},
   ): Promise<Executed<ResultOf<O>>> {
     const key = storedKey(this.database, given);
-    const problem = this.#operationProblem(key, operation);
+    const problem = this.#checks.operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
     const { origin, account, replyIndex, writeOrder: order } = this;
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity } = options;
@@ -330,22 +338,14 @@ export class ServiceSession {
     const keys = request.keys.map((key) => storedKey(database, key));
     for (const key of [...keys, ...[...(request.watched?.keys() ?? [])].map(latin1Bytes)]) {
       const mayWrite = this.access.mayAccess(WRITE, key);
-      this.#requireKey(mayWrite && request.isReadOnly !== true ? WRITE : READ, key);
+      this.#checks.requireKey(mayWrite && request.isReadOnly !== true ? WRITE : READ, key);
     }
-    const access: ViewAccess = {
-      requireRead: (key) => this.#requireKey(READ, key),
-      requireWrite: (key) => this.#requireKey(WRITE, key),
-      requireOperation: (key, operation) => {
-        const problem = this.#operationProblem(key, operation);
-        if (problem !== undefined) throw problem;
-      },
-    };
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
     const run: typeof request.run = (view) => view.inDatabase(database, () => request.run(view));
     return new ResultMemory(payer, { isWrite: request.isReadOnly !== true, timeoutMs }).run((memory) =>
       this.#backend.transactions.run(
         { ...request, keys, run, timeoutMs: memory.timeoutMs },
-        { origin: this.origin, access, memory },
+        { origin: this.origin, access: this.#checks, memory },
       ),
     );
   }
@@ -363,7 +363,7 @@ export class ServiceSession {
         access,
         account,
         database,
-        keyProblem: (needed, key) => this.#keyProblem(needed, key, 0, key.length),
+        keyProblem: (needed, key) => this.#checks.keyProblem(needed, key, 0, key.length),
         transact: (request) => this.#transact(request, database, { account, replyIndex }),
       },
       { ...format, command, args },
@@ -382,7 +382,7 @@ export class ServiceSession {
   ): Promise<FoundKey[]> {
     this.#require(permissions.GET);
     const keys = given.map((key) => storedKey(this.database, key));
-    for (const key of keys) this.#requireKey(READ, key);
+    for (const key of keys) this.#checks.requireKey(READ, key);
     return this.#backend.transactions.readTogether(keys, seenMarks, this.timeoutMs, memory);
   }
 
@@ -421,9 +421,7 @@ export class ServiceSession {
 
   /** The error if the caller may not use the database, or older nodes may still be members. */
   databaseProblem(database: number): KvError | undefined {
-    return database === 0
-      ? undefined
-      : (this.access.commandProblem(permissions.SELECT) ?? this.#levelProblem());
+    return this.#checks.databaseProblem(database);
   }
 
   /** @throws the {@link databaseProblem}, if any. */
@@ -537,56 +535,8 @@ export class ServiceSession {
     return new UserAdmin(this.#backend.authenticator, this.access.address);
   }
 
-  #operationProblem(key: Uint8Array, operation: Operation): KvError | undefined {
-    const permission = permissions.permissionOf(operation);
-    const isSplit = hasSeparateAccesses(operation);
-    const problem = this.#problemWith(
-      permission,
-      isSplit ? WRITE : keyAccessOf(operation),
-      key,
-      0,
-      key.length,
-    );
-    const second = permissions.secondPermissionOf(operation);
-    return (
-      problem ??
-      (second && this.access.commandProblem(second)) ??
-      (isSplit ? this.#keyProblem(READ, key, 0, key.length) : undefined)
-    );
-  }
-
-  #problemWith(
-    permission: permissions.Permission,
-    access: KeyAccess,
-    bytes: Uint8Array,
-    start: number,
-    length: number,
-  ): KvError | undefined {
-    const problem = this.#checksCommands ? this.access.commandProblem(permission) : undefined;
-    return problem ?? this.#keyProblem(access, bytes, start, length);
-  }
-
-  #keyProblem(access: KeyAccess, bytes: Uint8Array, start: number, length: number): KvError | undefined {
-    const database = databaseOf(bytes, start, length);
-    const problem =
-      storedLengthProblem(database, length) ?? this.access.keyProblem(access, bytes, start, length);
-    return problem ?? (database === 0 ? undefined : this.#levelProblem());
-  }
-
-  /** Clients send SELECT when they connect, so it succeeds on a node that is no member. The coordinator refuses their requests. */
-  #levelProblem(): KvError | undefined {
-    const problem = featureProblem('databases 1 to 15', COLLECTIONS_LEVEL, this.#coordinator.placement);
-    return problem?.code === 'NOT_A_MEMBER' ? undefined : problem;
-  }
-
   #storedRef(key: KeyRef): KeyRef {
     return this.database === 0 ? key : this.#backend.executor.keyRef(storedKey(this.database, key.key()));
-  }
-
-  /** @throws KvError if the key is invalid, or the caller lacks this access to it. */
-  #requireKey(access: KeyAccess, key: Uint8Array): void {
-    const problem = this.#keyProblem(access, key, 0, key.length);
-    if (problem !== undefined) throw problem;
   }
 
   /** @throws KvError if the caller is not logged in, or lacks the permission. */

@@ -24,7 +24,7 @@ export interface TransactionRequest<R> {
   readonly staysSmall?: boolean | undefined;
   /** For a request that can be very long. */
   readonly inputSize?: InputSize | undefined;
-  /** Lets the transaction be forwarded while nodes contend for its keys. */
+  /** Lets the transaction be forwarded while nodes contend for its keys, and lets a long run leave the event loop. */
   readonly program?: Program<R> | undefined;
   /** Set if another member has forwarded it. */
   readonly sender?: Sender | undefined;
@@ -53,12 +53,25 @@ export function resultOf<R>(outcome: TransactionOutcome<R>): R {
   return outcome.result;
 }
 
-/** A transaction's function as data, so that another node can run it. */
+/** A transaction's function as data, so that another node or the worker can run it. */
 export interface Program<R> {
   /** Includes the caller's identity. Undefined if the function cannot run elsewhere. */
   encode(): Uint8Array | undefined;
   /** Takes the place of the last run, once that is known to count. */
   decodeResult(bytes: Uint8Array): R;
+  /** Called once a run has proved long. @throws KvError, definite. */
+  forWorker(): WorkerProgram<R>;
+}
+
+/** A program for this node's worker thread. Its size has no limit. All that crosses is plain data (`ports/worker.ts`). */
+export interface WorkerProgram<R> {
+  readonly input: unknown;
+  /** SCRIPT KILL may end it. */
+  readonly isScript: boolean;
+  /** Serves a question that the program asks of its node. */
+  answer(question: unknown): unknown;
+  /** @throws what the function would have thrown. */
+  resultOf(result: unknown): R;
 }
 
 /** The member that has forwarded a transaction. */

@@ -15,6 +15,7 @@ import { isUnchanged } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';
 import { within } from '../ports/pause.js';
 import type { Random } from '../ports/random.js';
+import type { Worker } from '../ports/worker.js';
 import type { IntentWait } from '../replication/coordinator/blocked-requests.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { RemotePeer } from '../replication/peer.js';
@@ -36,6 +37,7 @@ import { isPatient, Job, type JobCaller, type JobParts } from './job.js';
 import { Lanes } from './lanes.js';
 import { LimitError, type TransactionLimits } from './limits.js';
 import { type LocalRecords, LocalStates } from './local-states.js';
+import { LongQueue } from './long/queue.js';
 import { heldBytesOf } from './pages/sizes.js';
 import type { ProgramHost } from './program.js';
 import { RecordTrees } from './record/record-trees.js';
@@ -63,6 +65,7 @@ export interface TransactionsOptions {
   readonly peers: () => readonly RemotePeer[];
   readonly recentVersionTime: SnapshotParts['recentVersionTime'];
   readonly limits: TransactionLimits;
+  readonly worker: Worker;
 }
 
 export interface TransactionCaller extends JobCaller {
@@ -80,6 +83,7 @@ const LOCK_AFTER_LOADS = 2;
 export class Transactions {
   readonly counters = newCounters(TRANSACTION_COUNTERS);
   readonly claims: Claims;
+  readonly longQueue: LongQueue;
   readonly limits: TransactionLimits;
   /** Also for forwarded atomic operations. */
   readonly inquiries: Inquiries;
@@ -128,7 +132,14 @@ export class Transactions {
       featureLevel: () => registers.featureLevel,
     });
     this.#admission = admission;
+    const local = new LocalStates(options.records, registers, remembered);
+    this.longQueue = new LongQueue(options.worker, clock, coordinator.memory);
     this.#jobParts = {
+      queue: this.longQueue,
+      random,
+      registers,
+      local,
+      counters,
       pages: coordinator.pages,
       work: coordinator.work,
       roundTrips,
@@ -144,7 +155,7 @@ export class Transactions {
     this.inquiries = new Inquiries(clock, random, contention.members);
     this.#forwarder = new Forwarder({ ...parts, inquiries: this.inquiries });
     this.#receiver = new Receiver(this.inquiries, () => this.programHost);
-    const speculator = new Speculator(new LocalStates(options.records, registers, remembered));
+    const speculator = new Speculator(local);
     this.#writer = new Writer({ ...parts, speculator, forwarder: this.#forwarder });
   }
 
@@ -163,6 +174,8 @@ export class Transactions {
       if (error instanceof KvError && caller.memory?.mayRetry(error) !== true)
         meter.onAtomic(origin, startMs, error);
       throw error;
+    } finally {
+      job.runner.end();
     }
     meter.onAtomic(origin, startMs, undefined);
     return run.outcome();
@@ -230,6 +243,7 @@ export class Transactions {
   /** For shutdown: lets the running attempts release their keys, and deletes this node's transaction records. */
   async drain(timeoutMs: number): Promise<void> {
     this.#receiver.isClosed = true;
+    this.longQueue.close();
     this.#lanes.close();
     const { allEnded } = this.#parts.contention.running;
     if (allEnded !== undefined) await within(this.#clock, timeoutMs, allEnded);

@@ -5,7 +5,7 @@ import { storedKey } from '../base/databases.js';
 import { definite, KvError, requireKvError } from '../base/errors.js';
 import { currentMeter, spend, spendOnCopy } from '../base/work-meter.js';
 import { isPaged } from '../collections/collection.js';
-import { PagesMissing } from '../collections/tree/page-source.js';
+import { type PageSource, PagesMissing } from '../collections/tree/page-source.js';
 import { evaluate } from '../ops/evaluate.js';
 import { requireValueSize } from '../ops/fields.js';
 import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
@@ -13,7 +13,6 @@ import type { Outcome } from '../ops/operation-type.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import { NO_VERSION } from '../version/version.js';
 import { LimitError, type SizeLimits } from './limits.js';
-import type { RunPages } from './pages/run-pages.js';
 import { heldBytesOf } from './pages/sizes.js';
 
 /** The caller's access. Each method takes a stored key, and throws a KvError if the key is invalid or the access is denied. */
@@ -32,9 +31,17 @@ export interface ViewStates extends Pick<ReadonlyMap<string, FoundKey>, 'get' | 
 }
 export type ViewWrites = ReadonlyMap<string, FoundKey>;
 
+export interface ViewPages {
+  /** The distinct pages that the run has lacked. */
+  readonly missingCount: number;
+  /** @param name a stored key in Latin-1. */
+  sourceOf(name: string): PageSource;
+  onMissing(missing: PagesMissing): void;
+}
+
 export interface ViewOptions {
   readonly states: ViewStates;
-  readonly pages: RunPages;
+  readonly pages: ViewPages;
   readonly nowMs: number;
   readonly access: ViewAccess;
   readonly isReadOnly: boolean;

@@ -54,6 +54,7 @@ test('defaults', async (t) => {
     maxTransactionKeys: 0,
     maxTransactionSize: 0,
     maxTransactionTime: 600,
+    maxScriptSteps: 200_000_000,
     logLevel: 'info',
   });
 });
@@ -114,6 +115,7 @@ const samples: Record<OptionKey, { typed: [string, string, unknown]; parsed: [un
     maxTransactionKeys: { typed: ['100', '0', 200], parsed: [100, 0, 200] },
     maxTransactionSize: { typed: ['64MiB', '0', 1024], parsed: [2 ** 26, 0, 1024] },
     maxTransactionTime: { typed: ['10', '20', 30], parsed: [10, 20, 30] },
+    maxScriptSteps: { typed: ['20000000', '30000000', 4e9], parsed: [2e7, 3e7, 4e9] },
     logLevel: { typed: ['debug', 'warn', 'error'], parsed: ['debug', 'warn', 'error'] },
   };
 

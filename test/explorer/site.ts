@@ -18,6 +18,7 @@ import { LogDisk } from '../support/log-disk.js';
 import { believeOwnClock } from '../support/own-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
 import { VirtualMemory } from '../support/virtual-memory.js';
+import { VirtualWorker } from '../support/virtual-worker.js';
 import { ExploredClock, type SharedTime } from './explored-clock.js';
 import type { ExploredNetwork } from './explored-network.js';
 import type { ExploredEngine } from './formation.js';
@@ -101,6 +102,7 @@ export class Site {
         usage: () => ({ userUs: 0, systemUs: 0, rssBytes: 0 }),
         crypto: systemCrypto,
         luaBinary: installedLuaBinary,
+        worker: new VirtualWorker(clock),
         bootId: `boot-${this.#boots}`,
       },
     );

@@ -15,6 +15,7 @@ import { virtualCrypto } from './virtual-crypto.js';
 import type { VirtualDisk } from './virtual-disk.js';
 import { VirtualMemory } from './virtual-memory.js';
 import type { VirtualNetwork } from './virtual-network.js';
+import { VirtualWorker } from './virtual-worker.js';
 
 /** What the cluster provides to a machine. */
 export interface MachineEnvironment {
@@ -81,6 +82,7 @@ export class VirtualMachine {
       usage: () => ({ userUs: 0, systemUs: 0, rssBytes: 0 }),
       crypto: virtualCrypto(this.clock),
       luaBinary: installedLuaBinary,
+      worker: new VirtualWorker(this.clock),
       credentials: this.credentials,
       bootId: `boot-${this.boots}`,
       positionNote: {

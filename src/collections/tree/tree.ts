@@ -119,6 +119,11 @@ export class Tree {
     );
   }
 
+  withFresh(pages: readonly NamedPage[]): Tree {
+    const byName = new Map(pages.map(({ name, bytes }) => [name, bytes]));
+    return new Tree(this.#context, freshOf(byName), this.root);
+  }
+
   withTops(tops: readonly Node[]): Tree {
     return new Tree(this.#context, this.#fresh, undefined, tops);
   }

@@ -11,21 +11,20 @@ import { requireKey, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_REDIS } from '../../base/origin.js';
 import { READ, READ_WRITE } from '../../service/access/key-access.js';
 import type { ServiceSession } from '../../service/session.js';
+import { isStopped } from '../../transactions/long/allowance.js';
 import type { TransactionView } from '../../transactions/view.js';
 import { Flusher } from '../../wire/outbox.js';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
 import type { EVAL_RPC } from '../../wire/requests/commands.js';
-import { HeldBytes } from '../../wire/resp/held-bytes.js';
-import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 import { RequestArguments } from '../../wire/resp/request-parser.js';
 import { HostedSession } from '../redis/connection/hosted-session.js';
-import { ReplyError } from '../redis/errors.js';
+import { errorTextOf, ReplyError } from '../redis/errors.js';
 import type { RunnableCommand, Session } from '../redis/execution/command-context.js';
-import { commandProgram } from '../redis/execution/list-program.js';
+import { scriptProgram } from '../redis/execution/list-program.js';
 import { transactCounted } from '../redis/execution/operation-runner.js';
-import { scriptRequest } from '../redis/execution/script-request.js';
+import { limitedReply, scriptRequest } from '../redis/execution/script-request.js';
 import type { RedisHost } from '../redis/host.js';
-import { errorReply, type Reply } from '../redis/replies.js';
+import { bytesOfReply, errorReply } from '../redis/replies.js';
 import { NO_SCRIPT } from '../redis/scripts/scripts.js';
 
 type EvalRequest = RequestOf<typeof EVAL_RPC>;
@@ -50,9 +49,9 @@ export async function evaluate(
   try {
     return await run(session, request);
   } catch (error) {
-    if (!(error instanceof ReplyError)) throw error;
+    if (!(error instanceof ReplyError || (error instanceof KvError && isStopped(error)))) throw error;
     if (error.message === NO_SCRIPT) return { missing: true };
-    throw scriptError(encode(errorReply(error.message)), true);
+    throw scriptError(bytesOfReply(errorReply(errorTextOf(error)), 3), true);
   } finally {
     store.account.addRunning(-heldBytes);
   }
@@ -86,23 +85,17 @@ async function run(session: Session, request: EvalRequest): Promise<EvalReply> {
   const script = await (source === undefined ? scripts.fromSha(sha!) : scripts.fromSource(source));
   const transaction = scriptRequest(session, script, { keys, argv, isReadOnly: readOnly });
   const isReadOnly = transaction.isReadOnly === true;
-  const program = isReadOnly ? undefined : commandProgram({ session, command, database }, words);
+  const program = scriptProgram({ session, command, database }, words, transaction.script!, VALUE_BYTES_MAX);
   const bounded = {
     ...transaction,
-    run: (view: TransactionView) => withinFrame(transaction.run(view), view),
+    run: (view: TransactionView) => limitedReply(transaction.run(view), view, 3, VALUE_BYTES_MAX),
   };
-  const reply = encode((await transactCounted(session, { ...bounded, program, timeoutMs: budget }))!);
+  const reply = bytesOfReply(
+    (await transactCounted(session, { ...bounded, program, timeoutMs: budget }))!,
+    3,
+  );
   if (reply[0] === ERROR_MARK) throw scriptError(reply, isReadOnly);
   return { reply, sha: sha === undefined ? script.sha : undefined };
-}
-
-/** Checks the reply before the commit. An error is truncated later, and a forwarded script's reply is far smaller. */
-function withinFrame(reply: Reply, view: TransactionView): Reply {
-  if (view.isVoid || reply.errorText !== undefined) return reply;
-  const bytes = encode(reply);
-  if (bytes.length > VALUE_BYTES_MAX)
-    view.abort(definite('TOO_LARGE', `the script's reply is over the limit of ${VALUE_BYTES_MAX} bytes`));
-  return (writer) => writer.raw(bytes);
 }
 
 /** The equivalent Redis request, which is what another node runs if the keys are contended. */
@@ -126,14 +119,6 @@ function authorize(
   for (const key of keys)
     denial ??= access.keyProblem(readOnly ? READ : READ_WRITE, storedKey(database, requireKey(key)));
   if (denial !== undefined) throw denial;
-}
-
-function encode(reply: Reply): Uint8Array {
-  const held = new HeldBytes();
-  const writer = new ReplyWriter(held);
-  writer.protocol = 3;
-  reply(writer);
-  return held.take(0);
 }
 
 function scriptError(reply: Uint8Array, isDefinite: boolean): KvError {

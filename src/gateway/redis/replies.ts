@@ -1,7 +1,8 @@
 /** The type of a reply, and the replies that several commands share. */
 import type { Entry } from '../../ops/keys.js';
 import type { Done } from '../../ops/operation-type.js';
-import type { ReplyWriter } from '../../wire/resp/reply-writer.js';
+import { HeldBytes } from '../../wire/resp/held-bytes.js';
+import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 
 /** Writes a reply. */
 export interface Reply {
@@ -15,6 +16,14 @@ export interface Reply {
 /** The reply of a command that fails but keeps its writes, as a script may. */
 export function errorReply(errorText: string): Reply {
   return Object.assign((reply: ReplyWriter) => reply.error(errorText), { errorText });
+}
+
+export function bytesOfReply(reply: Reply, protocol: 2 | 3): Uint8Array {
+  const held = new HeldBytes();
+  const writer = new ReplyWriter(held);
+  writer.protocol = protocol;
+  reply(writer);
+  return held.take(0);
 }
 
 export const OK: Reply = (reply) => reply.status('OK');

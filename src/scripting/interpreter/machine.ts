@@ -45,6 +45,7 @@ const LONGJMP_STEPS = 1000;
 /** An exception costs far more to pass through a call than a return does. */
 const UNWOUND_CALL_STEPS = 200;
 
+const COUNTER_MAX = 2 ** 31 - 1;
 const ENOSYS = 52;
 
 /** Thrown for C's `longjmp`. It is no Error, which would capture a stack trace. */
@@ -93,9 +94,18 @@ export class Machine {
   }
 
   resetSteps(stepsMax = SCRIPT_STEPS_MAX): void {
-    this.#stepsMax = stepsMax;
-    this.#exports.stepsLeft.value = stepsMax;
+    this.#stepsMax = Math.min(stepsMax, COUNTER_MAX);
+    this.#exports.stepsLeft.value = this.#stepsMax;
     this.#unpaidSteps = 0;
+  }
+
+  /** Raises the limit, as far as the counter has room now. */
+  allow(stepsMax: number): void {
+    if (stepsMax <= this.#stepsMax) return;
+    const { stepsLeft } = this.#exports;
+    const added = Math.min(stepsMax - this.#stepsMax, COUNTER_MAX - stepsLeft.value);
+    stepsLeft.value += added;
+    this.#stepsMax += added;
   }
 
   /**

@@ -14,6 +14,10 @@ import { ANONYMOUS, type Caller, OBSERVER, type Principal } from './principal.js
 /** Of a denied key or channel, in the denial log. */
 const KEY_BYTES_LOGGED = 128;
 
+type Logins = Pick<Authenticator, 'logIn' | 'initialPrincipal'> & {
+  readonly denials: Pick<Authenticator['denials'], 'add'>;
+};
+
 export class CallerAccess {
   principal: Principal;
   readonly address: string;
@@ -21,11 +25,11 @@ export class CallerAccess {
   hasProvedIdentity = false;
   /** Defined while a password is being checked. It resolves whatever the outcome. */
   pendingLogin: Promise<unknown> | undefined;
-  readonly #authenticator: Authenticator;
-  readonly #log: Log;
+  readonly #authenticator: Logins;
+  readonly #log: Pick<Log, 'audit'>;
   readonly #forwarded: Caller['forwarded'];
 
-  constructor({ principal, address, forwarded }: Caller, authenticator: Authenticator, log: Log) {
+  constructor({ principal, address, forwarded }: Caller, authenticator: Logins, log: Pick<Log, 'audit'>) {
     this.principal = principal;
     this.address = address;
     this.#authenticator = authenticator;

@@ -5,11 +5,12 @@ import { definite, type ErrorCode, indefinite, type KvError } from '../../base/e
 import { FROM_FRAME, FROM_HTTP, type Origin } from '../../base/origin.js';
 import { encodedBytesMax } from '../../ops/sequence.js';
 import { PROGRAM_BYTES_MAX } from '../../transactions/program.js';
-import type { Program } from '../../transactions/request.js';
+import type { Program, WorkerProgram } from '../../transactions/request.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
 import { type KeyAccess, READ, READ_WRITE } from '../access/key-access.js';
 import type { ServiceSession } from '../session.js';
+import type { NodeSettings } from './node.js';
 
 export interface ProgramKind<Input, Result> {
   readonly name: string;
@@ -42,13 +43,21 @@ export const PROGRAM_RESULT = s.map({
   error: s.optional(s.tuple(s.string as s.Schema<ErrorCode>, s.string)),
 });
 
-/** @param inputOf called only if the transaction is to be forwarded. It returns undefined to prevent that. */
+/** The input of a {@link WorkerProgram}. */
+export interface WorkerInput extends s.Infer<typeof PROGRAM> {
+  readonly address: string;
+  readonly settings: NodeSettings;
+}
+
+/** @param inputOf called only if the transaction is to be forwarded, or is long. It returns undefined to prevent forwarding. */
 export function programOf<Input, Result>(
-  { access, origin, database }: ServiceSession,
+  session: ServiceSession,
   kind: ProgramKind<Input, Result>,
   inputOf: () => Input | undefined,
 ): Program<Result> {
+  const { access, origin, database } = session;
   return {
+    forWorker: () => workerProgramOf(session, database, kind, inputOf()!),
     encode() {
       const { name: user, grants } = access.principal;
       const input = inputOf();
@@ -60,6 +69,33 @@ export function programOf<Input, Result>(
       const { value, error } = s.parse(PROGRAM_RESULT, decodeBody(bytes)) ?? {};
       if (error !== undefined) throw definite(...error);
       const result = s.parse(kind.result, value);
+      if (result === undefined) throw malformedResult();
+      return result;
+    },
+  };
+}
+
+export function workerProgramOf<Input, Result>(
+  { access, origin, programNode }: ServiceSession,
+  database: number,
+  kind: ProgramKind<Input, Result>,
+  input: Input,
+): WorkerProgram<Result> {
+  const { name: user, grants } = access.principal;
+  if (grants === undefined) throw access.loginProblem();
+  const caller = { origin, database, user, rules: grants.rules, address: access.address };
+  const whole: WorkerInput = {
+    kind: kind.name,
+    input: kind.input.write(input),
+    settings: programNode.settings(),
+    ...caller,
+  };
+  return {
+    input: whole,
+    isScript: false,
+    answer: programNode.answer,
+    resultOf(wire) {
+      const result = s.parse(kind.result, wire);
       if (result === undefined) throw malformedResult();
       return result;
     },

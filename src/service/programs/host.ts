@@ -14,9 +14,10 @@ import { encodeWithinLimit, PROGRAM, PROGRAM_RESULT, type ProgramKind } from './
 type Run<Result> = (view: TransactionView) => Result;
 
 /** Turns the input of one kind of program into its function. */
-export interface Loader {
+export interface Loader<Context = unknown> {
   readonly name: string;
-  load(input: unknown, caller: Caller): Promise<Run<unknown>>;
+  /** On the worker it must be synchronous. */
+  load(input: unknown, context: Context): Run<unknown> | Promise<Run<unknown>>;
 }
 
 /** Only an account with a consumer waits while the node's memory budget is full. */
@@ -24,22 +25,26 @@ const SENDER: Consumer = { remote: '(peer)', isCaughtUp: true, measureSent: () =
 const NO_RESULT = new Uint8Array(0);
 
 /** @param load throws to refuse the program. */
-export function loaderOf<Input, Result>(
+export function loaderOf<Input, Result, Context = unknown>(
   kind: ProgramKind<Input, Result>,
-  load: (input: Input, caller: Caller) => Run<Result> | Promise<Run<Result>>,
-): Loader {
+  load: (input: Input, context: Context) => Run<Result> | Promise<Run<Result>>,
+): Loader<Context> {
   return {
     name: kind.name,
-    async load(wire, caller) {
+    load(wire, context) {
       const input = s.parse(kind.input, wire);
       if (input === undefined) throw malformedProgram();
-      const run = await load(input, caller);
-      return (view) => kind.result.write(run(view));
+      const encoding =
+        (run: Run<Result>): Run<unknown> =>
+        (view) =>
+          kind.result.write(run(view));
+      const loaded = load(input, context);
+      return loaded instanceof Promise ? loaded.then(encoding) : encoding(loaded);
     },
   };
 }
 
-export function programHost(service: Service, loaders: readonly Loader[]): ProgramHost {
+export function programHost(service: Service, loaders: readonly Loader<Caller>[]): ProgramHost {
   return async (bytes, envelope) => {
     const program = bytes.length <= PROGRAM_BYTES_MAX ? s.parse(PROGRAM, decodeBody(bytes)) : undefined;
     const loader = loaders.find(({ name }) => name === program?.kind);
@@ -51,7 +56,7 @@ export function programHost(service: Service, loaders: readonly Loader[]): Progr
     store.account = service.memory.open({ consumer: SENDER });
     store.account.addRunning(bytes.length);
     try {
-      const loaded = await loader.load(program.input, caller).catch(refuse);
+      const loaded = await (async () => loader.load(program.input, caller))().catch(refuse);
       const run = (view: TransactionView): Uint8Array => {
         const result = view.inDatabase(program.database, () => resultOf(loaded, view));
         if (forwarded.needsSender) throw definite('PERMISSION_DENIED', 'only its sender may run the program');

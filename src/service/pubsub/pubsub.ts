@@ -10,7 +10,7 @@ import { newCounters, PUBSUB_COUNTERS } from '../../base/counters.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
-import { requireFeature } from '../../membership/availability.js';
+import { type Availability, requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
@@ -86,7 +86,7 @@ export class PubSub {
 
   /** @throws KvError if this node is no member, or older nodes may still be members. */
   requireAvailable(): void {
-    requireFeature('pub/sub commands', COLLECTIONS_LEVEL, this.#options.placement());
+    requirePubSub(this.#options.placement());
   }
 
   /**
@@ -121,10 +121,7 @@ export class PubSub {
 
   /** @throws KvError if such a message cannot be published. */
   requirePublishable(kind: ChannelKind, channelBytes: number, payloadBytes: number): void {
-    this.requireAvailable();
-    requireNameLength(kind, channelBytes);
-    if (payloadBytes > VALUE_BYTES_MAX)
-      throw definite('TOO_LARGE', `a message may have at most ${VALUE_BYTES_MAX} bytes, got ${payloadBytes}`);
+    requirePublishable(this.#options.placement(), kind, channelBytes, payloadBytes);
   }
 
   /** A transaction asks before its commit, so that no message is refused afterwards. @throws KvError `BUSY` */
@@ -269,4 +266,21 @@ function withoutPause<T>(task: Generator<void, T>): T {
 /** A frame that is still arriving on a replaced link could come after newer ones on its successor. */
 function requireOpen(link: Link): void {
   if (link.isClosed) throw definite('CLOSED', 'this link has been closed');
+}
+
+function requirePubSub(placement: Availability): void {
+  requireFeature('pub/sub commands', COLLECTIONS_LEVEL, placement);
+}
+
+/** @throws KvError */
+export function requirePublishable(
+  placement: Availability,
+  kind: ChannelKind,
+  channelBytes: number,
+  payloadBytes: number,
+): void {
+  requirePubSub(placement);
+  requireNameLength(kind, channelBytes);
+  if (payloadBytes > VALUE_BYTES_MAX)
+    throw definite('TOO_LARGE', `a message may have at most ${VALUE_BYTES_MAX} bytes, got ${payloadBytes}`);
 }

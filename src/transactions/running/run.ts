@@ -1,7 +1,19 @@
 /** What one run of a transaction's function starts from, and what it leaves. */
+import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { Deadline } from '../deadline.js';
 import { LimitError, type SizeLimits } from '../limits.js';
 import type { TransactionOutcome } from '../request.js';
 import type { ViewStates, ViewWrites } from '../view.js';
+
+/** What the runs use of their job. They read each field anew. */
+export interface RunOwner {
+  readonly keys: ReadonlyMap<string, Uint8Array>;
+  readonly isReadOnly: boolean;
+  readonly limits: SizeLimits;
+  readonly deadline: Deadline;
+  readonly memory: ResultMemory | undefined;
+  addKeys(names: Iterable<string>): void;
+}
 
 export interface RunInput {
   readonly states: ViewStates;

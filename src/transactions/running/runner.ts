@@ -2,39 +2,31 @@
 import { definite, requireKvError } from '../../base/errors.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
 import type { FoundKey } from '../../ops/key-view.js';
-import type { PageLoader } from '../../replication/pages/page-loader.js';
 import { PagesGone } from '../../replication/pages/page-scope.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
-import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
-import { POSTPONED, Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
-import type { Deadline } from '../deadline.js';
-import type { SizeLimits } from '../limits.js';
+import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
+import { type LongRunParts, LongRuns } from '../long/long-runs.js';
 import { RunPages } from '../pages/run-pages.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { TransactionRequest } from '../request.js';
 import { RunClock } from '../run-clock.js';
 import { TransactionView, type ViewAccess } from '../view.js';
-import { failedRun, type Run, type RunInput } from './run.js';
+import { failedRun, type Run, type RunInput, type RunOwner } from './run.js';
 
 /** How often a transaction starts over because the pages of a root that it had read were gone. */
 const RESTARTS_MAX = 4;
 /** Enough for one path in a large tree. */
 const PREFETCH_LOADS_MAX = 4;
 
-export interface RunnerParts {
-  readonly pages: PageLoader;
-  readonly work: WorkBudget;
-  readonly roundTrips: RoundTrips;
-}
+/** A void run is *poor* if it adds less than this share of the keys, as when each key names the next. */
+const POOR_SHARE = 1 / 4;
+/** After this many poor runs in a row, a long run peeks at the keys that it lacks. */
+const PEEK_AFTER = 2;
+/** After this many poor runs in a row, or this many loads, repeating the run costs more than the worker, which waits instead. */
+const REPEATS_MAX = 32;
 
-/** What the runs use of their job. They read each field anew. */
-export interface RunOwner {
-  readonly keys: ReadonlyMap<string, Uint8Array>;
-  readonly isReadOnly: boolean;
-  readonly limits: SizeLimits;
-  readonly deadline: Deadline;
-  readonly memory: ResultMemory | undefined;
-  addKeys(names: Iterable<string>): void;
+export interface RunnerParts extends LongRunParts {
+  readonly roundTrips: RoundTrips;
 }
 
 export class Runner<R> {
@@ -52,6 +44,9 @@ export class Runner<R> {
   readonly #access: ViewAccess;
   readonly #clock: RunClock;
   readonly #work: WorkBudget;
+  readonly #parts: RunnerParts;
+  #long: LongRuns<R> | undefined;
+  #poorRuns = 0;
   #isPostponed = false;
   #ticket = new Ticket('transaction');
 
@@ -62,6 +57,7 @@ export class Runner<R> {
     this.#access = access;
     this.#clock = new RunClock(parts.roundTrips);
     this.#work = parts.work;
+    this.#parts = parts;
   }
 
   /** Never throws. @returns undefined if the run is void. Then call {@link beforeRerun}, and include any new keys. */
@@ -94,8 +90,24 @@ export class Runner<R> {
    * @returns undefined if pages are gone, so that the keys must be read again.
    * @throws KvError, definite.
    */
-  runLong(_input: RunInput): Promise<Run<R> | undefined> {
-    return Promise.reject(definite('INTERNAL', 'this node has no worker'));
+  async runLong(input: RunInput): Promise<Run<R> | undefined> {
+    const { program } = this.#request;
+    if (program === undefined) throw definite('TOO_LARGE', 'only its sender may run a long transaction');
+    this.#long ??= new LongRuns(this.#job, program.forWorker(), this.#parts);
+    const keyCount = this.#job.keys.size;
+    try {
+      const run = await this.#long.run(input, this.#poorRuns >= PEEK_AFTER);
+      this.#onEnd(run.isVoid === true, keyCount);
+      return run;
+    } catch (error) {
+      if (this.#mayRestart(error)) return undefined;
+      throw error;
+    }
+  }
+
+  /** The transaction has ended. */
+  end(): void {
+    this.#long?.end();
   }
 
   /**
@@ -103,8 +115,15 @@ export class Runner<R> {
    * After `long`, call {@link runLong}.
    */
   runAt(input: RunInput): Run<R> | 'lacks pages' | 'brief pause' | 'postponed' | 'long' {
-    if (this.isLong) return 'long';
+    if (this.#mayLeave && Math.max(this.#poorRuns, this.pages.loads) >= REPEATS_MAX) this.isLong = true;
+    if (this.isLong) return this.#leave();
+    const keyCount = this.#job.keys.size;
     const { view, run } = this.#evaluate(this.#ticket, input);
+    if (run === TOO_LONG) {
+      this.isLong = true;
+      this.#job.addKeys(view.missing);
+      return this.#leave();
+    }
     this.isHeavy = this.#ticket.steps > this.#work.limits.turnSteps;
     this.lacksPages = view.lacksPages;
     this.#isPostponed = run === undefined && !this.lacksPages;
@@ -114,6 +133,7 @@ export class Runner<R> {
     if (limitError !== undefined) return failedRun(limitError);
     this.#job.addKeys(view.missing);
     if (run === undefined) return this.#ticket.state === 'short' ? 'brief pause' : 'postponed';
+    this.#onEnd(view.isVoid, keyCount);
     if (!view.isVoid) return run;
     // A run that finds new keys has made progress, so the next one waits for its turn like a new request.
     this.#ticket = new Ticket('transaction');
@@ -141,7 +161,7 @@ export class Runner<R> {
       await this.#job.deadline.wait(this.pages.load());
       return true;
     } catch (error) {
-      if (error instanceof PagesGone && this.restarts++ < RESTARTS_MAX) return false;
+      if (this.#mayRestart(error)) return false;
       throw error;
     }
   }
@@ -162,8 +182,31 @@ export class Runner<R> {
     }
   }
 
+  /** A forwarded transaction leaves for its sender. */
+  get #mayLeave(): boolean {
+    return this.#request.program !== undefined || this.#request.sender !== undefined;
+  }
+
+  #leave(): 'long' {
+    this.lacksPages = this.#isPostponed = false;
+    this.pages.release();
+    return 'long';
+  }
+
+  #onEnd(isVoid: boolean, keyCountBefore: number): void {
+    const isPoor = isVoid && this.#job.keys.size - keyCountBefore < keyCountBefore * POOR_SHARE;
+    this.#poorRuns = isPoor ? this.#poorRuns + 1 : 0;
+  }
+
+  #mayRestart(error: unknown): boolean {
+    return error instanceof PagesGone && this.restarts++ < RESTARTS_MAX;
+  }
+
   /** There is no run if it was postponed. */
-  #evaluate(ticket: Ticket, { states, nowMs, stateBytes }: RunInput) {
+  #evaluate(
+    ticket: Ticket,
+    { states, nowMs, stateBytes }: RunInput,
+  ): { view: TransactionView; run: Run<R> | typeof TOO_LONG | undefined } {
     this.pages.onRun();
     const onKept = (bytes: number) => this.#job.memory?.cover(stateBytes + bytes);
     const view = new TransactionView({
@@ -175,10 +218,15 @@ export class Runner<R> {
       limits: this.#job.limits,
       onKept,
     });
-    let run: Run<R> | undefined;
+    let run: Run<R> | typeof TOO_LONG | undefined;
     try {
-      const result = this.#work.attempt(ticket, () => this.#request.run(view));
-      if (result !== POSTPONED) run = { writes: view.writes, outcome: () => ({ isCommitted: true, result }) };
+      const evaluate = () => this.#request.run(view);
+      const result = this.#mayLeave
+        ? this.#work.attemptIfShort(ticket, evaluate)
+        : this.#work.attempt(ticket, evaluate);
+      if (result === TOO_LONG) run = TOO_LONG;
+      else if (result !== POSTPONED)
+        run = { writes: view.writes, outcome: () => ({ isCommitted: true, result }) };
     } catch (error) {
       if (error instanceof PagesMissing) this.pages.onMissing(error);
       run = failedRun(error);

@@ -51,6 +51,7 @@ import type { Body } from '../../../src/wire/body.js';
 import { Flusher } from '../../../src/wire/outbox.js';
 import { encodeCommand } from '../../support/resp-client.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
+import { VirtualWorker } from '../../support/virtual-worker.js';
 
 /** The same for all keys: the sessions of these tests have one command in flight at a time. */
 const hasher = new KeyHasher(() => 1n);
@@ -226,6 +227,7 @@ export class Rig {
         random: new SeededRandom(1),
         hasher,
         coordinator: executor.coordinator,
+        worker: new VirtualWorker(this.clock),
         records: {
           find: () => MISSING,
           findForRead: () => MISSING,

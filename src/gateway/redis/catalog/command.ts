@@ -132,6 +132,15 @@ export interface Rest<Context> {
   readonly errorText?: string;
   /** The declared keys, if it runs a script that may write. */
   readonly writableKeys?: readonly Uint8Array[] | undefined;
+  readonly script?: ScriptCall | undefined;
+}
+
+/** All that a run of a script needs. Unlike the command's arguments, it does not depend on the script cache. */
+export interface ScriptCall {
+  readonly source: Uint8Array;
+  readonly keys: readonly Uint8Array[];
+  readonly argv: readonly Uint8Array[];
+  readonly isReadOnly: boolean;
 }
 
 /** A definition with its defaults, and with everything that follows from it. */

@@ -2,7 +2,7 @@
 import { latin1, latin1Bytes } from '../../../base/bytes.js';
 import { isTextualCursor } from '../../../ops/collections/scanning.js';
 import type { CommandOperation } from '../../../service/collections.js';
-import type { ScanHandles } from '../../../service/scan-handles.js';
+import type { Handles } from '../../../service/scan-handles.js';
 import type { CommandContext } from '../execution/command-context.js';
 
 const HANDLE = /^[1-9]\d{0,13}$/;
@@ -28,7 +28,7 @@ export function scanWithHandles(context: CommandContext, operation: CommandOpera
 }
 
 /** A client's handles are on its own node, so a forwarded transaction that uses one must run there instead. */
-function handlesOf({ host, store }: CommandContext['session']): ScanHandles {
+function handlesOf({ host, store }: CommandContext['session']): Handles {
   if (store.forwarded !== undefined) store.forwarded.needsSender = true;
   return host.service.collections.scanHandles;
 }

@@ -57,14 +57,14 @@ export const SCRIPT_COMMANDS: readonly Command[] = [
       {
         name: 'kill',
         flags: ['noscript', 'allow_busy'],
-        summary: 'Always fails with NOTBUSY, because a script is stopped at its limit.',
+        summary: 'Stops the long script that runs on this node. It then has no effect.',
         ...preparing(kill),
       },
       helpCommand('script', '5.0.0', [
         ['LOAD <script>', 'Add a script to the cache of every live node, and return its SHA-1.'],
         ['EXISTS <sha1> [<sha1> ...]', 'Return whether each script is in the cache of a live node.'],
         ['FLUSH [ASYNC|SYNC]', 'Empty the script cache of every live node.'],
-        ['KILL', 'Fail with NOTBUSY. A script is stopped at its limit.'],
+        ['KILL', 'Stop the long script that runs on this node.'],
       ]),
     ],
   }),
@@ -103,8 +103,8 @@ function prepareEval(
     ? scripts.fromSha(shaAt(args, SCRIPT_INDEX))
     : scripts.fromSource(args.view(SCRIPT_INDEX));
   return script instanceof Promise
-    ? script.then((found) => runner(session, found, parsed))
-    : runner(session, script, parsed);
+    ? script.then((found) => preparedScript(session, found, parsed))
+    : preparedScript(session, script, parsed);
 }
 
 /** In lower case; empty if the argument has the wrong length. */
@@ -126,10 +126,13 @@ function parseArguments(args: RequestArguments, isReadOnly: boolean): ScriptArgu
 }
 
 /** @throws ReplyError */
-function runner(session: Session, script: Script, parsed: ScriptArguments): Prepared {
+export function preparedScript(session: Session, script: Script, parsed: ScriptArguments): Prepared {
   const request = scriptRequest(session, script, parsed);
   const writableKeys = request.isReadOnly ? undefined : request.keys;
-  return Object.assign((context: CommandContext) => context.transact(request), { writableKeys });
+  return Object.assign((context: CommandContext) => context.transact(request), {
+    writableKeys,
+    script: request.script,
+  });
 }
 
 function replying(reply: Reply): Prepared {
@@ -155,6 +158,8 @@ async function flush({ host: { scripts } }: Session, args: RequestArguments): Pr
   return replying(OK);
 }
 
-function kill(): never {
-  throw new ReplyError('NOTBUSY No scripts in execution right now.');
+/** Unlike Redis, it also ends a script that has written, because no write takes effect before the commit. */
+function kill({ host }: Session): Prepared {
+  if (!host.service.killScript()) throw new ReplyError('NOTBUSY No scripts in execution right now.');
+  return replying(OK);
 }

@@ -29,9 +29,9 @@ const NO_CONNECTION: Connection = {
 };
 
 /** The sender has authorized the listed commands. The user's rules decide on their keys, and on the calls of scripts. */
-export function listLoader(host: RedisHost): Loader {
+export function listLoader(host: RedisHost): Loader<Caller> {
   const flusher = new Flusher(host.clock);
-  return loaderOf(LIST_PROGRAM, async (input, caller) => {
+  return loaderOf(LIST_PROGRAM, async (input, caller: Caller) => {
     if (input.collectionBytesMax !== host.service.collections.bytesMax)
       throw definite('BAD_REQUEST', 'the nodes differ in --max-collection-size');
     const session = new HostedSession(host, flusher, caller);

@@ -14,7 +14,7 @@ import type { Message } from '../../../service/pubsub/topics.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Definition, KnownCommand } from '../catalog/command.js';
+import type { Definition, KnownCommand, ScriptCall } from '../catalog/command.js';
 import type { CommandTable } from '../catalog/command-table.js';
 import type { Client } from '../clients/client.js';
 import type { Transaction } from '../clients/transaction.js';
@@ -58,6 +58,8 @@ export interface ViewRequest<R> {
   readonly timeoutMs?: number;
   /** Must be pure, because it may run several times. If it throws, it writes nothing. */
   readonly run: (view: TransactionView) => R;
+  /** Set if it runs a script. */
+  readonly script?: ScriptCall;
 }
 
 /** "The key" is that of a command with exactly one. */

@@ -6,7 +6,6 @@ import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../../ops/sequence.js';
 import { PROGRAM_BYTES_MAX } from '../../../transactions/program.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { renewScriptLimit } from '../scripts/lua-steps.js';
 import type { BufferedReply } from './buffered-exchange.js';
 import type { RunnableCommand, Session } from './command-context.js';
 import { runOnView } from './view-runner.js';
@@ -52,7 +51,6 @@ export function runList(
     if (!isPipelined) continue;
     bytes += session.runStatistics!.messages.renewLimit();
     if (bytes > PIPELINED_BYTES_MAX || meter.steps > stepsMax) break;
-    renewScriptLimit();
     view.allowMoreMissing();
   }
   return replies;

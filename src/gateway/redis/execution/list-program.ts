@@ -6,11 +6,13 @@ import { PROGRAM_BYTES_MAX } from '../../../transactions/program.js';
 import type { Program } from '../../../transactions/request.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import * as s from '../../../wire/schema.js';
+import type { ScriptCall } from '../catalog/command.js';
 import type { Reply } from '../replies.js';
 import { type BufferedReply, replyOfBuffered } from './buffered-exchange.js';
 import type { CommandContext, RunnableCommand, Session } from './command-context.js';
 import type { CommandList } from './command-list.js';
 import { type Counted, RunStatistics } from './run-statistics.js';
+import { longList, longScript, wordsOf } from './worker-programs.js';
 
 export const LIST_PROGRAM = {
   name: 'redis',
@@ -39,8 +41,10 @@ export function isForwardable({ keys, order, group }: RunnableCommand): boolean 
 
 export function listProgram(session: Session, list: CommandList): Program<Counted<readonly BufferedReply[]>> {
   const { encode, decodeResult } = programOf(session.store, LIST_PROGRAM, () => inputOf(session, list));
+  const { database } = session.store;
   return {
     encode,
+    forWorker: () => longList(session, database, list),
     decodeResult(bytes) {
       const result = decodeResult(bytes);
       const [count, countMax] = [result.value.length, list.commands.length];
@@ -50,21 +54,45 @@ export function listProgram(session: Session, list: CommandList): Program<Counte
   };
 }
 
+type Origin = Pick<CommandContext, 'session' | 'command' | 'database'>;
+
 /** For a command that is a transaction of its own. @param args not used after the call. */
 export function commandProgram(
-  { session, command, database }: Pick<CommandContext, 'session' | 'command' | 'database'>,
+  { session, command, database }: Origin,
   args: RequestArguments,
-): Program<Counted<Reply>> | undefined {
-  if (bytesOf(args) > PROGRAM_BYTES_MAX) return undefined;
+): Program<Counted<Reply>> {
   const commands = [{ command, args: args.clone(), database }];
-  const { encode, decodeResult } = listProgram(session, { commands, isPipelined: true });
+  const { encode, decodeResult, forWorker } = listProgram(session, { commands, isPipelined: true });
   return {
     encode,
-    decodeResult(bytes) {
-      const { value, statistics } = decodeResult(bytes);
-      return { value: replyOfBuffered(value[0]!), statistics };
+    decodeResult: (bytes) => onlyReplyOf(decodeResult(bytes)),
+    forWorker() {
+      const program = forWorker();
+      return { ...program, resultOf: (result) => onlyReplyOf(program.resultOf(result)) };
     },
   };
+}
+
+/** {@link commandProgram} for a script. @param args undefined if it cannot be forwarded. */
+export function scriptProgram(
+  origin: Origin,
+  args: RequestArguments | undefined,
+  script: ScriptCall,
+  replyBytesMax?: number,
+): Program<Counted<Reply>> {
+  const { session, database } = origin;
+  const { protocol } = session;
+  const mayForward = args !== undefined && !script.isReadOnly && bytesOf(args) <= PROGRAM_BYTES_MAX;
+  const forwarded = mayForward ? commandProgram(origin, args) : undefined;
+  return {
+    encode: () => forwarded?.encode(),
+    decodeResult: (bytes) => forwarded!.decodeResult(bytes),
+    forWorker: () => longScript(session, database, { script, protocol, replyBytesMax }),
+  };
+}
+
+function onlyReplyOf({ value, statistics }: Counted<readonly BufferedReply[]>): Counted<Reply> {
+  return { value: replyOfBuffered(value[0]!), statistics };
 }
 
 function inputOf(
@@ -81,10 +109,6 @@ function inputOf(
     protocol,
     collectionBytesMax: host.service.collections.bytesMax,
   };
-}
-
-function wordsOf(args: RequestArguments): Uint8Array[] {
-  return Array.from({ length: args.count }, (_, i) => args.view(i));
 }
 
 /** A lower bound of the encoded size. */

@@ -11,7 +11,7 @@ import { OK, type Reply } from '../replies.js';
 import type { Counters } from '../statistics/statistics.js';
 import type { CommandContext, Session, ViewRequest } from './command-context.js';
 import { type Keys, type KeyWrite, writeAll, writeKey, writeOperation } from './key-writes.js';
-import { commandProgram } from './list-program.js';
+import { commandProgram, scriptProgram } from './list-program.js';
 import type { ManyValues } from './many-values.js';
 import { type Counted, runCounted } from './run-statistics.js';
 import { countLookUp, getByOperation, type Runner } from './runner.js';
@@ -86,7 +86,9 @@ export class OperationRunner implements Runner {
     const { store } = this.#session;
     assert(this.#keys === store, 'a command that calls transact declares needsView');
     store.replyIndex = context.replyIndex;
-    const program = args === undefined || request.isReadOnly ? undefined : commandProgram(context, args);
+    const program = request.script
+      ? scriptProgram(context, args, request.script)
+      : args && commandProgram(context, args);
     context.replyWith(transactCounted(this.#session, { ...request, program }) as Promise<Reply>);
   }
 

@@ -13,16 +13,18 @@ export interface Counted<R> {
   readonly statistics: RunStatistics;
 }
 
-/** More commands than the work limit lets a run call. It bounds the time that a peer's counts take to add. */
+/** More commands than a run on the event loop can call. It bounds the time that a peer's counts take to add. */
 const CALLS_MAX = 1_000_000;
-const calls = s.integer(0, CALLS_MAX);
-const ENCODED = s.map({
-  hits: s.count,
-  misses: s.count,
-  commands: s.array(s.tuple(s.string, s.map({ done: calls, failed: calls }))),
-  errors: s.array(s.tuple(s.string, calls)),
-  messages: s.array(s.map({ kind: s.oneOf('channel', 'shard'), channel: s.string, payload: s.bytes })),
-});
+
+function encodingOf(calls: s.Schema<number>) {
+  return s.map({
+    hits: s.count,
+    misses: s.count,
+    commands: s.array(s.tuple(s.string, s.map({ done: calls, failed: calls }))),
+    errors: s.array(s.tuple(s.string, calls)),
+    messages: s.array(s.map({ kind: s.oneOf('channel', 'shard'), channel: s.string, payload: s.bytes })),
+  });
+}
 
 /** Collects the statistics of one run of the session's transaction. */
 export function runCounted<R>(
@@ -39,26 +41,32 @@ export function runCounted<R>(
 }
 
 export class RunStatistics {
-  /** For the result of a program. */
-  static readonly schema: s.Schema<RunStatistics> = s.convert(
-    ENCODED,
-    ({ hits, misses, commands, errors, messages }) => {
-      const run = new RunStatistics();
-      run.#hits = hits;
-      run.#misses = misses;
-      run.#errors = new Map(errors);
-      for (const [name, counts] of commands) run.#commands.set(name, counts);
-      for (const message of messages) run.messages.list.push(message);
-      return run;
-    },
-    (run) => ({
-      hits: run.#hits,
-      misses: run.#misses,
-      commands: [...run.#commands],
-      errors: [...(run.#errors ?? [])],
-      messages: run.messages.list,
-    }),
-  );
+  /** For the result of a forwarded program. */
+  static readonly schema = RunStatistics.#schemaOf(s.integer(0, CALLS_MAX));
+  /** For a result from this node's worker. */
+  static readonly ownSchema = RunStatistics.#schemaOf(s.count);
+
+  static #schemaOf(calls: s.Schema<number>): s.Schema<RunStatistics> {
+    return s.convert(
+      encodingOf(calls),
+      ({ hits, misses, commands, errors, messages }) => {
+        const run = new RunStatistics();
+        run.#hits = hits;
+        run.#misses = misses;
+        run.#errors = new Map(errors);
+        for (const [name, counts] of commands) run.#commands.set(name, counts);
+        for (const message of messages) run.messages.list.push(message);
+        return run;
+      },
+      (run) => ({
+        hits: run.#hits,
+        misses: run.#misses,
+        commands: [...run.#commands],
+        errors: [...(run.#errors ?? [])],
+        messages: run.messages.list,
+      }),
+    );
+  }
 
   readonly messages = new RunMessages();
   #hits = 0;

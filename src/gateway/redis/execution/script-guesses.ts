@@ -12,10 +12,10 @@ import { KvError } from '../../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import { encodedBytesMax } from '../../../ops/sequence.js';
 import type { RunResult, ScriptValue } from '../../../scripting/script.js';
+import { isStopped } from '../../../transactions/long/allowance.js';
 import type { TransactionOutcome, TransactionRequest } from '../../../transactions/request.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { NO_STEPS_LEFT } from '../scripts/lua-steps.js';
 import type { Session } from './command-context.js';
 
 /** The runs that must end early before the first guess. Guesses that do not help double the number. */
@@ -51,7 +51,7 @@ export function transactGuessing<R>(
     if (!(hasGuessed && error instanceof KvError && error.definite && error.code === 'TOO_LARGE'))
       throw error;
     // Needless keys cost a script no steps.
-    if (error.message === NO_STEPS_LEFT) throw error;
+    if (isStopped(error)) throw error;
     const endMs = startMs + ((request.timeoutMs ?? store.timeoutMs) || REQUEST_TIMEOUT_MS_MAX);
     store.replyIndex = replyIndex;
     return store.transact({

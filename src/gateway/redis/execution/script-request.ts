@@ -1,13 +1,14 @@
 /** One call of a script, as the function of a transaction. It may run several times, each time with the same random seed. */
 
+import { definite } from '../../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import { encodedBytesMax } from '../../../ops/sequence.js';
 import { LimitError } from '../../../scripting/limits.js';
 import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { ReplyError } from '../errors.js';
-import { errorReply, type Reply } from '../replies.js';
-import { LuaSteps, NO_STEPS_LEFT, OutOfSteps } from '../scripts/lua-steps.js';
+import { bytesOfReply, errorReply, type Reply } from '../replies.js';
+import { LuaSteps } from '../scripts/lua-steps.js';
 import type { Session, ViewRequest } from './command-context.js';
 import { ScriptCalls } from './script-calls.js';
 import { ScriptGuesses } from './script-guesses.js';
@@ -40,7 +41,7 @@ export function scriptRequest(
   const calls = new ScriptCalls(session, isReadOnly);
   const guesses = new ScriptGuesses();
 
-  function execute(view: TransactionView, stepsMax: number): RunResult {
+  function execute(view: TransactionView, lua: LuaSteps): RunResult {
     const discovery = guesses.begin(view);
     const call: RunRequest['call'] = (args, protocol, meter) => {
       let value: ScriptValue;
@@ -53,11 +54,12 @@ export function scriptRequest(
       // Neither run counts, so nobody sees this error.
       if (view.hasExceededLimit || discovery.fruitlessCalls > FRUITLESS_CALLS_MAX)
         throw new LimitError('steps');
+      meter.allow(lua.stepsMax);
       return value;
     };
     // As in Redis, a SELECT lasts only until the end of the script.
     const result = view.inDatabase(view.database, () =>
-      engine.run(script, { keys, argv, seed, stepsMax, call }),
+      engine.run(script, { keys, argv, seed, stepsMax: lua.stepsMax, call }),
     );
     guesses.end(discovery, result.outcome);
     return result;
@@ -65,20 +67,33 @@ export function scriptRequest(
 
   function run(view: TransactionView): Reply {
     const lua = new LuaSteps();
-    if (lua.stepsMax <= 0) throw new OutOfSteps(`ERR ${NO_STEPS_LEFT}`);
     const before = calls.sharedSteps;
-    const result = execute(view, lua.stepsMax);
+    const result = execute(view, lua);
     lua.spend(RUN_STEPS + result.steps, calls.sharedSteps - before);
     view.keepResult(encodedBytesMax(result.reply));
     if (result.outcome !== 'stopped') return replyOf(result.reply);
     // A void run that stopped early is simply repeated.
-    if (!view.isVoid && view.limitError === undefined) lua.onStopped();
-    const text = errorTextIn(result.reply);
-    throw result.isOutOfSteps ? new OutOfSteps(text) : new ReplyError(text);
+    if (result.isOutOfSteps && !view.isVoid && view.limitError === undefined) lua.meter.exhaust();
+    throw new ReplyError(errorTextIn(result.reply));
   }
 
   // A script may wait behind long scripts, and for other nodes that contend for its keys.
-  return { keys, isReadOnly, timeoutMs: REQUEST_TIMEOUT_MS_MAX, run };
+  return {
+    keys,
+    isReadOnly,
+    timeoutMs: REQUEST_TIMEOUT_MS_MAX,
+    run,
+    script: { source: script.source, keys, argv, isReadOnly },
+  };
+}
+
+/** Checks the size of a script's reply before the commit. An error is exempt, because its sender truncates it. */
+export function limitedReply(reply: Reply, view: TransactionView, protocol: 2 | 3, bytesMax: number): Reply {
+  if (view.isVoid || reply.errorText !== undefined) return reply;
+  const bytes = bytesOfReply(reply, protocol);
+  if (bytes.length > bytesMax)
+    view.abort(definite('TOO_LARGE', `the script's reply is over the limit of ${bytesMax} bytes`));
+  return (writer) => writer.raw(bytes);
 }
 
 function replyOf(value: ScriptValue): Reply {

@@ -1,7 +1,7 @@
 /** Runs Redis commands synchronously on a transaction's view, for EXEC and for scripts. */
 
 import { copyBytes } from '../../../base/bytes.js';
-import { assert, definite, KvError } from '../../../base/errors.js';
+import { assert, KvError } from '../../../base/errors.js';
 import { COPIED_BYTES_PER_STEP, spend, spendAfterwards, spendOnCopy } from '../../../base/work-meter.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { Message } from '../../../service/pubsub/topics.js';
@@ -9,7 +9,6 @@ import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorTextOf, ReplyError } from '../errors.js';
 import { OK, type Reply } from '../replies.js';
-import { NO_STEPS_LEFT, OutOfSteps } from '../scripts/lua-steps.js';
 import { BufferedExchange, type BufferedReply } from './buffered-exchange.js';
 import type { CommandContext, RunnableCommand, Session, ViewRequest } from './command-context.js';
 import { writeOperation } from './key-writes.js';
@@ -23,7 +22,7 @@ const ARGUMENT_STEPS = 10;
 export interface ViewRunOptions {
   /** An error to reply with instead of running the command. */
   readonly refusal?: string | undefined;
-  /** The command is a request of a pipeline, which counts it. A script then has the step limit to itself. */
+  /** The command is a request of a pipeline, which counts it. */
   readonly isPipelined?: boolean;
   /** Receives the size of the values of a reply such as MGET's before they are encoded, and may throw to prevent that. */
   readonly beforeValues?: (bytes: number) => void;
@@ -127,8 +126,6 @@ class ViewRunner implements Runner {
       // A void run stops its scripts early. With their writes, the next ones find the keys that they will need.
       if (!this.#view.isVoid) this.#view.rollBack(savepoint);
       messages.rollBack(messageCount);
-      if (error instanceof OutOfSteps && !this.#options.isPipelined)
-        this.#view.abort(definite('TOO_LARGE', NO_STEPS_LEFT));
       return context.fail(errorTextOf(error));
     }
     context.reply(reply);
@@ -136,10 +133,11 @@ class ViewRunner implements Runner {
 
   publish(context: CommandContext, message: Message): void {
     const { pubsub } = context.host.service;
-    const receivers = pubsub.expectedReceivers(message);
-    this.#view.checkLimit(() => {
+    const receivers = this.#view.checkLimit(() => {
       pubsub.requireRoom();
+      const count = pubsub.expectedReceivers(message);
       this.counters.messages.add(message);
+      return count;
     });
     this.#view.keep(message.payload.length);
     context.reply((reply) => reply.integer(receivers));

@@ -1,6 +1,7 @@
 /** A node's scripting services: the engine, and the cache that it shares with its peers. */
 import { copyBytes } from '../../../base/bytes.js';
 import { POSTPONED, Ticket, type WorkBudget } from '../../../scheduling/work-budget.js';
+import { SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
 import type { LuaEngine } from '../../../scripting/lua-engine.js';
 import { CompileError, type Script } from '../../../scripting/script.js';
 import { type CachedScript, SCRIPT_BYTES_MAX } from '../../../service/scripts/script-cache.js';
@@ -61,7 +62,10 @@ export class Scripts {
         steps += more;
       };
       try {
-        const script = this.engine.compile(source, { stepsMax: lua.stepsMax, spend });
+        const script = this.engine.compile(source, {
+          stepsMax: Math.min(SCRIPT_STEPS_MAX, lua.stepsMax),
+          spend,
+        });
         keep(script);
         return script;
       } catch (error) {

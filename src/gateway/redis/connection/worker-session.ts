@@ -1,0 +1,89 @@
+/** Stands in for a Redis connection and its node, while the worker runs commands (`execution/worker-programs.ts`). */
+import type { LuaEngine } from '../../../scripting/lua-engine.js';
+import type { Script } from '../../../scripting/script.js';
+import { type Loader, loaderOf } from '../../../service/programs/host.js';
+import type { WorkerService } from '../../../service/programs/worker-host.js';
+import { RequestArguments } from '../../../wire/resp/request-parser.js';
+import type { ScriptCall } from '../catalog/command.js';
+import { COMMANDS } from '../commands/all.js';
+import { preparedScript } from '../commands/scripts.js';
+import { ReplyError } from '../errors.js';
+import type { Session } from '../execution/command-context.js';
+import { runList } from '../execution/command-list.js';
+import { runCounted } from '../execution/run-statistics.js';
+import { limitedReply, scriptRequest } from '../execution/script-request.js';
+import { LONG_LIST_PROGRAM, LONG_SCRIPT_PROGRAM } from '../execution/worker-programs.js';
+import { bytesOfReply } from '../replies.js';
+
+type Part<T> = { readonly [Name in keyof T]?: T[Name] | Part<T[Name]> };
+
+export function workerLoaders(engine: LuaEngine): Loader<WorkerService>[] {
+  return [listLoader(engine), scriptLoader(engine)];
+}
+
+function listLoader(engine: LuaEngine): Loader<WorkerService> {
+  return loaderOf(LONG_LIST_PROGRAM, (input, service: WorkerService) => {
+    const session = sessionOf(service, engine, input.protocol);
+    const commands = input.commands.map(({ words, script, database, refusal }) => {
+      const args = RequestArguments.of(words);
+      let command = COMMANDS.resolve(args, 0)!;
+      if (script !== undefined)
+        command = { ...command, begin: preparedScript(session, scriptOf(engine, script), script) };
+      return { command, args, database, refusal };
+    });
+    const list = { commands, isPipelined: input.isPipelined };
+    return (view) => runCounted(session, () => runList(session, view, list));
+  });
+}
+
+function scriptLoader(engine: LuaEngine): Loader<WorkerService> {
+  return loaderOf(LONG_SCRIPT_PROGRAM, ({ script, protocol, replyBytesMax }, service: WorkerService) => {
+    const session = sessionOf(service, engine, protocol);
+    const { run } = scriptRequest(session, scriptOf(engine, script), script);
+    return (view) =>
+      runCounted(session, () => {
+        const savepoint = view.savepoint();
+        try {
+          let reply = run(view);
+          if (replyBytesMax !== undefined) reply = limitedReply(reply, view, protocol, replyBytesMax);
+          const { errorText } = reply;
+          return errorText === undefined ? { bytes: bytesOfReply(reply, protocol) } : { errorText };
+        } catch (error) {
+          if (!(error instanceof ReplyError)) throw error;
+          view.rollBack(savepoint);
+          return { stopped: error.message };
+        }
+      });
+  });
+}
+
+/** The node has checked its flags, and has compiled it once. */
+function scriptOf(engine: LuaEngine, { source }: ScriptCall): Script {
+  return { sha: engine.shaOf(source), source, flags: undefined };
+}
+
+/** It has only what commands use on a view. `test/transactions/long/commands.long.test.ts` runs them all. */
+function sessionOf(service: WorkerService, engine: LuaEngine, protocol: 2 | 3): Session {
+  const { origin, access, checks, collections, pubsub, random, settings } = service;
+  const requireDatabase = (database: number): void => {
+    const problem = checks.databaseProblem(database);
+    if (problem !== undefined) throw problem;
+  };
+  const session: Part<Session> = {
+    protocol,
+    commands: COMMANDS,
+    store: { origin, access, requireDatabase, r: 0, w: 0 },
+    host: {
+      random,
+      clock: { doubtMs: settings.doubtMs },
+      scripts: { engine },
+      service: {
+        collections,
+        pubsub,
+        work: { limits: settings.workLimits },
+        memory: { ledger: { requestBytesMax: settings.requestBytesMax } },
+      },
+    },
+  };
+  return session as Session;
+}

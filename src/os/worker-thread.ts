@@ -1,0 +1,210 @@
+/**
+ * The worker port on `node:worker_threads`, and the thread's side of it.
+ *
+ * Both sides send values as slices. The thread waits for a reply to each of its own, and the event loop handles one slice per turn.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import {
+  MessageChannel,
+  type MessagePort,
+  receiveMessageOnPort,
+  Worker as Thread,
+  workerData,
+} from 'node:worker_threads';
+import { definite, type KvError, messageOf } from '../base/errors.js';
+import { type Slice, SliceJoiner, slicesOf } from '../base/slices.js';
+import type { ProcessMemory } from '../ports/usage.js';
+import type { Worker, WorkerMain } from '../ports/worker.js';
+
+export interface WorkerThreadOptions {
+  /** A module that calls {@link serveIfWorkerThread}. */
+  readonly file: string | URL;
+  readonly memory: Pick<ProcessMemory, 'read'>;
+  /** Of the whole process; 0 for none. */
+  readonly memoryLimitBytes: number;
+}
+
+interface Link {
+  readonly port: MessagePort;
+  /** Counts the messages to the thread. */
+  readonly signal: Int32Array;
+}
+
+type FromThread = { readonly question: unknown } | { readonly result: unknown };
+
+interface Task {
+  readonly answer: (question: unknown) => unknown;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: unknown) => void;
+  readonly watch: NodeJS.Timeout;
+}
+
+const MIB = 1024 * 1024;
+const IDLE_MS = 30_000;
+const MEMORY_CHECK_MS = 20;
+const HEAP_SHARE = 1 / 2;
+const HEAP_BYTES_DEFAULT = 2048 * MIB;
+const YOUNG_MIB = 12;
+/** Only the end of a thread returns its memory at once. It ends after a task during which the process grew by this much. */
+const RETIRE_BYTES = 96 * MIB;
+
+export class WorkerThread implements Worker {
+  readonly #options: WorkerThreadOptions;
+  #started: (Link & { readonly thread: Thread; readonly usedBytes: number }) | undefined;
+  /** Resolves when the previous thread has returned its memory. */
+  #ended: Promise<unknown> = Promise.resolve();
+  #task: Task | undefined;
+  #idle: NodeJS.Timeout | undefined;
+
+  constructor(options: WorkerThreadOptions) {
+    this.#options = options;
+  }
+
+  run(input: unknown, answer: Task['answer']): Promise<unknown> {
+    clearTimeout(this.#idle);
+    return new Promise((resolve, reject) => {
+      const task = {
+        answer,
+        resolve,
+        reject,
+        watch: setInterval(() => this.#checkMemory(), MEMORY_CHECK_MS),
+      };
+      this.#task = task;
+      this.#guard(task, async () => {
+        await this.#ended;
+        if (this.#task !== task) return;
+        this.#started ??= this.#start();
+        await this.#send(task, input);
+      });
+    });
+  }
+
+  stop(error: unknown): void {
+    this.#endThread();
+    this.#takeTask()?.reject(error);
+  }
+
+  #start() {
+    const { file, memory, memoryLimitBytes } = this.#options;
+    const { port1: port, port2 } = new MessageChannel();
+    const signal = new Int32Array(new SharedArrayBuffer(4));
+    const heapBytes = memoryLimitBytes * HEAP_SHARE || HEAP_BYTES_DEFAULT;
+    let thread: Thread;
+    try {
+      thread = new Thread(file, {
+        workerData: { quoralLink: { port: port2, signal } },
+        transferList: [port2],
+        // The flags of an embedding program may load other code, or be invalid for a file.
+        execArgv: [],
+        resourceLimits: { maxOldGenerationSizeMb: heapBytes / MIB, maxYoungGenerationSizeMb: YOUNG_MIB },
+      });
+    } catch (error) {
+      throw failureOf(error);
+    }
+    const onEnd = (error: unknown): void => {
+      if (this.#started?.thread === thread) this.stop(failureOf(error));
+    };
+    thread.on('error', onEnd).on('exit', onEnd).unref();
+    let joiner = new SliceJoiner();
+    port.on('message', (slice: Slice) => {
+      const task = this.#task;
+      if (task === undefined || this.#started?.thread !== thread) return;
+      const message = joiner;
+      message.add(slice);
+      if (slice.isLast) joiner = new SliceJoiner();
+      this.#guard(task, () =>
+        slice.isLast ? this.#onMessage(task, message.value as FromThread) : this.#send(task, undefined),
+      );
+    });
+    port.unref();
+    return { thread, port, signal, usedBytes: memory.read().usedBytes };
+  }
+
+  async #onMessage(task: Task, message: FromThread): Promise<void> {
+    if ('question' in message) return this.#send(task, await task.answer(message.question));
+    if (this.#options.memory.read().usedBytes - this.#started!.usedBytes > RETIRE_BYTES) this.#endThread();
+    else this.#idle = setTimeout(() => this.#endThread(), IDLE_MS).unref();
+    this.#takeTask();
+    await this.#ended;
+    task.resolve(message.result);
+  }
+
+  async #send(task: Task, value: unknown): Promise<void> {
+    for (const slice of slicesOf(value)) {
+      await nextTurn();
+      if (this.#task !== task) return;
+      const { port, signal } = this.#started!;
+      port.postMessage(slice, [slice.bytes.buffer as ArrayBuffer]);
+      Atomics.add(signal, 0, 1);
+      Atomics.notify(signal, 0);
+    }
+  }
+
+  #guard(task: Task, step: () => Promise<void>): void {
+    step().catch((error) => this.#task === task && this.stop(error));
+  }
+
+  /** The limit of the heap covers neither buffers nor the interpreter. */
+  #checkMemory(): void {
+    const { memory, memoryLimitBytes } = this.#options;
+    if (memoryLimitBytes > 0 && memory.read().usedBytes > memoryLimitBytes) this.stop(outOfMemory());
+  }
+
+  #takeTask(): Task | undefined {
+    const task = this.#task;
+    this.#task = undefined;
+    clearInterval(task?.watch);
+    return task;
+  }
+
+  #endThread(): void {
+    clearTimeout(this.#idle);
+    if (this.#started === undefined) return;
+    this.#started.port.close();
+    this.#ended = this.#started.thread.terminate();
+    this.#started = undefined;
+  }
+}
+
+function outOfMemory(): KvError {
+  const advice = 'process less data at once, or raise --max-memory';
+  return definite('NO_SPACE', `the request needs more memory than this node has left; ${advice}`);
+}
+
+function failureOf(error: unknown): KvError {
+  if ((error as NodeJS.ErrnoException).code === 'ERR_WORKER_OUT_OF_MEMORY') return outOfMemory();
+  return definite('INTERNAL', `the thread for long requests has failed: ${messageOf(error)}`, error);
+}
+
+/** In a thread that {@link WorkerThread} has started, runs its tasks for ever. Elsewhere it does nothing. */
+export function serveIfWorkerThread(createMain: () => WorkerMain): void {
+  const link: Link | undefined = workerData?.quoralLink;
+  if (link === undefined) return;
+  // A bundle has initialized all its modules by then.
+  setImmediate(() => {
+    const main = createMain();
+    const ask = (question: unknown): unknown => {
+      send(link, { question });
+      return receive(link);
+    };
+    for (;;) send(link, { result: main(receive(link), ask) });
+  });
+}
+
+function send(link: Link, message: FromThread): void {
+  for (const slice of slicesOf(message)) {
+    link.port.postMessage(slice, [slice.bytes.buffer as ArrayBuffer]);
+    if (!slice.isLast) receive(link);
+  }
+}
+
+function receive({ port, signal }: Link): unknown {
+  const joiner = new SliceJoiner();
+  for (;;) {
+    const count = Atomics.load(signal, 0);
+    const slice: Slice | undefined = receiveMessageOnPort(port)?.message;
+    if (slice === undefined) Atomics.wait(signal, 0, count);
+    else joiner.add(slice);
+    if (slice?.isLast) return joiner.value;
+  }
+}

@@ -1,0 +1,90 @@
+/** Checks one caller's uses of stored keys: the key's length, the caller's access, and the feature level of its database. */
+import { databaseOf, storedLengthProblem } from '../../base/databases.js';
+import type { KvError } from '../../base/errors.js';
+import { type Availability, featureProblem } from '../../membership/availability.js';
+import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import type { Operation } from '../../ops/table.js';
+import type { ViewAccess } from '../../transactions/view.js';
+import type { CallerAccess } from './caller-access.js';
+import { hasSeparateAccesses, type KeyAccess, keyAccessOf, READ, WRITE } from './key-access.js';
+import * as permissions from './permission.js';
+
+export class KeyChecks implements ViewAccess {
+  readonly #access: CallerAccess;
+  readonly #checksCommands: boolean;
+  readonly #cluster: { readonly placement: Availability };
+
+  /** @param checksCommands false if the gateway has checked each command by its own name. */
+  constructor(access: CallerAccess, checksCommands: boolean, cluster: { readonly placement: Availability }) {
+    this.#access = access;
+    this.#checksCommands = checksCommands;
+    this.#cluster = cluster;
+  }
+
+  requireRead(key: Uint8Array): void {
+    this.requireKey(READ, key);
+  }
+
+  requireWrite(key: Uint8Array): void {
+    this.requireKey(WRITE, key);
+  }
+
+  requireOperation(key: Uint8Array, operation: Operation): void {
+    const problem = this.operationProblem(key, operation);
+    if (problem !== undefined) throw problem;
+  }
+
+  /** @throws KvError if the key is invalid, or the caller lacks this access to it. */
+  requireKey(access: KeyAccess, key: Uint8Array): void {
+    const problem = this.keyProblem(access, key, 0, key.length);
+    if (problem !== undefined) throw problem;
+  }
+
+  databaseProblem(database: number): KvError | undefined {
+    return database === 0
+      ? undefined
+      : (this.#access.commandProblem(permissions.SELECT) ?? this.#levelProblem());
+  }
+
+  operationProblem(key: Uint8Array, operation: Operation): KvError | undefined {
+    const permission = permissions.permissionOf(operation);
+    const isSplit = hasSeparateAccesses(operation);
+    const problem = this.problemWith(
+      permission,
+      isSplit ? WRITE : keyAccessOf(operation),
+      key,
+      0,
+      key.length,
+    );
+    const second = permissions.secondPermissionOf(operation);
+    return (
+      problem ??
+      (second && this.#access.commandProblem(second)) ??
+      (isSplit ? this.keyProblem(READ, key, 0, key.length) : undefined)
+    );
+  }
+
+  problemWith(
+    permission: permissions.Permission,
+    access: KeyAccess,
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+  ): KvError | undefined {
+    const problem = this.#checksCommands ? this.#access.commandProblem(permission) : undefined;
+    return problem ?? this.keyProblem(access, bytes, start, length);
+  }
+
+  keyProblem(access: KeyAccess, bytes: Uint8Array, start: number, length: number): KvError | undefined {
+    const database = databaseOf(bytes, start, length);
+    const problem =
+      storedLengthProblem(database, length) ?? this.#access.keyProblem(access, bytes, start, length);
+    return problem ?? (database === 0 ? undefined : this.#levelProblem());
+  }
+
+  /** Clients send SELECT when they connect, so it succeeds on a node that is no member. The coordinator refuses their requests. */
+  #levelProblem(): KvError | undefined {
+    const problem = featureProblem('databases 1 to 15', COLLECTIONS_LEVEL, this.#cluster.placement);
+    return problem?.code === 'NOT_A_MEMBER' ? undefined : problem;
+  }
+}

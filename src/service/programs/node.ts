@@ -1,0 +1,75 @@
+/** What a program on the worker needs of its node: some settings, which travel with it, and a few services, which it asks for. */
+import { KvError } from '../../base/errors.js';
+import type { Availability } from '../../membership/availability.js';
+import type { WorkLimits } from '../../scheduling/work-budget.js';
+import { type PlainError, plainError } from '../../transactions/long/messages.js';
+import type { Authenticator } from '../access/authenticator.js';
+import type { Collections } from '../collections.js';
+import type { Executor } from '../executor.js';
+import type { PubSub } from '../pubsub/pubsub.js';
+import type { ChannelKind } from '../pubsub/topics.js';
+
+export interface NodeSettings {
+  readonly placement: Availability;
+  readonly collectionBytesMax: number;
+  readonly requestBytesMax: number;
+  readonly workLimits: WorkLimits;
+  readonly doubtMs: number;
+}
+
+/** They take and return plain data, and may throw a KvError. */
+export interface NodeServices {
+  logDenial: Authenticator['denials']['add'];
+  /** Also requires room for a message. */
+  receiversOf(kind: ChannelKind, channel: string): number;
+  issueHandle(cursor: string): number;
+  resolveHandle(handle: number): string | undefined;
+}
+
+type ServiceCall = readonly [name: keyof NodeServices, ...args: unknown[]];
+export type ServiceReply = { readonly value?: unknown; readonly error?: PlainError };
+
+export interface ProgramNode {
+  settings(): NodeSettings;
+  answer(call: unknown): ServiceReply;
+}
+
+interface NodeParts {
+  readonly executor: Executor;
+  readonly authenticator: Authenticator;
+  readonly collections: Collections;
+  readonly pubsub: PubSub;
+}
+
+export function programNodeOf({ executor, authenticator, collections, pubsub }: NodeParts): ProgramNode {
+  const { coordinator, clock } = executor;
+  const services: NodeServices = {
+    logDenial: (denial) => authenticator.denials.add(denial),
+    receiversOf(kind, channel) {
+      pubsub.requireRoom();
+      return coordinator.work.runNow(() =>
+        pubsub.expectedReceivers({ kind, channel, payload: new Uint8Array(0) }),
+      );
+    },
+    issueHandle: (cursor) => collections.scanHandles.issue(cursor),
+    resolveHandle: (handle) => collections.scanHandles.resolve(handle),
+  };
+  return {
+    settings: () => ({
+      placement: { epoch: coordinator.placement.epoch, featureLevel: coordinator.placement.featureLevel },
+      collectionBytesMax: collections.bytesMax,
+      requestBytesMax: coordinator.memory.ledger.requestBytesMax,
+      workLimits: coordinator.work.limits,
+      doubtMs: clock.doubtMs,
+    }),
+    answer(call) {
+      const [name, ...args] = call as ServiceCall;
+      try {
+        return { value: (services[name] as (...args: unknown[]) => unknown)(...args) };
+      } catch (error) {
+        if (error instanceof KvError) return { error: plainError(error) };
+        throw error;
+      }
+    },
+  };
+}

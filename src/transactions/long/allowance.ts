@@ -1,0 +1,62 @@
+/**
+ * The steps of a long run. They grow with the distinct data that it is given or reads, so that linear work of any size completes,
+ * while a loop over the same data ends.
+ */
+import { definite, type KvError } from '../../base/errors.js';
+import type { Allowance } from '../../base/work-meter.js';
+import { isCollection, type Value } from '../../collections/collection.js';
+import { stringEnd } from '../../collections/strings.js';
+
+/** For each argument, key and string in a collection: enough for several commands. */
+const ITEM_STEPS = 8000;
+/** Enough to decode and encode JSON. */
+const BYTE_STEPS = 32;
+const ADVICE = 'split its work, or raise --max-script-steps';
+const KILLED = 'Script killed by user with SCRIPT KILL...';
+
+export class GrowingAllowance implements Allowance {
+  readonly kind = 'whole';
+  readonly batchSteps = Number.POSITIVE_INFINITY;
+  readonly error: KvError;
+  stepsMax: number;
+
+  constructor(steps: number) {
+    this.stepsMax = steps;
+    this.error = definite('TOO_LARGE', `the request exceeded the limit of ${steps} steps; ${ADVICE}`);
+  }
+
+  /** @param input plain data. Only its byte arrays count. */
+  onInput(input: unknown): void {
+    if (input instanceof Uint8Array) this.#earn(1, input.length);
+    else if (typeof input === 'object' && input !== null)
+      for (const part of Object.values(input)) this.onInput(part);
+  }
+
+  /** An absent key earns nothing, because a script can name any number of them. */
+  onValue(value: Value | undefined): void {
+    if (value === undefined) return;
+    if (!isCollection(value)) this.#earn(1, value.length);
+    // The root of a tree may hold entries too, but only a page of them.
+    else if (value.isPaged) this.#earn(1, 0);
+    else this.#earn(1 + value.size, value.length);
+  }
+
+  onLeaf(page: Uint8Array): void {
+    let strings = 0;
+    for (let at = 1; at < page.length; at = stringEnd(page, at)) strings++;
+    this.#earn(strings, page.length);
+  }
+
+  #earn(items: number, bytes: number): void {
+    this.stepsMax += items * ITEM_STEPS + bytes * BYTE_STEPS;
+  }
+}
+
+export function killedError(): KvError {
+  return definite('BAD_REQUEST', KILLED);
+}
+
+/** Whether a long run was stopped at its step limit, or killed. */
+export function isStopped({ message }: KvError): boolean {
+  return message === KILLED || message.endsWith(ADVICE);
+}

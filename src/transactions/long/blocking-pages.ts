@@ -1,0 +1,113 @@
+/**
+ * The pages of a long run, on the worker. A page that is not in the cache is asked for, together with its nearest siblings. Each page
+ * that the run uses pays for reading two ahead, so a scan soon gets all siblings at once, and random access wastes little.
+ */
+import { assert } from '../../base/errors.js';
+import { RecencyMap } from '../../base/recency-map.js';
+import type { PageRef, PageSource } from '../../collections/tree/page-source.js';
+import { childRefs, pageName } from '../../collections/tree/refs.js';
+import type { ViewPages } from '../view.js';
+import type { GrowingAllowance } from './allowance.js';
+import { BoundedCache } from './bounded-cache.js';
+import type { Questions, RunTask } from './messages.js';
+
+export const PAGE_CACHE_BYTES = 8 * 1024 * 1024;
+const CACHE_ENTRY_BYTES = 300;
+const AHEAD_PER_USE = 2;
+const AHEAD_BYTES_MAX = 512 * 1024;
+const FAMILY_ENTRIES_MAX = 32_768;
+
+export class BlockingPages implements ViewPages {
+  readonly missingCount = 0;
+  readonly #questions: Questions;
+  readonly #allowance: GrowingAllowance;
+  readonly #paging: RunTask['paging'];
+  readonly #sources = new Map<string, PageSource>();
+  /** These three are by the number of a page's source, and its name. */
+  readonly #cache = new BoundedCache<string, Uint8Array>(PAGE_CACHE_BYTES);
+  readonly #families = new RecencyMap<string, readonly PageRef[]>();
+  readonly #used = new Set<string>();
+  #ahead = 0;
+  #named = 0;
+
+  constructor(questions: Questions, allowance: GrowingAllowance, paging: RunTask['paging']) {
+    this.#questions = questions;
+    this.#allowance = allowance;
+    this.#paging = paging;
+  }
+
+  sourceOf(key: string): PageSource {
+    let source = this.#sources.get(key);
+    if (source === undefined) {
+      source = this.#newSource(key, `${this.#sources.size}:`);
+      this.#sources.set(key, source);
+    }
+    return source;
+  }
+
+  onMissing(): void {
+    assert(false, 'a long run lacks no page');
+  }
+
+  #newSource(key: string, prefix: string): PageSource {
+    const { pageBytes, mayPage, serial } = this.#paging;
+    let hashLo: number | undefined;
+    const source = {
+      keyId: key,
+      pageBytes,
+      mayPage,
+      blocks: true,
+      get: (ref: PageRef) => this.#get(key, prefix, ref),
+      nameOf: (bytes: Uint8Array) => {
+        hashLo ??= this.#questions.hash(key);
+        return pageName(serial[0], (serial[1] + ++this.#named) >>> 0, bytes, hashLo);
+      },
+    };
+    return source;
+  }
+
+  #get(key: string, prefix: string, ref: PageRef): Uint8Array {
+    const id = prefix + ref.name;
+    const cached = this.#cache.get(id);
+    const page = cached ?? this.#load(key, prefix, ref);
+    const isNew = !this.#used.has(id);
+    if (ref.height > 0 && (isNew || cached === undefined)) this.#noteFamily(prefix, childRefs(page));
+    if (isNew || cached === undefined) this.#ahead += AHEAD_PER_USE;
+    if (!isNew) return page;
+    this.#used.add(id);
+
+    if (ref.height === 0) this.#allowance.onLeaf(page);
+    return page;
+  }
+
+  #noteFamily(prefix: string, children: readonly PageRef[]): void {
+    for (const { name } of children) this.#families.set(prefix + name, children);
+    while (this.#families.size > FAMILY_ENTRIES_MAX) this.#families.delete(this.#families.oldest!.key);
+  }
+
+  #load(key: string, prefix: string, ref: PageRef): Uint8Array {
+    const refs = [...this.#siblingsOf(prefix, ref), ref];
+    this.#ahead -= refs.length - 1;
+    // A view would keep the whole answer in memory.
+    const pages = this.#questions.pages(key, refs).map((page) => page.slice());
+    for (const [i, page] of pages.entries())
+      this.#cache.add(prefix + refs[i]!.name, page, page.length + CACHE_ENTRY_BYTES);
+    return pages.at(-1)!;
+  }
+
+  /** The nearest that are not cached, on both sides. */
+  #siblingsOf(prefix: string, { name }: PageRef): PageRef[] {
+    const family = this.#families.get(prefix + name) ?? [];
+    const at = family.findIndex((each) => each.name === name);
+    const siblings: PageRef[] = [];
+    let bytes = 0;
+    for (let distance = 1; distance < family.length; distance++)
+      for (const sibling of [family[at + distance], family[at - distance]]) {
+        if (sibling === undefined || this.#cache.has(prefix + sibling.name)) continue;
+        bytes += sibling.length;
+        if (siblings.length >= this.#ahead || bytes > AHEAD_BYTES_MAX) return siblings;
+        siblings.push(sibling);
+      }
+    return siblings;
+  }
+}

@@ -1,0 +1,164 @@
+/** The event loop's side of a transaction's long runs: builds each task, answers the worker, and turns its report into a run. */
+import { latin1Bytes } from '../../base/bytes.js';
+import type { KvError } from '../../base/errors.js';
+import { spend } from '../../base/work-meter.js';
+import { type PageRef, PagesMissing } from '../../collections/tree/page-source.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import type { Random } from '../../ports/random.js';
+import type { PageLoader } from '../../replication/pages/page-loader.js';
+import type { WorkBudget } from '../../scheduling/work-budget.js';
+import type { Deadline } from '../deadline.js';
+import { EXPIRED, hasExpired } from '../expiry.js';
+import { type LocalStates, UNKNOWN } from '../local-states.js';
+import { entryBytesOf } from '../pages/sizes.js';
+import type { Registers } from '../registers.js';
+import type { WorkerProgram } from '../request.js';
+import { failedRun, type Run, type RunInput, type RunOwner } from '../running/run.js';
+import { copyOf } from '../snapshot.js';
+import type { ViewStates } from '../view.js';
+import { errorOf, plainState, type Questions, type RunReport, type RunTask, stateOf } from './messages.js';
+import type { LongJob, LongQueue } from './queue.js';
+
+export interface LongRunParts {
+  readonly queue: LongQueue;
+  readonly pages: PageLoader;
+  readonly work: WorkBudget;
+  readonly random: Random;
+  readonly registers: Registers;
+  readonly local: LocalStates;
+  readonly counters: { longRuns: number };
+}
+
+type Answers = {
+  [Name in keyof Questions]: (
+    ...args: Parameters<Questions[Name]>
+  ) => ReturnType<Questions[Name]> | Promise<ReturnType<Questions[Name]>>;
+};
+
+const BLOCK_BYTES = 128 * 1024;
+/** What the event loop spends on each key that crosses. */
+const KEY_STEPS = 100;
+
+export class LongRuns<R> implements LongJob {
+  readonly isScript: boolean;
+  readonly deadline: Deadline;
+  stoppedBy: KvError | undefined;
+  readonly #job: RunOwner;
+  readonly #program: WorkerProgram<R>;
+  readonly #parts: LongRunParts;
+  readonly #seed: number;
+
+  constructor(job: RunOwner, program: WorkerProgram<R>, parts: LongRunParts) {
+    this.isScript = program.isScript;
+    this.deadline = job.deadline;
+    this.#job = job;
+    this.#program = program;
+    this.#parts = parts;
+    this.#seed = parts.random.u32();
+  }
+
+  /** Adds the keys that a void run has missed. @throws KvError, definite. */
+  async run(input: RunInput, mayPeek: boolean): Promise<Run<R>> {
+    const { queue, random, pages, work, counters } = this.#parts;
+    const { keys, isReadOnly, limits } = this.#job;
+    const { blocks, blockStates } = await this.#blocksOf(input.states);
+    const task: RunTask = {
+      program: this.#program.input,
+      seed: this.#seed,
+      nowMs: input.nowMs,
+      isReadOnly,
+      limits,
+      steps: work.limits.longSteps,
+      keyCount: keys.size,
+      blocks,
+      hasPredictions: input.states.hasPredictions === true,
+      mayPeek,
+      paging: { pageBytes: pages.pageBytes, mayPage: pages.mayPage, serial: [random.u32(), random.u32()] },
+    };
+    const answers = this.#answersFor(input, blockStates);
+    const answer = (question: unknown): unknown => {
+      const [name, ...args] = question as [keyof Questions, ...never[]];
+      return (answers[name] as (...args: never[]) => unknown)(...args);
+    };
+    counters.longRuns++;
+    return this.#runOf((await queue.run(this, { task, answer })) as RunReport);
+  }
+
+  /** SCRIPT KILL no longer finds the transaction, unless it runs again. */
+  end(): void {
+    this.#parts.queue.forget(this);
+  }
+
+  async #blocksOf(states: ViewStates) {
+    const blocks: string[][] = [];
+    const blockStates: FoundKey[][] = [];
+    let bytes = BLOCK_BYTES;
+    await this.#forEach(this.#job.keys.keys(), (name) => {
+      const state = states.get(name);
+      if (state === undefined) return;
+      if (bytes >= BLOCK_BYTES) {
+        blocks.push([]);
+        blockStates.push([]);
+        bytes = 0;
+      }
+      bytes += entryBytesOf(name, state.value);
+      blocks.at(-1)!.push(name);
+      blockStates.at(-1)!.push(state);
+    });
+    return { blocks, blockStates };
+  }
+
+  #answersFor({ nowMs, stateBytes }: RunInput, blockStates: readonly FoundKey[][]): Answers {
+    const { pages, registers, local } = this.#parts;
+    const probable = (found: FoundKey | undefined) => {
+      if (found === undefined || found.isProvisional === true) return undefined;
+      return plainState(hasExpired(found, nowMs) ? EXPIRED : copyOf(found));
+    };
+    return {
+      block: (index) => blockStates[index]!.map(plainState),
+      peek(name) {
+        const key = latin1Bytes(name);
+        const found = local.peek(key);
+        // It must not wait for an intent, because its own attempt may hold keys.
+        return found === UNKNOWN ? registers.read(key, probable) : probable(found);
+      },
+      pages: (name, refs) => this.#pagesOf(latin1Bytes(name), refs),
+      hash: (name) => pages.keyRef(latin1Bytes(name)).hashLo,
+      keep: (bytes) => this.#job.memory?.cover(stateBytes + bytes),
+      program: (question) => this.#program.answer(question),
+    };
+  }
+
+  #pagesOf(key: Uint8Array, refs: readonly PageRef[]): Uint8Array[] | Promise<Uint8Array[]> {
+    const { pages } = this.#parts;
+    const keyRef = pages.keyRef(key);
+    const cached = refs.map((ref) => pages.get(keyRef, ref));
+    if (!cached.includes(undefined)) return cached as Uint8Array[];
+    return pages.using(async (scope) => {
+      const source = scope.source(keyRef);
+      const absent = refs.filter((_, i) => cached[i] === undefined);
+      await scope.load(new PagesMissing(source, absent));
+      return refs.map((ref, i) => cached[i] ?? source.get(ref)!);
+    });
+  }
+
+  async #runOf({ missing, error, writes: written, result }: RunReport): Promise<Run<R>> {
+    if (missing !== undefined) {
+      await this.#forEach(missing, (name) => this.#job.addKeys([name]));
+      return { ...failedRun(undefined), isVoid: true };
+    }
+    if (this.stoppedBy !== undefined) throw this.stoppedBy;
+    this.end();
+    if (error !== undefined) return failedRun(errorOf(error, this.#job.limits));
+    const writes = new Map<string, FoundKey>();
+    await this.#forEach(written, ([name, state]) => writes.set(name, stateOf(state)));
+    return { writes, outcome: () => ({ isCommitted: true, result: this.#program.resultOf(result) }) };
+  }
+
+  #forEach<T>(items: Iterable<T>, visit: (item: T) => void): Promise<void> {
+    return this.#parts.work.forEach(items, (item) => {
+      spend(KEY_STEPS);
+      visit(item);
+    });
+  }
+}

@@ -1,0 +1,87 @@
+/** What the event loop and the worker exchange during a long run. All of it is plain data (`ports/worker.ts`). */
+import { definite, type ErrorCode, type KvError } from '../../base/errors.js';
+import {
+  Collection,
+  decodeValue,
+  isCollection,
+  isPaged,
+  recordBytesOf,
+} from '../../collections/collection.js';
+import type { NamedPage, PageRef } from '../../collections/tree/page-source.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import { LimitError, type SizeLimits } from '../limits.js';
+
+export interface RunTask {
+  readonly program: unknown;
+  /** The same for all runs of a transaction. */
+  readonly seed: number;
+  readonly nowMs: number;
+  readonly isReadOnly: boolean;
+  readonly limits: SizeLimits;
+  /** Apart from those that the run earns. */
+  readonly steps: number;
+  /** All keys of the transaction, with or without a state. */
+  readonly keyCount: number;
+  /** The keys that have a state, in the blocks in which the worker asks for them. */
+  readonly blocks: readonly (readonly string[])[];
+  readonly hasPredictions: boolean;
+  /** The run may ask for the unlocked states of other keys. */
+  readonly mayPeek: boolean;
+  readonly paging: {
+    readonly pageBytes: number;
+    readonly mayPage: boolean;
+    /** New pages count from here. */
+    readonly serial: readonly [hi: number, lo: number];
+  };
+}
+
+/** Keys are stored keys in Latin-1. */
+export interface Questions {
+  block(index: number): readonly PlainState[];
+  /** Undefined if another transaction holds the key. */
+  peek(key: string): PlainState | undefined;
+  pages(key: string, refs: readonly PageRef[]): readonly Uint8Array[];
+  /** The low half of the key's hash. */
+  hash(key: string): number;
+  /** Reserves memory for this total of what the run keeps. */
+  keep(bytes: number): void;
+  program(question: unknown): unknown;
+}
+
+export interface RunReport {
+  /** Of a void run: the keys to add. */
+  readonly missing?: readonly string[];
+  readonly writes: readonly (readonly [key: string, state: PlainState])[];
+  readonly result?: unknown;
+  readonly error?: PlainError;
+}
+
+export type PlainState = readonly [
+  bytes: Uint8Array | undefined,
+  holdsCollection: boolean,
+  expiryMs: number,
+  versionTime: number,
+  versionNode: number,
+  freshPages: readonly NamedPage[] | undefined,
+];
+
+export type PlainError = readonly [code: ErrorCode, message: string, limit: keyof SizeLimits | undefined];
+
+/** @param state its pages have names. */
+export function plainState({ value, expiryMs, version }: FoundKey): PlainState {
+  const pages = isPaged(value) ? value.freshPages : undefined;
+  return [value && recordBytesOf(value), isCollection(value), expiryMs, version.time, version.node, pages];
+}
+
+export function stateOf([bytes, holdsCollection, expiryMs, time, node, pages]: PlainState): FoundKey {
+  const value = bytes && (pages ? Collection.withPages(bytes, pages) : decodeValue(bytes, holdsCollection));
+  return { value, expiryMs, version: { time, node } };
+}
+
+export function plainError(error: KvError): PlainError {
+  return [error.code, error.message, error instanceof LimitError ? error.limit : undefined];
+}
+
+export function errorOf([code, message, limit]: PlainError, limits: SizeLimits): KvError {
+  return limit === undefined ? definite(code, message) : new LimitError(limit, limits);
+}

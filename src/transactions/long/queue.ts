@@ -1,0 +1,108 @@
+/** A node's long runs. They take the worker one by one, in the order of their arrival, and SCRIPT KILL ends them. */
+import { type KvError, stoppingError } from '../../base/errors.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Worker } from '../../ports/worker.js';
+import type { MemoryBudget } from '../../scheduling/memory/budget.js';
+import type { Deadline } from '../deadline.js';
+import { killedError } from './allowance.js';
+import { PAGE_CACHE_BYTES } from './blocking-pages.js';
+import { STATE_CACHE_BYTES } from './blocking-states.js';
+
+/** A transaction from its first long run until a run counts or it ends. */
+export interface LongJob {
+  readonly isScript: boolean;
+  readonly deadline: Deadline;
+  /** Only the queue sets it. All further runs fail with it. */
+  stoppedBy: KvError | undefined;
+}
+
+export interface Turn {
+  readonly task: unknown;
+  answer(question: unknown): unknown;
+}
+
+interface Entry {
+  readonly job: LongJob;
+  readonly turn: Turn;
+  readonly resolve: (report: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** The steps of a run are bounded, so it counts as progress for as long as it lasts. */
+const PROGRESS_MS = 100;
+
+export class LongQueue {
+  readonly #worker: Worker;
+  readonly #clock: Clock;
+  readonly #memory: MemoryBudget;
+  readonly #jobs = new Set<LongJob>();
+  /** The first is on the worker. */
+  readonly #entries: Entry[] = [];
+  #isClosed = false;
+
+  constructor(worker: Worker, clock: Clock, memory: MemoryBudget) {
+    this.#worker = worker;
+    this.#clock = clock;
+    this.#memory = memory;
+  }
+
+  /** Call {@link forget} when the job needs no further run. @throws KvError, definite. */
+  async run(job: LongJob, turn: Turn): Promise<unknown> {
+    if (this.#isClosed) throw stoppingError();
+    if (job.stoppedBy !== undefined) throw job.stoppedBy;
+    this.#jobs.add(job);
+    const cancel = job.deadline.whenPassed(() => this.#interrupt(job, job.deadline.error));
+    try {
+      return await new Promise((resolve, reject) => {
+        if (this.#entries.push({ job, turn, resolve, reject }) === 1) void this.#serve();
+      });
+    } finally {
+      cancel();
+    }
+  }
+
+  forget(job: LongJob): void {
+    this.#jobs.delete(job);
+  }
+
+  /** Ends the script that has the worker, or else the oldest that needs it. @returns whether there was one. */
+  killScript(): boolean {
+    const job = [this.#entries[0]?.job, ...this.#jobs].find((each) => each?.isScript && !each.stoppedBy);
+    if (job === undefined) return false;
+    job.stoppedBy = killedError();
+    this.#interrupt(job, job.stoppedBy);
+    return true;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { reject } of this.#entries.splice(1)) reject(stoppingError());
+    this.#worker.stop(stoppingError());
+  }
+
+  #interrupt(job: LongJob, error: KvError): void {
+    const at = this.#entries.findIndex((entry) => entry.job === job);
+    if (at === 0) this.#worker.stop(error);
+    else if (at > 0) this.#entries.splice(at, 1)[0]!.reject(error);
+  }
+
+  async #serve(): Promise<void> {
+    // The caches are full only for large data, so they take no more than a share of a small budget.
+    const cacheBytes = Math.min(
+      PAGE_CACHE_BYTES + STATE_CACHE_BYTES,
+      Math.floor(this.#memory.ledger.limitBytes / 4),
+    );
+    const onProgress = (): void => {
+      for (const { job } of this.#entries) job.deadline.onProgress();
+      timer = this.#clock.setTimer(PROGRESS_MS, onProgress);
+    };
+    let timer = this.#clock.setTimer(0, onProgress);
+    this.#memory.addKept(cacheBytes);
+    for (; this.#entries.length > 0; this.#entries.shift()) {
+      const { turn, resolve, reject } = this.#entries[0]!;
+      await this.#worker.run(turn.task, turn.answer).then(resolve, reject);
+    }
+    this.#memory.addKept(-cacheBytes);
+    this.#clock.clearTimer(timer);
+  }
+}

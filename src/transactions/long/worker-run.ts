@@ -1,0 +1,75 @@
+/** One long run, on the worker: evaluates a program on a view whose states and pages come from the event loop. */
+import { requireKvError } from '../../base/errors.js';
+import { WorkMeter } from '../../base/work-meter.js';
+import { isPaged } from '../../collections/collection.js';
+import type { Ask, WorkerMain } from '../../ports/worker.js';
+import { TransactionView, type ViewAccess } from '../view.js';
+import { GrowingAllowance } from './allowance.js';
+import { BlockingPages } from './blocking-pages.js';
+import { BlockingStates } from './blocking-states.js';
+import { plainError, plainState, type Questions, type RunReport, type RunTask } from './messages.js';
+
+export interface LoadedProgram {
+  readonly access: ViewAccess;
+  /** @returns plain data. */
+  run(view: TransactionView): unknown;
+}
+
+/** @param ask reaches the program's `answer` on the event loop. */
+export type ProgramLoader = (program: unknown, seed: number, ask: Ask) => LoadedProgram;
+
+/** Memory is reserved ahead by this much, which saves most questions. */
+const KEPT_STEP_BYTES = 256 * 1024;
+
+export function runnerOfTasks(load: ProgramLoader): WorkerMain {
+  return (task, ask) => runTask(task as RunTask, questionsOf(ask), load);
+}
+
+function questionsOf(ask: Ask): Questions {
+  const asking =
+    (name: keyof Questions) =>
+    (...args: unknown[]) =>
+      ask([name, ...args]) as never;
+  return {
+    block: asking('block'),
+    peek: asking('peek'),
+    pages: asking('pages'),
+    hash: asking('hash'),
+    keep: asking('keep'),
+    program: asking('program'),
+  };
+}
+
+function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunReport {
+  const allowance = new GrowingAllowance(task.steps);
+  allowance.onInput(task.program);
+  const states = new BlockingStates(task, questions, allowance);
+  const pages = new BlockingPages(questions, allowance, task.paging);
+  const { access, run } = load(task.program, task.seed, questions.program);
+  let reservedBytes = 0;
+  const onKept = (bytes: number): void => {
+    if (bytes <= reservedBytes) return;
+    reservedBytes = bytes + Math.min(bytes, KEPT_STEP_BYTES);
+    questions.keep(reservedBytes);
+  };
+  const { nowMs, isReadOnly, limits } = task;
+  const view = new TransactionView({ states, pages, access, onKept, nowMs, isReadOnly, limits });
+  const meter = new WorkMeter(allowance);
+  let result: unknown;
+  let error: unknown;
+  try {
+    result = meter.measure(() => run(view));
+  } catch (thrown) {
+    error = requireKvError(thrown);
+  }
+  const isCertain = view.limitError !== undefined && states.peeked.size === 0;
+  if (!isCertain && (view.isVoid || states.peeked.size > 0))
+    return { writes: [], missing: [...states.peeked.keys(), ...view.missing] };
+  error = view.limitError ?? (meter.isExhausted ? allowance.error : error);
+  if (error !== undefined) return { writes: [], error: plainError(requireKvError(error)) };
+  const writes = Array.from(view.writes, ([name, state]) => {
+    const value = isPaged(state.value) ? state.value.store(pages.sourceOf(name)) : state.value;
+    return [name, plainState({ ...state, value })] as const;
+  });
+  return { writes, result };
+}
