@@ -7,9 +7,11 @@ import type { RemotePeer } from '../replication/peer.js';
 import { Precedence } from './contention/precedence.js';
 import type { Forwarder } from './forwarding/forwarder.js';
 import type { Job } from './job.js';
+import { LargeAttempt } from './large/large-attempt.js';
 import { LimitError } from './limits.js';
 import type { Resolver } from './resolver.js';
 import { type Run, WATCH_CHANGED } from './running/run.js';
+import { Attempt } from './sharing/attempt.js';
 import { BatchRunner, type BatchRunnerParts } from './sharing/batch-runner.js';
 import { Batches } from './sharing/batches.js';
 import { type AttemptResult, type Blocker, Participant } from './sharing/participant.js';
@@ -37,7 +39,10 @@ export class Writer {
   constructor(parts: WriterParts) {
     const { clock, contention, forwarder } = parts;
     this.#parts = parts;
-    this.#runner = new BatchRunner(parts);
+    this.#runner = new BatchRunner(
+      parts,
+      (batch, owner) => new (batch.first.job.isLarge ? LargeAttempt : Attempt)(batch, owner, parts),
+    );
     this.#batches = new Batches({
       clock,
       run: (batch) => this.#runner.run(batch),

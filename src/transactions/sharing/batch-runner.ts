@@ -5,11 +5,11 @@ import { within } from '../../ports/pause.js';
 import { Precedence } from '../contention/precedence.js';
 import type { TransactionId } from '../intent.js';
 import type { Lanes } from '../lanes.js';
-import { LargeAttempt, type LargeAttemptParts } from '../large/large-attempt.js';
-import { Attempt } from './attempt.js';
+import type { Holder } from '../steps.js';
+import type { Attempt, AttemptParts } from './attempt.js';
 import type { Batch } from './batch.js';
 
-export interface BatchRunnerParts extends LargeAttemptParts {
+export interface BatchRunnerParts extends AttemptParts {
   readonly lanes: Lanes;
   readonly counters: TransactionCounters;
 }
@@ -22,8 +22,10 @@ export class BatchRunner {
   /** The cleanups in progress. None rejects. */
   readonly cleanUps = new Set<Promise<unknown>>();
   readonly #parts: BatchRunnerParts;
+  readonly #attemptOf: (batch: Batch, owner: Holder) => Attempt;
 
-  constructor(parts: BatchRunnerParts) {
+  constructor(parts: BatchRunnerParts, attemptOf: (batch: Batch, owner: Holder) => Attempt) {
+    this.#attemptOf = attemptOf;
     this.#parts = parts;
   }
 
@@ -51,8 +53,7 @@ export class BatchRunner {
 
   async #attempt(batch: Batch, id: TransactionId): Promise<void> {
     const { clock, contention, counters, lanes, roundTrips } = this.#parts;
-    const owner = { id, coordinator: contention.members.ownName };
-    const attempt = new (batch.first.job.isLarge ? LargeAttempt : Attempt)(batch, owner, this.#parts);
+    const attempt = this.#attemptOf(batch, { id, coordinator: contention.members.ownName });
     counters.attempts++;
     const onCleanedUp = batch.participants()[0]?.job.beginAttempt();
     const decision = await attempt.decide();
