@@ -26,6 +26,8 @@ export interface ViewAccess {
 export interface ViewStates extends Pick<ReadonlyMap<string, FoundKey>, 'get' | 'size'> {
   /** Some states may be predictions, or follow from them. */
   readonly hasPredictions?: boolean;
+  /** A run may miss at least this many keys. */
+  readonly missingMin?: number | undefined;
   /** Adds a key that `get` lacks, and returns its probable state. @param writtenCount the keys that the run has written. */
   predict?(name: string, writtenCount: number): FoundKey | undefined;
 }
@@ -265,7 +267,8 @@ export class TransactionView {
     const room = isReadOnly ? Number.POSITIVE_INFINITY : limits.keysMax - states.size;
     if (room <= 0) this.#exceed('keysMax');
     // Only the first missing key is certainly needed: the run may touch the others because that one read as absent.
-    if (this.missing.size < Math.min(room, Math.max(this.#missingMin, states.size))) this.missing.add(name);
+    const most = Math.max(this.#missingMin, states.size, states.missingMin ?? 0);
+    if (this.missing.size < Math.min(room, most)) this.missing.add(name);
     return UNREAD;
   }
 

@@ -16,7 +16,7 @@ import { MISSING_MIN, type ViewStates } from '../view.js';
 import type { LargeLocks } from './large-locks.js';
 import { slicesOf } from './slices.js';
 
-/** A run may guess that this many keys are absent for each one that is known. A wrong guess costs two reads, and no lock. */
+/** A run may miss this many keys, or guess that they are absent, for each one that is known. A wrong guess costs two reads, and no lock. */
 const GUESSES_PER_KEY = 32;
 
 export class LargeSeries extends Series {
@@ -62,6 +62,8 @@ export class LargeSeries extends Series {
       get hasPredictions() {
         return predicted.size > 0;
       },
+      // Leaves room for the right keys after wrong ones.
+      missingMin: Math.min(this.#guessesMax, job.limits.keysMax / 2 - states.size),
       get: (name) => states.get(name) ?? predicted.get(name),
       predict: (name) => (isAllowed ? this.#predict(name, job) : undefined),
     };

@@ -32,6 +32,10 @@ export class BlockingStates implements ViewStates {
     return this.#task.keyCount + this.peeked.size;
   }
 
+  get missingMin(): number | undefined {
+    return this.#task.missingMin;
+  }
+
   get hasPredictions(): boolean {
     return this.#task.hasPredictions || this.peeked.size > 0;
   }

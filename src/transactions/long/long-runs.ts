@@ -72,6 +72,7 @@ export class LongRuns<R> implements LongJob {
       keyCount: keys.size,
       blocks,
       hasPredictions: input.states.hasPredictions === true,
+      missingMin: input.states.missingMin,
       mayPeek,
       paging: { pageBytes: pages.pageBytes, mayPage: pages.mayPage, serial: [random.u32(), random.u32()] },
     };

@@ -25,6 +25,7 @@ export interface RunTask {
   /** The keys that have a state, in the blocks in which the worker asks for them. */
   readonly blocks: readonly (readonly string[])[];
   readonly hasPredictions: boolean;
+  readonly missingMin: number | undefined;
   /** The run may ask for the unlocked states of other keys. */
   readonly mayPeek: boolean;
   readonly paging: {
