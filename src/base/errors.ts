@@ -94,6 +94,17 @@ export function stoppingError(): KvError {
   return definite('BUSY', 'this node is stopping; try another node');
 }
 
+export const KEY_HELD = 'timed out waiting for a transaction that has locked the key';
+
+export function heldError(): KvError {
+  return definite('QUORUM_TIMEOUT', KEY_HELD);
+}
+
+/** Whether the request failed only because a transaction still holds a key. Callbacks keep nothing but the code and the text. */
+export function isHeldError(error: unknown): boolean {
+  return error instanceof KvError && error.code === 'QUORUM_TIMEOUT' && error.message.endsWith(KEY_HELD);
+}
+
 /** The text is Redis's. */
 export const WRONG_TYPE_MESSAGE = 'Operation against a key holding the wrong kind of value';
 

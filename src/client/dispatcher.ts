@@ -3,7 +3,8 @@
  * retries or reports the error. `request.ts` lists the states.
  *
  * Invariants:
- * - Every request completes exactly once, no later than its deadline. A BLOCK that has been sent has none (`waits.ts`).
+ * - Every request completes exactly once, no later than its deadline. A BLOCK that has been sent has none (`waits.ts`), and a
+ *   default one moves while the node reports that requests wait for a transaction.
  * - The in-flight limits are respected, and excess requests wait in FIFO order.
  * - A write is resent only if it definitely did not take effect, or if it has an id by which nodes deduplicate it.
  *
@@ -320,8 +321,25 @@ export class Dispatcher implements NodeListener {
       idFields = { ...idFields, redirect: true };
     connection.inFlight++;
     if (request.type === BLOCK) request.deadlineMs = Number.POSITIVE_INFINITY;
-    writeRequest(connection.outbox, request, request.deadlineMs - nowMs, idFields);
+    writeRequest(
+      connection.outbox,
+      request,
+      request.deadlineMs - nowMs,
+      idFields,
+      connection.knowsPatience && this.#isPatient(request),
+    );
     this.#wakeAt(request, nowMs + this.timeouts.silenceMs, nowMs);
+  }
+
+  /** Nodes remember a legacy id only for a few seconds. */
+  #isPatient({ hasDefaultTimeout, background, legacyId }: Request): boolean {
+    return hasDefaultTimeout && !this.#settings.isTimeoutGiven && !background && legacyId === undefined;
+  }
+
+  /** The node ends the requests that do not wait by their own budgets. One that has waited gets a fresh timeout there too. */
+  #extendDeadline(request: Request): void {
+    if (request.connection === undefined || !this.#isPatient(request)) return;
+    request.deadlineMs = Math.max(request.deadlineMs, request.connection.lastWaitingMs + request.timeoutMs);
   }
 
   /** No node is connected. Waits for a connection that is being opened, or for a reconnect backoff to end. */
@@ -346,6 +364,7 @@ export class Dispatcher implements NodeListener {
   }
 
   #onAttemptFailed(request: Request, error: KvError, nowMs: number): void {
+    this.#extendDeadline(request);
     request.failures++;
     const { code, definite: isDefinite } = error;
     if (!request.isRead && !isDefinite) request.attemptsInDoubt++;
@@ -388,6 +407,7 @@ export class Dispatcher implements NodeListener {
   }
 
   #onDue(request: Request, nowMs: number): void {
+    this.#extendDeadline(request);
     if (nowMs >= request.deadlineMs) this.#onDeadline(request);
     else if (request.state === 'sent') this.#onSilence(request, nowMs);
     else this.#dispatch(request, nowMs);

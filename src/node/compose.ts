@@ -213,7 +213,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     admission,
     joinWaits: [],
   };
-  coordinator.blocked.handler = (key, deadlineMs) => parts.transactions.waitFor(key, deadlineMs);
+  coordinator.blocked.handler = (...blocked) => parts.transactions.waitFor(...blocked);
   const handshake = new Handshake({ state, support: ownSupport(options), witnessed: parts.witnessed });
   return {
     ...parts,

@@ -6,7 +6,7 @@
 import type { ErrorCode } from '../base/errors.js';
 import type { Operation, Origin } from '../base/origin.js';
 import type { KeyRef } from '../ring/key-ref.js';
-import type { MemoryAccount } from '../scheduling/memory/account.js';
+import type { MemoryAccount, Requester } from '../scheduling/memory/account.js';
 import type { Resource } from '../storage/space.js';
 import type { Outbox } from '../wire/outbox.js';
 import type { PeerRpc, RpcPeer } from '../wire/peer-rpc.js';
@@ -47,7 +47,7 @@ export interface RemotePeer extends ReplicaPeer, RpcPeer {
 }
 
 /** Receives the results of requests: exactly one per token. Byte ranges are valid only during the call. */
-export interface Responder {
+export interface Responder extends Requester {
   readonly origin: Origin;
   /** The account that reserves a large record before it is read; the node's own by default. */
   readonly account?: MemoryAccount | undefined;

@@ -8,6 +8,7 @@ export class PromiseResponder implements Responder {
   readonly origin: Origin;
   readonly account: Responder['account'];
   readonly replyIndex: Responder['replyIndex'];
+  readonly isPatient: Responder['isPatient'];
   onIntent: Responder['onIntent'];
   onWatermark: Responder['onWatermark'];
   onRead: Responder['onRead'] = ignore;
@@ -17,10 +18,11 @@ export class PromiseResponder implements Responder {
   constructor(
     origin: Origin,
     reject: (error: KvError) => void,
-    payer?: Pick<Responder, 'account' | 'replyIndex'>,
+    payer?: Pick<Responder, 'account' | 'replyIndex' | 'isPatient'>,
   ) {
     this.account = payer?.account;
     this.replyIndex = payer?.replyIndex;
+    this.isPatient = payer?.isPatient;
     this.origin = origin;
     this.#reject = reject;
   }

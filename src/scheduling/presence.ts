@@ -3,15 +3,25 @@
  * not pile up. A half-close cannot be told from a close, so a request that waits only briefly must ignore this.
  */
 import { definite, type KvError } from '../base/errors.js';
+import type { Clock, Timer } from '../ports/clock.js';
+
+/** A client that has only closed its side still gets the reply to a request that waits less than this. */
+const GRACE_MS = 1000;
 
 export class Presence {
   /** Tells the gateway when the first long wait begins, and when the last one ends. */
   onWaiting: ((isWaiting: boolean) => void) | undefined;
   #waits: Set<{ readonly drop: (error: KvError) => void }> | undefined;
   #hasLeft = false;
+  #hasDropped = false;
 
   get hasLeft(): boolean {
     return this.#hasLeft;
+  }
+
+  /** A request was dropped after its grace, so the client's further ones get none. */
+  get hasDropped(): boolean {
+    return this.#hasDropped;
   }
 
   /** The client has closed the connection, or its side of it. */
@@ -39,6 +49,30 @@ export class Presence {
     };
   }
 
+  /** {@link beginWait} for a wait that may still turn out brief, and has lasted `waitedMs` so far. */
+  continueWait(clock: Clock, waitedMs: number, drop: (error: KvError) => void): () => void {
+    const graceEndMs = clock.monotonicMs() + GRACE_MS - waitedMs;
+    let timer: Timer | undefined;
+    const end = this.beginWait((error) => {
+      const dropNow = (): void => {
+        this.#hasDropped = true;
+        drop(error);
+      };
+      const leftMs = graceEndMs - clock.monotonicMs();
+      if (leftMs > 0) timer = clock.setTimer(leftMs, dropNow);
+      else dropNow();
+    });
+    return () => {
+      if (timer !== undefined) clock.clearTimer(timer);
+      end();
+    };
+  }
+
+  /** For a request that has reached the head of a queue. @returns the error with which to drop it, if any. */
+  problemAfter(waitedMs: number): KvError | undefined {
+    return this.#hasLeft && waitedMs >= GRACE_MS ? droppedError() : undefined;
+  }
+
   /** Settles like the promise. @throws KvError, definite, if the client leaves first. */
   wait<T>(pending: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -48,7 +82,7 @@ export class Presence {
   }
 }
 
-function droppedError(): KvError {
+export function droppedError(): KvError {
   return definite(
     'CONNECTION_LOST',
     'the request had to wait, and was dropped because its client has closed the connection',

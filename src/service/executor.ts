@@ -20,7 +20,7 @@ import type { LegacyId } from '../replication/legacy-hooks.js';
 import { bytesOfPages } from '../replication/pages/batches.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
-import type { Payer } from '../scheduling/memory/account.js';
+import type { Payer, Requester } from '../scheduling/memory/account.js';
 import { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Version } from '../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../wire/body.js';
@@ -57,6 +57,8 @@ export interface Execution extends Partial<Payer> {
   readonly order?: WriteOrder | undefined;
   /** A long write fails early with {@link GAVE_UP}. */
   readonly mayGiveUp?: boolean | undefined;
+  /** For a write that waits on behalf of a client, but reserves nothing from its account. */
+  readonly requester?: Requester;
 }
 
 /** Takes over a write on a contended key before it has had any effect. Undefined leaves it with this node. */
@@ -106,9 +108,15 @@ export class Executor {
     key: Uint8Array,
     operation: O,
     r: number,
-    { origin, timeoutMs, account = this.coordinator.memory.nodeAccount, replyIndex = 0 }: Execution,
+    {
+      origin,
+      timeoutMs,
+      isPatient,
+      account = this.coordinator.memory.nodeAccount,
+      replyIndex = 0,
+    }: Execution,
   ): Promise<Executed<ResultOf<O>>> {
-    return this.reads.read(key, operation, { origin, account, replyIndex, r, timeoutMs });
+    return this.reads.read(key, operation, { origin, account, replyIndex, isPatient, r, timeoutMs });
   }
 
   /** A write whose result finds no memory has had no effect, and runs again once there is some. */
@@ -232,6 +240,10 @@ class AtomicStep implements AtomicOperation {
     this.#execution = execution;
     this.#callbacks = callbacks;
     this.#startMs = callbacks.meter.nowMs();
+  }
+
+  get requester(): Requester {
+    return this.#execution.requester ?? this.#execution;
   }
 
   apply(found: FoundKey, nowMs: number): KeyState | undefined {

@@ -87,13 +87,14 @@ export async function executeBatch(
   executor: Executor,
   batch: Batch,
   identity: RetryIdentity | undefined,
-  timeoutMs = forwardTimeoutMs(executor),
+  retryTimeoutMs?: number,
 ): Promise<Body> {
   const { key, changes, wantsVersion, answerBytesMax } = batch;
   const sequence = { op: 'sequence', operations: changes, answerBytesMax } as const;
   const executed = await executor.write(key, sequence, {
     origin: FROM_NODE,
-    timeoutMs,
+    timeoutMs: retryTimeoutMs ?? forwardTimeoutMs(executor),
+    isForwarded: retryTimeoutMs === undefined,
     wantsVersion,
     identity,
   });

@@ -26,6 +26,7 @@ class Guard implements Responder {
   origin: Origin = FROM_NODE;
   account: Responder['account'];
   replyIndex = 0;
+  isPatient: Responder['isPatient'];
   responder: Responder | undefined;
   faults: FaultBoundary | undefined;
   readonly #pool: Guard[];

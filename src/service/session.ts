@@ -22,7 +22,7 @@ import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
 import type { ScanPage } from '../replication/ranges/by-slot/scan-page.js';
 import type { KeyRef } from '../ring/key-ref.js';
-import type { MemoryAccount, Payer } from '../scheduling/memory/account.js';
+import type { MemoryAccount, Payer, Requester } from '../scheduling/memory/account.js';
 import { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Claims } from '../transactions/contention/claims.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
@@ -37,6 +37,7 @@ import { KeyChecks } from './access/key-checks.js';
 import * as permissions from './access/permission.js';
 import type { Caller } from './access/principal.js';
 import { UserAdmin } from './access/user-admin.js';
+import { putAtomically } from './atomic-put.js';
 import type { ReplyFormat } from './blocking/blocked-command.js';
 import type { Blocking } from './blocking/blocking.js';
 import type { Blocked } from './blocking/waiter.js';
@@ -61,6 +62,7 @@ import { listPage, listPages, mayReadRange } from './listing/session-listing.js'
 import type { ProgramNode } from './programs/node.js';
 import type { ResponderGuards } from './responder-guards.js';
 import { RestoreSteps } from './restore/restore-steps.js';
+import { repeatWhileHeld } from './scan/held-pages.js';
 import type { PageValues } from './scan/page-values.js';
 import { type Page, type ScanOptions, scanPages } from './scan/pages.js';
 import type { ScanRequest } from './scan/scan-order.js';
@@ -132,6 +134,8 @@ export class ServiceSession {
   account: MemoryAccount;
   /** For a caller whose replies have an order: the place of the request that it makes next. */
   replyIndex = 0;
+  /** Overrides the account's default for the request that the caller makes next. */
+  isPatient: boolean | undefined;
   /** For a caller that has several writes to a key in flight. */
   writeOrder: WriteOrder | undefined;
   readonly #backend: Backend;
@@ -175,6 +179,7 @@ export class ServiceSession {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
     responder.account = unguarded.account ?? this.account;
     responder.replyIndex = unguarded.replyIndex ?? this.replyIndex;
+    responder.isPatient = this.isPatient;
     const key = this.#storedRef(given);
     const problem = this.#checks.problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
     if (problem === undefined) this.#coordinator.get(key, r, timeoutMs, responder, token);
@@ -232,8 +237,12 @@ export class ServiceSession {
     );
   }
 
+  #requester(): Requester {
+    return { account: this.account, isPatient: this.isPatient };
+  }
+
   #released(key: KeyRef, bytes: number, timeoutMs: number): Promise<void> {
-    return this.#claims.released(key, bytes, timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs);
+    return this.#claims.released(key, bytes, timeoutMs, this.#requester());
   }
 
   #put(
@@ -247,34 +256,13 @@ export class ServiceSession {
     responder: Responder,
     token: number,
   ): void {
-    // An atomic delete of an absent key writes nothing, and so would have no version of its own.
-    if (w === 0 && value !== undefined && this.#coordinator.prefersAtomicWrite(key, this.#wantsVersions))
-      this.#putAtomically(key, value.subarray(start, start + length), expiryMs, timeoutMs, responder, token);
-    else this.#coordinator.put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
-  }
-
-  #putAtomically(
-    key: KeyRef,
-    value: Uint8Array,
-    expiryMs: number,
-    timeoutMs: number,
-    responder: Responder,
-    token: number,
-  ): void {
     const wantsVersion = this.#wantsVersions;
-    const operation: Operation = {
-      op: 'set',
-      value: copyBytes(value),
-      expiry: expiryMs || undefined,
-      get: wantsVersion,
-      ...(wantsVersion && { anyType: true, contentsMax: 0 }),
-    };
-    const execution = { origin: this.origin, timeoutMs, wantsVersion };
-    this.#backend.forwarding.write(copyBytes(key.key()), operation, execution).then(
-      ({ result, version }: Executed) =>
-        responder.onWritten(token, version.time, version.node, (result.before ?? null) !== null),
-      (error: KvError) => responder.onError(token, error.code, error.message, error.definite),
-    );
+    // An atomic delete of an absent key writes nothing, and so would have no version of its own.
+    if (w !== 0 || value === undefined || !this.#coordinator.prefersAtomicWrite(key, wantsVersion))
+      return this.#coordinator.put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
+    const execution = { requester: this.#requester(), origin: this.origin, timeoutMs, wantsVersion };
+    const write = { key: key.key(), value: value.subarray(start, start + length), expiryMs, execution };
+    putAtomically(this.#backend.forwarding, write, responder, token);
   }
 
   /** {@link put} as a promise. */
@@ -305,11 +293,21 @@ export class ServiceSession {
     const key = storedKey(this.database, given);
     const problem = this.#checks.operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
-    const { origin, account, replyIndex, writeOrder: order } = this;
+    const { origin, account, replyIndex, isPatient, writeOrder: order } = this;
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity } = options;
     const mayGiveUp =
       options.mayGiveUp && this.#coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL;
-    const execution = { origin, account, replyIndex, timeoutMs, wantsVersion, identity, mayGiveUp, order };
+    const execution = {
+      origin,
+      account,
+      replyIndex,
+      isPatient,
+      timeoutMs,
+      wantsVersion,
+      identity,
+      mayGiveUp,
+      order,
+    };
     const { executor, forwarding } = this.#backend;
     if (accessOf(operation) === 'read') return executor.read(key, operation, r, execution);
     const claims = this.#claims;
@@ -364,7 +362,7 @@ export class ServiceSession {
         account,
         database,
         keyProblem: (needed, key) => this.#checks.keyProblem(needed, key, 0, key.length),
-        transact: (request) => this.#transact(request, database, { account, replyIndex }),
+        transact: (request) => this.#transact(request, database, { account, replyIndex, isPatient: true }),
       },
       { ...format, command, args },
     );
@@ -393,7 +391,8 @@ export class ServiceSession {
     const prefix = storedKey(database, request.prefix);
     this.requireDatabase(databaseOf(prefix));
     const scanPage = () => scanVisible({ ...request, prefix }, this.#backend, this.access);
-    const page = await (request.values ? this.#backend.pages.scan(this, scanPage) : scanPage());
+    const read = request.values ? () => this.#backend.pages.scan(this, scanPage) : scanPage;
+    const page = await repeatWhileHeld(this.#requester(), read);
     return database === 0 ? page : withUserKeys(page);
   }
 
@@ -405,7 +404,7 @@ export class ServiceSession {
   /** One page of a range, in key order. The caller must be allowed to read all of the range. */
   async list(request: ListRequest): Promise<ListPage> {
     this.#require(permissions.SCAN);
-    return await listPage(this, this.#backend, request);
+    return await repeatWhileHeld(this.#requester(), () => listPage(this, this.#backend, request));
   }
 
   /** The pages of {@link list}, one after another. */

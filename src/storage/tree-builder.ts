@@ -156,7 +156,7 @@ export class TreeBuilder {
     const { trees, hasher, onCorrupt, clock } = this.#options;
     const slot = slotOfEngineKey(engineKey);
     // Also in a slot that gets no tree, which may last for as long as one of its records is corrupt.
-    if (isProvisional(record)) this.#addProvisional(engineKey);
+    if (isProvisional(record)) this.#addProvisional(engineKey, record);
     if (holdsRoot(record)) this.#options.onRoot?.(slot);
     if (!trees.isBuilding(slot)) return;
     const keyLength = engineKey.length - SLOT_BYTES;
@@ -169,12 +169,12 @@ export class TreeBuilder {
     onCorrupt(engineKey, record);
   }
 
-  #addProvisional(engineKey: Uint8Array): void {
+  #addProvisional(engineKey: Uint8Array, record: Uint8Array): void {
     const { hasher, provisional } = this.#options;
     const keyLength = engineKey.length - SLOT_BYTES;
     hasher.hashRange(engineKey, SLOT_BYTES, keyLength);
     this.#key.set(engineKey, SLOT_BYTES, keyLength, hasher.hi, hasher.lo);
-    provisional.fill(this.#key);
+    provisional.fill(this.#key, record);
   }
 
   #abandon(slots: readonly Slot[]): void {

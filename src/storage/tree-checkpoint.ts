@@ -9,7 +9,7 @@
 import { readU64, u32At, viewOf, writeU64 } from '../base/bytes.js';
 import { crc32 } from '../base/crc32.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
-import { SLOT_COUNT, slotOf } from '../ring/slot.js';
+import { SLOT_COUNT } from '../ring/slot.js';
 import { decodeCountTables } from './database-counts.js';
 import type { GroupCommitter } from './group-committer.js';
 import { TREES_KEY, treePageKey } from './keyspace.js';
@@ -58,7 +58,7 @@ export function writeCheckpoint(
   provisional: ProvisionalIndex,
   committer: GroupCommitter,
 ): void {
-  for (const { key } of provisional.entries()) trees.forget(slotOf(key.hashHi));
+  for (const { slots } of provisional.groups()) for (const slot of slots.values()) trees.forget(slot);
   const counts = trees.databases.encode();
   const marker = new Uint8Array(MARKER_BYTES + counts.length);
   marker.set(counts, MARKER_BYTES);

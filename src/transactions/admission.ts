@@ -66,12 +66,15 @@ export class Admission {
     });
     this.#allLeft = ahead?.then(() => left) ?? left;
     job.memory?.free();
+    // Its client learns that the reply may take long. Only the wait for admission ends when the client leaves.
+    const endWait = job.memory?.presence.beginWait(() => {});
     try {
       if (ahead !== undefined) await this.#wait(job, ahead);
       counters.large++;
       job.becomeLarge(limits);
       return await run();
     } finally {
+      endWait?.();
       void Promise.all(job.cleanUps).then(() => {
         this.#count--;
         leave();

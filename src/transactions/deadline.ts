@@ -16,6 +16,7 @@ export class Deadline {
   readonly #roundTrips: RoundTrips;
   /** The time that it allows at its start, and after progress. */
   #spanMs: number;
+  #suspensions = 0;
   /** Set while it follows progress. */
   #total: { readonly endMs: number; readonly message: string } | undefined;
   /** The steps of the present try, and those of the best earlier one. */
@@ -66,13 +67,24 @@ export class Deadline {
     return this.remainingMs <= 0 && this.#advancedMs > this.atMs - this.#spanMs / 2;
   }
 
+  /** It does not pass until the returned function is called, which restarts it. */
+  suspend(): () => void {
+    // It may have begun with the little that an earlier step had left.
+    if (this.#total === undefined) this.#spanMs = Math.max(this.#spanMs, this.#roundTrips.requestTimeoutMs);
+    this.#suspensions++;
+    return () => {
+      this.#suspensions--;
+      this.restart();
+    };
+  }
+
   /** Calls `then` once it has passed, in a later event-loop turn. @returns a function that cancels this. */
   whenPassed(then: () => void): () => void {
     let timer: Timer | undefined;
     const arm = (atMs: number): void => {
       timer = this.#clock.setTimer(Math.max(0, this.remainingMs), () => {
         timer = undefined;
-        if (this.atMs > atMs) arm(this.atMs);
+        if (this.atMs > atMs || this.#suspensions > 0) arm(this.atMs);
         else then();
       });
     };
@@ -88,7 +100,7 @@ export class Deadline {
   }
 
   get remainingMs(): number {
-    return this.atMs - this.#clock.monotonicMs();
+    return this.#suspensions > 0 ? this.#spanMs : this.atMs - this.#clock.monotonicMs();
   }
 
   /** Definite, so check the deadline only before a step that decides. */

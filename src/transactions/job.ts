@@ -2,6 +2,7 @@
 
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
+import type { Requester } from '../scheduling/memory/account.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Deadline } from './deadline.js';
 import type { SizeLimits, TransactionLimits } from './limits.js';
@@ -101,6 +102,10 @@ export class Job<R> {
   /** Its runs take place on the worker. It shares no attempt, and locks even a single key. */
   get isLong(): boolean {
     return this.runner.isLong;
+  }
+
+  get requester(): Requester {
+    return this.sender === undefined ? (this.memory?.requester ?? {}) : { isForwarded: true };
   }
 
   get hasUndeclaredKeys(): boolean {

@@ -17,15 +17,15 @@ import { PromiseResponder } from '../replication/promise-responder.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
-import type { MemoryAccount } from '../scheduling/memory/account.js';
+import type { MemoryAccount, Requester } from '../scheduling/memory/account.js';
 import type { Version } from '../version/version.js';
 import type { RememberedStates } from './remembered-states.js';
 
 /** Pure, because it runs again after a dead proposal. Its result must not refer to the bytes of `found`. */
 export type Update<T> = (found: FoundKey, nowMs: number) => Outcome<T>;
 
-export interface StepOptions {
-  /** For a read: the account that reserves a large record. */
+export interface StepOptions extends Requester {
+  /** For a read, it also reserves a large record. */
   readonly account?: MemoryAccount | undefined;
   /** 0 or absent for the default. */
   readonly timeoutMs?: number;
@@ -125,6 +125,7 @@ export class Registers {
       this.#coordinator.executeAtomic(
         this.keyRef(key),
         {
+          requester: options,
           seesIntents: options.waitsForIntents !== true,
           wantsFoundVersion: options.wantsFoundVersion === true,
           skipsRoomCheck: options.skipsRoomCheck === true,

@@ -1,13 +1,25 @@
-/** Removes the intents and records of other transactions: waits for a live coordinator, and finishes the work of a dead one. */
+/**
+ * Removes the intents and records of other transactions. A request waits while the coordinator is undecided, and then releases only
+ * its own key. The sweeper finishes the rest, unless some node is at work on it.
+ */
 
-import { latin1, latin1Bytes } from '../base/bytes.js';
+import { copyOfRange, latin1, latin1Bytes } from '../base/bytes.js';
 import { allOf } from '../base/key-window.js';
 import { provisionalBytes } from '../ops/key-view.js';
 import type { CommittedWrites } from './committed-writes.js';
 import type { Running } from './contention/running.js';
-import type { TransactionId } from './intent.js';
+import { ID_BYTES, type TransactionId } from './intent.js';
 import { type Holder, holderOf, type Steps } from './steps.js';
-import { decodeTransactionRecord, isRecordKey, type Writes } from './transaction-record.js';
+import { isRecordKey, type Writes } from './transaction-record.js';
+
+/** An outcome is kept until it has been unused for this long. */
+const OUTCOME_MS = 1000;
+
+interface Outcome {
+  readonly writes: Promise<CommittedWrites>;
+  /** The first tick after its last use (monotonic). */
+  idleSinceMs: number | undefined;
+}
 
 export class Resolver {
   readonly steps: Steps;
@@ -15,8 +27,8 @@ export class Resolver {
   readonly #onResolved: () => void;
   /** By transaction and key, so that all requests on a key share the work. */
   readonly #clearing = new Map<string, Promise<void>>();
-  /** By transaction, while this node finishes it. A record can be large, so it is read once. */
-  readonly #finishing = new Map<string, Finishing>();
+  /** By transaction. An outcome is final, and a record can be large, so it is read once for all keys. */
+  readonly #outcomes = new Map<string, Outcome>();
 
   /** @param onResolved called for each intent that this node removes for another transaction. */
   constructor(steps: Steps, running: Running, onResolved: () => void) {
@@ -26,7 +38,7 @@ export class Resolver {
   }
 
   /**
-   * Waits for the transaction that holds the key, and resolves its intent if its coordinator will not. The caller must
+   * Waits for the transaction that holds the key, and resolves its intent unless its coordinator is about to. The caller must
    * read the key again afterwards.
    * @throws KvError
    */
@@ -35,23 +47,35 @@ export class Resolver {
     let clearing = this.#clearing.get(name);
     if (clearing === undefined) {
       clearing = this.#clear(key, holder).finally(() => this.#clearing.delete(name));
+      // Its requests may have stopped waiting.
+      clearing.catch(() => {});
       this.#clearing.set(name, clearing);
     }
     return clearing;
   }
 
-  /** Clears the intent, or finishes the transaction record, that a key holds. @throws KvError */
-  async sweep(key: Uint8Array): Promise<void> {
-    const { registers } = this.steps;
-    if (!isRecordKey(key)) {
-      const holder = await registers.read(key, holderOf);
-      return holder === undefined ? undefined : this.clear(key, holder);
-    }
-    const id = await registers.read(
-      key,
-      (found) => found.value && decodeTransactionRecord(provisionalBytes(found)).id,
+  /**
+   * Clears the intent, or finishes the transaction record, that a key holds.
+   * @returns `busy` if some node runs or finishes the transaction.
+   * @throws KvError
+   */
+  async sweep(key: Uint8Array): Promise<'busy' | undefined> {
+    const isRecord = isRecordKey(key);
+    const id = await this.steps.registers.read(key, (found) =>
+      isRecord ? found.value && copyOfRange(provisionalBytes(found), 0, ID_BYTES) : holderOf(found)?.id,
     );
-    if (id !== undefined && !(await this.#running.isRunningAnywhere(id))) await this.#finish(id).done;
+    if (id === undefined) return undefined;
+    if (await this.#running.isRunningAnywhere(id)) return 'busy';
+    if (isRecord) await this.#finish(id);
+    else await this.#resolve(key, id);
+    return undefined;
+  }
+
+  onTick(nowMs: number): void {
+    for (const [name, outcome] of this.#outcomes) {
+      outcome.idleSinceMs ??= nowMs;
+      if (nowMs - outcome.idleSinceMs >= OUTCOME_MS) this.#outcomes.delete(name);
+    }
   }
 
   /** The committed writes of a transaction. One that is still pending is aborted first. */
@@ -68,33 +92,40 @@ export class Resolver {
   }
 
   async #clear(key: Uint8Array, holder: Holder): Promise<void> {
-    if (await this.#running.awaitEnd(holder)) return;
-    // Usually the transaction has just ended.
-    if (!(await this.steps.isLocked(key, holder.id))) return;
-    const writes = await this.#finish(holder.id).writes;
-    await this.#release(key, holder.id, await writes.lookUp(key));
+    if (!this.#outcomes.has(latin1(holder.id))) {
+      if (await this.#running.awaitEnd(holder)) return;
+      // Usually the transaction has just ended.
+      if (!(await this.steps.isLocked(key, holder.id))) return;
+    }
+    await this.#resolve(key, holder.id);
   }
 
-  #finish(id: TransactionId): Finishing {
+  async #resolve(key: Uint8Array, id: TransactionId): Promise<void> {
+    const writes = await this.#sharedOutcomeOf(id);
+    await this.#release(key, id, await writes.lookUp(key));
+  }
+
+  /** Other sweepers leave the transaction to this node meanwhile. */
+  #finish(id: TransactionId): Promise<void> {
+    const done = this.#sharedOutcomeOf(id).then((writes) => this.cleanUp(id, writes));
+    this.#running.addReleasing(id, done);
+    return done;
+  }
+
+  #sharedOutcomeOf(id: TransactionId): Promise<CommittedWrites> {
     const name = latin1(id);
-    let finishing = this.#finishing.get(name);
-    if (finishing === undefined) {
-      const writes = this.outcomeOf(id);
-      const done = writes.then((each) => this.cleanUp(id, each)).finally(() => this.#finishing.delete(name));
-      // Only the sweeper waits for this, and tries again.
-      done.catch(() => {});
-      finishing = { writes, done };
-      this.#finishing.set(name, finishing);
+    const known = this.#outcomes.get(name);
+    if (known !== undefined) {
+      known.idleSinceMs = undefined;
+      return known.writes;
     }
-    return finishing;
+    const writes = this.outcomeOf(id);
+    this.#outcomes.set(name, { writes, idleSinceMs: undefined });
+    writes.catch(() => this.#outcomes.delete(name));
+    return writes;
   }
 
   async #release(key: Uint8Array, id: TransactionId, writes: Writes): Promise<void> {
     if (await this.steps.release(key, id, writes)) this.#onResolved();
   }
-}
-
-interface Finishing {
-  readonly writes: Promise<CommittedWrites>;
-  readonly done: Promise<void>;
 }

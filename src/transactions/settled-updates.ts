@@ -89,12 +89,14 @@ export class SettledUpdates {
   #execute(
     key: Uint8Array,
     step: Pick<AtomicOperation, 'apply' | 'request' | 'replyBytes'>,
-    { timeoutMs = 0, wantsFoundVersion = false }: StepOptions,
+    options: StepOptions,
   ): Promise<Answer> {
     const { coordinator, registers } = this.#parts;
+    const { timeoutMs = 0, wantsFoundVersion = false } = options;
     return new Promise((resolve, reject) => {
       const operation: AtomicOperation = {
         ...step,
+        requester: options,
         wantsFoundVersion,
         onDone: ({ time, node }, fast) => resolve({ version: [time, node], fast }),
         onDuplicate: (reply) => resolve({ applied: reply[0] === APPLIED[0] }),

@@ -54,6 +54,9 @@ export class Snapshot {
   readonly #changed = new Set<Uint8Array>();
   readonly #memory: ResultMemory | undefined;
   #bytes = 0;
+  #precedence: Precedence | undefined;
+  /** The present pass has waited long for a holder. */
+  #isInterrupted = false;
 
   /** @param keys distinct. */
   constructor(parts: SnapshotParts, keys: readonly Uint8Array[], deadline: Deadline, memory?: ResultMemory) {
@@ -95,7 +98,8 @@ export class Snapshot {
       await this.pass(() => undefined);
       wallMs = this.#parts.clock.wallMs();
       await this.#rereadExpired(wallMs);
-      let isDone = true;
+      // A tombstone may have been collected meanwhile, and its mark with it.
+      let isDone = !this.#isInterrupted;
       for (const [i, state] of this.#states.entries()) {
         if (state !== undefined && (state.mark === undefined || isSameVersion(state.mark, marks?.[i])))
           continue;
@@ -118,7 +122,6 @@ export class Snapshot {
 
   /** @returns false if no pass up to the last one succeeded. */
   async #repeat(holdsWrites: boolean, lastPass: number, pass: () => Promise<boolean>): Promise<boolean> {
-    let precedence: Precedence | undefined;
     try {
       for (let count = 1; count <= lastPass; count++) {
         if (count >= BACKOFF_PASS)
@@ -126,16 +129,18 @@ export class Snapshot {
         if (count >= TURN_PASS) {
           this.#deadline.check();
           this.#deadline.onRetry();
-          precedence ??= new Precedence(this.#parts.contention, this.#deadline);
+          this.#precedence ??= new Precedence(this.#parts.contention, this.#deadline);
+          const precedence = this.#precedence;
           const keys = this.#keys.length <= CLAIMED_KEYS_MAX ? this.#keys : [...this.#changed];
           await precedence.takeTurn(keys, 'cluster');
           if (count >= CLAIM_PASS) await precedence.claim(keys, holdsWrites);
         }
+        this.#isInterrupted = false;
         if (await pass()) return true;
       }
       return false;
     } finally {
-      precedence?.end();
+      this.#precedence?.end();
     }
   }
 
@@ -154,7 +159,16 @@ export class Snapshot {
     const key = this.#keys[i]!;
     let reading = await this.#read(i, watch);
     if (isHolder(reading)) {
-      await this.#deadline.wait(this.#parts.resolver.clear(key, reading));
+      const { contention, resolver } = this.#parts;
+      await contention.waits.behind(
+        resolver.clear(key, reading),
+        this.#deadline,
+        this.#memory?.requester ?? {},
+        () => {
+          this.#isInterrupted = true;
+          this.#precedence?.end();
+        },
+      );
       reading = await this.#read(i, watch);
     }
     this.#deadline.onProgress();

@@ -46,6 +46,8 @@ const ignore = (): void => {};
 export class Steps {
   readonly registers: Registers;
   readonly trees: RecordTrees;
+  /** Called whenever a release has reached its key, or has uploaded some of its pages. Set when the node is composed. */
+  onReleased: ((id: TransactionId) => void) | undefined;
 
   constructor(registers: Registers, trees: RecordTrees) {
     this.trees = trees;
@@ -157,7 +159,11 @@ export class Steps {
   release(key: Uint8Array, id: TransactionId, writes: Writes, options?: UploadOptions): Promise<boolean> {
     const written = writes.get(latin1(key));
     if (written === undefined || !this.trees.needsUpload(written)) return this.storeRelease(key, id, written);
-    const upload = { isWanted: () => this.isLocked(key, id), onProgress: options?.onProgress ?? ignore };
+    const onProgress = (): void => {
+      this.onReleased?.(id);
+      options?.onProgress?.();
+    };
+    const upload = { isWanted: () => this.isLocked(key, id), onProgress };
     return this.trees
       .withPages(key, written, upload, (state) => this.storeRelease(key, id, state))
       .catch(async (error: unknown) => {
@@ -171,6 +177,7 @@ export class Steps {
   /** The atomic step of {@link release}. */
   storeRelease(key: Uint8Array, id: TransactionId, written: WrittenState | undefined): Promise<boolean> {
     return this.registers.update(key, (found) => {
+      this.onReleased?.(id);
       if (!belongsTo(found, id)) return { result: false };
       if (written !== undefined) {
         const mark =

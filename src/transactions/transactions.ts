@@ -5,7 +5,7 @@
 
 import { latin1Bytes } from '../base/bytes.js';
 import { newCounters, TRANSACTION_COUNTERS } from '../base/counters.js';
-import { definite, KvError } from '../base/errors.js';
+import { definite, KEY_HELD, KvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { CLAIMED_KEYS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
@@ -21,6 +21,7 @@ import type { Coordinator } from '../replication/coordinator.js';
 import type { RemotePeer } from '../replication/peer.js';
 import type { LeaseContext } from '../replication/transfers/leased-tree.js';
 import type { KeyHasher } from '../ring/hash.js';
+import type { Requester } from '../scheduling/memory/account.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Version } from '../version/version.js';
 import type { RpcHandler } from '../wire/peer-rpc.js';
@@ -32,8 +33,8 @@ import { Deadline } from './deadline.js';
 import { Forwarder } from './forwarding/forwarder.js';
 import { Inquiries } from './forwarding/inquiries.js';
 import { Receiver } from './forwarding/receiver.js';
-import { decodeIntent } from './intent.js';
 import { isPatient, Job, type JobCaller, type JobParts } from './job.js';
+import { KeyWait } from './key-wait.js';
 import { Lanes } from './lanes.js';
 import { LimitError, type TransactionLimits } from './limits.js';
 import { type LocalRecords, LocalStates } from './local-states.js';
@@ -73,10 +74,7 @@ export interface TransactionCaller extends JobCaller {
 }
 
 const OVERDUE = 'the transaction timed out, and had no effect';
-const STILL_LOCKED = 'timed out waiting for a transaction that has locked the key';
 const NEEDS_LEVEL = `a transaction that writes several keys needs cluster feature level ${TRANSACTIONS_LEVEL}; kvcli status shows which nodes hold it back`;
-/** A blocked request takes a turn at its second intent, or its first on a contended key, and claims the key from its third on. */
-const TURN_AT_INTENT = 2;
 /** After this many loads, a transaction on one key locks it. Each write by another node would bring new pages to load. */
 const LOCK_AFTER_LOADS = 2;
 
@@ -114,9 +112,11 @@ export class Transactions {
     const contention = new Contention({
       ...options,
       roundTrips,
+      memory: coordinator.memory,
       isReserved: (id) => lanes.isReserved(id),
       hashOf: (key) => registers.keyRef(key).hashLo >>> 0,
     });
+    steps.onReleased = (id) => contention.running.onReleased(id);
     const resolver = new Resolver(steps, contention.running, () => counters.resolved++);
     const lanes = new Lanes({
       clock,
@@ -164,7 +164,9 @@ export class Transactions {
     const { meter } = this.#coordinator;
     const { origin } = caller;
     const startMs = meter.nowMs();
-    const timeoutMs = isPatient(request, caller.memory) ? this.limits.stallMs : request.timeoutMs;
+    const timeoutMs = isPatient(request, caller.memory)
+      ? Math.min(request.timeoutMs || Infinity, this.limits.stallMs)
+      : request.timeoutMs;
     const job = new Job(++this.#jobs, request, caller, this.#deadlineIn(timeoutMs), this.#jobParts);
     let run: Run<R> | undefined;
     try {
@@ -198,30 +200,23 @@ export class Transactions {
   }
 
   /** Resolves the intent, or finishes the transaction record, that a key holds, unless its transaction is running. */
-  sweep(key: Uint8Array): Promise<void> {
+  sweep(key: Uint8Array): Promise<'busy' | undefined> {
     return this.#parts.resolver.sweep(key);
   }
 
   /** Serves a read or an atomic operation that has met an intent. */
-  waitFor(key: Uint8Array, deadlineMs: number): IntentWait {
-    const { resolver, contention } = this.#parts;
-    const deadline = new Deadline(this.#clock, deadlineMs, STILL_LOCKED, this.#coordinator.roundTrips);
-    const precedence = new Precedence(contention, deadline, true);
-    let intents = 0;
-    return {
-      async pass(intent) {
-        const { id, coordinator } = decodeIntent(intent);
-        deadline.check();
-        const hadWaited = precedence.hasWaited;
-        if (++intents >= TURN_AT_INTENT) await precedence.takeTurn([key], 'cluster');
-        else if (contention.isContended([contention.hashOf(key)])) await precedence.takeTurn([key], 'node');
-        // The turn before this one probably belonged to the intent's attempt.
-        if (precedence.hasWaited && !hadWaited) return;
-        if (intents > TURN_AT_INTENT) await precedence.claim([key], false);
-        await deadline.wait(resolver.clear(key, { id, coordinator }));
-      },
-      end: () => precedence.end(),
-    };
+  waitFor(key: Uint8Array, deadlineMs: number, requester: Requester): IntentWait {
+    const deadline = new Deadline(this.#clock, deadlineMs, KEY_HELD, this.#coordinator.roundTrips);
+    return new KeyWait(this.#parts, key, deadline, requester);
+  }
+
+  /** For shutdown, before the clients' requests are drained. */
+  endLongWaits(): void {
+    this.#parts.contention.waits.close();
+  }
+
+  onTick(nowMs: number): void {
+    this.#parts.resolver.onTick(nowMs);
   }
 
   /** For a transaction whose function runs in a client. */
@@ -314,11 +309,13 @@ export class Transactions {
     const { registers } = this.#parts;
     const names = [...job.keys.keys()];
     const { states, wallMs } = await this.#snapshotOf(job);
+    const startMs = this.#clock.monotonicMs();
     const areUnchanged = await allOf([...job.watched], ([name, watch]) =>
-      readWatched(registers, latin1Bytes(name), watch, { waitsForIntents: true }, (found) =>
+      readWatched(registers, latin1Bytes(name), watch, { ...job.requester, waitsForIntents: true }, (found) =>
         isUnchanged(found, watch),
       ),
     );
+    this.#excuseWait(job, startMs);
     if (areUnchanged.includes(false)) return WATCH_CHANGED;
     const byName = new Map(names.map((name, i) => [name, states[i]!]));
     const run = await job.runner.runOnSnapshot(byName, wallMs);
@@ -335,8 +332,16 @@ export class Transactions {
         job.memory?.cover(heldBytesOf(found.value));
         return timed([copyOf(found)]);
       };
-      const options = { waitsForIntents: true, timeoutMs: job.timeoutMs, account: job.memory?.reads };
-      return this.#parts.registers.read(keys[0]!, copy, options);
+      const options = {
+        waitsForIntents: true,
+        timeoutMs: job.timeoutMs,
+        account: job.memory?.reads,
+        isPatient: job.memory?.isPatient,
+      };
+      const startMs = this.#clock.monotonicMs();
+      const states = await this.#parts.registers.read(keys[0]!, copy, options);
+      this.#excuseWait(job, startMs);
+      return states;
     }
     const mayLock = job.mayExceed('keysMax') && keys.length <= this.limits.large.keysMax;
     const keysMax = Math.min(CLAIMED_KEYS_MAX, mayLock ? job.limits.keysMax : Infinity);
@@ -347,17 +352,22 @@ export class Transactions {
     return states ?? snapshot.together(undefined);
   }
 
+  /** A single-key step waits for a holder under a deadline of its own. After a long one, the job's starts afresh too. */
+  #excuseWait(job: Job<unknown>, sinceMs: number): void {
+    const isLong = this.#clock.monotonicMs() - sinceMs >= this.#parts.contention.waits.longMs;
+    if (isLong && job.memory?.isPatient === true) job.deadline.restart();
+  }
+
   async #updateOneKey<R>(job: Job<R>): Promise<Run<R> | undefined> {
     const { registers } = this.#parts;
     const [name, key] = job.keys.entries().next().value!;
+    const startMs = this.#clock.monotonicMs();
+    const { account, isPatient } = job.requester;
     if (!this.claims.isEmpty && !job.hasClaim) {
       const ref = registers.keyRef(key);
       if (this.claims.holdsWrite(ref, key.length))
-        await this.claims.released(
-          ref,
-          key.length,
-          job.timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs,
-        );
+        await this.claims.released(ref, key.length, job.timeoutMs, job.requester);
+      this.#excuseWait(job, startMs);
     }
     if (job.isLong || job.runner.pages.loads >= LOCK_AFTER_LOADS || this.#writer.attracts(job))
       return this.#write(job);
@@ -369,10 +379,17 @@ export class Transactions {
         const run = job.runner.run(new Map([[name, found]]), nowMs);
         return { next: run?.writes.get(name), result: run };
       },
-      { waitsForIntents: true, timeoutMs: job.timeoutMs, wantsFoundVersion: job.returnsVersions },
+      {
+        waitsForIntents: true,
+        timeoutMs: job.timeoutMs,
+        wantsFoundVersion: job.returnsVersions,
+        account,
+        isPatient,
+      },
     );
     try {
       const run = await updating;
+      this.#excuseWait(job, startMs);
       if (run === undefined && job.runner.lacksPages) await job.runner.loadPages();
       return run;
     } finally {

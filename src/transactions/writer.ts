@@ -1,7 +1,7 @@
 /** Runs a transaction that needs locks: forwards it, or enters it in one attempt after another until a run counts. */
 
 import { definite, type KvError } from '../base/errors.js';
-import { allOf } from '../base/key-window.js';
+import { PARALLEL } from '../base/key-window.js';
 import type { Random } from '../ports/random.js';
 import type { RemotePeer } from '../replication/peer.js';
 import { Precedence } from './contention/precedence.js';
@@ -100,6 +100,7 @@ export class Writer {
         job,
         hashes,
         job.conflicts >= CLAIM_AFTER && !job.isLarge ? claimant : undefined,
+        this.#parts.clock.monotonicMs(),
       );
       this.#batches.add(participant);
       const result = (await participant.result) as AttemptResult<R>;
@@ -137,7 +138,7 @@ export class Writer {
       const ended = large.endOf(this.#parts.steps.registers.keyRef(key));
       if (ended === undefined) continue;
       claimant.end();
-      await job.deadline.wait(ended);
+      await this.#parts.contention.waits.behind(ended, job.deadline, job.requester);
     }
   }
 
@@ -160,12 +161,18 @@ export class Writer {
   }
 
   /** Waits for the attempts that were in the way. It holds no key meanwhile. */
-  async #waitFor(blockers: readonly Blocker[], { deadline, conflicts }: Job<unknown>): Promise<void> {
-    const { resolver, random, roundTrips } = this.#parts;
-    const cleared = allOf(blockers, ({ key, holder }) => resolver.clear(key, holder));
-    await deadline.wait(cleared).catch((error: KvError) => {
-      throw definite(error.code, error.message, error);
-    });
+  async #waitFor(
+    blockers: readonly Blocker[],
+    { deadline, conflicts, requester }: Job<unknown>,
+  ): Promise<void> {
+    const { contention, resolver, random, roundTrips } = this.#parts;
+    for (let at = 0; at < blockers.length; at += PARALLEL)
+      for (const cleared of blockers
+        .slice(at, at + PARALLEL)
+        .map(({ key, holder }) => resolver.clear(key, holder)))
+        await contention.waits.behind(cleared, deadline, requester).catch((error: KvError) => {
+          throw definite(error.code, error.message, error);
+        });
     if (conflicts < BACKOFF_AFTER) return;
     const share = Math.min(1, 2 ** (conflicts - FULL_BACKOFF_AFTER));
     await deadline.sleep(random.next() * share * roundTrips.waitMs(BACKOFF_MS_MAX, BACKOFF_ROUND_TRIPS));

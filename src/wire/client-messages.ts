@@ -40,16 +40,27 @@ export function writeGet(
   budgetMs: number,
   noValue: boolean,
   anyType = false,
+  commonFlags = 0,
 ): void {
-  const flags = (noValue ? FLAG_NO_VALUE : 0) | (anyType ? FLAG_ANY_TYPE : 0);
+  const flags = commonFlags | (noValue ? FLAG_NO_VALUE : 0) | (anyType ? FLAG_ANY_TYPE : 0);
   const at = outbox.begin(GET, flags, id, key.length, REQUEST_BODY_BYTES);
   writeRequest(outbox, at, key, r, budgetMs);
 }
 
-export function writeDelete(outbox: Outbox, id: number, key: Uint8Array, w: number, budgetMs: number): void {
-  const at = outbox.begin(DELETE, 0, id, key.length, REQUEST_BODY_BYTES);
+export function writeDelete(
+  outbox: Outbox,
+  id: number,
+  key: Uint8Array,
+  w: number,
+  budgetMs: number,
+  commonFlags = 0,
+): void {
+  const at = outbox.begin(DELETE, commonFlags, id, key.length, REQUEST_BODY_BYTES);
   writeRequest(outbox, at, key, w, budgetMs);
 }
+
+/** Listed in WELCOME by a node that knows the flag PATIENT. */
+export const WAITING_FEATURE = 'waiting';
 
 /** The fields of a SET besides key and value. */
 export interface SetFields {
@@ -68,8 +79,9 @@ export function writeSet(
   key: Uint8Array,
   value: Uint8Array,
   fields: SetFields,
+  commonFlags = 0,
 ): void {
-  const flags = fields.absolute ? FLAG_EXPIRY_ABSOLUTE : 0;
+  const flags = commonFlags | (fields.absolute ? FLAG_EXPIRY_ABSOLUTE : 0);
   const at = outbox.begin(SET, flags, id, key.length, SET_BODY_BYTES + value.length);
   const body = writeRequest(outbox, at, key, fields.w, fields.budgetMs);
   writeU64(outbox.view, body + 4, fields.expiry);

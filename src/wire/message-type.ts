@@ -53,6 +53,7 @@ export const DONE = 0x22;
 export const RESULT = 0x23;
 export const EVENT = 0x24;
 export const MESSAGE = 0x25;
+export const WAITING = 0x26;
 
 // Cluster configuration, between peers.
 /** FREEZE and RELEASE are obsolete. Version 0.1.0 used them, when nodes could join only an empty cluster. */
@@ -79,6 +80,8 @@ export const PROTOCOL_VERSION = 1;
 
 // Flags in the frame header, by type.
 
+/** Any client request: no user chose its timeout, so it may outlast it while the node sends WAITING. */
+export const FLAG_PATIENT = 0x80;
 /** GET, VALUE: omit the value's bytes. */
 export const FLAG_NO_VALUE = 1;
 /** GET: return a collection too, instead of an error. */
@@ -170,6 +173,7 @@ const NAMES: Record<number, string> = {
   [BLOCK]: 'BLOCK',
   [UNBLOCK]: 'UNBLOCK',
   [MESSAGE]: 'MESSAGE',
+  [WAITING]: 'WAITING',
   [FORM]: 'FORM',
   [FREEZE]: 'FREEZE',
   [RELEASE]: 'RELEASE',

@@ -270,6 +270,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   POST: map(type.POST, { channel: text('news'), payload: text('Ada') }),
   SUBSCRIBE: map(type.SUBSCRIBE, { patterns: [text('n*')] }),
   MESSAGE: (outbox) => writeMessage(outbox, ID, { channel: text('news'), pattern: 1, payload: text('Ada') }),
+  WAITING: (outbox) => void outbox.begin(type.WAITING, 0, 0, 0, 0),
   UNWATCH: (outbox) => void outbox.begin(type.UNWATCH, 0, ID, 0, 0),
   STATUS: map(type.STATUS, {}),
   'RESULT (to STATUS)': map(type.RESULT, { name: 'n1', address: '10.0.0.1:7400' }),

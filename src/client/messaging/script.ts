@@ -66,7 +66,9 @@ export class Script<T = ScriptReply> {
     let result = (await dispatcher.run(request)) as Evaluated | 'missing';
     if (result === 'missing') {
       const timeoutMs = Math.max(1, Math.floor(request.deadlineMs - clock.monotonicMs()));
-      result = (await dispatcher.run(this.#request({ ...call, timeoutMs }, undefined))) as Evaluated;
+      const withSource = this.#request({ ...call, timeoutMs }, undefined);
+      withSource.hasDefaultTimeout = request.hasDefaultTimeout;
+      result = (await dispatcher.run(withSource)) as Evaluated;
     }
     this.#sha ??= result.sha;
     return parseReply(result.reply, request.isReadOnly);

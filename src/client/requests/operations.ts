@@ -73,7 +73,9 @@ export interface Call<Q, R> {
 
 /** A request with a MessagePack body, under the caller's options. @throws KvError `BAD_REQUEST`. */
 export function bodyRequest<Q, R>(call: Call<Q, R>, options: OperationOptions, timeoutMs: number): Request {
-  return callRequest(call, timeoutOr(options.timeoutMs, timeoutMs), signalOf(options));
+  const request = callRequest(call, timeoutOr(options.timeoutMs, timeoutMs), signalOf(options));
+  request.hasDefaultTimeout = options.timeoutMs === undefined;
+  return request;
 }
 
 export function callRequest<Q, R>(
@@ -140,7 +142,15 @@ function newRequest(
   options: OperationOptions,
   timeoutMs: number,
 ): Request {
-  return new Request(type, key, readReply, timeoutOr(options.timeoutMs, timeoutMs), signalOf(options));
+  const request = new Request(
+    type,
+    key,
+    readReply,
+    timeoutOr(options.timeoutMs, timeoutMs),
+    signalOf(options),
+  );
+  request.hasDefaultTimeout = options.timeoutMs === undefined;
+  return request;
 }
 
 /** Also accepts byte arrays from another realm, which some test runners create. */

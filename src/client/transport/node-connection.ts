@@ -14,10 +14,20 @@ import { SOFTWARE } from '../../base/software.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Address, Connection, ConnectionHandler, Network } from '../../ports/network.js';
 import { type Body, frameBody, writeBody } from '../../wire/body.js';
+import { WAITING_FEATURE } from '../../wire/client-messages.js';
 import type { Frame } from '../../wire/frame.js';
 import { FrameDecoder, type FrameHandler } from '../../wire/frame-decoder.js';
 import { type CLIENT_HELLO, CLIENT_WELCOME } from '../../wire/handshake-messages.js';
-import { ERROR, HELLO, PING, PONG, PROTOCOL_VERSION, typeName, WELCOME } from '../../wire/message-type.js';
+import {
+  ERROR,
+  HELLO,
+  PING,
+  PONG,
+  PROTOCOL_VERSION,
+  typeName,
+  WAITING,
+  WELCOME,
+} from '../../wire/message-type.js';
 import { type Flusher, Outbox } from '../../wire/outbox.js';
 import { parseClock } from '../../wire/request-id.js';
 import { type Infer, parse } from '../../wire/schema.js';
@@ -77,10 +87,13 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
   inFlight = 0;
   /** When bytes last arrived (monotonic). */
   lastReceivedMs = 0;
+  /** When the node last said that requests wait for a transaction, or are large (monotonic). */
+  lastWaitingMs = Number.NEGATIVE_INFINITY;
   /** Undefined until the node reports that it accepts request ids. */
   nodeClock: NodeClock | undefined;
   /** From the node's WELCOME. */
   features: readonly unknown[] = [];
+  knowsPatience = false;
   /** Whether the attempt is waiting for the lookup of the host name. */
   isLookingUp = false;
   #state: 'connecting' | 'handshake' | 'up' | 'closed' = 'connecting';
@@ -207,6 +220,8 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
       this.fail(isRefusal ? definite(error.code, `${error.message} [login at ${this.address}]`) : error);
     } else if (this.#state === 'handshake') {
       this.#onHandshake(frame);
+    } else if (frame.type === WAITING) {
+      this.lastWaitingMs = this.lastReceivedMs;
     } else if (frame.type !== PONG) {
       this.node.onReply(this, frame);
     } else if (this.#pingedAtMs !== undefined) {
@@ -267,6 +282,7 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
     const reading = parseClock(body!);
     this.nodeClock = reading && new NodeClock(reading, this.lastReceivedMs);
     this.features = welcome.features;
+    this.knowsPatience = this.features.includes(WAITING_FEATURE);
     this.label = `${welcome.node} (${this.address})`;
     this.#clearTimer();
     this.#state = 'up';

@@ -8,6 +8,7 @@ import {
   DELETE,
   EVAL,
   FLAG_FALLBACK,
+  FLAG_PATIENT,
   GET,
   SET,
   TRANSACT,
@@ -30,22 +31,38 @@ const setFields = { w: 0, budgetMs: 0, expiry: 0, absolute: false };
  * @param leftMs the time until its deadline, which the node uses as its own timeout.
  * @param idFields identify this attempt of an atomic operation.
  */
-export function writeRequest(outbox: Outbox, request: Request, leftMs: number, idFields?: Body): void {
+export function writeRequest(
+  outbox: Outbox,
+  request: Request,
+  leftMs: number,
+  idFields?: Body,
+  isPatient = false,
+): void {
+  const flags = isPatient ? FLAG_PATIENT : 0;
   // 0 would mean the node's default.
   const budgetMs = Math.max(1, Math.floor(leftMs));
   switch (request.type) {
     case GET:
-      writeGet(outbox, request.id, request.key, request.quorum, budgetMs, request.noValue, request.anyType);
+      writeGet(
+        outbox,
+        request.id,
+        request.key,
+        request.quorum,
+        budgetMs,
+        request.noValue,
+        request.anyType,
+        flags,
+      );
       break;
     case SET:
       setFields.w = request.quorum;
       setFields.budgetMs = budgetMs;
       setFields.expiry = request.expiry;
       setFields.absolute = request.expiryAbsolute;
-      writeSet(outbox, request.id, request.key, request.value, setFields);
+      writeSet(outbox, request.id, request.key, request.value, setFields, flags);
       break;
     case DELETE:
-      writeDelete(outbox, request.id, request.key, request.quorum, budgetMs);
+      writeDelete(outbox, request.id, request.key, request.quorum, budgetMs, flags);
       break;
     case CHANGE:
       writeBody(
@@ -54,7 +71,7 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number, i
         request.id,
         { budget: budgetMs, ...request.body, ...idFields },
         request.key,
-        isFallback(request) ? FLAG_FALLBACK : 0,
+        isFallback(request) ? FLAG_FALLBACK : flags,
       );
       break;
     case COMMAND:
@@ -62,7 +79,7 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number, i
     case TRANSACT: {
       // The request's key only routes it.
       const budget = Math.ceil(budgetMs * TRANSACT_BUDGET_SHARE);
-      writeBody(outbox, request.type, request.id, { budget, ...request.body });
+      writeBody(outbox, request.type, request.id, { budget, ...request.body }, undefined, flags);
       break;
     }
     case BLOCK:
@@ -75,6 +92,7 @@ export function writeRequest(outbox: Outbox, request: Request, leftMs: number, i
         request.id,
         request.body,
         request.key.length > 0 ? request.key : undefined,
+        flags,
       );
   }
 }

@@ -76,6 +76,8 @@ export class Request {
   key: Uint8Array;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
+  /** Its timeout is the client's, not the operation's own. */
+  hasDefaultTimeout = false;
   /** SET: the value, not copied. CHANGE: the value in the body, so that it counts towards the in-flight byte limit. */
   value: Uint8Array = NO_BYTES;
   /** R or W; 0 for the cluster's default. */

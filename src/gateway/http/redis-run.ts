@@ -91,7 +91,7 @@ export class RedisRun implements Connection {
     session.waitRefusal = NO_WAITS;
     try {
       session.onData(requests);
-      session.onEnd();
+      session.endInput();
     } finally {
       this.#client.onEnded(() => session.faults.run(() => this.#abandon()));
     }
@@ -112,7 +112,7 @@ export class RedisRun implements Connection {
     return this.hasReply;
   }
 
-  /** The response has ended. If it was cut short, the remaining writes still run, and their replies are discarded. */
+  /** The response has ended. If it was cut short, the remaining writes still run unless they must wait, and their replies are discarded. */
   #abandon(): void {
     this.#isAbandoned = true;
     this.#wake?.();

@@ -68,6 +68,7 @@ function openSession(host: RedisHost, store: ServiceSession, database: number): 
   );
   session.protocol = 3;
   session.store.account = store.account;
+  session.store.isPatient = store.isPatient;
   session.store.database = database;
   return session;
 }

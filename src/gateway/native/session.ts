@@ -44,6 +44,7 @@ import {
   FLAG_EXISTED,
   FLAG_EXPIRY_ABSOLUTE,
   FLAG_NO_VALUE,
+  FLAG_PATIENT,
   GET,
   PING,
   PONG,
@@ -63,6 +64,7 @@ import { block, command } from './command.js';
 import { streamRefusal } from './older-clients.js';
 import { NATIVE_REQUESTS, type NativeHost, requestIn } from './requests.js';
 import { NativeSubscriptions } from './subscriptions.js';
+import { WaitingNotices } from './waiting-notices.js';
 import { NativeWaits } from './waits.js';
 import { NativeWatches } from './watches.js';
 
@@ -88,6 +90,7 @@ export class NativeSession implements FrameConsumer, Responder {
   readonly #store: ServiceSession;
   readonly #claims: ClientClaims;
   readonly #onOtherFrame: OtherFrames;
+  readonly #notices: WaitingNotices;
   readonly #key = new KeyRef();
   /** The first WATCH or SUBSCRIBE decides, because the memory budget treats their events differently. */
   #streams: NativeWatches | NativeSubscriptions | undefined;
@@ -122,6 +125,8 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#store.account = this.memory.account;
     this.#store.writeOrder = new WriteOrder();
     this.#clock = faults.guardClock(host.clock);
+    this.#notices = new WaitingNotices(this.#clock, outbox);
+    this.memory.account.presence.onWaiting = (isWaiting) => this.#notices.onWaiting(isWaiting);
     // The outbox may end in half a frame.
     faults.addCleanup(() => channel.onClose());
     this.#onOtherFrame = onOtherFrame;
@@ -154,9 +159,12 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   onFrame(frame: Frame): void {
+    this.#store.isPatient = (frame.flags & FLAG_PATIENT) !== 0;
+    this.#notices.areWanted ||= this.#store.isPatient;
     if (!this.#isShuttingDown || frame.type === PING || frame.type === UNBLOCK) this.#dispatch(frame);
     // An error with id 0 applies to the whole connection, and would close it while requests may still be in flight.
     else if (frame.id !== 0) this.refuse(frame, 'BUSY', stoppingError().message);
+    this.#store.isPatient = false;
     // The key would otherwise pin the buffer of a large frame for as long as the connection is idle.
     this.#key.bytes = NO_BYTES;
     // Checked after every frame type, because any unread response uses memory.

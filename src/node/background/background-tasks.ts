@@ -144,7 +144,7 @@ export function createBackgroundTasks(
     support: parts.handshake.support,
     supportOf: (member) => peers.levelSupport(member),
   });
-  const sweeper = new TransactionSweeper({ ...parts, log });
+  const sweeper = new TransactionSweeper({ ...parts, hasher, log });
   const watchLinks = new WatchLinks(parts, hasher, options);
   return {
     detection,

@@ -1,52 +1,68 @@
 /**
  * Finishes what failed transactions left in this replica's storage: intents that no request has met, and transaction
- * records whose coordinator is gone. It passes each provisional record that is overdue to
- * `Transactions.sweep`, and repeats that with growing pauses until the record is replaced.
+ * records whose coordinator is gone. It works in *rounds* on the groups of the provisional index that are overdue, and passes
+ * their keys to `Transactions.sweep`. A round ends as soon as some node turns out to be at work on the transaction.
  *
- * It runs on the node's tick and looks only at the provisional index, so it does nothing while that is empty.
+ * A tick costs one step per transaction, and nothing while the index is empty.
  */
+import { latin1Bytes } from '../../base/bytes.js';
 import { messageOf } from '../../base/errors.js';
+import { REPLICAS_MAX } from '../../base/limits.js';
 import type { Log } from '../../ports/log.js';
-import { slotOf } from '../../ring/slot.js';
-import type { ProvisionalEntry } from '../../storage/provisional-index.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { hashedKey } from '../../ring/key-ref.js';
+import type { Slot } from '../../ring/slot.js';
+import type { ProvisionalGroup } from '../../storage/provisional-index.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { isProvisional } from '../../version/record.js';
 import type { NodeParts } from '../node-parts.js';
 import type { BackgroundTask } from './background-task.js';
 
-/** A healthy transaction replaces its records well within this time. */
+/** An ordinary transaction replaces its records well within this time. One that is still at work is asked about this often. */
 export const OVERDUE_MS = 1000;
 const OVERDUE_ROUND_TRIPS = 16;
-/** Each live replica waits this much longer than the one before it, so that they do not compete for the key. */
+/** A replica sweeps a key only after the live ones before it have each had this long, so that they do not compete for it. */
 const STAGGER_MS = 500;
 const STAGGER_ROUND_TRIPS = 8;
 const RETRY_MS_MAX = 5000;
+/** The most concurrent rounds, and the most keys that each sweeps at a time. */
 export const SWEEPS_MAX = 16;
+export const WAVE_KEYS_MAX = 64;
 
 export interface SweeperParts
   extends Pick<NodeParts, 'clock' | 'committer' | 'coordinator' | 'dueIndex' | 'store' | 'transactions'> {
+  readonly hasher: KeyHasher;
   readonly log: Log;
 }
 
 export interface IntentCounts {
   /** The intents on this replica. */
   readonly intents: number;
-  /** Those that are overdue. */
+  /** Those that are overdue, and on which no node is known to work. */
   readonly unresolvedIntents: number;
 }
 
 /** Times are monotonic. */
 interface Sighting {
   readonly firstMs: number;
-  /** Infinity while a sweep of the record runs. */
+  /** Infinity during a round. */
   nextMs: number;
+  /** The size of the group after the last round. */
+  size: number;
+  /** The rounds in a row before which nobody has worked on the group. The next one takes the keys up to this rank. */
+  rank: number;
+  isBusy: boolean;
+  /** Where a round has failed. The next one goes on from there, so that keys without a quorum do not block the others. */
+  rest: Iterator<[string, Slot]> | undefined;
 }
+
+type Outcome = 'swept' | 'busy' | 'failed';
 
 export class TransactionSweeper implements BackgroundTask {
   readonly #parts: SweeperParts;
-  readonly #sightings = new WeakMap<ProvisionalEntry, Sighting>();
-  /** The entries that were due at the last tick and have not been started, the oldest last. */
-  #due: ProvisionalEntry[] = [];
+  readonly #sightings = new WeakMap<ProvisionalGroup, Sighting>();
+  /** The groups that were due at the last tick and have not been started, the oldest last. */
+  #due: ProvisionalGroup[] = [];
   #running = 0;
   #isStopped = false;
 
@@ -55,20 +71,27 @@ export class TransactionSweeper implements BackgroundTask {
   }
 
   onTick(nowMs: number): void {
-    const { provisional } = this.#parts.dueIndex;
-    if (provisional.size === 0) return;
-    const overdueMs = this.#overdueMs();
-    const staggerMs = this.#parts.coordinator.roundTrips.waitMs(STAGGER_MS, STAGGER_ROUND_TRIPS);
-    const due: [entry: ProvisionalEntry, sinceMs: number][] = [];
-    for (const entry of provisional.entries()) {
-      const sighting = this.#sightings.get(entry);
-      if (sighting === undefined) this.#sightings.set(entry, { firstMs: nowMs, nextMs: nowMs + overdueMs });
-      else if (nowMs >= sighting.nextMs + this.#rankFor(entry) * staggerMs)
-        due.push([entry, sighting.nextMs]);
+    const { dueIndex, transactions } = this.#parts;
+    transactions.onTick(nowMs);
+    if (dueIndex.provisional.size === 0) return;
+    const due: [group: ProvisionalGroup, sinceMs: number][] = [];
+    for (const group of dueIndex.provisional.groups()) {
+      const sighting = this.#sightings.get(group);
+      if (sighting === undefined) {
+        const nextMs = nowMs + this.#overdueMs();
+        this.#sightings.set(group, {
+          firstMs: nowMs,
+          nextMs,
+          size: 0,
+          rank: 0,
+          isBusy: false,
+          rest: undefined,
+        });
+      } else if (nowMs >= sighting.nextMs) due.push([group, sighting.nextMs]);
     }
-    // Records that fail again and again must not keep the others waiting.
-    this.#due = due.sort(([, x], [, y]) => y - x).map(([entry]) => entry);
-    this.#startSweeps();
+    // Groups that fail again and again must not keep the others waiting.
+    this.#due = due.sort(([, x], [, y]) => y - x).map(([group]) => group);
+    this.#startRounds();
   }
 
   /** Sweeps in flight are requests of the coordinator, which fails them when it closes. */
@@ -78,13 +101,15 @@ export class TransactionSweeper implements BackgroundTask {
 
   /** Leaves out slots that this node does not own: their intents are purged, or swept once the move has ended. */
   counts(): IntentCounts {
-    const nowMs = this.#parts.clock.monotonicMs();
-    const overdueMs = this.#overdueMs();
+    const overdueSinceMs = this.#parts.clock.monotonicMs() - this.#overdueMs();
     let [intents, unresolvedIntents] = [0, 0];
-    for (const entry of this.#parts.dueIndex.provisional.entries()) {
-      if (!entry.isIntent || this.#rankFor(entry) === Infinity) continue;
-      intents++;
-      if (nowMs >= (this.#sightings.get(entry)?.firstMs ?? nowMs) + overdueMs) unresolvedIntents++;
+    for (const group of this.#parts.dueIndex.provisional.groups()) {
+      if (group.record !== undefined) continue;
+      let owned = 0;
+      for (const slot of group.slots.values()) if (this.#rankIn(slot) < Infinity) owned++;
+      intents += owned;
+      const sighting = this.#sightings.get(group);
+      if (sighting?.isBusy === false && sighting.firstMs <= overdueSinceMs) unresolvedIntents += owned;
     }
     return { intents, unresolvedIntents };
   }
@@ -93,47 +118,89 @@ export class TransactionSweeper implements BackgroundTask {
     return this.#parts.coordinator.roundTrips.waitMs(OVERDUE_MS, OVERDUE_ROUND_TRIPS);
   }
 
-  /** The number of live owners of the key before this node; Infinity if it is no owner. */
-  #rankFor({ key }: ProvisionalEntry): number {
+  /** The number of live owners of the slot before this node; Infinity if it is no owner. */
+  #rankIn(slot: Slot): number {
     let rank = 0;
-    for (const { isSelf, isLive } of this.#parts.coordinator.placement.owners(slotOf(key.hashHi))) {
+    for (const { isSelf, isLive } of this.#parts.coordinator.placement.owners(slot)) {
       if (isSelf) return rank;
       if (isLive) rank++;
     }
     return Infinity;
   }
 
-  #startSweeps(): void {
-    while (this.#running < SWEEPS_MAX && !this.#isStopped && !this.#parts.committer.isFailed) {
-      const entry = this.#due.pop();
-      if (entry === undefined) return;
-      if (this.#isStored(entry)) void this.#sweep(entry, this.#sightings.get(entry)!);
+  #maySweep(): boolean {
+    return !this.#isStopped && !this.#parts.committer.isFailed;
+  }
+
+  #startRounds(): void {
+    while (this.#running < SWEEPS_MAX && this.#maySweep()) {
+      const group = this.#due.pop();
+      if (group === undefined) return;
+      if (group.slots.size > 0) void this.#runRound(group, this.#sightings.get(group)!);
     }
   }
 
-  /** Drops a stale entry. A corrupt record is indexed again when it has been restored. */
-  #isStored(entry: ProvisionalEntry): boolean {
-    const { store, dueIndex } = this.#parts;
-    if (!dueIndex.provisional.isCurrent(entry)) return false;
-    const { hashHi, hashLo, bytes, start, length } = entry.key;
-    const state = store.findVersion(hashHi, hashLo, bytes, start, length);
-    if (state !== MISSING && state !== CORRUPT && isProvisional(store.bytes, store.start)) return true;
-    dueIndex.provisional.delete(entry.key);
-    return false;
-  }
-
-  async #sweep({ key }: ProvisionalEntry, sighting: Sighting): Promise<void> {
-    const { transactions, clock, log } = this.#parts;
+  async #runRound(group: ProvisionalGroup, sighting: Sighting): Promise<void> {
+    const { clock, coordinator } = this.#parts;
     this.#running++;
     sighting.nextMs = Infinity;
-    await transactions
-      .sweep(key.key())
-      .catch((error: unknown) =>
-        log.debug('cannot finish a transaction yet; will retry', { error: messageOf(error) }),
-      );
+    sighting.rank = sighting.isBusy || group.slots.size !== sighting.size ? 0 : sighting.rank + 1;
+    const outcome = await this.#sweepGroup(group, sighting);
     this.#running--;
     const nowMs = clock.monotonicMs();
-    sighting.nextMs = nowMs + Math.min((nowMs - sighting.firstMs) / 2, RETRY_MS_MAX);
-    this.#startSweeps();
+    const staggerMs = coordinator.roundTrips.waitMs(STAGGER_MS, STAGGER_ROUND_TRIPS);
+    const isFutile = outcome === 'failed' || sighting.rank >= REPLICAS_MAX;
+    const pauseMs = isFutile ? Math.min((nowMs - sighting.firstMs) / 2, RETRY_MS_MAX) : staggerMs;
+    sighting.isBusy = outcome === 'busy';
+    sighting.size = group.slots.size;
+    sighting.nextMs = nowMs + (sighting.isBusy ? this.#overdueMs() : pauseMs);
+    this.#startRounds();
+  }
+
+  /** The first key goes alone, because it usually shows that the transaction is running. */
+  async #sweepGroup(group: ProvisionalGroup, sighting: Sighting): Promise<Outcome> {
+    const entries = sighting.rest ?? group.slots.entries();
+    sighting.rest = undefined;
+    for (let count = 1; this.#maySweep(); count = WAVE_KEYS_MAX) {
+      const keys = this.#take(entries, count, sighting.rank);
+      if (keys.length === 0) break;
+      const outcomes = await Promise.all(keys.map((key) => this.#sweep(key)));
+      if (outcomes.includes('busy')) return 'busy';
+      if (outcomes.includes('swept') || (count === 1 && group.slots.size > 1)) continue;
+      if (group.slots.size > count) sighting.rest = entries;
+      return 'failed';
+    }
+    return 'swept';
+  }
+
+  #take(entries: Iterator<[string, Slot]>, count: number, rankMax: number): Uint8Array[] {
+    const keys: Uint8Array[] = [];
+    while (keys.length < count) {
+      const next = entries.next();
+      if (next.done === true) break;
+      const [name, slot] = next.value;
+      if (this.#rankIn(slot) > rankMax) continue;
+      const key = latin1Bytes(name);
+      // A corrupt record is indexed again when it has been restored.
+      if (this.#isStored(key)) keys.push(key);
+      else this.#parts.dueIndex.provisional.delete(name);
+    }
+    return keys;
+  }
+
+  #isStored(key: Uint8Array): boolean {
+    const { store, hasher } = this.#parts;
+    const { hashHi, hashLo } = hashedKey(hasher, key);
+    const state = store.findVersion(hashHi, hashLo, key, 0, key.length);
+    return state !== MISSING && state !== CORRUPT && isProvisional(store.bytes, store.start);
+  }
+
+  async #sweep(key: Uint8Array): Promise<Outcome> {
+    try {
+      return (await this.#parts.transactions.sweep(key)) === 'busy' ? 'busy' : 'swept';
+    } catch (error) {
+      this.#parts.log.debug('cannot finish a transaction yet; will retry', { error: messageOf(error) });
+      return 'failed';
+    }
   }
 }

@@ -5,11 +5,14 @@
 
 import { definite, type ErrorCode } from '../../base/errors.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
+import type { Requester } from '../../scheduling/memory/account.js';
 import type { Version } from '../../version/version.js';
 import type { RequestId } from '../../wire/request-id.js';
 import type { LegacyId } from '../legacy-hooks.js';
 
 export interface AtomicOperation {
+  /** Decides how long it waits for a transaction that holds its key. */
+  readonly requester?: Requester | undefined;
   /** Makes the operation safe to retry. An operation with either kind of id implements the three methods below. */
   readonly request?: RequestId | undefined;
   readonly legacyId?: LegacyId | undefined;

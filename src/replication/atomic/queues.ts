@@ -231,12 +231,25 @@ export class AtomicQueues {
     this.#waiting += entries.length;
     for (const { deadlineMs } of entries) this.#dueMs = Math.min(this.#dueMs, deadlineMs);
     queue.isPaused = true;
+    const pausedMs = this.#clock.monotonicMs();
     this.work.wait(queue.ticket, () => {
       queue.isPaused = false;
       queue.progressMs = this.#clock.monotonicMs();
+      this.#dropAbandoned(queue, entries, queue.progressMs - pausedMs);
       this.#lineUp(queue);
       this.#startBatches();
     });
+  }
+
+  #dropAbandoned(queue: Queue, entries: readonly Entry[], waitedMs: number): void {
+    for (const entry of entries) {
+      const error = entry.operation.requester?.account?.presence.problemAfter(waitedMs);
+      const at = error === undefined ? -1 : queue.waiting.indexOf(entry);
+      if (at < 0) continue;
+      queue.waiting.splice(at, 1);
+      this.#waiting--;
+      entry.operation.onError(error!.code, error!.message, true);
+    }
   }
 
   #noteProgress(queue: Queue): void {

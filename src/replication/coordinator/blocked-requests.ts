@@ -4,8 +4,8 @@
  */
 import { copyBytes } from '../../base/bytes.js';
 import { asKvError, definite, type KvError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
+import type { Requester } from '../../scheduling/memory/account.js';
 import { recordValue } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import type { AtomicOperation } from '../atomic/operation.js';
@@ -16,16 +16,15 @@ export const AT_LEAST_MAJORITY = -1;
 
 /** One blocked request's wait. It lasts through all the intents that the request meets. */
 export interface IntentWait {
-  /** Resolves when the request may start again. @throws KvError, also at the deadline. */
-  pass(intent: Uint8Array): Promise<void>;
+  /** Resolves when the request may start again, with the timeout of that step. @throws KvError, also at the deadline. */
+  pass(intent: Uint8Array): Promise<number>;
   end(): void;
 }
 
 /** @param deadlineMs monotonic. */
-export type IntentHandler = (key: Uint8Array, deadlineMs: number) => IntentWait;
+export type IntentHandler = (key: Uint8Array, deadlineMs: number, requester: Requester) => IntentWait;
 
 export interface BlockedRequestsOptions {
-  readonly clock: Clock;
   readonly read: (key: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number) => void;
   readonly execute: (key: KeyRef, operation: AtomicOperation, timeoutMs: number) => void;
   /** Counts a read that failed while it was blocked. */
@@ -61,10 +60,17 @@ export class BlockedRequests {
     const quorum = r > 1 ? r : AT_LEAST_MAJORITY;
     const restart: Restart = (timeoutMs, done) =>
       this.#options.read(own, quorum, timeoutMs, readStandIn(responder, done), token);
-    this.#serve(own, copyBytes(recordValue(bytes, start, length)), deadlineMs, restart, (error) => {
-      this.#options.onReadFailed(responder, error);
-      responder.onError(token, error.code, error.message, true);
-    });
+    this.#serve(
+      own,
+      copyBytes(recordValue(bytes, start, length)),
+      deadlineMs,
+      responder,
+      restart,
+      (error) => {
+        this.#options.onReadFailed(responder, error);
+        responder.onError(token, error.code, error.message, true);
+      },
+    );
   }
 
   addOperation(key: KeyRef, intent: Uint8Array, deadlineMs: number, operation: AtomicOperation): void {
@@ -76,7 +82,9 @@ export class BlockedRequests {
       this.#restarted.set(standIn, done);
       this.#options.execute(own, standIn, timeoutMs);
     };
-    this.#serve(own, intent, deadlineMs, restart, (error) =>
+    // Replicas remember a legacy id only for a few seconds.
+    const requester = operation.legacyId === undefined ? (operation.requester ?? {}) : {};
+    this.#serve(own, intent, deadlineMs, requester, restart, (error) =>
       operation.onError(error.code, error.message, true),
     );
   }
@@ -85,18 +93,19 @@ export class BlockedRequests {
     key: KeyRef,
     first: Uint8Array,
     deadlineMs: number,
+    requester: Requester,
     restart: Restart,
     fail: (error: KvError) => void,
   ): void {
-    const wait = this.handler?.(key.key(), deadlineMs);
+    const wait = this.handler?.(key.key(), deadlineMs, requester);
     if (wait === undefined) return fail(definite('BUSY', 'the key is locked by a transaction'));
     const next = (intent?: Uint8Array): void => {
       if (intent === undefined) return wait.end();
       this.waiting++;
       wait.pass(intent).then(
-        () => {
+        (timeoutMs) => {
           this.waiting--;
-          restart(Math.max(1, deadlineMs - this.#options.clock.monotonicMs()), next);
+          restart(timeoutMs, next);
         },
         (error: unknown) => {
           this.waiting--;

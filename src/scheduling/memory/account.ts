@@ -30,13 +30,24 @@ export interface AccountOptions {
   readonly presence?: Presence;
 }
 
+/** On whose behalf a request waits. Without an account, it is the node's own. */
+export interface Requester {
+  readonly account?: MemoryAccount | undefined;
+  /** The client set no timeout for this request. By default, the account's `waitsWithoutDeadline`. */
+  readonly isPatient?: boolean | undefined;
+  /** Another node has sent it. It returns there instead of waiting long, because only that node knows its client. */
+  readonly isForwarded?: boolean | undefined;
+}
+
+export function isPatient(requester: Requester): boolean {
+  return requester.isPatient ?? requester.account?.waitsWithoutDeadline === true;
+}
+
 /** On whose behalf a request reserves memory. */
-export interface Payer {
+export interface Payer extends Requester {
   readonly account: MemoryAccount;
   /** The place of its reply among the client's replies, or 0 if they have no order. An account's waiters are served in this order. */
   readonly replyIndex: number;
-  /** The client set no timeout for this request. By default, the account's `waitsWithoutDeadline`. */
-  readonly isPatient?: boolean | undefined;
 }
 
 /** A request that waits for a reservation. Exactly one of its methods is called, never during {@link MemoryAccount.wait}. */

@@ -6,7 +6,7 @@
 import { definite, KvError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Presence } from '../presence.js';
-import { clientGoneError, MemoryAccount, type Payer } from './account.js';
+import { clientGoneError, MemoryAccount, type Payer, type Requester } from './account.js';
 import { overdueError } from './budget.js';
 import { UNRESERVED_BYTES_MAX } from './ledger.js';
 
@@ -47,6 +47,10 @@ export class ResultMemory {
     this.#isWrite = isWrite;
     this.#recordBytes = recordBytes;
     this.timeoutMs = timeoutMs;
+  }
+
+  get requester(): Requester {
+    return { account: this.#account, isPatient: this.isPatient };
   }
 
   get presence(): Presence {

@@ -5,7 +5,7 @@
  * waiter then. Once it has ended, its runs do nothing.
  */
 import type { BlockingCounters } from '../../base/counters.js';
-import { definite, KvError } from '../../base/errors.js';
+import { definite, isHeldError, KvError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { BlockedCommand, Proposal } from './blocked-command.js';
 import { isTransient } from './failures.js';
@@ -97,7 +97,8 @@ export class Waiter implements Blocked, LineMember {
 
   onFailure(error: KvError): void {
     if (!isTransient(error)) return this.cancel(error);
-    this.#lastFailure = error;
+    // As on Redis, a command outlasts its timeout while a transaction keeps it from its first look at a key.
+    if (!isHeldError(error)) this.#lastFailure = error;
     this.#endIfDue();
   }
 

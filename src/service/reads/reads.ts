@@ -112,7 +112,10 @@ export class Reads {
 
 function mayJoin({ request: first, readers }: Group, request: ReadRequest): boolean {
   const isAlike =
-    first.r === request.r && first.origin === request.origin && first.account === request.account;
+    first.r === request.r &&
+    first.origin === request.origin &&
+    first.account === request.account &&
+    first.isPatient === request.isPatient;
   return (
     isAlike &&
     readers.length < GROUP_READERS_MAX &&

@@ -50,6 +50,7 @@ export class SharedRead implements Responder {
   origin: Origin = FROM_NODE;
   account: Responder['account'];
   replyIndex: Responder['replyIndex'];
+  isPatient: Responder['isPatient'];
   readonly #budgets: Budgets;
   readonly #owner: ReadOwner;
   #first: Responder | undefined;
@@ -71,6 +72,7 @@ export class SharedRead implements Responder {
     this.origin = reader.origin;
     this.account = reader.account;
     this.replyIndex = reader.replyIndex;
+    this.isPatient = reader.isPatient;
     prefetchFor(reader);
     return this;
   }

@@ -5,7 +5,7 @@
  * A read that fails is retried when another succeeds, or at the next tick.
  */
 
-import { asKvError, type KvError } from '../../base/errors.js';
+import { asKvError, isHeldError, type KvError } from '../../base/errors.js';
 import { RecencyMap } from '../../base/recency-map.js';
 import { isAbove, type Version } from '../../version/version.js';
 import { ENTRY_BYTES, FAILING_MS_MAX } from './limits.js';
@@ -143,7 +143,10 @@ export class KeyReads {
 
   #onFailed(key: string, request: Request, error: KvError): void {
     const nowMs = this.#turns.nowMs();
-    const failingSinceMs = Math.min(request.failingSinceMs, nowMs);
+    // No other node could read a key that a transaction holds.
+    const failingSinceMs = isHeldError(error)
+      ? Number.POSITIVE_INFINITY
+      : Math.min(request.failingSinceMs, nowMs);
     if (nowMs - failingSinceMs > FAILING_MS_MAX) return this.#reader.onUnreadable(error);
     this.#failed.set(key, { ...request, failingSinceMs });
     this.bytes += key.length + ENTRY_BYTES;

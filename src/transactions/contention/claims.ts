@@ -2,10 +2,13 @@
  * The claims in force on this node. A transaction that keeps losing to other writes *claims* its keys on all members,
  * which then hold back their clients' single-key writes to those keys for a moment.
  */
-import { definite } from '../../base/errors.js';
+import { KEY_HELD } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import { within } from '../../ports/pause.js';
+import type { RoundTrips } from '../../replication/round-trips.js';
 import type { KeyRef } from '../../ring/key-ref.js';
+import type { Requester } from '../../scheduling/memory/account.js';
+import { Deadline } from '../deadline.js';
+import type { HolderWaits } from './holder-waits.js';
 import { LargeClaims } from './large-claims.js';
 
 /** A claim ends by itself this long after its last renewal, in case its transaction has died. */
@@ -26,11 +29,15 @@ interface Claim {
 export class Claims {
   readonly large: LargeClaims;
   readonly #clock: Clock;
+  readonly #roundTrips: RoundTrips;
+  readonly #waits: HolderWaits;
   readonly #byName = new Map<string, Claim>();
   readonly #byHash = new Map<number, Set<Claim>>();
   #heldBytes = 0;
 
-  constructor(clock: Clock) {
+  constructor({ clock, roundTrips }: { clock: Clock; roundTrips: RoundTrips }, waits: HolderWaits) {
+    this.#roundTrips = roundTrips;
+    this.#waits = waits;
     this.#clock = clock;
     this.large = new LargeClaims(clock);
   }
@@ -54,16 +61,19 @@ export class Claims {
 
   /**
    * Resolves when the key's present claims have ended. Later ones do not count, so that a write cannot starve.
-   * @param timeoutMs the write's.
-   * @throws KvError, which is definite, if that time passes first.
+   * @param timeoutMs the write's; 0 for the default.
+   * @throws KvError, which is definite.
    */
-  async released(key: KeyRef, bytes: number, timeoutMs: number): Promise<void> {
-    const ended = Promise.all(this.#endsOf(key));
+  async released(key: KeyRef, bytes: number, timeoutMs: number, requester: Requester): Promise<void> {
+    const ends = this.#endsOf(key);
+    const atMs = this.#clock.monotonicMs() + (timeoutMs || this.#roundTrips.requestTimeoutMs);
+    const deadline = new Deadline(this.#clock, atMs, KEY_HELD, this.#roundTrips);
     this.#heldBytes += bytes + WRITE_OVERHEAD_BYTES;
-    const hasEnded = (await within(this.#clock, timeoutMs, ended)) !== undefined;
-    this.#heldBytes -= bytes + WRITE_OVERHEAD_BYTES;
-    if (!hasEnded)
-      throw definite('QUORUM_TIMEOUT', 'timed out waiting for a transaction that has claimed the key');
+    try {
+      for (const ended of ends) await this.#waits.behind(ended, deadline, requester);
+    } finally {
+      this.#heldBytes -= bytes + WRITE_OVERHEAD_BYTES;
+    }
   }
 
   /** Starts a claim, or renews it and adds these keys. */

@@ -9,6 +9,7 @@ import type { RoundTrips } from '../../replication/round-trips.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { TransactionId } from '../intent.js';
 import { Claims, RENEW_MS } from './claims.js';
+import { HolderWaits, type HolderWaitsOptions } from './holder-waits.js';
 import { Members, type MembersOptions } from './members.js';
 import { CONTEND } from './rpcs.js';
 import { Running } from './running.js';
@@ -19,7 +20,7 @@ const CONTENDED_MS = 2000;
 const CONTENDED_ROUND_TRIPS = 30;
 const CONTENDED_KEYS_MAX = 100_000;
 
-export interface ContentionOptions extends MembersOptions {
+export interface ContentionOptions extends MembersOptions, HolderWaitsOptions {
   /** The low half of a key's hash, unsigned. */
   readonly hashOf: (key: Uint8Array) => number;
   readonly isReserved: (id: TransactionId) => boolean;
@@ -29,6 +30,7 @@ export class Contention {
   readonly handlers = [handle(CONTEND, (request, { name }) => this.onContend(name, request))];
   readonly members: Members;
   readonly running: Running;
+  readonly waits: HolderWaits;
   readonly turns: Turns;
   readonly claims: Claims;
   readonly hashOf: ContentionOptions['hashOf'];
@@ -46,7 +48,8 @@ export class Contention {
     this.members = new Members(options);
     this.running = new Running(clock, this.members, options.isReserved);
     this.turns = new Turns(clock, this.members);
-    this.claims = new Claims(clock);
+    this.waits = new HolderWaits(options);
+    this.claims = new Claims(options, this.waits);
   }
 
   /** A name for a turn or a claim. One from before a restart can repeat, which costs at most a conflict. */

@@ -34,6 +34,8 @@ export const CONTEND = peerRpc('CONTEND', 0x75, {
   }),
   reply: s.map({
     state: s.lenient(s.oneOf('running', 'ended', 'unknown')),
+    long: s.flag,
+    releasing: s.flag,
     granted: s.flag,
     waited: s.flag,
     parts: s.lenient(s.count),

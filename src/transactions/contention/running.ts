@@ -1,20 +1,39 @@
-/** The attempts that this node coordinates, and the wait for an attempt's end on any member. */
+/**
+ * The attempts that this node coordinates or finishes, and what the other members say of theirs. An attempt is *running* until it has
+ * *ended*: others may then resolve the keys that they need. It is *releasing* for as long as its cleanup makes progress after that.
+ */
 import { latin1 } from '../../base/bytes.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
-import { within } from '../../ports/pause.js';
+import { pause, within } from '../../ports/pause.js';
+import type { RemotePeer } from '../../replication/peer.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
 import type { TransactionId } from '../intent.js';
 import type { Holder } from '../steps.js';
 import { type Members, POLL_MS } from './members.js';
 import type { CONTEND } from './rpcs.js';
 
+type Reply = ReplyOf<typeof CONTEND>;
+
+/** An abort of a long attempt wastes much, so a request bears its coordinator's silence this many times longer. */
+const LONG_PATIENCES = 2;
+/** A cleanup that has released no key for this many times the patience has stalled. */
+const STALLED_PATIENCES = 2;
+const LONG_ATTEMPTS_MAX = 256;
+const SILENT_POLL_MS = 50;
+
 export class Running {
   readonly #clock: Clock;
   readonly #members: Members;
   readonly #isReserved: (id: TransactionId) => boolean;
-  /** By id. Each resolves when the attempt has cleaned up. */
-  readonly #own = new Map<string, Promise<unknown>>();
+  /** All maps are by id in Latin-1, and all times are monotonic. */
+  readonly #own = new Map<string, { readonly ended: Promise<unknown>; readonly sinceMs: number }>();
+  readonly #releasing = new Map<string, { readonly done: Promise<unknown>; progressMs: number }>();
   readonly #awaited = new Map<string, Promise<boolean>>();
+  readonly #sought = new Map<string, Promise<boolean>>();
+  /** The attempts that their coordinators have reported as long. */
+  readonly #long = new RecencyMap<string, { readonly peer: RemotePeer; readonly heardMs: number }>();
 
   /** @param isReserved whether the id waits for a future attempt. Its record is not abandoned. */
   constructor(clock: Clock, members: Members, isReserved: (id: TransactionId) => boolean) {
@@ -23,52 +42,110 @@ export class Running {
     this.#members = members;
   }
 
-  /** Resolves when the present attempts have ended. */
+  /** Resolves when the present attempts have ended, and the present cleanups are over. */
   get allEnded(): Promise<unknown> | undefined {
-    return this.#own.size === 0 ? undefined : Promise.all(this.#own.values());
+    const cleanUps = () => Promise.all(Array.from(this.#releasing.values(), ({ done }) => done));
+    if (this.#own.size + this.#releasing.size === 0) return undefined;
+    return Promise.all(Array.from(this.#own.values(), ({ ended }) => ended)).then(cleanUps);
   }
 
   /** @param ended never rejects. */
   add(id: TransactionId, ended: Promise<unknown>): void {
     const name = latin1(id);
-    this.#own.set(
-      name,
-      ended.then(() => this.#own.delete(name)),
-    );
+    this.#own.set(name, {
+      ended: ended.then(() => this.#own.delete(name)),
+      sinceMs: this.#clock.monotonicMs(),
+    });
   }
 
-  /** @returns true once the attempt has ended; false if its coordinator does not know it, or does not answer. */
+  /** This node releases the keys of a decided attempt until `released` settles. Call it before the attempt ends. */
+  addReleasing(id: TransactionId, released: Promise<unknown>): void {
+    const name = latin1(id);
+    const forget = () => this.#releasing.delete(name);
+    this.#releasing.set(name, { done: released.then(forget, forget), progressMs: this.#clock.monotonicMs() });
+  }
+
+  /** A step has released one of the attempt's keys, or has found it released. */
+  onReleased(id: TransactionId): void {
+    const releasing = this.#releasing.size === 0 ? undefined : this.#releasing.get(latin1(id));
+    if (releasing !== undefined) releasing.progressMs = this.#clock.monotonicMs();
+  }
+
+  /** @returns true once the attempt has ended and cleaned up; false if its keys are left to those who need them. */
   awaitEnd({ id, coordinator }: Holder): Promise<boolean> {
     const name = latin1(id);
     if (coordinator === this.#members.ownName)
-      return this.#own.get(name)?.then(() => true) ?? Promise.resolve(false);
-    let awaited = this.#awaited.get(name);
-    if (awaited === undefined) {
-      awaited = this.#poll(id, coordinator).finally(() => this.#awaited.delete(name));
-      this.#awaited.set(name, awaited);
-    }
-    return awaited;
+      return this.#own.get(name)?.ended.then(() => !this.#releasing.has(name)) ?? Promise.resolve(false);
+    return shared(this.#awaited, name, () => this.#poll(id, coordinator));
   }
 
-  /** Whether some member says that it runs the attempt. A transaction record does not name its coordinator. */
+  /** Whether some member runs the attempt, or releases its keys. Nobody waits for the answer, so it bears a long silence. */
   async isRunningAnywhere(id: TransactionId): Promise<boolean> {
-    if (this.#own.has(latin1(id)) || this.#isReserved(id)) return true;
-    const members = this.#members;
-    const replies = await Promise.all(members.live.map((peer) => members.ask(peer, { step: 'await', id })));
-    return replies.some((reply) => reply?.state === 'running');
+    const name = latin1(id);
+    if (this.#own.has(name) || this.#isReleasing(name) || this.#isReserved(id)) return true;
+    return shared(this.#sought, name, async () => {
+      const isAtWork = async (peer: RemotePeer): Promise<boolean> => {
+        const reply = await this.#ask(peer, id);
+        if (reply === undefined) return this.#maySimplyBeBusy(peer, name, REQUEST_TIMEOUT_MS_MAX);
+        return reply.state === 'running' || reply.releasing === true;
+      };
+      return (await Promise.all(this.#members.live.map(isAtWork))).includes(true);
+    });
   }
 
-  async onAwait(id: TransactionId): Promise<ReplyOf<typeof CONTEND>> {
-    const ended = this.#own.get(latin1(id))?.then(() => true);
-    if (ended === undefined) return { state: this.#isReserved(id) ? 'running' : 'unknown' };
-    return { state: (await within(this.#clock, POLL_MS, ended)) ? 'ended' : 'running' };
+  /** An older member ignores `releasing`, and finishes the transaction too. */
+  async onAwait(id: TransactionId): Promise<Reply> {
+    const name = latin1(id);
+    const own = this.#own.get(name);
+    if (own === undefined && this.#isReserved(id)) return { state: 'running' };
+    const ended = own?.ended.then(() => true);
+    if (ended !== undefined && !(await within(this.#clock, POLL_MS, ended))) {
+      const isLong = this.#clock.monotonicMs() - own!.sinceMs >= this.#members.patienceMs;
+      return isLong ? { state: 'running', long: true } : { state: 'running' };
+    }
+    if (this.#isReleasing(name)) return { state: 'unknown', releasing: true };
+    return { state: own === undefined ? 'unknown' : 'ended' };
+  }
+
+  #isReleasing(name: string): boolean {
+    const progressMs = this.#releasing.get(name)?.progressMs ?? Number.NEGATIVE_INFINITY;
+    return this.#clock.monotonicMs() - progressMs < STALLED_PATIENCES * this.#members.patienceMs;
   }
 
   async #poll(id: TransactionId, coordinator: string): Promise<boolean> {
     for (;;) {
       const peer = this.#members.named(coordinator);
-      const reply = peer && (await this.#members.ask(peer, { step: 'await', id }));
-      if (reply?.state !== 'running') return reply?.state === 'ended';
+      if (peer === undefined) return false;
+      const reply = await this.#ask(peer, id);
+      if (reply !== undefined) {
+        if (reply.state !== 'running') return reply.state === 'ended';
+      } else if (this.#maySimplyBeBusy(peer, latin1(id), LONG_PATIENCES * this.#members.patienceMs))
+        await pause(this.#clock, SILENT_POLL_MS);
+      else return false;
     }
   }
+
+  async #ask(peer: RemotePeer, id: TransactionId): Promise<Reply | undefined> {
+    const reply = await this.#members.ask(peer, { step: 'await', id });
+    if (reply?.long === true) this.#long.set(latin1(id), { peer, heardMs: this.#clock.monotonicMs() });
+    if (this.#long.size > LONG_ATTEMPTS_MAX) this.#long.delete(this.#long.oldest!.key);
+    return reply;
+  }
+
+  /** For a member that has not answered in time. While it answers other requests, this one may be queued behind its bulk traffic. */
+  #maySimplyBeBusy(peer: RemotePeer, name: string, silenceMsMax: number): boolean {
+    const long = this.#long.get(name);
+    if (long?.peer !== peer || peer.replyTimes.unansweredMs >= silenceMsMax) return false;
+    return this.#clock.monotonicMs() - long.heardMs < REQUEST_TIMEOUT_MS_MAX;
+  }
+}
+
+/** Concurrent callers share one call of `start`. */
+function shared<T>(calls: Map<string, Promise<T>>, name: string, start: () => Promise<T>): Promise<T> {
+  let call = calls.get(name);
+  if (call === undefined) {
+    call = start().finally(() => calls.delete(name));
+    calls.set(name, call);
+  }
+  return call;
 }

@@ -144,10 +144,16 @@ export class Runner<R> {
   async beforeRerun(): Promise<void> {
     if (!this.#isPostponed) return this.#job.deadline.check();
     const turn = new Promise<void>((resolve) => this.#work.wait(this.#ticket, resolve));
-    await this.#job.deadline.wait(turn).catch(() => {
+    const { deadline, memory } = this.#job;
+    const leftMs = deadline.remainingMs;
+    await deadline.wait(turn).catch(() => {
       this.#work.cancel(this.#ticket);
       throw definite('BUSY', 'this node is busy with other long requests; try again after a pause');
     });
+    const dropped = memory?.presence.problemAfter(leftMs - deadline.remainingMs);
+    if (dropped === undefined) return;
+    this.#work.cancel(this.#ticket);
+    throw dropped;
   }
 
   /** @returns false if the pages are gone, so that the keys must be read again. @throws KvError, definite. */

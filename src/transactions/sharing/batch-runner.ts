@@ -14,7 +14,7 @@ export interface BatchRunnerParts extends AttemptParts {
   readonly counters: TransactionCounters;
 }
 
-/** After this much of its cleanup, an attempt counts as ended, so that other nodes help to release its keys. */
+/** After this much of its cleanup, an attempt counts as ended, so that others release the keys that they need. A large one does at once. */
 const CLEANUP_MS_MAX = 1000;
 const CLEANUP_ROUND_TRIPS = 8;
 
@@ -35,6 +35,7 @@ export class BatchRunner {
     const precedence = new Precedence(contention, batch.deadline);
     try {
       await precedence.takeTurn([...batch.keys.values()], 'node');
+      this.#dropAbandoned(batch);
       await Promise.all(
         batch
           .participants()
@@ -51,19 +52,32 @@ export class BatchRunner {
     }
   }
 
+  /** The participants may have waited long for their turn. */
+  #dropAbandoned(batch: Batch): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    for (const participant of batch.participants()) {
+      const error = participant.job.memory?.presence.problemAfter(nowMs - participant.sinceMs);
+      if (error !== undefined) participant.leave({ kind: 'failed', error });
+    }
+  }
+
   async #attempt(batch: Batch, id: TransactionId): Promise<void> {
     const { clock, contention, counters, lanes, roundTrips } = this.#parts;
+    const { isLarge } = batch.first.job;
     const attempt = this.#attemptOf(batch, { id, coordinator: contention.members.ownName });
     counters.attempts++;
     const onCleanedUp = batch.participants()[0]?.job.beginAttempt();
     const decision = await attempt.decide();
     // The releases start before the replies, so that they are ahead of each client's next request.
-    const released = attempt.cleanUp().then((isLaneFree) => isLaneFree && lanes.free(id));
+    const released = attempt.cleanUp().then((isLaneFree) => {
+      if (isLaneFree) lanes.free(id);
+      return true;
+    });
     if (onCleanedUp !== undefined) void released.then(onCleanedUp, onCleanedUp);
     const cleanUp = within(clock, roundTrips.waitMs(CLEANUP_MS_MAX, CLEANUP_ROUND_TRIPS), released);
     this.cleanUps.add(cleanUp);
     attempt.announce(decision);
-    await cleanUp;
-    this.cleanUps.delete(cleanUp);
+    void cleanUp.then(() => this.cleanUps.delete(cleanUp));
+    if (isLarge || !(await cleanUp)) contention.running.addReleasing(id, released);
   }
 }

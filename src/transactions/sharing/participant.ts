@@ -43,6 +43,8 @@ export class Participant {
   /** Set if it must claim its keys before the attempt. */
   readonly claimant: Precedence | undefined;
   readonly result: Promise<AttemptResult<unknown>>;
+  /** Monotonic. */
+  readonly sinceMs: number;
   hasLeft = false;
   /** The batches that it has waited for. */
   waits = 0;
@@ -53,7 +55,8 @@ export class Participant {
   #isBound = false;
   #isOverdue = false;
 
-  constructor(job: Job<unknown>, hashes: readonly number[], claimant: Precedence | undefined) {
+  constructor(job: Job<unknown>, hashes: readonly number[], claimant: Precedence | undefined, nowMs: number) {
+    this.sinceMs = nowMs;
     this.claimant = claimant;
     this.job = job;
     this.hashes = hashes;

@@ -18,7 +18,7 @@ import { NOT_SERIALIZABLE } from './violations.js';
 const { storeRelease } = Steps.prototype;
 const { cleanUp } = Attempt.prototype;
 const { begin: beginLane } = Lanes.prototype;
-const { sweep } = Resolver.prototype;
+const { sweep, outcomeOf } = Resolver.prototype;
 
 const coordinatorDropsRecord = bug(
   'a transaction gives up its record though a release timed out',
@@ -42,14 +42,16 @@ const resolverDropsRecord = bug(
     const releaseX = run.hold('release', 'x');
     const releaseY = await commitWithoutRelease(run, 'v1');
     await run.start('b', get('x'));
-    await run.start('b', get('y'));
+    await run.start('c', get('y'));
     await releaseX.proceed();
     await releaseY.proceed();
   },
   () =>
     patch(Resolver.prototype, {
-      cleanUp(id) {
-        return this.steps.deleteRecord(id);
+      async outcomeOf(id) {
+        const writes = await outcomeOf.call(this, id);
+        await this.steps.deleteRecord(id);
+        return writes;
       },
     }),
 );
@@ -92,7 +94,7 @@ const sweepsOnlyRecords = bug(
   () =>
     patch(Resolver.prototype, {
       async sweep(key) {
-        if (isRecordKey(key)) await sweep.call(this, key);
+        return isRecordKey(key) ? sweep.call(this, key) : undefined;
       },
     }),
 );

@@ -5,7 +5,7 @@ import { latin1 } from '../../../src/base/bytes.js';
 import { encodeValue, type Value } from '../../../src/collections/collection.js';
 import { METRICS } from '../../../src/gateway/http/metrics/all.js';
 import type { MetricSource } from '../../../src/gateway/http/metrics/metric.js';
-import { SWEEPS_MAX } from '../../../src/node/background/transaction-sweeper.js';
+import { WAVE_KEYS_MAX } from '../../../src/node/background/transaction-sweeper.js';
 import { View } from '../../../src/replication/backup/view.js';
 import type { ScanPageRequest } from '../../../src/replication/ranges/by-slot/scan-page.js';
 import { PAGE_INTENTS_MAX } from '../../../src/replication/ranges/by-slot/scan-reads.js';
@@ -95,7 +95,7 @@ t.test('healthy transactions are counted, are not swept, and leave exact key cou
 if (IS_LONG)
   t.test('the sweeper limits its concurrency, retries, and reports the intents that stay', async (t) => {
     const cluster = await Cluster.formed();
-    const count = 2 * SWEEPS_MAX;
+    const count = 4 * WAVE_KEYS_MAX;
     await leavePending(cluster, numbered('k', count, 'v'));
     cluster.crash('a');
     const metricOf = (node: string, name: string) =>
@@ -108,8 +108,12 @@ if (IS_LONG)
     const undo = patch(Transactions.prototype, {
       sweep: () => new Promise((_, reject) => failures.push(() => reject(new Error('no quorum')))),
     });
-    await cluster.run(4000).finally(undo);
-    t.equal(failures.length, 2 * SWEEPS_MAX, 'of two nodes');
+    await cluster.run(4000);
+    t.equal(failures.length, 2 * 2, 'two nodes each try one intent and the record');
+    for (const fail of failures.splice(0)) fail();
+    await cluster.run(50);
+    undo();
+    t.equal(failures.length, 2 * WAVE_KEYS_MAX, 'and then one wave of other keys');
     t.strictSame(gauges(), [count, count]);
     for (const fail of failures) fail();
     await cluster.eventually(() => provisionalOn(cluster, ['b', 'c']) === 0);
@@ -122,7 +126,7 @@ if (IS_LONG)
 
 if (IS_LONG)
   t.test('scans show committed transactions and no intents', async (t) => {
-    t.teardown(patch(Transactions.prototype, { async sweep() {} }));
+    t.teardown(patch(Transactions.prototype, { sweep: async () => undefined }));
     const cluster = await Cluster.formed();
     const probe = () =>
       cluster.until(cluster.client('b').call(RESTORE, { step: 'probe', prefix: new Uint8Array(0) }));

@@ -97,10 +97,15 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   }
 
   onEnd(): void {
+    this.endInput();
+    this.memory.account.presence.leave();
+  }
+
+  /** No further request will arrive. */
+  endInput(): void {
     this.#input.hasEnded = true;
     // A half-close cannot be told from a close, so an element sent now could be lost.
     if (this.waiting !== undefined) this.#stopRequests('gone');
-    this.memory.account.presence.leave();
     this.#endIfDone();
   }
 

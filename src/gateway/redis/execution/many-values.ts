@@ -9,6 +9,7 @@
 import { copyRange } from '../../../base/bytes.js';
 import { definite, type ErrorCode, KvError } from '../../../base/errors.js';
 import { KeyWindow } from '../../../base/key-window.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import type { Origin } from '../../../base/origin.js';
 import { isCollection, type Value } from '../../../collections/collection.js';
 import { EMPTY } from '../../../ops/strings.js';
@@ -99,12 +100,16 @@ export class ManyValues implements Responder {
     const start = (token: number): void => this.#get(token);
     this.#memory = memory;
     this.#window = new KeyWindow({ count: this.#distinct.length, width: WINDOW, stopsOnError: true, start });
+    const { clock } = this.#context.host;
+    const startMs = clock.monotonicMs();
     const errors = await this.#window.run();
     if (errors.length > 0) {
       this.#forget();
       throw errors[0];
     }
-    if (this.#distinct.some(({ mark }) => mark !== undefined)) {
+    // During a long wait for a holder, a tombstone may have been collected, and its mark with it.
+    const isStale = clock.monotonicMs() - startMs > REQUEST_TIMEOUT_MS_MAX;
+    if (isStale || this.#distinct.some(({ mark }) => mark !== undefined)) {
       const marks = this.#distinct.map(({ mark }) => mark);
       this.#forget();
       const found = await this.#context.session.store.readTogether(this.#keys(), marks, memory);

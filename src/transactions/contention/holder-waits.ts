@@ -1,0 +1,131 @@
+/**
+ * The waits of requests for a transaction that holds or has claimed their keys. A wait is ordinary at first, and counts against
+ * the request's deadline. If it lasts, it becomes *long*: it is charged to the memory budget, ends when its client leaves, and has
+ * no deadline unless the client set one. The holder's own deadline bounds it then.
+ */
+import { heldError, stoppingError } from '../../base/errors.js';
+import type { Clock } from '../../ports/clock.js';
+import type { RoundTrips } from '../../replication/round-trips.js';
+import { isPatient, type Requester } from '../../scheduling/memory/account.js';
+import type { MemoryBudget } from '../../scheduling/memory/budget.js';
+import { droppedError } from '../../scheduling/presence.js';
+import type { Deadline } from '../deadline.js';
+
+/** Below the time after which the library suspects a silent node, and a forwarding node its target. */
+const LONG_MS = 250;
+const LONG_ROUND_TRIPS = 8;
+/** The estimated memory of a waiting request. A large one also counts as running. */
+export const WAIT_BYTES = 3072;
+
+export interface HolderWaitsOptions {
+  readonly clock: Clock;
+  readonly roundTrips: RoundTrips;
+  readonly memory: MemoryBudget;
+}
+
+interface Wait {
+  resolve(): void;
+  reject(error: unknown): void;
+}
+
+export class HolderWaits {
+  readonly #options: HolderWaitsOptions;
+  /** A promise cannot forget a callback, and may outlast any number of requests. */
+  readonly #byPending = new WeakMap<Promise<unknown>, Set<Wait>>();
+  readonly #long = new Set<Wait>();
+  #chargedBytes = 0;
+  #isClosed = false;
+
+  constructor(options: HolderWaitsOptions) {
+    this.#options = options;
+  }
+
+  /** A wait is long after this time. */
+  get longMs(): number {
+    return this.#options.roundTrips.waitMs(LONG_MS, LONG_ROUND_TRIPS);
+  }
+
+  /**
+   * Waits until the holder is out of the way. A deadline that was suspended starts afresh.
+   * @param pending should be shared by all requests that wait for the same event.
+   * @param onLong must give up whatever the request holds that others need, such as a turn.
+   * @throws KvError, which is definite unless `pending` throws it.
+   */
+  async behind(
+    pending: Promise<unknown>,
+    deadline: Deadline,
+    requester: Requester,
+    onLong?: () => void,
+  ): Promise<void> {
+    const { clock } = this.#options;
+    const waits = this.#waitsFor(pending);
+    if (requester.account?.presence.hasDropped === true) throw droppedError();
+    const undo: (() => unknown)[] = [];
+    let isOver = false;
+    try {
+      await new Promise<void>((resolve, reject) => {
+        const wait = { resolve, reject };
+        const lengthen = (): void => {
+          if (isOver) return;
+          if (this.#isClosed) return reject(stoppingError());
+          if (requester.isForwarded === true || deadline.remainingMs <= 0) return reject(heldError());
+          onLong?.();
+          undo.push(...this.#lengthen(wait, deadline, requester));
+        };
+        // After a stall of this node, the holder's reply may be waiting in a socket.
+        const ordinaryMs = Math.max(0, Math.min(this.longMs, deadline.remainingMs));
+        const timer = clock.setTimer(ordinaryMs, () => clock.defer(lengthen));
+        waits.add(wait);
+        undo.push(
+          () => waits.delete(wait),
+          () => clock.clearTimer(timer),
+        );
+      });
+    } finally {
+      isOver = true;
+      for (const each of undo) each();
+    }
+  }
+
+  /** For shutdown: the clients of long waits should try another node. */
+  close(): void {
+    this.#isClosed = true;
+    for (const wait of this.#long) wait.reject(stoppingError());
+  }
+
+  #waitsFor(pending: Promise<unknown>): Set<Wait> {
+    const known = this.#byPending.get(pending);
+    if (known !== undefined) return known;
+    const waits = new Set<Wait>();
+    const endAll = (end: (wait: Wait) => void): void => {
+      this.#byPending.delete(pending);
+      waits.forEach(end);
+    };
+    this.#byPending.set(pending, waits);
+    pending.then(
+      () => endAll((wait) => wait.resolve()),
+      (error: unknown) => endAll((wait) => wait.reject(error)),
+    );
+    return waits;
+  }
+
+  /** @returns what to undo when the wait ends. */
+  #lengthen(wait: Wait, deadline: Deadline, requester: Requester): (() => unknown)[] {
+    const { clock, memory } = this.#options;
+    this.#long.add(wait);
+    const undo: (() => unknown)[] = [() => this.#long.delete(wait)];
+    // Blocked commands share this part of the budget, and keep as much room as these waits take.
+    if (isPatient(requester) && memory.ledger.mayBlock(this.#chargedBytes + 2 * WAIT_BYTES)) {
+      this.#charge(WAIT_BYTES);
+      undo.push(deadline.suspend(), () => this.#charge(-WAIT_BYTES));
+    } else undo.push(deadline.whenPassed(() => clock.defer(() => wait.reject(heldError()))));
+    const presence = requester.account?.presence;
+    if (presence !== undefined) undo.push(presence.continueWait(clock, this.longMs, wait.reject));
+    return undo;
+  }
+
+  #charge(bytes: number): void {
+    this.#chargedBytes += bytes;
+    this.#options.memory.addBlocked(bytes);
+  }
+}

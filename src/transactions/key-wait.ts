@@ -1,0 +1,72 @@
+/** Serves one read or atomic operation through all the intents that it meets. */
+import type { IntentWait } from '../replication/coordinator/blocked-requests.js';
+import type { Requester } from '../scheduling/memory/account.js';
+import type { Contention } from './contention/contention.js';
+import { Precedence } from './contention/precedence.js';
+import type { Deadline } from './deadline.js';
+import { decodeIntent } from './intent.js';
+import type { Resolver } from './resolver.js';
+import type { Holder } from './steps.js';
+
+/** A blocked request takes a turn at its second intent, or its first on a contended key, and claims the key from its third on. */
+const TURN_AT_INTENT = 2;
+
+export interface KeyWaitParts {
+  readonly resolver: Resolver;
+  readonly contention: Contention;
+}
+
+export class KeyWait implements IntentWait {
+  readonly #parts: KeyWaitParts;
+  readonly #key: Uint8Array;
+  readonly #deadline: Deadline;
+  readonly #requester: Requester;
+  readonly #precedence: Precedence;
+  #intents = 0;
+
+  constructor(parts: KeyWaitParts, key: Uint8Array, deadline: Deadline, requester: Requester) {
+    this.#parts = parts;
+    this.#key = key;
+    this.#deadline = deadline;
+    this.#requester = requester;
+    this.#precedence = new Precedence(parts.contention, deadline, true);
+  }
+
+  async pass(intent: Uint8Array): Promise<number> {
+    const { id, coordinator } = decodeIntent(intent);
+    // Not awaited, so that the wait does not keep the intent's bytes.
+    return this.#pass({ id, coordinator }).then(() => Math.max(1, this.#deadline.remainingMs));
+  }
+
+  end(): void {
+    this.#precedence.end();
+  }
+
+  async #pass(holder: Holder): Promise<void> {
+    const { contention, resolver } = this.#parts;
+    const [key, precedence] = [this.#key, this.#precedence];
+    this.#deadline.check();
+    const hadWaited = precedence.hasWaited;
+    if (++this.#intents >= TURN_AT_INTENT) await this.#takeTurn('cluster');
+    else if (contention.isContended([contention.hashOf(key)])) await this.#takeTurn('node');
+    // The turn before this one probably belonged to the intent's attempt.
+    if (precedence.hasWaited && !hadWaited) return;
+    if (this.#intents > TURN_AT_INTENT) await precedence.claim([key], false);
+    await contention.waits.behind(resolver.clear(key, holder), this.#deadline, this.#requester, () =>
+      this.end(),
+    );
+  }
+
+  async #takeTurn(scope: 'node' | 'cluster'): Promise<void> {
+    const taken = this.#precedence.takeTurn([this.#key], scope);
+    try {
+      await this.#parts.contention.waits.behind(taken, this.#deadline, this.#requester);
+    } catch (error) {
+      // The turn may still be granted.
+      taken.then(() => this.end(), ignore);
+      throw error;
+    }
+  }
+}
+
+function ignore(): void {}

@@ -1,0 +1,194 @@
+/** Requests for keys that a transaction holds for longer than any timeout. */
+import t from 'tap';
+import { ContendedKeys } from '../../../src/replication/coordinator/contended-keys.js';
+import { WAIT_BYTES } from '../../../src/transactions/contention/holder-waits.js';
+import { connected, outcome } from '../../client/on-cluster.js';
+import { show } from '../../clients/resp-reply.js';
+import { type Asked, answerOf, HttpRig } from '../../gateway/http/rig.js';
+import { patch } from '../../simulation/planted/planted-bug.js';
+import type { Cluster } from '../../support/cluster.js';
+import { IS_LONG } from '../../support/long.js';
+import { longTest } from '../../support/long-test.js';
+import { encodeCommand, RespClient } from '../../support/resp-client.js';
+import { leavePending, numbered } from '../readers/rig.js';
+import { sessionOn, text } from '../rig.js';
+import { blockedBytesOn, formed, HOLD_MS, SMALL_KEYS_MAX } from './rig.js';
+
+const HELD = numbered('k', 3 * SMALL_KEYS_MAX, '10');
+const TOUCH = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])";
+
+/** Sends commands on a new connection. @returns the client, whose `replies` fill up. */
+async function send(cluster: Cluster, node: string, ...commands: string[][]): Promise<RespClient> {
+  const client = await RespClient.connect(cluster, node);
+  client.send(Buffer.concat(commands.map((words) => encodeCommand(words))));
+  return client;
+}
+
+const words = (...lines: string[]) => lines.map((line) => line.split(' '));
+
+for (const node of IS_LONG ? ['a', 'b'] : ['b'])
+  t.test(`every kind of Redis request on ${node} outlasts the holder, and sees its writes`, async (t) => {
+    const cluster = await formed();
+    const resume = await leavePending(cluster, { ...HELD, list: null });
+    const cases: [commands: string[][], last: RegExp][] = [
+      [words('GET k0'), /10/],
+      [words('STRLEN k1'), /^:2$/],
+      [words('INCR k2'), /^:11$/],
+      [words('SET k3 plain', 'GET k3'), /plain/],
+      [words('MGET k4 free k5'), /10.*10/],
+      [words('MULTI', 'INCR k6', 'INCR k7', 'EXEC'), /11.*11/],
+      [words('MULTI', 'GET k8', 'GET k9', 'EXEC'), /10.*10/],
+      [words('WATCH k10', 'MULTI', 'INCR k10', 'EXEC'), /11/],
+      [[['EVAL', TOUCH, '1', 'k11', 'k12']], /^:11$/],
+      [[['EVAL', TOUCH, '1', 'mine', 'k13']], /^:11$/],
+      [[['EVAL_RO', "return redis.call('GET', KEYS[1]) + redis.call('GET', 'k15')", '1', 'k14']], /^:20$/],
+      [words('BLPOP list 1'), /^\*-1$/],
+      [words('KEYS k2?'), /k23/],
+    ];
+    const clients: RespClient[] = [];
+    for (const [commands] of cases) clients.push(await send(cluster, node, ...commands));
+    await cluster.run(HOLD_MS);
+    const other = await RespClient.connect(cluster, node);
+    t.strictSame(await other.lines('INCR mine', 'MSET free2 1 mine 5'), [':1', '+OK'], 'other keys are free');
+    t.matchStrict(await other.run('DBSIZE'), /^:\d+$/);
+    resume();
+    await cluster.eventually(() => clients.every(({ replies }, i) => replies.length === cases[i]![0].length));
+    for (const [i, [commands, last]] of cases.entries())
+      t.matchStrict(clients[i]!.replies.at(-1), last, commands.flat().join(' '));
+    t.equal(blockedBytesOn(cluster, node), 0);
+  });
+
+t.test('the library waits with its default timeout, and keeps a given one', async (t) => {
+  const cluster = await formed();
+  const [kv, hasty] = [await connected(cluster), await connected(cluster, 'hasty', { timeoutMs: 3000 })];
+  const resume = await leavePending(cluster, HELD);
+  const waiting = Promise.all([
+    kv.get('k0'),
+    kv.increment('k1'),
+    kv.eval(TOUCH, { keys: ['k2'], args: ['k3'] }),
+  ]);
+  t.matchStrict(await outcome(cluster, kv.increment('k4', 1, { timeoutMs: 3000 })), /TIMEOUT/);
+  t.matchStrict(await outcome(cluster, hasty.increment('k4')), /TIMEOUT/);
+  await cluster.run(HOLD_MS);
+  resume();
+  t.strictSame(await outcome(cluster, waiting), ['10', 11, 11]);
+  t.equal(await outcome(cluster, kv.get('k4')), '10', 'the requests that timed out do not run later');
+});
+
+longTest('the library gives up on a node that freezes while a request waits', async (t) => {
+  const cluster = await formed();
+  const kv = await connected(cluster);
+  await leavePending(cluster, HELD);
+  const waiting = kv.get('k0');
+  await cluster.run(5000);
+  for (const name of cluster.names) cluster.pause(name);
+  t.matchStrict(await cluster.until(waiting.catch(String), 3000), /within 2000 ms|timed out/);
+});
+
+longTest('HTTP waits unless the request has a timeout', async (t) => {
+  const cluster = await formed();
+  const gateway = new HttpRig(cluster).gateway('b');
+  const ask = (line: string, asked?: Asked) => answerOf(gateway, line, asked);
+  const resume = await leavePending(cluster, HELD);
+  const waiting = Promise.all([ask('GET /v1/kv/k0'), ask('POST /redis', { body: '["INCR","k1"]' })]);
+  t.matchStrict((await cluster.until(ask('GET /v1/kv/k2?timeout=3s'))).text, /has locked the key/);
+  await cluster.run(HOLD_MS);
+  resume();
+  t.strictSame(
+    (await cluster.until(waiting)).map(({ text }) => text.trim()),
+    ['10', '{"result":11}'],
+  );
+});
+
+for (const close of ['close', 'end'] as const)
+  t.test(`after a client's ${close}, its waiting requests are dropped, and the others run`, async (t) => {
+    const cluster = await formed();
+    const resume = await leavePending(cluster, HELD);
+    const script = ['EVAL', TOUCH, '2', 'k1', 'k2', 'k2'];
+    const clients = [
+      await send(cluster, 'b', ...words('INCR before', 'INCR k0', 'INCR after')),
+      await send(cluster, 'b', script, ...words('MSET k3 0 k4 0')),
+    ];
+    await cluster.run(100);
+    // The socket is paused at this, because an earlier request waits in the parser.
+    clients[1]!.send(encodeCommand(['INCR', 'k5']));
+    await cluster.run(3000);
+    t.ok(blockedBytesOn(cluster, 'b') >= 2 * WAIT_BYTES);
+    for (const client of clients) client[close]();
+    await cluster.run(500);
+    t.equal(blockedBytesOn(cluster, 'b'), 0);
+    resume();
+    await cluster.run(1000);
+    const reader = await RespClient.connect(cluster, 'b');
+    const read = await cluster.until(reader.pipeline(words('MGET k0 k1 k2 k3 k4 k5', 'MGET before after')));
+    t.strictSame(
+      read.map((reply) => show(reply!).match(/\d+/g)!.join()),
+      ['10,10,10,10,10,10', '1,1'],
+    );
+  });
+
+t.test('a client that has only closed its side gets the reply to a request that waits briefly', async (t) => {
+  const cluster = await formed();
+  const resume = await leavePending(cluster, HELD);
+  const client = await send(cluster, 'b', ['INCR', 'k0']);
+  client.end();
+  await cluster.run(700);
+  resume();
+  await cluster.eventually(() => client.isClosed);
+  t.strictSame(client.replies, [':11']);
+});
+
+longTest(
+  'waits take an eighth of the memory budget at most, and further ones keep their timeout',
+  async (t) => {
+    const [room, count] = [20, 30];
+    const cluster = await formed({ clientMemoryBytes: 8 * room * WAIT_BYTES });
+    const resume = await leavePending(cluster, HELD);
+    const clients: RespClient[] = [];
+    for (let i = 0; i < count; i++) clients.push(await send(cluster, 'b', ['GET', 'k0']));
+    await cluster.run(5000);
+    t.equal(blockedBytesOn(cluster, 'b'), room * WAIT_BYTES);
+    t.equal(
+      clients.filter(({ replies }) => /has locked the key/.test(replies[0] ?? '')).length,
+      count - room,
+    );
+    t.matchStrict(await (await RespClient.connect(cluster, 'b')).run('BLPOP', 'empty', '0.1'), /^\*-1$/);
+    resume();
+    await cluster.eventually(() => clients.every(({ replies }) => replies.length === 1));
+  },
+);
+
+longTest('writes that were forwarded for a contended key wait too', async (t) => {
+  const cluster = await formed();
+  const resume = await leavePending(cluster, { k0: '10', k1: '10' });
+  const clients: RespClient[] = [];
+  t.teardown(patch(ContendedKeys.prototype, { isEmpty: false, has: () => true }));
+  for (const name of cluster.names) clients.push(await send(cluster, name, ['INCR', 'k0']));
+  await cluster.run(HOLD_MS);
+  resume();
+  await cluster.eventually(() => clients.every(({ replies }) => replies.length === 1));
+  t.strictSame(clients.map(({ replies }) => replies[0]).sort(), [':11', ':12', ':13']);
+});
+
+longTest('a watch outlasts the holder, and a stopping node sends its waiters elsewhere', async (t) => {
+  const cluster = await formed();
+  const events: string[] = [];
+  sessionOn(cluster, 'c').watch(
+    { key: Buffer.from('k0') },
+    {
+      onEvent: (event) => events.push(event.kind === 'state' ? String(text(event.value)) : event.kind) > 0,
+      onEnd: ({ code }) => void events.push(code),
+    },
+  );
+  const resume = await leavePending(cluster, HELD);
+  const client = await send(cluster, 'b', ['INCR', 'k0']);
+  await cluster.run(HOLD_MS);
+  await cluster.stop('b');
+  t.matchStrict(client.replies[0], /stopping/);
+  resume();
+  await cluster.run(3000);
+  t.equal(
+    events.findLast((event) => event !== 'synced'),
+    '10',
+  );
+});
