@@ -18,6 +18,7 @@ import { overloadSuite } from './overload/suite.js';
 import { queueSuite } from './queue/suite.js';
 import { regionsSuite } from './regions/suite.js';
 import { scaleSuite } from './scale/suite.js';
+import { steadySuite } from './steady/suite.js';
 import { measureThroughput } from './throughput/suite.js';
 import { transactionsSuite } from './transactions/suite.js';
 import { watchSuite } from './watch/suite.js';
@@ -41,6 +42,7 @@ const SUITES = [
   heavySuite,
   fullSuite,
   watchSuite,
+  steadySuite,
 ];
 
 export const COMMANDS: readonly Command[] = [...SUITES, ...COMPARISONS];
