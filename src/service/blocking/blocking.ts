@@ -1,20 +1,16 @@
 /** The blocking commands of one node (`src/docs/blocking.md`): admits them, counts their memory, and ends them at shutdown. */
-import { latin1 } from '../../base/bytes.js';
 import { BLOCKING_COUNTERS, newCounters } from '../../base/counters.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
 import { type Availability, membershipProblem, requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
-import type { CollectionCommand } from '../../ops/collections/command.js';
-import { requireArity } from '../../ops/collections/operations.js';
 import { within } from '../../ports/pause.js';
 import type { Transactions } from '../../transactions/transactions.js';
-import { accessByKeyOf } from '../access/key-access.js';
 import type { Collections } from '../collections.js';
-import { type BlockedCaller, BlockedCommand, type Invocation, type ReplyFormat } from './blocked-command.js';
+import { type BlockedCaller, BlockedCommand } from './blocked-command.js';
+import { type BlockRequest, Invocations, type SharedInvocation } from './invocations.js';
 import { OwnSteps } from './own-steps.js';
 import { Returns, type ReturnsParts } from './returns.js';
-import { WaitedKeys, type WaitedKeysParts } from './waited-keys.js';
+import { lineBytesOf, WaitedKeys, type WaitedKeysParts } from './waited-keys.js';
 import { type Blocked, Waiter, type WaiterParts } from './waiter.js';
 
 export interface BlockingOptions
@@ -25,25 +21,22 @@ export interface BlockingOptions
   readonly placement: () => Availability;
 }
 
-export interface BlockRequest extends ReplyFormat {
-  readonly command: CollectionCommand;
-  readonly args: readonly Uint8Array[];
+/** What a waiter counts against the memory budget, besides its lines. */
+interface Charge {
+  readonly shared: SharedInvocation;
+  ownBytes: number;
 }
 
-/** The estimated memory of a waiter, and of a key that no other waits for, without the arguments. */
-const WAITER_BYTES = 2048;
-const SOURCE_BYTES = 2048;
-/** An argument is kept as given, and a key also in its stored form and in the subscriptions. */
-const ARGUMENT_COPIES = 3;
-/** A key and an id for each stream, and the options. */
-const ARGUMENTS_MAX = 2 * TRANSACTION_KEYS_MAX + 16;
+/** The measured memory of a waiter with its request, and of its place in each line. */
+const WAITER_BYTES = 1216;
+const PLACE_BYTES = 32;
 
 export class Blocking {
   readonly counts = newCounters(BLOCKING_COUNTERS);
   readonly #options: BlockingOptions;
   readonly #parts: WaiterParts;
-  /** With their memory. */
-  readonly #waiters = new Map<Waiter, number>();
+  readonly #invocations: Invocations;
+  readonly #waiters = new Map<Waiter, Charge>();
   /** Set once the node is stopping. */
   #onDrained: (() => void) | undefined;
 
@@ -52,11 +45,16 @@ export class Blocking {
     const { counts } = this;
     const steps = new OwnSteps(transactions, memory.nodeAccount);
     this.#options = options;
+    this.#invocations = new Invocations(memory, (command) => {
+      requireFeature('blocking commands', COLLECTIONS_LEVEL, options.placement());
+      return options.collections.settingsFor(command);
+    });
     this.#parts = {
       clock,
       counts,
       keys: new WaitedKeys({ ...options, steps }),
       returns: new Returns({ ...options, steps, counts }),
+      onPinned: (waiter) => this.#onPinned(waiter),
       onReleased: (waiter) => this.#release(waiter),
     };
   }
@@ -67,15 +65,21 @@ export class Blocking {
 
   /** See `ServiceSession.block`. */
   open(caller: BlockedCaller, request: BlockRequest): Blocked | undefined {
-    const invocation = this.#parse(request);
-    if (invocation === undefined) return undefined;
-    const command = new BlockedCommand(caller, invocation);
-    const bytes = bytesOf(invocation);
-    const problem = command.accessProblem() ?? this.#admissionProblem(bytes);
+    const shared = this.#invocations.parse(request);
+    if (shared === undefined) return undefined;
+    const { wait } = shared.invocation;
+    const command = new BlockedCommand(caller, shared.invocation);
+    const waiterBytes = WAITER_BYTES + wait.sources.length * PLACE_BYTES;
+    // Its invocation and its lines may all be new.
+    const newBytes = shared.bytes + linesBytesOf(shared);
+    const problem = command.accessProblem() ?? this.#admissionProblem(waiterBytes + newBytes);
     if (problem !== undefined) throw problem;
+    // A waiter that pins its arguments gets an invocation of its own, and opens its lines only then.
+    const ownBytes = waiterBytes + (wait.pin === undefined ? 0 : newBytes);
     const waiter = new Waiter(command, this.#parts);
-    this.#waiters.set(waiter, bytes);
-    this.#options.memory.addBlocked(bytes);
+    this.#waiters.set(waiter, { shared, ownBytes });
+    this.#invocations.retain(shared);
+    this.#options.memory.addBlocked(ownBytes);
     return waiter;
   }
 
@@ -98,21 +102,6 @@ export class Blocking {
     this.#parts.returns.stop();
   }
 
-  #parse({ command, args: given, ...format }: BlockRequest): Invocation | undefined {
-    if (command.wait === undefined) return undefined;
-    requireArity(command, given.length);
-    // Parsing is outside the work budget.
-    if (given.length > ARGUMENTS_MAX) throw tooManyKeys();
-    const args = given.map((arg) => latin1(arg));
-    const wait = command.wait(args);
-    if (wait === undefined) return undefined;
-    if (wait.sources.length > TRANSACTION_KEYS_MAX) throw tooManyKeys();
-    const { placement, collections } = this.#options;
-    requireFeature('blocking commands', COLLECTIONS_LEVEL, placement());
-    const settings = { ...collections.settingsFor(command), ...format };
-    return { command, args, wait, settings, accessByKey: accessByKeyOf(command, given) };
-  }
-
   #admissionProblem(bytes: number): KvError | undefined {
     if (this.isStopping) return stoppingError();
     if (this.#options.memory.ledger.mayBlock(bytes)) return undefined;
@@ -126,18 +115,22 @@ export class Blocking {
     for (const waiter of this.#waiters.keys()) waiter.cancel(error);
   }
 
+  #onPinned(waiter: Waiter): void {
+    const charge = this.#waiters.get(waiter)!;
+    const reservedBytes = linesBytesOf(charge.shared);
+    charge.ownBytes -= reservedBytes;
+    this.#options.memory.addBlocked(-reservedBytes);
+  }
+
   #release(waiter: Waiter): void {
-    this.#options.memory.addBlocked(-this.#waiters.get(waiter)!);
+    const { shared, ownBytes } = this.#waiters.get(waiter)!;
+    this.#invocations.release(shared);
+    this.#options.memory.addBlocked(-ownBytes);
     this.#waiters.delete(waiter);
     if (this.#waiters.size === 0) this.#onDrained?.();
   }
 }
 
-function bytesOf({ args, wait }: Invocation): number {
-  const argumentBytes = args.reduce((sum, arg) => sum + arg.length, 0);
-  return WAITER_BYTES + wait.sources.length * SOURCE_BYTES + ARGUMENT_COPIES * argumentBytes;
-}
-
-function tooManyKeys(): KvError {
-  return definite('TOO_LARGE', `a command that can block may name at most ${TRANSACTION_KEYS_MAX} keys`);
+function linesBytesOf({ invocation }: SharedInvocation): number {
+  return invocation.wait.sources.reduce((bytes, { key }) => bytes + lineBytesOf(key), 0);
 }

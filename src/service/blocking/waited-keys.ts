@@ -4,6 +4,7 @@ import type { Source } from '../../ops/collections/wait.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Subscriptions, TargetListener } from '../../replication/watch/subscriptions.js';
 import type { Target } from '../../replication/watch/target-index.js';
+import type { MemoryBudget } from '../../scheduling/memory/budget.js';
 import type { Version } from '../../version/version.js';
 import { Line } from './line.js';
 import type { OwnSteps } from './own-steps.js';
@@ -11,12 +12,19 @@ import type { OwnSteps } from './own-steps.js';
 export interface WaitedKeysParts {
   readonly clock: Clock;
   readonly subscriptions: Pick<Subscriptions, 'add' | 'delete'>;
+  readonly memory: Pick<MemoryBudget, 'addBlocked'>;
   readonly steps: OwnSteps;
 }
 
 /** Clients repeat short waits for ever, so a subscription outlives its last line. */
 const LINGER_MS = 2000;
 const LINGERING_MAX = 1024;
+const LINE_BYTES = 2048;
+
+/** The measured memory of a line with its key and subscription, which each keep the name. */
+export function lineBytesOf(name: string): number {
+  return LINE_BYTES + 2 * name.length;
+}
 
 export class WaitedKey implements TargetListener {
   readonly target: Target;
@@ -60,7 +68,8 @@ export class WaitedKeys {
   }
 
   #openLine(key: WaitedKey, source: Source): Line {
-    const { steps, clock } = this.#parts;
+    const { steps, clock, memory } = this.#parts;
+    memory.addBlocked(lineBytesOf(key.target.text));
     const line = new Line(
       {
         read: () => steps.readSupply(latin1Bytes(key.target.text), source),
@@ -81,7 +90,7 @@ export class WaitedKeys {
   }
 
   #closeLine(key: WaitedKey, line: string): void {
-    key.lines.delete(line);
+    if (key.lines.delete(line)) this.#parts.memory.addBlocked(-lineBytesOf(key.target.text));
     if (key.lines.size > 0) return;
     if (key.isSubscribed && this.#lingering.size < LINGERING_MAX)
       this.#lingering.set(key, this.#parts.clock.monotonicMs() + LINGER_MS);

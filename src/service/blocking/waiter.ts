@@ -28,6 +28,8 @@ export interface WaiterParts {
   readonly keys: WaitedKeys;
   readonly returns: Returns;
   readonly counts: BlockingCounters;
+  /** The waiter has pinned its arguments, and is about to join its lines. */
+  readonly onPinned: (waiter: Waiter) => void;
   /** The waiter has ended, and so has its last attempt. */
   readonly onReleased: (waiter: Waiter) => void;
 }
@@ -125,7 +127,7 @@ export class Waiter implements Blocked, LineMember {
   #resume(): void {
     const command = this.#command;
     this.#state = 'idle';
-    if (command.wait.pin !== undefined) return void this.#whileBusy(() => command.pin());
+    if (command.wait.pin !== undefined) return void this.#whileBusy(() => this.#pin());
     if (this.#lines.length > 0) for (const line of this.#lines) line.wake();
     else {
       this.#lines = command.wait.sources.map((each) =>
@@ -152,6 +154,11 @@ export class Waiter implements Blocked, LineMember {
     this.#state = 'resting';
     if (this.#isEnded) this.#parts.onReleased(this);
     else if (!hasFailed) this.#resume();
+  }
+
+  async #pin(): Promise<void> {
+    await this.#command.pin();
+    this.#parts.onPinned(this);
   }
 
   async #pop(ready: Line): Promise<void> {

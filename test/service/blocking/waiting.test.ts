@@ -3,6 +3,8 @@ import t from 'tap';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { definite } from '../../../src/base/errors.js';
 import { collectionFromJson } from '../../../src/collections/json.js';
+import { clientMemoryLimit } from '../../../src/scheduling/memory/ledger.js';
+import { Waiter } from '../../../src/service/blocking/waiter.js';
 import { packRecords } from '../../../src/wire/backup-records.js';
 import type { Body } from '../../../src/wire/body.js';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
@@ -192,6 +194,47 @@ t.test('waiters are refused at their share of the memory, and free it', async (t
     [new Set(textsOf(all)), memory.ledger.blocked, blocking.counts.waiters],
     [new Set(['nil']), 0, 0],
   );
+});
+
+t.test('the waiters of the same queues pay for their lines once', async (t) => {
+  const { memory } = rig.service();
+  const all = await rig.block('brpop a b c d 0', 'xread block 0 streams e $');
+  const first = memory.ledger.blocked;
+  all.push(...(await rig.block('brpop a b c d 0')));
+  const second = memory.ledger.blocked;
+  t.ok(10_000 * (second - first) < clientMemoryLimit(512 * 2 ** 20) / 4, `${second - first} bytes`);
+  all.push(...(await rig.block('brpop d c b a 0', 'xread block 0 streams e $')));
+  t.ok(memory.ledger.blocked - second < 6500);
+  for (const each of all) each.cancel('gone');
+  await cluster.run(100);
+  t.equal(memory.ledger.blocked, 0);
+});
+
+t.test('a push wakes one waiter at the same cost, however many wait', async (t) => {
+  const own = await Rig.formed();
+  const { attempt } = Waiter.prototype;
+  const isIdle = Object.getOwnPropertyDescriptor(Waiter.prototype, 'isIdle')!;
+  t.teardown(() => Object.defineProperties(Waiter.prototype, { isIdle, attempt: { value: attempt } }));
+  let [looks, attempts] = [0, 0];
+  Object.defineProperty(Waiter.prototype, 'isIdle', {
+    get() {
+      looks++;
+      return isIdle.get!.call(this);
+    },
+  });
+  Waiter.prototype.attempt = function (line) {
+    attempts++;
+    attempt.call(this, line);
+  };
+  const costs = [];
+  for (const count of [30, 300]) {
+    const all = await own.block(...Array<string>(count).fill('brpop a b c d 0'));
+    [looks, attempts] = [0, 0];
+    await own.write('lpush c job');
+    costs.push({ attempts, hasFewLooks: looks < 20, served: textsOf(all).lastIndexOf('c job') });
+    for (const each of all) each.cancel('gone');
+  }
+  t.strictSame(costs, Array(2).fill({ attempts: 1, hasFewLooks: true, served: 0 }));
 });
 
 t.test('a restore wakes a waiter', async (t) => {
