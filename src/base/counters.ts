@@ -146,6 +146,10 @@ export const CLIENT_MEMORY_COUNTERS = {
     'Waiting requests that timed out, or whose client disconnected.',
   ),
   disconnects: counter('client_memory_disconnects_total', 'Clients that were disconnected to free memory.'),
+  streams: counter(
+    'streamed_replies_total',
+    'Long replies that were sent in pieces instead of being held in memory.',
+  ),
 };
 
 export const DETECTION_COUNTERS = {

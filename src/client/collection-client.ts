@@ -23,6 +23,7 @@ import {
 import { asBytes, asText, type Converter } from './collections/results.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { ExpiryWarning } from './expiry-warning.js';
+import { completeReply, type LongRead } from './long-replies.js';
 import type { ReadOptions, SetCollectionOptions, SetOptions } from './options/options.js';
 import { expiryFields, setCollectionRequest } from './requests/atomic-requests.js';
 import {
@@ -30,6 +31,7 @@ import {
   type CommandArgument,
   commandRequest,
   EMPTY_REPLY,
+  type FirstPiece,
 } from './requests/command-request.js';
 import { getRequest } from './requests/operations.js';
 import { readAnyEntry, readHeader, readType } from './requests/replies.js';
@@ -41,9 +43,12 @@ import type { Settings } from './transport/settings.js';
 import { Waits } from './waits.js';
 
 const NONE = {};
+/** How often a read starts over after losing the rest of a long reply. */
+const RESTARTS_MAX = 2;
 
 export class CollectionClient extends AtomicClient {
   protected readonly waits: Waits;
+  readonly #longReads: Pick<LongRead, 'dispatcher' | 'restarts'>;
 
   protected constructor(
     dispatcher: Dispatcher,
@@ -53,6 +58,7 @@ export class CollectionClient extends AtomicClient {
     expiryWarning: ExpiryWarning,
   ) {
     super(dispatcher, clock, random, settings, expiryWarning);
+    this.#longReads = { dispatcher, restarts: Math.min(settings.retries, RESTARTS_MAX) };
     this.waits = new Waits({ dispatcher, clock, random, mayRetry: settings.retries > 0 });
   }
 
@@ -133,8 +139,11 @@ export class CollectionClient extends AtomicClient {
     const command = build();
     const wait = waitArgumentOf(command.name, command.args);
     if (wait !== undefined) return convert(await this.waits.run(command, wait));
-    const request = commandRequest(command, this.targetOf('', command.options).timeoutMs);
-    return convert(command.isEmpty ? EMPTY_REPLY : await this.runRequest<Reply>(() => request));
+    const { timeoutMs } = this.targetOf('', command.options);
+    const request = commandRequest(command, timeoutMs);
+    const reply = command.isEmpty ? EMPTY_REPLY : await this.runRequest<Reply | FirstPiece>(() => request);
+    if (reply.type !== 'piece') return convert(reply);
+    return convert(await completeReply(reply, { ...this.#longReads, command, timeoutMs }));
   }
 
   /** For kvcli. Not for applications: it may change between releases. */

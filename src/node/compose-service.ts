@@ -21,6 +21,7 @@ import { Collections } from '../service/collections.js';
 import { Executor } from '../service/executor.js';
 import { Flushes } from '../service/flush/flushes.js';
 import { Forwarding } from '../service/forwarding.js';
+import { ReplyStreams } from '../service/reads/reply-streams.js';
 import { ReceiptForwarder } from '../service/receipt-forwarder.js';
 import { Service } from '../service/service.js';
 import { TransferTable } from '../service/transfers/transfer-table.js';
@@ -51,7 +52,9 @@ export function composeService(context: ServiceContext) {
   const startedMs = clock.monotonicMs();
   const counts = new KeyCounts(parts, hasher);
   const scan = new ReplicaScan(parts, background.scrub);
-  const executor = new Executor(clock, hasher, coordinator, log);
+  const leasing = { ...parts, random, leases: background.pageTasks.leases };
+  const streams = new ReplyStreams(leasing, options.pieceBytes);
+  const executor = new Executor(clock, hasher, coordinator, log, streams);
   const forwarding = new Forwarding(
     executor,
     new ReceiptForwarder(executor, random, transactions.inquiries),
@@ -61,7 +64,7 @@ export function composeService(context: ServiceContext) {
   const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
   const backups = new Backups(parts, ports, reads);
   const flushes = new Flushes(parts, ports, reads);
-  const transfers = new TransferTable({ ...parts, random, leases: background.pageTasks.leases });
+  const transfers = new TransferTable(leasing);
   const { subscriptions } = background.watchLinks;
   const watches = new Watches({
     clock,
@@ -119,6 +122,7 @@ export function composeService(context: ServiceContext) {
     monitor.meters.lags.record(Math.max(0, ownLagMs));
     backups.onTick(nowMs);
     transfers.onTick(nowMs);
+    streams.onTick(nowMs);
     monitor.overviews.onTick();
     watches.onTick();
     blocking.onTick(nowMs);

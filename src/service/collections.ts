@@ -56,16 +56,20 @@ export class Collections {
   /**
    * @param command one whose only key is its first argument.
    * @param args those after the key. They must not change afterwards.
+   * @param pieceBytes given if the caller can stream a long reply.
    * @throws KvError
    */
   commandOperation(
     command: CollectionCommand,
     args: readonly Uint8Array[],
     protocol: 2 | 3,
+    pieceBytes?: number,
   ): CommandOperation {
     requireArity(command, 1 + args.length);
     const op = command.access === 'read' ? 'readCollection' : 'changeCollection';
-    return { op, command: command.name, args, protocol, ...this.settingsFor(command) };
+    const operation = { op, command: command.name, args, protocol, ...this.settingsFor(command) } as const;
+    const mayBeLong = command.access === 'read' && command.isFast !== true;
+    return mayBeLong && pieceBytes !== undefined ? { ...operation, pieceBytes } : operation;
   }
 
   /** Stores a whole collection that a client has encoded. @throws KvError if it is malformed or too large. */

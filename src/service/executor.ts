@@ -26,6 +26,7 @@ import type { Version } from '../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../wire/body.js';
 import { clockField, type RequestId } from '../wire/request-id.js';
 import { Reads } from './reads/reads.js';
+import type { ReplyStreams } from './reads/reply-streams.js';
 import { OrderedWrite, type WriteOrder } from './write-order.js';
 
 export interface Executed<Result = Body> {
@@ -86,13 +87,22 @@ export class Executor {
   readonly #log: Log | undefined;
   readonly #key = new KeyRef();
 
-  constructor(clock: ClusterClock, hasher: KeyHasher, coordinator: Coordinator, log?: Log) {
+  constructor(
+    clock: ClusterClock,
+    hasher: KeyHasher,
+    coordinator: Coordinator,
+    log?: Log,
+    streams?: ReplyStreams,
+  ) {
     this.#log = log;
     this.clock = clock;
     this.coordinator = coordinator;
     this.#hasher = hasher;
-    this.reads = new Reads(clock, coordinator, (key, { r, timeoutMs }, responder) =>
-      coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
+    this.reads = new Reads(
+      clock,
+      coordinator,
+      (key, { r, timeoutMs }, responder) => coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
+      streams,
     );
   }
 

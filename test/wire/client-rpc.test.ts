@@ -88,6 +88,7 @@ const EXCHANGES: Readonly<Record<string, readonly Exchange[]>> = {
     [{ step: 'add', transfer, index: 0, part: v }, {}, 'add'],
     [{ step: 'seal', transfer }, { sealed: true }, 'seal'],
     [{ step: 'commit', transfer, options: { ttl: 5 } }, { version }, 'commit'],
+    [{ step: 'piece', transfer, index: 1 }, { reply: Uint8Array.of(1), more: true }, 'piece'],
     [{ step: 'keep', transfer }, {}, 'keep'],
     [{ step: 'close', transfer }, {}, 'close'],
   ],

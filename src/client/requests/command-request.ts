@@ -8,12 +8,14 @@ import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { keyIndexesIn } from '../../collections/key-positions.js';
 import type { Body } from '../../wire/body.js';
+import type { ReplyOf } from '../../wire/requests/client-rpc.js';
 import { BLOCK_RPC, COMMAND_RESULT, COMMAND_RPC } from '../../wire/requests/commands.js';
 import { COMMAND_STEPS_FEATURE } from '../../wire/requests/transact.js';
 import { type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
 import { type Infer, parse } from '../../wire/schema.js';
 import { checkNames } from '../options/option-names.js';
 import { quorumOr, type ReadOptions } from '../options/options.js';
+import type { ClientNode } from '../transport/client-node.js';
 import type { Request } from '../transport/request.js';
 import { expiryFields } from './atomic-requests.js';
 import { READ_COMMANDS, SEVERAL_KEYS } from './command-table.js';
@@ -40,6 +42,14 @@ export interface Command {
   readonly options: ReadOptions;
   /** The field `ttl` or `expiry`. */
   readonly expiry: Body | undefined;
+}
+
+/** The beginning of a long reply (`../long-replies.ts`). */
+export interface FirstPiece {
+  readonly type: 'piece';
+  readonly reply: Uint8Array;
+  readonly transfer: string;
+  readonly node: ClientNode;
 }
 
 type CommandResult = Infer<typeof COMMAND_RESULT>;
@@ -89,7 +99,7 @@ export function onlyKeyOf({ name, keys }: Command): Uint8Array | undefined {
   return SEVERAL_KEYS.has(name) ? undefined : keys[0];
 }
 
-/** Resolves with a {@link Reply}. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
+/** Resolves with a {@link Reply}, or for a read of one key possibly a {@link FirstPiece}. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
 export function commandRequest(checked: Command, timeoutMs: number): Request {
   const { name: command, args, keys, isRead, options, expiry } = checked;
   const [key] = keys;
@@ -97,7 +107,10 @@ export function commandRequest(checked: Command, timeoutMs: number): Request {
   let request: Request;
   if (isRead || SEVERAL_KEYS.has(command) || key === undefined) {
     const body = { command, args, r: isRead ? quorumOr(options.r, 'r') : undefined };
-    const result = ({ reply }: CommandResult) => decodeReply(reply, command);
+    const result = ({ reply, transfer }: ReplyOf<typeof COMMAND_RPC>): Reply | FirstPiece | undefined =>
+      transfer === undefined
+        ? decodeReply(reply, command)
+        : { type: 'piece', reply, transfer, node: request.connection!.node };
     request = bodyRequest({ rpc: COMMAND_RPC, key, body, result }, options, timeoutMs);
     request.isReadOnly = isRead;
   } else {

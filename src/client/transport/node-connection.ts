@@ -44,6 +44,7 @@ const HELLO_BODY = {
   software: SOFTWARE,
   collections: true,
   streams: true,
+  pieces: true,
 } satisfies Infer<typeof CLIENT_HELLO> & Body;
 
 /** The contents of a node's WELCOME. */

@@ -65,6 +65,11 @@ const RECONNECT_DELAY_MS_MAX = 3000;
 /** The longest backoff after a refused login for a request that has no other node. The password may have changed since. */
 export const RELOGIN_DELAY_MS_MAX = 250;
 
+/** Whether a read whose long reply has broken off may succeed from the start. With `CONFLICT`, the node has lost the reply. */
+export function mayStartOver({ code }: KvError): boolean {
+  return code === 'CONFLICT' || RETRY_CLASS[code] !== 'never';
+}
+
 /** The inputs to the retry decision after a failed attempt. */
 export interface Attempt {
   readonly code: ErrorCode;

@@ -1,6 +1,6 @@
 /**
  * Converts a Redis session's own output to the JSON results of the Upstash REST API, piece by piece, without building the replies.
- * The session writes whole replies, and splits no line or string between two chunks.
+ * The session splits no line or string between two chunks. It writes whole replies, except for streamed ones.
  */
 
 import { latin1 } from '../../base/bytes.js';
@@ -12,6 +12,9 @@ const LINE_END_BYTES = 2;
 /** A verbatim string starts with its format and a colon. */
 const VERBATIM_KIND_BYTES = 4;
 const INVALID_NUMBER = errorText('PROTOCOL', 'malformed Redis reply: invalid big number', false);
+
+/** The rest of the reply has yet to be added. */
+export const INCOMPLETE = Symbol('incomplete');
 
 export class RedisResults {
   /** The size of the chunks that are not fully converted. */
@@ -46,8 +49,9 @@ export class RedisResults {
   /**
    * Takes the next reply. In base64 mode, clients decode every string, so all must be encoded. The one exception is a result that is the
    * status `OK`. The JavaScript client makes no such exception inside an array.
+   * It yields {@link INCOMPLETE} for as long as it lacks a chunk.
    */
-  *takeResult(): Generator<string> {
+  *takeResult(): Generator<string | typeof INCOMPLETE> {
     const type = this.nextType;
     // In RESP3 a script can return any text as a big number.
     if (type === '(' && !/^[+-]?\d+$/.test(latin1(this.#nextLine()))) {
@@ -64,10 +68,11 @@ export class RedisResults {
   }
 
   /** A loop, because each piece would otherwise pass through a generator for every level of nesting. */
-  *#takeValue(): Generator<string> {
+  *#takeValue(): Generator<string | typeof INCOMPLETE> {
     /** For each open array, the items that are still to end. */
     const missing: number[] = [];
     do {
+      while (this.nextType === undefined) yield INCOMPLETE;
       const [type, line] = [this.nextType!, this.takeLine()];
       const count = '*~>%'.includes(type) ? Number(latin1(line)) : undefined;
       if (count !== undefined && count > 0) {

@@ -97,7 +97,7 @@ export class RedisRun implements Connection {
     }
   }
 
-  /** Whether {@link results} has a whole reply now. */
+  /** Whether {@link results} has a reply now, or more of a streamed one. */
   get hasReply(): boolean {
     // The end of a long reply may still be in the outbox.
     this.#session.outbox.flush();

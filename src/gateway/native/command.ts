@@ -14,6 +14,8 @@ import {
 } from '../../service/collection-transaction.js';
 import type { CommandOperation } from '../../service/collections.js';
 import { programOf } from '../../service/programs/encoding.js';
+import type { ReplyStream } from '../../service/reads/reply-stream.js';
+import type { ReadResult, ReplyStreams } from '../../service/reads/reply-streams.js';
 import type { ServiceSession } from '../../service/session.js';
 import { authorizeStep } from '../../service/transaction-steps.js';
 import type { Body } from '../../wire/body.js';
@@ -35,6 +37,7 @@ export async function command(
   host: GatewayHost,
   store: ServiceSession,
   request: RequestOf<typeof COMMAND_RPC>,
+  knowsPieces: boolean,
 ): Promise<ReplyOf<typeof COMMAND_RPC>> {
   const { args, r = 0, budget: timeoutMs = 0 } = request;
   const definition = definitionOf(request);
@@ -43,8 +46,10 @@ export async function command(
   requireArity(definition, args.length);
   if (definition.keys === undefined) {
     if (r === null) throw definite('BAD_REQUEST', INVALID_QUORUM);
-    const operation = operationOf(host, definition, args.slice(1));
-    return { reply: (await store.execute(args[0]!, operation, { r, timeoutMs })).result.reply };
+    const streams = knowsPieces ? host.service.reads.streams : undefined;
+    const operation = operationOf(host, definition, args.slice(1), streams?.pieceBytes);
+    const { reply, stream }: ReadResult = (await store.execute(args[0]!, operation, { r, timeoutMs })).result;
+    return stream === undefined ? { reply } : firstPiece(streams!, stream, store);
   }
   const transaction = commandTransaction(host, request);
   authorizeStep(store, { command: transaction });
@@ -52,6 +57,22 @@ export async function command(
   const outcome = await store.transact({ ...transaction, program, timeoutMs });
   if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');
   return { reply: outcome.result };
+}
+
+async function firstPiece(
+  streams: ReplyStreams,
+  stream: ReplyStream,
+  store: ServiceSession,
+): Promise<ReplyOf<typeof COMMAND_RPC>> {
+  try {
+    const reply = await stream.next(store);
+    return stream.isComplete
+      ? { reply }
+      : { reply, transfer: streams.keep(stream, store.access.principal.name) };
+  } catch (error) {
+    stream.close();
+    throw error;
+  }
 }
 
 /** @returns undefined if the command does not wait with these arguments. @throws KvError */
@@ -89,8 +110,9 @@ function operationOf(
   { service }: GatewayHost,
   definition: CollectionCommand,
   args: readonly Uint8Array[],
+  pieceBytes?: number,
 ): CommandOperation {
-  return { ...service.collections.commandOperation(definition, args, RESP3), ...REPLY_LIMIT };
+  return { ...service.collections.commandOperation(definition, args, RESP3, pieceBytes), ...REPLY_LIMIT };
 }
 
 function definitionOf({ command }: Call): CollectionCommand {

@@ -71,6 +71,7 @@ export interface NativeRequest {
   /** Monotonic arrival time. If the connection was paused, the earliest time at which the frame may have arrived. */
   readonly arrivedMs: number;
   readonly knowsStreams: boolean;
+  readonly knowsPieces: boolean;
 }
 
 /** The operations that a CHANGE request may name. */
@@ -97,7 +98,7 @@ type Handler = (request: NativeRequest) => Promise<Body>;
 export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
   serve(EVAL_RPC, (request, { host, store }) => evaluate(host, store, request)),
   serve(POST_RPC, (request, { host, store }) => publish(host, store, request)),
-  serve(COMMAND_RPC, (request, { host, store }) => command(host, store, request)),
+  serve(COMMAND_RPC, (request, { host, store, knowsPieces }) => command(host, store, request, knowsPieces)),
   serve(SCAN_RPC, (request, { store, knowsStreams }) => scan(store, request, knowsStreams)),
   serve(LIST_RPC, (request, { store }) => list(store, request)),
   serve(OWNERS_RPC, (_request, { store, frame }) => store.owners(copyBytes(frame.key()))),

@@ -103,6 +103,7 @@ export class NativeSession implements FrameConsumer, Responder {
   /** The client's HELLO said that it knows the code `WRONG_TYPE`. */
   #knowsCollections = false;
   #knowsStreams = false;
+  #knowsPieces = false;
   #heldSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(channel: FrameConnection, host: NativeHost, faults: FaultBoundary, onOtherFrame: OtherFrames) {
@@ -219,7 +220,8 @@ export class NativeSession implements FrameConsumer, Responder {
     try {
       const request = requestIn(frame, BLOCK_RPC);
       const reply = this.waits.add(id, () => block(this.#store, request));
-      if (reply === undefined) return this.respond(frame, () => command(this.#host, this.#store, request));
+      if (reply === undefined)
+        return this.respond(frame, () => command(this.#host, this.#store, request, false));
       this.#writeOutcome(id, reply)
         .then(() => {
           this.waits.remove(id);
@@ -245,6 +247,7 @@ export class NativeSession implements FrameConsumer, Responder {
         frame,
         arrivedMs,
         knowsStreams: this.#knowsStreams,
+        knowsPieces: this.#knowsPieces,
       }),
     );
   }
@@ -255,9 +258,10 @@ export class NativeSession implements FrameConsumer, Responder {
    */
   logIn(id: number, hello: Body, welcome: () => void): void {
     const { access, channel } = this;
-    const { collections = false, streams = false } = parse(CLIENT_HELLO, hello)!;
+    const { collections = false, streams = false, pieces = false } = parse(CLIENT_HELLO, hello)!;
     this.#knowsCollections = collections;
     this.#knowsStreams = streams;
+    this.#knowsPieces = pieces;
     if (hello.password === undefined) {
       const problem = access.loginProblem();
       return problem === undefined ? welcome() : channel.refuse(id, problem);

@@ -11,7 +11,6 @@ import { Collection, isPaged } from '../../collections/collection.js';
 import { arrayField, type Body, bytesField, integerField } from '../../wire/body.js';
 import { EXPIRE } from '../expiry.js';
 import { expiryField, requireInteger } from '../fields.js';
-import type { KeyState } from '../key-view.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
 import type { Done, OperationType } from '../operation-type.js';
 import { COLLECTION_COMMANDS } from './all.js';
@@ -42,9 +41,16 @@ export type CommandResult = {
   readonly reply: Uint8Array;
   /** Only for a read. */
   readonly exists?: boolean;
-  /** Set if the reply comes in pieces, from {@link runPiece}. `reply` is then empty. Such a result cannot leave its node. */
-  readonly rest?: Continuation | undefined;
+  /** Set if the reply comes in pieces. `reply` is then empty. Such a result cannot leave its node. */
+  readonly rest?: NextPiece | undefined;
 };
+
+/**
+ * Makes the next piece of a reply, which may be empty. The last has no `rest`. It is pure.
+ * @param collection the one that the command has read, with any source of pages.
+ * @throws KvError, or PagesMissing
+ */
+export type NextPiece = (collection: Collection) => CommandResult;
 
 /** An operation does not know its key, and these commands only pass it to the workspace. */
 const THE_KEY = '';
@@ -82,21 +88,14 @@ export function runCommand(
   return { reply: encodeReply(command.run(args, keys), protocol, replyBytesMax), changes: keys.changes() };
 }
 
-/**
- * The next piece of a reply, which may be empty. The last has no `rest`.
- * @param state and `nowMs` must be the same for all pieces.
- * @throws KvError, or PagesMissing
- */
-export function runPiece(
-  operation: CommandArgs,
-  rest: Continuation,
-  state: KeyState,
-  nowMs: number,
-): CommandResult {
-  const keys = new Workspace(() => state, operation, nowMs);
-  keys.pieceBytes = operation.pieceBytes;
-  const reply = encodeReply(rest(keys), operation.protocol, operation.replyBytesMax);
-  return { reply, rest: keys.rest };
+/** All pieces see the time of the command's run. */
+function nextPieceOf(operation: CommandArgs, rest: Continuation, nowMs: number): NextPiece {
+  return (value) => {
+    const keys = new Workspace(() => ({ value, expiryMs: 0 }), operation, nowMs);
+    keys.pieceBytes = operation.pieceBytes;
+    const reply = encodeReply(rest(keys), operation.protocol, operation.replyBytesMax);
+    return { reply, rest: keys.rest && nextPieceOf(operation, keys.rest, nowMs) };
+  };
 }
 
 /** Pays for decoding the arguments after a command's key. @throws KvError */
@@ -156,7 +155,8 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         keys,
         operation,
       );
-      if (keys.rest !== undefined) return { result: { reply, exists: true, rest: keys.rest } };
+      if (keys.rest !== undefined)
+        return { result: { reply, exists: true, rest: nextPieceOf(operation, keys.rest, nowMs) } };
       if (access === 'read') return { result: { reply, exists: found.value !== undefined } };
       const { expiry } = operation;
       const changed = changes[0]?.[1];

@@ -20,7 +20,7 @@ import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import { after, engineKey } from '../../storage/keyspace.js';
 import type { NewPages } from '../../transactions/transaction-record.js';
 import { type BackupRecord, isStreamOrPart } from '../../wire/backup-records.js';
-import { PinnedCollection, type PinnedContext } from './pinned-collection.js';
+import { PinnedCollection, type PinnedContext } from '../reads/pinned-collection.js';
 
 export interface BackupTreesOptions {
   readonly context: PinnedContext;
@@ -136,7 +136,7 @@ export function pinnedInCut(
 ): PinnedCollection {
   const key = context.coordinator.pages.keyRef(keyBytes);
   const members = placement.owners(slotOf(key.hashHi)).map(({ name }) => name);
-  return new PinnedCollection(context, key, collection, members, newPages);
+  return new PinnedCollection(context, key, collection, members, { newPages });
 }
 
 /** The first section with entries from this one on; −1 if there is none. */

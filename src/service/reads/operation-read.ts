@@ -41,25 +41,32 @@ export class OperationRead extends PromiseResponder {
   /**
    * @param record holds a root, and must not change.
    * @returns undefined if the operation is answered. Otherwise a promise, which is true once the operation can no longer
-   * need a newer record, and false if it does. Later readers wait for nothing else.
+   * need a newer record, and false if it does. Later readers wait for nothing else, so a streamed reply delays them only until its root is pinned.
    */
   offer(record: Uint8Array): Promise<boolean> | undefined {
     const apply = () =>
       this.#evaluation.applyToTree(this.#call, foundByRead(record, 0, record.length), this.#prefetched);
     const outcome =
       this.#ahead?.record === record ? this.#ahead.answer.then((answer) => answer ?? apply()) : apply();
-    if (!(outcome instanceof Promise)) return void this.#resolve(outcome);
-    return outcome.then(
-      (answer) => {
-        this.#resolve(answer);
-        return true;
-      },
-      (error: unknown) => {
-        if (shouldReadAgain(error, this.#rereads++)) return false;
-        this.reject(error);
-        return true;
-      },
-    );
+    if (!(outcome instanceof Promise) && outcome.result.rest === undefined)
+      return void this.#resolve(outcome);
+    const pinned = (answer: Answer) =>
+      answer.result.rest === undefined
+        ? answer
+        : this.#evaluation.stream(this.#call, foundByRead(record, 0, record.length), answer);
+    return Promise.resolve(outcome)
+      .then(pinned)
+      .then(
+        (answer) => {
+          this.#resolve(answer);
+          return true;
+        },
+        (error: unknown) => {
+          if (shouldReadAgain(error, this.#rereads++)) return false;
+          this.reject(error);
+          return true;
+        },
+      );
   }
 
   /** Loads pages while earlier readers load theirs. The result counts only if the same record is offered afterwards. */

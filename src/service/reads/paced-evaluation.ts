@@ -5,8 +5,9 @@
 
 import { latin1Bytes } from '../../base/bytes.js';
 import type { Origin } from '../../base/origin.js';
-import { bindValue, copyValue } from '../../collections/collection.js';
+import { bindValue, type Collection, copyValue } from '../../collections/collection.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
+import type { CommandArgs, CommandResult } from '../../ops/collections/operations.js';
 import { evaluate } from '../../ops/evaluate.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import type { Operation } from '../../ops/table.js';
@@ -22,6 +23,7 @@ import type { Version } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
 import { PagePrefetch } from './prefetch.js';
 import { probe } from './probe.js';
+import type { ReplyStreams } from './reply-streams.js';
 
 export interface ReadClient extends Payer {
   readonly origin: Origin;
@@ -46,9 +48,11 @@ export class PacedEvaluation {
   readonly #clock: Clock;
   readonly #work: WorkBudget;
   readonly #memory: MemoryBudget;
+  readonly #streams: ReplyStreams | undefined;
   readonly #held = new Map<string, { readonly found: FoundKey; readers: number }>();
 
-  constructor(clock: Clock, coordinator: Coordinator) {
+  constructor(clock: Clock, coordinator: Coordinator, streams: ReplyStreams | undefined) {
+    this.#streams = streams;
     this.#prefetch = new PagePrefetch(coordinator);
     this.#coordinator = coordinator;
     this.#memory = coordinator.memory;
@@ -97,6 +101,26 @@ export class PacedEvaluation {
     const nowMs = this.#clock.wallMs();
     const result = await probe(this.#coordinator, { key: latin1Bytes(name), operation, found, nowMs });
     return result && { result, version: found.version };
+  }
+
+  /**
+   * Replaces the continuation of an answer with a stream.
+   * @param found the root from which the answer came.
+   * @throws KvError, such as `PagesGone`
+   */
+  async stream(
+    { name, operation, client }: ReadCall,
+    found: FoundKey,
+    { result, version }: Answer,
+  ): Promise<Answer> {
+    const { rest, ...others } = result as CommandResult;
+    const read = {
+      operation: operation as CommandArgs,
+      rest: rest!,
+      account: client.account,
+    };
+    const stream = await this.#streams!.open(latin1Bytes(name), found.value as Collection, read);
+    return { result: { ...others, stream }, version };
   }
 
   /** Ends the reservation, unless the operation must wait for work, memory or pages. */

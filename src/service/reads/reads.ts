@@ -12,6 +12,7 @@ import type { Coordinator } from '../../replication/coordinator.js';
 import type { Responder } from '../../replication/peer.js';
 import { OperationRead } from './operation-read.js';
 import { type Answer, PacedEvaluation, type ReadClient } from './paced-evaluation.js';
+import type { ReplyStreams } from './reply-streams.js';
 import { SharedRead } from './shared-read.js';
 
 const GROUP_READERS_MAX = 128;
@@ -36,15 +37,18 @@ interface Group {
 
 export class Reads {
   readonly coordinator: Coordinator;
+  /** Without them, no operation may have `pieceBytes`. */
+  readonly streams: ReplyStreams | undefined;
   readonly #quorumRead: QuorumRead;
   readonly #evaluation: PacedEvaluation;
   /** The keys that were read since the last microtask, in Latin-1, each with the group that has formed since. */
   readonly #groups = new Map<string, Group | undefined>();
 
-  constructor(clock: Clock, coordinator: Coordinator, quorumRead: QuorumRead) {
+  constructor(clock: Clock, coordinator: Coordinator, quorumRead: QuorumRead, streams?: ReplyStreams) {
+    this.streams = streams;
     this.coordinator = coordinator;
     this.#quorumRead = quorumRead;
-    this.#evaluation = new PacedEvaluation(clock, coordinator);
+    this.#evaluation = new PacedEvaluation(clock, coordinator, streams);
   }
 
   /**

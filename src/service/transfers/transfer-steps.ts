@@ -26,8 +26,8 @@ import { PARTS_RPC, type RestorePosition } from '../../wire/requests/parts.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { READ, WRITE } from '../access/key-access.js';
 import * as permissions from '../access/permission.js';
-import { PinnedCollection } from '../cluster/pinned-collection.js';
 import type { Executed } from '../executor.js';
+import { PinnedCollection } from '../reads/pinned-collection.js';
 import { type RestoreBackend, RestoreSteps } from '../restore/restore-steps.js';
 import type { Transfer, TransferTable } from './transfer-table.js';
 import { Upload } from './upload.js';
@@ -74,6 +74,7 @@ export class TransferSteps {
     const request = readClientRequest(PARTS_RPC, body);
     if (request.step === 'open') return this.#open(key, request);
     if (request.step === 'create') return this.#create(key, request);
+    if (request.step === 'piece') return this.#piece(request);
     const transfer = this.#table.use(request.transfer, this.#session.access);
     if (request.step === 'close') {
       this.#table.end(transfer);
@@ -118,6 +119,16 @@ export class TransferSteps {
 
   async #read(download: PinnedCollection, { section, rank }: Step<'read'>): Promise<Reply<'read'>> {
     return download.counts[section] === 0 ? { next: null } : download.part(section, rank, this.#session);
+  }
+
+  /** The command was authorized when it took effect, like one whose reply is still in a socket. */
+  async #piece({ transfer, index }: Step<'piece'>): Promise<Reply<'piece'>> {
+    const stream = this.#backend.executor.reads.streams!.use(
+      transfer,
+      this.#session.access.principal.name,
+      index,
+    );
+    return { reply: await stream.next(this.#session), more: !stream.isComplete };
   }
 
   #create(key: Uint8Array, { type, restore }: Step<'create'>): Reply<'create'> {

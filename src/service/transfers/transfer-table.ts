@@ -6,7 +6,7 @@ import { type LeaseContext, LeasedTree, lostTransfer } from '../../replication/t
 import type { KeyRef } from '../../ring/key-ref.js';
 import { type RestorePosition, TRANSFER_LEASE_MS } from '../../wire/requests/parts.js';
 import type { CallerAccess } from '../access/caller-access.js';
-import type { PinnedCollection, PinnedContext } from '../cluster/pinned-collection.js';
+import type { PinnedCollection, PinnedContext } from '../reads/pinned-collection.js';
 import type { Upload } from './upload.js';
 
 export interface TransferContext extends Pick<LeaseContext, 'clock' | 'leases'>, PinnedContext {

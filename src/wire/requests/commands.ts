@@ -16,7 +16,8 @@ export const COMMAND_RPC = {
   type: COMMAND,
   // An invalid `r` becomes null, because only a command on one key refuses it.
   request: s.map({ ...call, budget, r: s.fallback(s.nullable(readQuorum), null) }),
-  reply: COMMAND_RESULT,
+  /** With a `transfer`, `reply` is only the first piece. */
+  reply: s.map({ reply: s.bytes, transfer: s.optional(s.string) }),
 };
 
 /** One that need not wait runs as a COMMAND. */

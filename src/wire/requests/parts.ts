@@ -25,6 +25,7 @@ export const PARTS_RPC = {
     add: { transfer, index: s.count, part: s.bytes },
     seal: { transfer },
     commit: { transfer, options: s.opaqueMap },
+    piece: { transfer, index: s.count },
     keep: { transfer },
     close: { transfer },
   }),
@@ -39,6 +40,8 @@ export const PARTS_RPC = {
     seal: s.map({ sealed: s.boolean }),
     /** The version is null if the condition was not met. */
     commit: s.map({ version: s.nullable(version) }),
+    /** Continues the reply to a COMMAND. */
+    piece: s.map({ reply: s.bytes, more: s.boolean }),
     keep: s.empty,
     close: s.empty,
   },

@@ -59,7 +59,7 @@ t.test('each type of reply becomes its result', async (t) => {
   for (const [chunks, result] of cases) {
     const results = new RedisResults(false);
     for (const chunk of chunks.split('|')) results.add(Buffer.from(chunk.replaceAll(' ', '\r\n')));
-    t.strictSame([parsed(results.takeResult()), results.bytes], [{ result }, 0], chunks);
+    t.strictSame([parsed([...results.takeResult()].map(String)), results.bytes], [{ result }, 0], chunks);
   }
 });
 

@@ -4,6 +4,7 @@ import type { NodeOptions } from '../../../src/node/options.js';
 import { pick } from '../fault.js';
 import type { SimulationOptions } from '../options.js';
 
+const PIECE_BYTES = [1, 48, 200] as const;
 const KEYS_MAX = [1, 2, 3] as const;
 const WRITTEN_BYTES_MAX = [24, 100, 100_000] as const;
 const FLAT_RECORD_BYTES_MAX = [0, 200, 100_000] as const;
@@ -12,6 +13,7 @@ export function largeOptionsOf({ large, seed }: SimulationOptions): Partial<Node
   if (!large) return {};
   const random = new SeededRandom(seed + 72);
   return {
+    pieceBytes: PIECE_BYTES[seed % PIECE_BYTES.length],
     transactionLimits: {
       flatRecordBytesMax: pick(FLAT_RECORD_BYTES_MAX, random),
       small: { keysMax: pick(KEYS_MAX, random), writtenBytesMax: pick(WRITTEN_BYTES_MAX, random) },

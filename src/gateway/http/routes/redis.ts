@@ -17,6 +17,7 @@ import { JSON_TYPE } from '../negotiation.js';
 import { DB, TOKEN } from '../parameter.js';
 import { HttpError, problemOf } from '../problem.js';
 import { parseCommand, parseCommands } from '../redis-json.js';
+import { INCOMPLETE } from '../redis-result.js';
 import { type CommandArgs, type RedisRun, runRedis } from '../redis-run.js';
 import { jsonResponse, NO_BODY } from '../responses.js';
 import type { Route } from '../route.js';
@@ -37,6 +38,10 @@ const decoder = new TextDecoder();
 const [MULTI, EXEC] = [encoder.encode('MULTI'), encoder.encode('EXEC')] as const;
 
 const CLOSED = 'ERR an earlier command closed the connection';
+
+/** The next reply has yet to come. */
+const AWAITED = Symbol('awaited');
+type Pieces = Generator<string | typeof INCOMPLETE | typeof AWAITED, void>;
 
 const COMMON = { parameters: [DB, TOKEN], hasOwnErrors: true } as const;
 
@@ -116,7 +121,7 @@ function runCommands(
     if (isPipeline) return heldResponse(context, resultList(context, run, run.count));
     if (!(await run.awaitReply())) return failure(CLOSED);
     const status = run.results.nextType === '-' ? 400 : 200;
-    return { ...(await streamedResponse(chunksOf(context.work, resultLine(run)))), status };
+    return { ...(await streamedResponse(jsonOf(context, run, resultLine(run)))), status };
   });
 }
 
@@ -153,23 +158,37 @@ function* inMulti(commands: Iterable<CommandArgs>): Generator<CommandArgs> {
   yield [EXEC];
 }
 
-function* resultLine({ results }: RedisRun): Generator<string> {
+function* resultLine({ results }: RedisRun): Pieces {
   yield* results.takeResult();
   yield '\n';
 }
 
 /** The next `count` replies, at least one, as a JSON array. */
-async function* resultList({ work }: HttpContext, run: RedisRun, count: number): AsyncGenerator<Uint8Array> {
-  let taken = 0;
-  function* available(isOpen: boolean): Generator<string> {
-    while (taken < count && (!isOpen || run.hasReply)) {
-      yield taken++ === 0 ? '[' : ',';
-      if (isOpen) yield* run.results.takeResult();
+function resultList(context: HttpContext, run: RedisRun, count: number): AsyncGenerator<Uint8Array> {
+  function* pieces(): Pieces {
+    for (let taken = 0; taken < count; taken++) {
+      if (!run.hasReply) yield AWAITED;
+      yield taken === 0 ? '[' : ',';
+      if (run.hasReply) yield* run.results.takeResult();
       else yield JSON.stringify({ error: CLOSED });
     }
-    if (taken === count) yield ']\n';
+    yield ']\n';
   }
-  while (taken < count) yield* chunksOf(work, available(await run.awaitReply()));
+  return jsonOf(context, run, pieces());
+}
+
+/** Waits for the session wherever the pieces say so. @throws KvError if a streamed reply breaks off. */
+async function* jsonOf({ work }: HttpContext, run: RedisRun, pieces: Pieces): AsyncGenerator<Uint8Array> {
+  let next: ReturnType<Pieces['next']> | undefined;
+  function* available(): Generator<string> {
+    for (next = pieces.next(); typeof next.value === 'string'; next = pieces.next()) yield next.value;
+  }
+  for (;;) {
+    yield* chunksOf(work, available());
+    if (next!.done === true) return;
+    if (!(await run.awaitReply()) && next!.value === INCOMPLETE)
+      throw definite('QUORUM_UNAVAILABLE', 'the rest of a long reply could not be read; try again');
+  }
 }
 
 function failure(error: string): HttpResponse {

@@ -92,10 +92,15 @@ function flagsOf({ access, grows, isFast, keys, wait }: CollectionCommand): Comm
 function runOnKey(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {
   const keyAt = context.command.keys!.first;
   const copies = args.copiesFrom(keyAt + 1);
-  let operation = context.host.service.collections.commandOperation(definition, copies, context.protocol);
+  let operation = context.host.service.collections.commandOperation(
+    definition,
+    copies,
+    context.protocol,
+    context.pieceBytes,
+  );
   if (definition.quotesKey) operation = { ...operation, keyName: args.copy(keyAt) };
   if (definition.syntax === SCAN_SYNTAX && !isTextualCursor(copies[0])) scanWithHandles(context, operation);
-  else context.execute(operation, (writer, { reply }) => writer.raw(reply));
+  else context.executeOnCollection(operation);
 }
 
 function runOnKeys(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {

@@ -30,7 +30,7 @@ export class RequestInput implements PipelineInput {
   /** A request waits in the parser. */
   isWaiting = false;
   readonly #session: InputSession;
-  /** Indeterminate outcomes that are not sent yet, and a blocked command. */
+  /** Indeterminate outcomes that are not sent yet, a blocked command and a streamed reply. */
   #backlogReaders = 0;
   /** The requests that wait in the parser, as last reported to the memory account. */
   #parkedBytes = 0;
@@ -45,6 +45,11 @@ export class RequestInput implements PipelineInput {
 
   get bytes(): number {
     return this.parser.pendingBytes + this.parser.heldBytes;
+  }
+
+  /** The client may be unable to send the rest of its pipeline. */
+  get isSocketPaused(): boolean {
+    return this.#isSocketPaused;
   }
 
   /** Whether the client has ended its input, and every request has been delivered. */

@@ -88,11 +88,13 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     if (this.#input.isStopped) return;
     this.#stuckCheck.onProgress(bytes.length);
     this.#input.push(bytes);
+    if (this.#input.isSocketPaused) this.#pipeline.streamed.wake();
   }
 
   onDrain(): void {
     this.memory.measureSent();
     this.#stuckCheck.onProgress(0);
+    this.#pipeline.streamed.wake();
     this.resumeRequests();
   }
 
@@ -113,6 +115,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     this.faults.run(() => this.#stopRequests('gone'));
     this.outbox.close();
     this.memory.close();
+    this.#pipeline.streamed.wake();
     this.host.clients.remove(this.id);
     this.onEnded();
   }
@@ -184,7 +187,10 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   checkStuck(): void {
     const reason = this.#stuckCheck.check(this.outbox, this.connection, {
       isReceivingRequest: this.#input.isReceivingRequest,
-      isIdle: this.#pipeline.replies.running === 0 || this.waiting !== undefined,
+      isIdle:
+        this.#pipeline.replies.running === 0 ||
+        this.waiting !== undefined ||
+        this.#pipeline.streamed.waitsForClient,
     });
     if (reason === undefined) return;
     this.host.log.warn('disconnected a Redis client', { from: this.connection.remote, reason });

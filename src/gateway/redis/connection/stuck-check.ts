@@ -9,7 +9,7 @@ const PROGRESS_BYTES_MIN = 1024;
 export interface SessionActivity {
   /** The session waits for the rest of a request. */
   readonly isReceivingRequest: boolean;
-  /** No command is in flight, except one that waits. */
+  /** No command is in flight, except one that blocks, or a streamed reply waits for the client. */
   readonly isIdle: boolean;
 }
 

@@ -10,6 +10,7 @@ import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.js';
 import type { LogFields } from '../../../ports/log.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
+import type { CommandOperation } from '../../../service/collections.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
@@ -70,6 +71,8 @@ export interface KeyActions {
   put(value: Uint8Array | undefined, start: number, length: number, expiryMs: number, w?: number): void;
   /** Executes an operation on the key. */
   execute<const O extends Operation>(operation: O, reply: ReplyTo<ResultOf<O>>): void;
+  /** Executes a command on the collection at the key, and sends its reply. A read with {@link CommandContext.pieceBytes} may stream it. */
+  executeOnCollection(operation: CommandOperation): void;
   /** Fails if the key holds a collection. Otherwise `onResult` must reply. */
   describeString(onResult: (result: ResultOf<{ op: 'describe' }>) => void): void;
   /** Redis reports some invalid arguments only if the key holds a string. */
@@ -102,6 +105,8 @@ export interface CommandContext extends KeyActions {
   /** The RESP version of the reply. */
   readonly protocol: 2 | 3;
   readonly database: number;
+  /** Set if the reply may be streamed. */
+  readonly pieceBytes: number | undefined;
   /** The account that pays for the reply, and the reply's position on the connection. */
   readonly account: MemoryAccount;
   readonly replyIndex: number;

@@ -6,7 +6,10 @@ import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { LogFields } from '../../../ports/log.js';
 import type { KeyRef } from '../../../ring/key-ref.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
+import type { CommandOperation } from '../../../service/collections.js';
 import type { Message } from '../../../service/pubsub/topics.js';
+import type { ReplyStream } from '../../../service/reads/reply-stream.js';
+import type { ReadResult } from '../../../service/reads/reply-streams.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorTextOf, isIndeterminate, WRONG_TYPE } from '../errors.js';
@@ -39,6 +42,8 @@ export interface Exchange {
   onUnknownOutcome(sendError: () => void): void;
   /** Absent where commands never wait. */
   readonly block?: CommandContext['block'];
+  /** Sends the reply, and ends the command. Absent where replies are buffered. */
+  stream?(stream: ReplyStream): void;
 }
 
 export class Invocation implements CommandContext {
@@ -70,6 +75,12 @@ export class Invocation implements CommandContext {
 
   get replyIndex(): number {
     return this.#exchange.replyIndex;
+  }
+
+  /** A message must fall between two whole replies. */
+  get pieceBytes(): number | undefined {
+    const mayStream = this.#exchange.stream !== undefined && this.session.subscriptions?.isActive !== true;
+    return mayStream ? this.host.service.reads.streams?.pieceBytes : undefined;
   }
 
   get nowMs(): number {
@@ -110,6 +121,14 @@ export class Invocation implements CommandContext {
   execute<const O extends Operation>(operation: O, reply: ReplyTo<ResultOf<O>>): void {
     this.#runner.perform(this, this.#exchange.key.key(), operation, (result) => {
       reply(this.#exchange.beginReply(), result);
+      this.#exchange.endReply(false);
+    });
+  }
+
+  executeOnCollection(operation: CommandOperation): void {
+    this.#runner.perform(this, this.#exchange.key.key(), operation, ({ reply, stream }: ReadResult) => {
+      if (stream !== undefined) return this.#exchange.stream!(stream);
+      this.#exchange.beginReply().raw(reply);
       this.#exchange.endReply(false);
     });
   }

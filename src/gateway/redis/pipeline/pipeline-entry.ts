@@ -2,6 +2,7 @@
 
 import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { KeyRef } from '../../../ring/key-ref.js';
+import type { ReplyStream } from '../../../service/reads/reply-stream.js';
 import { type ReadOwner, SharedRead } from '../../../service/reads/shared-read.js';
 import type { Responder } from '../../../service/session.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
@@ -45,6 +46,7 @@ export interface EntryOwner {
   readonly strictReads: StrictReads;
   block(entry: PipelineEntry, command: CollectionCommand, args: readonly Uint8Array[]): boolean;
   beginReply(entry: PipelineEntry): ReplyWriter;
+  stream(entry: PipelineEntry, stream: ReplyStream): void;
   endReply(entry: PipelineEntry, hasFailed: boolean): void;
   onUnknownOutcome(entry: PipelineEntry, sendError: () => void): void;
 }
@@ -161,6 +163,10 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
 
   beginReply(): ReplyWriter {
     return this.#owner.beginReply(this);
+  }
+
+  stream(stream: ReplyStream): void {
+    this.#owner.stream(this, stream);
   }
 
   endReply(hasFailed: boolean): void {

@@ -4,6 +4,7 @@ import type { KvError } from '../../../base/errors.js';
 import { keyLengthProblem } from '../../../base/limits.js';
 import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
+import type { ReplyStream } from '../../../service/reads/reply-stream.js';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.js';
 import { takesArguments } from '../catalog/command.js';
@@ -19,6 +20,7 @@ import { type Decision, type LookAhead, PipelineOrder } from './pipeline-order.j
 import { roleOf } from './pipeline-rule.js';
 import { ReplyOrder } from './reply-order.js';
 import { ScriptBatches } from './script-batches.js';
+import { StreamedReply } from './streamed-reply.js';
 import { StrictReads } from './strict-reads.js';
 
 /** The estimated memory that a running command takes for each argument, besides its bytes. */
@@ -35,6 +37,7 @@ export interface PipelineSession extends Session {
 export interface PipelineInput extends BlockedInput {
   readonly parser: RequestParser;
   readonly receivedOffset: number;
+  readonly isSocketPaused: boolean;
   countMemory(): void;
   receiveBacklog(onReceived: () => void): void;
 }
@@ -43,6 +46,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   readonly order: PipelineOrder<PipelineEntry>;
   readonly replies: ReplyOrder;
   readonly strictReads: StrictReads;
+  readonly streamed: StreamedReply;
   readonly #session: PipelineSession;
   readonly #input: PipelineInput;
   readonly #held: HeldCommands;
@@ -72,6 +76,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     this.#batches = new KeyBatches(session, this.#held);
     this.#scripts = new ScriptBatches(session, this.#held, this.order);
     this.#keyless = new KeylessWork(host.service.work, () => faults.run(() => session.resumeRequests()));
+    this.streamed = new StreamedReply(session, input);
     this.strictReads = new StrictReads(session.store, host.clock);
   }
 
@@ -204,6 +209,17 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     this.#reply.sink = this.replies.begin(entry);
     this.#reply.protocol = this.#session.protocol;
     return this.#reply;
+  }
+
+  stream(entry: PipelineEntry, stream: ReplyStream): void {
+    if (entry.isSilent) {
+      stream.close();
+      return this.endReply(entry, false);
+    }
+    this.replies
+      .untilHead(entry)
+      .then(() => this.streamed.send(entry, stream))
+      .catch(this.#session.faults.onFault);
   }
 
   endReply(entry: PipelineEntry, failed: boolean): void {

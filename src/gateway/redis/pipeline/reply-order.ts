@@ -26,6 +26,7 @@ export class ReplyOrder {
   readonly #memory: MemoryAccount;
   readonly #separate = new Map<PipelineEntry, Uint8Array>();
   #separateBytes = 0;
+  #onHead: Map<PipelineEntry, () => void> | undefined;
   /** The number of replies in `#held`. */
   #heldCount = 0;
   #lastIndex = 0;
@@ -65,6 +66,14 @@ export class ReplyOrder {
     this.#running++;
   }
 
+  /** Resolves once all earlier replies have been written. */
+  async untilHead(entry: PipelineEntry): Promise<void> {
+    if (this.#entries[this.#head] === entry) return;
+    this.#onHead ??= new Map();
+    await new Promise<void>((resolve) => this.#onHead!.set(entry, resolve));
+    this.#onHead.delete(entry);
+  }
+
   /** Returns the sink for the command's reply. */
   begin(entry: PipelineEntry): ByteSink {
     if (entry.isSilent) return this.#discarded;
@@ -95,6 +104,7 @@ export class ReplyOrder {
       this.#dequeue(onDequeued);
     }
     if (this.#held.length > 0 && this.#heldCount === 0) this.#held.release();
+    this.#onHead?.get(this.#entries[this.#head]!)?.();
   }
 
   #moveOut(entry: PipelineEntry): void {

@@ -1,21 +1,38 @@
 /**
- * Reads a collection whose pages certain members have pinned, for a download or a backup. Unlike an ordinary read, it asks
- * those members even after the slot has moved, and leaves this node's page cache alone.
+ * Reads a collection whose pages certain members have pinned, for a download, a backup or a streamed reply. Unlike an ordinary read, it asks
+ * those members even after the slot has moved, and by default leaves this node's page cache alone.
  */
 
 import { definite } from '../../base/errors.js';
 import { type Collection, WIDTHS } from '../../collections/collection.js';
 import { readPart } from '../../collections/parts.js';
 import type { PageName, PageRef } from '../../collections/tree/page-source.js';
+import { rootRefs } from '../../collections/tree/refs.js';
+import type { Peers } from '../../links/peers.js';
 import { formatKey } from '../../replication/coordinator/request.js';
+import type { Coordinator } from '../../replication/coordinator.js';
+import type { PageFetcher } from '../../replication/pages/fetcher.js';
 import { PageScope, type PageSupply } from '../../replication/pages/page-scope.js';
+import type { Parts } from '../../replication/replica/local-parts.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { NewPages } from '../../transactions/transaction-record.js';
-import type { ClusterParts } from './parts.js';
 
-export type PinnedContext = Pick<ClusterParts, 'coordinator' | 'fetcher' | 'pages' | 'peers' | 'self'>;
+export interface PinnedContext extends Parts<'pages'> {
+  readonly coordinator: Coordinator;
+  readonly fetcher: PageFetcher;
+  readonly peers: Peers;
+  readonly self: { readonly name: string };
+}
+
+/** Where pages are, besides on the members. */
+interface OtherSources {
+  /** Those that only the record of a transaction has. */
+  readonly newPages?: NewPages | undefined;
+  /** Selects the pages that use this node's cache. */
+  readonly isCached?: (ref: PageRef) => boolean;
+}
 
 /** 256 KiB with pages of the default size. */
 const PAGES_PER_PART = 128;
@@ -26,15 +43,16 @@ export class PinnedCollection {
   readonly #key: KeyRef;
   readonly #members: readonly string[];
   readonly #newPages: NewPages | undefined;
+  readonly #isCached: (ref: PageRef) => boolean;
 
-  /** @param newPages those that only the record of a transaction has. */
   constructor(
     context: PinnedContext,
     key: KeyRef,
     collection: Collection,
     members: readonly string[],
-    newPages?: NewPages,
+    { newPages, isCached = () => false }: OtherSources = {},
   ) {
+    this.#isCached = isCached;
     this.#newPages = newPages;
     this.collection = collection;
     this.#context = context;
@@ -70,6 +88,12 @@ export class PinnedCollection {
     return this.evaluate((bound) => bound.encode());
   }
 
+  /** Whether the members store the root's children. A write replaces one of them, so a sweep before the pin is likely to show here. */
+  async hasTopPages(): Promise<boolean> {
+    const refs = rootRefs(this.collection.recordValue());
+    return (await this.#fetch(refs)).size === refs.length;
+  }
+
   /** The pages are kept, and paid for, only until it ends. */
   evaluate<T>(read: (bound: Collection) => T): Promise<T> {
     const scope = new PageScope(this.#supply());
@@ -87,15 +111,22 @@ export class PinnedCollection {
       memory: loader.memory,
       keyRef: (key) => loader.keyRef(key),
       nameOf: (key, bytes) => loader.nameOf(key, bytes),
-      get: () => undefined,
+      get: (key, ref) => (this.#isCached(ref) ? loader.get(key, ref) : undefined),
       load: (_key, refs) => this.#load(refs),
     };
   }
 
   /** Fails with its own error rather than `PagesGone`, because a newer record would be another version. */
   async #load(refs: readonly PageRef[]): Promise<Map<PageName, Uint8Array>> {
+    const loaded = await this.#fetch(refs);
+    if (refs.every(({ name }) => loaded.has(name))) return loaded;
+    const cause = 'the replicas that kept this version are down, or have restarted';
+    throw definite('QUORUM_UNAVAILABLE', `cannot read a part of ${formatKey(this.#key.key())}: ${cause}`);
+  }
+
+  async #fetch(refs: readonly PageRef[]): Promise<Map<PageName, Uint8Array>> {
     const loaded = new Map<PageName, Uint8Array>();
-    const { pages, fetcher, peers, self } = this.#context;
+    const { coordinator, pages, fetcher, peers, self } = this.#context;
     let missing = refs;
     const keep = (found: readonly (Uint8Array | undefined)[]): void => {
       for (const [i, bytes] of found.entries()) if (bytes !== undefined) loaded.set(missing[i]!.name, bytes);
@@ -107,8 +138,11 @@ export class PinnedCollection {
       const peer = peers.get(name);
       if (missing.length > 0 && peer?.isLive === true) keep(await fetcher.fetch(this.#key, missing, peer));
     }
-    if (missing.length === 0) return loaded;
-    const cause = 'the replicas that kept this version are down, or have restarted';
-    throw definite('QUORUM_UNAVAILABLE', `cannot read a part of ${formatKey(this.#key.key())}: ${cause}`);
+    for (const ref of refs) {
+      const bytes = loaded.get(ref.name);
+      if (bytes !== undefined && this.#isCached(ref))
+        coordinator.pages.remember(this.#key, { name: ref.name, bytes });
+    }
+    return loaded;
   }
 }

@@ -1,0 +1,58 @@
+/** Reads the reply of a command that comes in pieces. The node that began it keeps its state, so all its requests go there. */
+import { indefinite, KvError } from '../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
+import { stepOf } from '../wire/requests/client-rpc.js';
+import { PARTS_RPC } from '../wire/requests/parts.js';
+import { REPLY_LIMITS, type Reply, ReplyReader } from '../wire/resp/reply-reader.js';
+import type { Dispatcher } from './dispatcher.js';
+import { type Command, commandRequest, type FirstPiece } from './requests/command-request.js';
+import { bodyRequest } from './requests/operations.js';
+import { mayStartOver } from './transport/retry.js';
+
+const PIECE = stepOf(PARTS_RPC, 'piece');
+/** The application has asked for all of it, and frames bound each piece. */
+const LIMITS = { ...REPLY_LIMITS, itemsMax: Number.MAX_SAFE_INTEGER, replyBytesMax: 2 ** 48 };
+
+export interface LongRead {
+  readonly dispatcher: Dispatcher;
+  readonly command: Command;
+  /** The default timeout of the command. */
+  readonly timeoutMs: number;
+  /** How often the command may run again. */
+  readonly restarts: number;
+}
+
+/** @throws KvError */
+export async function completeReply(first: FirstPiece, read: LongRead): Promise<Reply> {
+  const { dispatcher, command, timeoutMs, restarts } = read;
+  try {
+    return await readPieces(first, read);
+  } catch (error) {
+    if (restarts === 0 || !(error instanceof KvError && mayStartOver(error))) throw error;
+  }
+  const again = (await dispatcher.run(commandRequest(command, timeoutMs))) as Reply | FirstPiece;
+  return again.type === 'piece' ? completeReply(again, { ...read, restarts: restarts - 1 }) : again;
+}
+
+async function readPieces(
+  { reply, transfer, node }: FirstPiece,
+  { dispatcher, command }: LongRead,
+): Promise<Reply> {
+  const reader = new ReplyReader(LIMITS);
+  let piece = { reply, more: true };
+  for (let index = 1; ; index++) {
+    const [whole] = reader.read(piece.reply);
+    if (whole !== undefined) return whole;
+    if (!piece.more) throw indefinite('PROTOCOL', 'the last piece of a reply leaves it incomplete');
+    const body = { step: 'piece', transfer, index } as const;
+    const request = bodyRequest(
+      { rpc: PIECE, key: undefined, body },
+      command.options,
+      REQUEST_TIMEOUT_MS_MAX,
+    );
+    request.pinned = node;
+    request.isReadOnly = true;
+    request.isSingleAttempt = true;
+    piece = (await dispatcher.run(request)) as typeof piece;
+  }
+}
