@@ -36,7 +36,7 @@ function isTooLong(error: unknown): error is KvError {
 
 /**
  * Executes a write whose caller needs neither its version nor its order among other writes in flight.
- * @param given must not change until the result.
+ * @param given it is copied.
  */
 export function executeAnyLength(
   store: ServiceSession,
@@ -44,21 +44,23 @@ export function executeAnyLength(
   operation: Operation,
 ): Promise<Executed> {
   const { replyIndex } = store;
-  return store.execute(given, operation, { mayGiveUp: true }).catch(async (error: unknown) => {
+  const key = copyBytes(given);
+  return store.execute(key, operation, { mayGiveUp: true }).catch(async (error: unknown) => {
     if (!isTooLong(error)) throw error;
-    const key = copyBytes(given);
+    const gaveUp = error.message === GAVE_UP.message;
     store.replyIndex = replyIndex;
     try {
       const program = programOf(store, OPERATION_PROGRAM, () => ({ key, operation }));
       const outcome = await store.transact({
         keys: [key],
         program,
+        isLong: gaveUp,
         run: (view) => view.execute(key, operation),
       });
       return { result: resultOf(outcome), version: UNKNOWN_VERSION };
     } catch (second) {
       // An atomic operation has no limit on the bytes that it writes.
-      if (!(error.message === GAVE_UP.message && second instanceof LimitError)) throw second;
+      if (!(gaveUp && second instanceof LimitError)) throw second;
       store.replyIndex = replyIndex;
       return store.execute(key, operation);
     }

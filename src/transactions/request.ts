@@ -22,6 +22,8 @@ export interface TransactionRequest<R> {
   readonly timeoutMs?: number | undefined;
   /** It fails instead of becoming large, because its caller can split it. */
   readonly staysSmall?: boolean | undefined;
+  /** It has proved long as an atomic operation, so its first run takes place on the worker. It needs a program. */
+  readonly isLong?: boolean | undefined;
   /** For a request that can be very long. */
   readonly inputSize?: InputSize | undefined;
   /** Lets the transaction be forwarded while nodes contend for its keys, and lets a long run leave the event loop. */

@@ -15,12 +15,12 @@ import {
   KeyView,
   provisionalBytes,
 } from '../../ops/key-view.js';
-import { POSTPONED, type Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
+import { POSTPONED, type Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import type { RequestId } from '../../wire/request-id.js';
 import type { Responder } from '../peer.js';
-import type { AtomicOperation } from './operation.js';
+import { type AtomicOperation, GAVE_UP } from './operation.js';
 import { FAILED, REPLIED, REPLY_DROPPED, type Receipt } from './receipts/receipt-codec.js';
 import type { ReceiptTable } from './receipts/receipt-table.js';
 
@@ -286,7 +286,11 @@ function attempt(
 ): KeyState | KvError | PagesMissing | typeof POSTPONED | undefined {
   try {
     const apply = () => operation.apply(found, step.nowMs);
-    const state = operation.isPaced === true ? work.attempt(ticket, apply) : apply();
+    const state =
+      operation.isPaced === true
+        ? work[operation.mayGiveUp === true ? 'attemptIfShort' : 'attempt'](ticket, apply)
+        : apply();
+    if (state === TOO_LONG) return GAVE_UP;
     if (state === POSTPONED || state === undefined) return state;
     const refusal = operation.skipsRoomCheck === true ? undefined : step.noRoom?.(found, state);
     return refusal ?? step.pages.bind(state);

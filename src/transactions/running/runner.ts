@@ -32,7 +32,7 @@ export interface RunnerParts extends LongRunParts {
 export class Runner<R> {
   readonly pages: RunPages;
   /** A run has needed more steps than the event loop allows, so all further ones take place on the worker. */
-  isLong = false;
+  isLong: boolean;
   /** Its last run took the work of a whole event-loop turn. */
   isHeavy = false;
   /** Its last run was void for lack of pages. Call {@link loadPages}, and repeat it on the same states. */
@@ -52,6 +52,7 @@ export class Runner<R> {
 
   constructor(job: RunOwner, request: TransactionRequest<R>, access: ViewAccess, parts: RunnerParts) {
     this.pages = new RunPages(parts.pages);
+    this.isLong = request.isLong === true;
     this.#job = job;
     this.#request = request;
     this.#access = access;

@@ -52,8 +52,9 @@ export function transactGuessing<R>(
       throw error;
     // Needless keys cost a script no steps.
     if (isStopped(error)) throw error;
-    const endMs = startMs + ((request.timeoutMs ?? store.timeoutMs) || REQUEST_TIMEOUT_MS_MAX);
     store.replyIndex = replyIndex;
+    if (store.account.waitsWithoutDeadline) return store.transact(request);
+    const endMs = startMs + ((request.timeoutMs ?? store.timeoutMs) || REQUEST_TIMEOUT_MS_MAX);
     return store.transact({
       ...request,
       timeoutMs: Math.max(1, Math.ceil(endMs - host.clock.monotonicMs())),

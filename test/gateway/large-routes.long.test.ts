@@ -1,14 +1,15 @@
 /** Every kind of request that outgrows a small transaction, or an atomic operation, still completes. */
 import t from 'tap';
 import { TRANSACT } from '../../src/wire/message-type.js';
-import { budgetRig, times, type Words } from '../budgets/rig.js';
+import { budgetRig, LIMIT, times, type Words } from '../budgets/rig.js';
 import { encodeCommand } from '../support/resp-client.js';
 import { countersOn } from '../transactions/rig.js';
 
 const COUNT = 30;
 const rig = await budgetRig(['a', 'b'], {
   transactionLimits: { small: { keysMax: 16, writtenBytesMax: 10_000 } },
-  pageBytes: 256,
+  workLimits: { loopSteps: 60_000 },
+  clientMemoryBytes: 64 * LIMIT,
 });
 const { cluster, admin } = rig;
 
@@ -68,4 +69,21 @@ t.test('a long MULTI makes no small attempt', async (t) => {
   const before = countersOn(cluster, 'a').attempts;
   t.equal(await multi(times(2, (i) => ['SET', `long${i}`, 'x'.repeat(6000)])), '[+OK, +OK]');
   t.equal(countersOn(cluster, 'a').attempts - before, 1);
+});
+
+t.test('a long write to one key runs on the worker', async (t) => {
+  const jobs = times(1000, (i) => `${i % 2}`.padEnd(1000, 'x'));
+  const removal = ['LREM', 'jobs', '0', jobs[0]!];
+  const length = ['LLEN', 'jobs'];
+  const routes: [string, () => Promise<unknown>, unknown][] = [
+    ['alone', () => admin.lines(removal.join(' '), 'LLEN jobs'), [':500', ':500']],
+    ['in MULTI', () => multi([removal, length]), '[:500, :500]'],
+  ];
+  for (const [name, send, expected] of routes) {
+    await admin.run('DEL', 'jobs');
+    for (let at = 0; at < jobs.length; at += 50) await admin.run('RPUSH', 'jobs', ...jobs.slice(at, at + 50));
+    const before = countersOn(cluster, 'a').longRuns;
+    t.strictSame(await send(), expected, name);
+    t.ok(countersOn(cluster, 'a').longRuns > before, name);
+  }
 });
