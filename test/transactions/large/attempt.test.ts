@@ -91,11 +91,11 @@ t.test('keys that are named after the time settle in a slow attempt', async (t) 
   t.matchStrict(counts, { runs: 1, lock: 1 });
 });
 
-t.test('writes to its keys wait, and other keys are free', async (t) => {
+t.test('writes to its keys wait beyond their timeout, and other keys are free', async (t) => {
   const keys = numbered('held', 4);
   const order: string[] = [];
   const writes: Promise<unknown>[] = [];
-  slowRun(t, 1000, async () => {
+  slowRun(t, 2500, async () => {
     writes.push(
       set(keys[0]!, 'plain').then(() => order.push('waited')),
       c.execute(bytes(keys[1]!), { op: 'increment', by: '1' }).then(() => order.push('waited')),

@@ -1,6 +1,7 @@
 /** The steps and runs of a large attempt that removes jobs as BullMQ does: one of each job's six keys exists, and none is declared. */
 import t from 'tap';
 import type { TransactionView } from '../../../src/transactions/view.js';
+import { budgetRig } from '../../budgets/rig.js';
 import { bytes, get, sessionOn } from '../rig.js';
 import { counting, largeCluster, numbered, put } from './rig.js';
 
@@ -48,3 +49,17 @@ for (const { names, runs } of CASES) {
       t.equal(await cluster.until(get(a, jobs.at(-1)!)), undefined);
     });
 }
+
+/** A run on the worker predicts nothing, and is void while it misses keys. Doubling from 16 keys would take 6 and 9 runs. */
+for (const [count, runs] of [
+  [400, 2],
+  [4000, 3],
+] as const)
+  t.test(`a long script deletes ${count} absent keys`, async (t) => {
+    const options = { transactionLimits: { small: { keysMax: 2 } }, workLimits: { loopSteps: 1000 } };
+    const { admin } = await budgetRig(['a'], options);
+    const counts = counting(t);
+    const script = `for _ = 1, 2000 do end for i = 1, ${count} do redis.call('del', 'job:' .. i) end return 1`;
+    t.equal(await admin.run('EVAL', script, '3', 'x', 'y', 'z'), ':1');
+    t.matchStrict(counts, { attempts: 1, runs, observe: count + 3, isUnchanged: count + 3, lock: 0 });
+  });
