@@ -54,9 +54,12 @@ export class Lanes {
     return id;
   }
 
-  /** Call it only if the record may be deleted. The sweeper deletes the record of a lane that is never freed. */
-  free(last: TransactionId): void {
-    if (this.#isClosed || u32At(last, LANE_BYTES) === SEQUENCE_MAX) return this.#delete(last);
+  /**
+   * Call it only if the record may be deleted. The sweeper deletes the record of a lane that is never freed.
+   * @param hasPages such a lane is not reused, because further uploads would keep its pages from being freed.
+   */
+  free(last: TransactionId, hasPages = false): void {
+    if (hasPages || this.#isClosed || u32At(last, LANE_BYTES) === SEQUENCE_MAX) return this.#delete(last);
     const id = copyBytes(last);
     setU32At(id, LANE_BYTES, u32At(last, LANE_BYTES) + 1);
     // A lane whose Begin may still arrive is abandoned.

@@ -170,7 +170,7 @@ export class TreeLeases {
     { root, admitted }: Step<'complete'>,
     sender: ReplicaPeer | undefined,
   ): Promise<boolean> {
-    const { clock, completion } = this.#parts;
+    const { clock, completion, space } = this.#parts;
     const options = admitted === true ? { isWanted: () => true } : {};
     lease.completion ??= completion.complete(lease.key, root, sender, options).catch((error: unknown) => {
       crashOnAssertion(clock, error);
@@ -179,6 +179,8 @@ export class TreeLeases {
     const isComplete = await within(clock, COMPLETION_WAIT_MS, lease.completion.then(Boolean));
     if (isComplete !== false) return isComplete === true;
     lease.completion = undefined;
+    if (space.shortage !== undefined && admitted !== true)
+      throw definite('NO_SPACE', noSpaceMessage(this.#name, space.shortage));
     throw definite('SYNCING', 'it cannot get all pages of the collection');
   }
 

@@ -5,7 +5,7 @@ import type { Clock } from '../../ports/clock.js';
 const SLICE_KEYS = 2048;
 
 /** Yields the items in slices, each in a turn of its own. */
-export async function* slicesOf<T>(items: Iterable<T>, clock: Clock): AsyncGenerator<T[]> {
+export async function* slicesOf<T>(items: Iterable<T>, clock: Pick<Clock, 'defer'>): AsyncGenerator<T[]> {
   let slice: T[] = [];
   for (const item of items) {
     if (slice.length === SLICE_KEYS) {

@@ -15,6 +15,7 @@ import { randomId } from '../../ports/random-id.js';
 import { noMajorityRoomError } from '../../replication/coordinator/room.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import { type LeaseContext, LeasedTree } from '../../replication/transfers/leased-tree.js';
+import { slicesOf } from '../large/slices.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { Writes, WrittenState } from '../transaction-record.js';
 import { TreeReader } from './tree-reader.js';
@@ -24,7 +25,7 @@ export interface RecordTreesOptions extends LeaseContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly coordinator: Pick<Coordinator, 'pages' | 'placement'>;
-  /** Larger writes are paged, and more new pages of a collection are uploaded ahead of its release. */
+  /** Larger writes are paged. */
   readonly flatBytesMax: number;
 }
 
@@ -33,14 +34,14 @@ export type OnProgress = () => void;
 
 /** What a key costs to encode and decode, in bytes of a value. */
 const KEY_WEIGHT = 64;
-const KEYS_PER_TURN = 4096;
+/** An upload stops the key's sweep, so a release carries this many times the bytes of a flat record. */
+const CARRIED_RECORDS = 4;
 /** Each holds one slice in memory. */
 const RELEASES_MAX = 8;
 
 export class RecordTrees {
   readonly #options: RecordTreesOptions;
   readonly #releases = new Semaphore(RELEASES_MAX);
-  readonly #pause = () => new Promise<void>((resolve) => this.#options.clock.defer(resolve));
 
   constructor(options: RecordTreesOptions) {
     this.#options = options;
@@ -63,7 +64,11 @@ export class RecordTrees {
 
   /** Whether a value is a collection with more new bytes than a release should carry. */
   isOversized(value: Value | undefined): value is Collection {
-    return isCollection(value) && value.freshBytes > this.#options.flatBytesMax && this.#mayPage();
+    return (
+      isCollection(value) &&
+      value.freshBytes > CARRIED_RECORDS * this.#options.flatBytesMax &&
+      this.#mayPage()
+    );
   }
 
   /** Uploads the writes under the record's key, and keeps them there until `commit` ends. @throws KvError, definite unless from `commit`. */
@@ -77,7 +82,7 @@ export class RecordTrees {
     return this.#leased(key, !needsRoom, async (tree) => {
       const put = (pages: readonly NamedPage[]) => tree.put(pages).then(onProgress);
       const root = await this.#options.coordinator.pages.using((scope) =>
-        writeTree(writes, { source: scope.source(key), put, pause: this.#pause }),
+        writeTree(writes, { source: scope.source(key), put, clock: this.#options.clock }),
       );
       await tree.completeAll(root, onProgress);
       if (needsRoom) await this.#requireRoom(writes);
@@ -98,7 +103,7 @@ export class RecordTrees {
     release: (state: WrittenState) => Promise<boolean>,
   ): Promise<boolean> {
     const upload = async (tree: LeasedTree): Promise<boolean> => {
-      for await (const pages of newPages?.slices() ?? slicesOf(value as Collection)) {
+      for await (const pages of newPages?.slices() ?? freshSlicesOf(value as Collection)) {
         await tree.put(pages);
         onProgress();
       }
@@ -156,15 +161,12 @@ export class RecordTrees {
   }
 
   async #forEach(writes: Writes, visit: (name: string, state: WrittenState) => void): Promise<void> {
-    let count = 0;
-    for (const [name, state] of writes) {
-      if (++count % KEYS_PER_TURN === 0) await this.#pause();
-      visit(name, state);
-    }
+    for await (const slice of slicesOf(writes, this.#options.clock))
+      for (const [name, state] of slice) visit(name, state);
   }
 }
 
-function* slicesOf({ freshPagesByName }: Collection): Iterable<NamedPage[]> {
+function* freshSlicesOf({ freshPagesByName }: Collection): Iterable<NamedPage[]> {
   const pages: NamedPage[] = [];
   for (const [name, bytes] of freshPagesByName)
     if (pages.push({ name, bytes }) === PAGES_PER_SLICE) yield pages.splice(0);

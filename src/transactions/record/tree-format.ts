@@ -8,7 +8,6 @@
  */
 
 import { latin1, setU32At, u32At, u64At, viewOf, writeU64 } from '../../base/bytes.js';
-import { sortInSlices } from '../../base/sliced-sort.js';
 import {
   type Collection,
   isCollection,
@@ -16,7 +15,9 @@ import {
   recordBytesOf,
   type Value,
 } from '../../collections/collection.js';
+import type { Clock } from '../../ports/clock.js';
 import { malformedRecord, type Writes } from '../transaction-record.js';
+import { sortInSlices } from './sliced-sort.js';
 
 export const [KEY_FIELD, PAGE_FIELD, CHUNK_FIELD] = ['k', 'p', 'v'] as const;
 const [IS_PRESENT, IS_COLLECTION, IS_CHUNKED, HAS_PAGES] = [1, 2, 4, 8];
@@ -47,13 +48,13 @@ export async function listEntries(
   writes: Writes,
   chunkBytes: number,
   add: (entry: TreeEntry) => Promise<void> | undefined,
-  pause: () => Promise<void>,
+  clock: Pick<Clock, 'defer'>,
 ): Promise<void> {
   const hasPages = (value: Value | undefined) => isPaged(value) && value.freshBytes > chunkBytes;
   const paged: [number, Collection][] = [];
   const chunked: [number, Uint8Array][] = [];
   let number = 0;
-  for (const name of await sortInSlices(writes.keys(), pause)) {
+  for (const name of await sortInSlices(writes.keys(), clock)) {
     const { value, expiryMs } = writes.get(name)!;
     const bytes = isPaged(value) && !hasPages(value) ? value.pack() : value && recordBytesOf(value);
     const isChunked = bytes !== undefined && bytes.length > chunkBytes;
@@ -76,7 +77,7 @@ export async function listEntries(
   for (const [number, value] of paged) {
     const pages = value.freshPagesByName;
     const prefix = fieldOf(PAGE_FIELD, number);
-    for (const name of await sortInSlices(pages.keys(), pause)) await add([prefix + name, pages.get(name)!]);
+    for (const name of await sortInSlices(pages.keys(), clock)) await add([prefix + name, pages.get(name)!]);
   }
   for (const [number, bytes] of chunked)
     for (let at = 0; at < bytes.length; at += chunkBytes)

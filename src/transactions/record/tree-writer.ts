@@ -5,6 +5,7 @@ import { Appender } from '../../collections/tree/appender.js';
 import type { NamedPage, PageSource } from '../../collections/tree/page-source.js';
 import { encodeRoot } from '../../collections/tree/root.js';
 import { shapesOf, VALUE_TYPES } from '../../collections/types.js';
+import type { Clock } from '../../ports/clock.js';
 import type { Writes } from '../transaction-record.js';
 import { listEntries, type TreeEntry } from './tree-format.js';
 
@@ -17,8 +18,7 @@ export interface TreeSink {
   /** Names the pages. */
   readonly source: PageSource;
   put(pages: readonly NamedPage[]): Promise<void>;
-  /** Lets other work run. */
-  pause(): Promise<void>;
+  readonly clock: Pick<Clock, 'defer'>;
 }
 
 /** It keeps only one slice of the encoding in memory. @returns the root. @throws what the sink throws. */
@@ -40,7 +40,7 @@ export async function writeTree(writes: Writes, sink: TreeSink): Promise<Uint8Ar
     append();
     return sink.put(pages.splice(0));
   };
-  await listEntries(writes, PAGES_PER_CHUNK * pageBytes, add, sink.pause);
+  await listEntries(writes, PAGES_PER_CHUNK * pageBytes, add, sink.clock);
   append();
   const root = encodeRoot(VALUE_TYPES.indexOf('hash'), [appender.finish()]);
   await sink.put(pages);

@@ -32,6 +32,8 @@ export class Attempt {
   readonly locks: Locks;
   /** The number of the present series. */
   round = 0;
+  /** Whether it has uploaded pages under its lane's key. */
+  hasPagedRecord = false;
   readonly #parts: AttemptParts;
   readonly #runClock: RunClock;
   /** The latest series, unless that could not predict. */
@@ -139,7 +141,10 @@ export class Attempt {
   async commit(series: Series): Promise<Decision> {
     try {
       const round = this.#hasOffered ? this.round : undefined;
-      const onProgress = () => this.batch.deadline.onProgress();
+      const onProgress = () => {
+        this.hasPagedRecord = true;
+        this.batch.deadline.onProgress();
+      };
       return (await this.steps.commit(this.owner.id, series.writes, round, { onProgress }))
         ? { kind: 'committed', series }
         : CONFLICT;

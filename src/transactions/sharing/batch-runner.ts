@@ -70,7 +70,7 @@ export class BatchRunner {
     const decision = await attempt.decide();
     // The releases start before the replies, so that they are ahead of each client's next request.
     const released = attempt.cleanUp().then((isLaneFree) => {
-      if (isLaneFree) lanes.free(id);
+      if (isLaneFree) lanes.free(id, attempt.hasPagedRecord);
       return true;
     });
     if (onCleanedUp !== undefined) void released.then(onCleanedUp, onCleanedUp);

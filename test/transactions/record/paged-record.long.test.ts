@@ -1,92 +1,38 @@
-/** A transaction with a paged record is atomic, whenever its coordinator dies or a backup is cut, and leaves no pages behind. */
+/** Paged records with expired leases, slow resolvers, moving slots, full disks and an older feature level. */
 import t from 'tap';
+import { TRANSACTION_BYTES_MAX } from '../../../src/base/limits.js';
+import { pause } from '../../../src/ports/pause.js';
 import { LeasedTree } from '../../../src/replication/transfers/leased-tree.js';
 import { PagedWrites } from '../../../src/transactions/committed-writes.js';
 import { Steps } from '../../../src/transactions/steps.js';
 import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.js';
-import { BackupClient } from '../../support/backup-client.js';
-import { provisionalOn } from '../readers/rig.js';
-import { AFTER, BEFORE, contentOfBackup, recordRig, stall } from './rig.js';
-
-type Rig = Awaited<ReturnType<typeof recordRig>>;
-const SWEPT_MS = 20_000;
-
-/** Starts the transaction, and lets it get as far as the stalled step. */
-async function reach({ cluster, transact }: Rig, stalled: ReturnType<typeof stall>) {
-  const reply = transact();
-  reply.catch(() => {});
-  await cluster.eventually(stalled.isReached);
-  await cluster.run(100);
-  stalled.stop();
-  return { reply, resume: stalled.resume };
-}
-
-async function expectRest(t: { strictSame(a: unknown, b: unknown, name: string): void }, rig: Rig) {
-  const { cluster, leaks, problems } = rig;
-  const isClean = () =>
-    provisionalOn(
-      cluster,
-      cluster.names.filter((name) => cluster.isRunning(name)),
-    ) === 0;
-  await cluster.eventually(isClean);
-  for (let i = 0; i < 6 && leaks().length > 0; i++) await cluster.run(SWEPT_MS / 2);
-  t.strictSame([...problems, ...leaks()], [], 'every stored root was complete, and no other page is left');
-}
-
-const PHASES = {
-  'during the upload': [() => stall(LeasedTree.prototype, 'put', 1), BEFORE],
-  'before the commit': [() => stall(Steps.prototype, 'storeCommit'), BEFORE],
-  'before the releases': [() => stall(Steps.prototype, 'release'), AFTER],
-  'among the releases': [() => stall(Steps.prototype, 'storeRelease', 5), AFTER],
-  'during the upload of a collection': [() => stall(LeasedTree.prototype, 'completeAll', 1), AFTER],
-} as const;
-
-for (const [phase, [stalling, content]] of Object.entries(PHASES))
-  t.test(`the coordinator dies ${phase}, just after the cut of a backup`, async (t) => {
-    const rig = await recordRig();
-    const { cluster } = rig;
-    await reach(rig, stalling());
-    const backup = await new BackupClient(cluster, 'b').begin();
-    cluster.crash('a');
-    t.strictSame(await rig.read(), content);
-    await cluster.run(SWEPT_MS);
-    await backup.read();
-    t.strictSame(contentOfBackup(backup.bytes), content, 'the backup, read after the cleanup');
-    await backup.call({ op: 'end', isComplete: true });
-    await expectRest(t, rig);
-  });
-
-t.test('the sweeper alone finishes it', async (t) => {
-  const rig = await recordRig();
-  await reach(rig, stall(Steps.prototype, 'release'));
-  rig.cluster.crash('a');
-  await expectRest(t, rig);
-  t.strictSame(await rig.read(), AFTER);
-});
+import { patch } from '../../simulation/planted/planted-bug.js';
+import { bytes, sessionOn } from '../rig.js';
+import { AFTER, BEFORE, problemsAtRest, recordRig, SWEPT_MS, stall } from './rig.js';
 
 t.test('a commit whose lease has expired does not happen', async (t) => {
-  const rig = await recordRig();
-  const { resume } = await reach(rig, stall(Steps.prototype, 'storeCommit'));
+  const rig = await recordRig({ cacheBytes: 0 });
+  const { resume, held, reply } = await rig.reach(stall(Steps.prototype, 'storeCommit'));
   const deleted = rig.pagesDeleted();
   await rig.cluster.run(TRANSFER_LEASE_MS + SWEPT_MS);
   t.ok(rig.pagesDeleted() > deleted);
   resume();
-  await rig.cluster.run(SWEPT_MS);
-  t.strictSame(await rig.read(), BEFORE);
-  await expectRest(t, rig);
+  await t.rejects(rig.cluster.until(held[0]!));
+  const isRefused = (await rig.cluster.until(reply)).startsWith('-');
+  t.strictSame(await rig.read(), isRefused ? BEFORE : AFTER, 'it may have run again');
+  t.strictSame(await problemsAtRest(rig), []);
 });
 
 t.test('a resolver that looks a key up after the pages are freed disturbs nothing', async (t) => {
   const rig = await recordRig({ cacheBytes: 0 });
   const { cluster, run } = rig;
-  const releases = await reach(rig, stall(Steps.prototype, 'release'));
+  const releases = await rig.reach(stall(Steps.prototype, 'release'));
   const lookUp = stall(PagedWrites.prototype, 'lookUp');
-  const reading = run('b', ['GET', 'k7']);
-  await reading;
+  await run('b', ['GET', 'k7']);
   t.ok(lookUp.isReached());
   lookUp.stop();
   releases.resume();
-  await expectRest(t, rig);
+  t.strictSame(await problemsAtRest(rig), []);
   await run('a', ['MULTI'], ['SET', 'k7', 'newer'], ['SET', 'k8', 'newer'], ['EXEC']);
   lookUp.resume();
   await cluster.run(100);
@@ -96,7 +42,7 @@ t.test('a resolver that looks a key up after the pages are freed disturbs nothin
 t.test('a new member gets a committed record with its pages', async (t) => {
   const rig = await recordRig();
   const { cluster } = rig;
-  await reach(rig, stall(Steps.prototype, 'release'));
+  await rig.reach(stall(Steps.prototype, 'release'));
   // No node finishes the transaction while the slots move.
   const releases = stall(Steps.prototype, 'release');
   for (const name of 'efg') {
@@ -117,3 +63,42 @@ t.test('below feature level 8, the record stays flat', async (t) => {
   await rig.cluster.until(rig.transact()).finally(uploads.stop);
   t.strictSame([await rig.read(), uploads.isReached()], [AFTER, false]);
 });
+
+t.test('replicas that fill up after the locks take the record and the releases', async (t) => {
+  const rig = await recordRig();
+  const { resume, reply } = await rig.reach(stall(Steps.prototype, 'commit'));
+  rig.exhaustDisks();
+  await rig.cluster.run(1000);
+  resume();
+  await rig.cluster.until(reply);
+  t.strictSame(await rig.read(), AFTER);
+  t.strictSame(await problemsAtRest(rig), []);
+});
+
+for (const method of ['put', 'completeAll'] as const)
+  t.test(
+    `more than a small transaction may write is refused if the replicas fill up after a ${method}`,
+    async (t) => {
+      const rig = await recordRig({ pageBytes: 2048 });
+      const { cluster } = rig;
+      const state = { value: new Uint8Array(TRANSACTION_BYTES_MAX / 2 + 1), expiryMs: 0 };
+      const keys = ['k0', 'k1'].map(bytes);
+      const step = LeasedTree.prototype[method] as (...args: unknown[]) => Promise<void>;
+      const restore = patch(LeasedTree.prototype, {
+        async [method](...args: unknown[]) {
+          restore();
+          await step.apply(this, args);
+          rig.exhaustDisks();
+          await pause(cluster.clock, 1000);
+        },
+      });
+      const running = sessionOn(cluster, 'a').transact({
+        keys,
+        run: (view) => {
+          for (const key of keys) view.write(key, state);
+        },
+      });
+      await t.rejects(cluster.until(running), { code: 'NO_SPACE', definite: true });
+      t.strictSame(await rig.read(), BEFORE);
+    },
+  );

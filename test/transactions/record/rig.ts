@@ -7,6 +7,7 @@ import { addressOf, Cluster } from '../../support/cluster.js';
 import { PageAudit } from '../../support/page-audit.js';
 import { RespClient } from '../../support/resp-client.js';
 import { numbers } from '../pages/rig.js';
+import { provisionalOn } from '../readers/rig.js';
 
 const STRINGS = numbers(20).map((i) => `k${i}`);
 const LONG = 'long'.repeat(5000);
@@ -87,11 +88,29 @@ export async function recordRig(options: Partial<NodeOptions> = {}, seed = 1) {
     },
     /** The pages on running nodes that no root references. */
     leaks: () => [...audits].flatMap(([name, audit]) => (cluster.isRunning(name) ? audit.findLeaks() : [])),
+    /** Starts the transaction, and lets it get as far as the stalled step. */
+    async reach(stalled: ReturnType<typeof stall>) {
+      const reply = this.transact();
+      reply.catch(() => {});
+      await cluster
+        .eventually(stalled.isReached)
+        .then(() => cluster.run(100))
+        .finally(stalled.stop);
+      return { ...stalled, reply };
+    },
+    /** The other nodes hear of it within a second. */
+    exhaustDisks(): void {
+      for (const name of cluster.names) {
+        const space = cluster.machine(name).node!.space!;
+        space.report('disk', 'exhausted');
+        space.report = () => {};
+      }
+    },
     pagesDeleted: () => [...audits.values()].reduce((sum, { deletedPages }) => sum + deletedPages, 0),
   };
 }
 
-/** @param values as a `BackupClient` returns them. */
+/** @param values the `bytes` of a `BackupClient`. */
 export function contentOfBackup(values: ReadonlyMap<string, Uint8Array>): Content {
   const textOf = (key: string, bytes: Uint8Array) =>
     LISTS.includes(key) ? listed(Collection.decode(bytes).open(0).slice()) : Buffer.from(bytes).toString();
@@ -107,11 +126,28 @@ export function stall<Name extends string>(
   const method = target[name];
   let [calls, resume] = [0, (): void => {}];
   const resumed = new Promise<void>((resolve) => (resume = resolve));
+  const held: Promise<unknown>[] = [];
   const stop = patch(target, {
-    async [name](...args: never[]) {
-      if (calls++ >= passing) await resumed;
-      return method.apply(this, args);
+    [name](...args: never[]) {
+      if (calls++ < passing) return method.apply(this, args);
+      held.push(resumed.then(() => method.apply(this, args)));
+      return held.at(-1);
     },
   } as never);
-  return { isReached: () => calls > passing, stop, resume };
+  return { isReached: () => calls > passing, stop, resume, held };
 }
+
+/** Waits for the cleanup and the sweep. @returns a sentence for each root that was incomplete, and for each key with other pages. */
+export async function problemsAtRest({
+  cluster,
+  leaks,
+  problems,
+}: Awaited<ReturnType<typeof recordRig>>): Promise<string[]> {
+  const running = cluster.names.filter((name) => cluster.isRunning(name));
+  await cluster.eventually(() => provisionalOn(cluster, running) === 0);
+  for (let i = 0; i < 12 && leaks().length > 0; i++) await cluster.run(5000);
+  return [...problems, ...leaks()];
+}
+
+/** After this long, the pages of a deleted record are freed. */
+export const SWEPT_MS = 15_000;

@@ -2,19 +2,19 @@
 import assert from 'node:assert/strict';
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { sortInSlices } from '../../../src/base/sliced-sort.js';
 import { Collection, isCollection, isPaged, recordBytesOf } from '../../../src/collections/collection.js';
 import { sectionOfRun } from '../../../src/collections/flat.js';
 import { encodePart, PART_HEADER_BYTES } from '../../../src/collections/parts.js';
 import { type NamedPage, type PageSource, PagesMissing } from '../../../src/collections/tree/page-source.js';
 import { pageName } from '../../../src/collections/tree/refs.js';
+import { sortInSlices } from '../../../src/transactions/record/sliced-sort.js';
 import { TreeReader } from '../../../src/transactions/record/tree-reader.js';
 import { writeTree } from '../../../src/transactions/record/tree-writer.js';
 import type { Writes, WrittenState } from '../../../src/transactions/transaction-record.js';
 import { fc } from '../../support/fast-check.js';
 
 const PAGE_BYTES = 32;
-const pause = async () => {};
+const clock = { defer: (then: () => void) => then() };
 
 function sourceOf(pages: ReadonlyMap<string, Uint8Array>): PageSource {
   let serial = 0;
@@ -37,7 +37,7 @@ async function stored(writes: Writes) {
     sliceBytes.push(slice.reduce((sum, { bytes }) => sum + bytes.length, 0));
     for (const { name, bytes } of slice) pages.set(name, bytes);
   };
-  const tree = Collection.decode(await writeTree(writes, { source, put, pause })).bind(source);
+  const tree = Collection.decode(await writeTree(writes, { source, put, clock })).bind(source);
   return { pages, sliceBytes, reader: new TreeReader(async (read) => read(tree), PAGE_BYTES) };
 }
 
@@ -134,17 +134,22 @@ t.test('without any one page, a listing fails', async () => {
   }
 });
 
-t.test('sorting in slices', async () => {
-  await fc.assert(
-    fc.asyncProperty(
-      fc.array(fc.string(), { size: 'medium' }),
-      fc.integer({ min: 1, max: 9 }),
-      async (all, run) => {
-        let pauses = 0;
-        const sorted = await sortInSlices(all, async () => void pauses++, run);
-        assert.deepEqual([...sorted], all.toSorted());
-        assert.equal(pauses, Math.max(0, Math.ceil(all.length / run) - 1));
+t.test('sorting in slices', async (t) => {
+  for (const [length, turns] of [
+    [0, 0],
+    [2048, 0],
+    [2049, 1],
+    [10_000, 4],
+  ] as const) {
+    const all = Array.from({ length }, (_, i) => String((i * 7919) % 9000));
+    let deferred = 0;
+    const sorted = await sortInSlices(all, {
+      defer: (then) => {
+        deferred++;
+        then();
       },
-    ),
-  );
+    });
+    assert.deepEqual([...sorted], all.toSorted());
+    t.equal(deferred, turns);
+  }
 });

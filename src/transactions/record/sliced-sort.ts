@@ -1,31 +1,19 @@
 /** Sorts many strings without holding the event loop for all of them at once. */
+import type { Clock } from '../../ports/clock.js';
+import { slicesOf } from '../large/slices.js';
 
-const RUN_LENGTH = 4096;
-
-/**
- * Sorts short runs, with a pause between them. The result merges the runs as it is read.
- * @returns the strings in the order of their code units.
- */
+/** Sorts one slice per turn. @returns the strings in the order of their code units, merged as they are read. */
 export async function sortInSlices(
   strings: Iterable<string>,
-  pause: () => Promise<void>,
-  runLength = RUN_LENGTH,
+  clock: Pick<Clock, 'defer'>,
 ): Promise<Iterable<string>> {
-  const runs: string[][] = [[]];
-  for (const text of strings) {
-    if (runs.at(-1)!.length === runLength) {
-      runs.at(-1)!.sort();
-      runs.push([]);
-      await pause();
-    }
-    runs.at(-1)!.push(text);
-  }
-  runs.at(-1)!.sort();
-  return { [Symbol.iterator]: () => merged(runs) };
+  const runs: string[][] = [];
+  for await (const slice of slicesOf(strings, clock)) runs.push(slice.sort());
+  return merged(runs);
 }
 
 function* merged(runs: readonly string[][]): Generator<string, undefined> {
-  if (runs.length === 1) return void (yield* runs[0]!);
+  if (runs.length <= 1) return void (yield* runs[0] ?? []);
   const half = runs.length >>> 1;
   const others = merged(runs.slice(half));
   let other = others.next().value;
