@@ -251,7 +251,7 @@ const TABLE = {
     fallback: TRANSACTION_SECONDS_DEFAULT,
     help: 'longest time for a large transaction',
   }),
-  /** The work after which a script is stopped, in steps of about 10 ns. It gets more for each argument and element. 200 million by default. */
+  /** The work after which a script is stopped, in steps of about 10 ns. It gets as many again for every 25,000 arguments and elements. 200 million by default. */
   maxScriptSteps: option(integer('n', 20_000_000, 1_000_000_000_000), {
     fallback: LONG_STEPS_DEFAULT,
     help: 'steps after which a script is stopped, besides those that it gets for its data',

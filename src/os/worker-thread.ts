@@ -47,6 +47,8 @@ const HEAP_BYTES_DEFAULT = 2048 * MIB;
 const YOUNG_MIB = 12;
 /** Only the end of a thread returns its memory at once. It ends after a task during which the process grew by this much. */
 const RETIRE_BYTES = 96 * MIB;
+/** A task may take this much even in a process at its limit, where it may be the one that deletes data. */
+const GRANTED_BYTES = 96 * MIB;
 
 export class WorkerThread implements Worker {
   readonly #options: WorkerThreadOptions;
@@ -63,11 +65,12 @@ export class WorkerThread implements Worker {
   run(input: unknown, answer: Task['answer']): Promise<unknown> {
     clearTimeout(this.#idle);
     return new Promise((resolve, reject) => {
+      const grantedBytes = this.#options.memory.read().usedBytes + GRANTED_BYTES;
       const task = {
         answer,
         resolve,
         reject,
-        watch: setInterval(() => this.#checkMemory(), MEMORY_CHECK_MS),
+        watch: setInterval(() => this.#checkMemory(grantedBytes), MEMORY_CHECK_MS),
       };
       this.#task = task;
       this.#guard(task, async () => {
@@ -145,9 +148,10 @@ export class WorkerThread implements Worker {
   }
 
   /** The limit of the heap covers neither buffers nor the interpreter. */
-  #checkMemory(): void {
+  #checkMemory(grantedBytes: number): void {
     const { memory, memoryLimitBytes } = this.#options;
-    if (memoryLimitBytes > 0 && memory.read().usedBytes > memoryLimitBytes) this.stop(outOfMemory());
+    if (memoryLimitBytes > 0 && memory.read().usedBytes > Math.max(memoryLimitBytes, grantedBytes))
+      this.stop(outOfMemory());
   }
 
   #takeTask(): Task | undefined {

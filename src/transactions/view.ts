@@ -72,9 +72,8 @@ export class TransactionView {
   limitError: KvError | undefined;
   readonly #options: ViewOptions;
   readonly #written = new Map<string, FoundKey>();
-  readonly #undoLog: [key: string, before: FoundKey | undefined][] = [];
-  /** The keys in the undo log since the last savepoint. Their later states need no entry, and can be freed. */
-  readonly #logged = new Set<string>();
+  /** For each open savepoint: the states that the writes since then have replaced. Later states need no entry, and can be freed. */
+  readonly #undo: Map<string, FoundKey | undefined>[] = [];
   readonly #results = { cover: (bytes: number) => this.charge(bytes) };
   #isDryRun = false;
   #hidesPaged = false;
@@ -231,17 +230,25 @@ export class TransactionView {
   }
 
   savepoint(): number {
-    if (this.#logged.size > 0) this.#logged.clear();
-    return this.#undoLog.length;
+    return this.#undo.push(new Map()) - 1;
   }
 
-  /** Undoes the writes since the savepoint. */
+  /** Undoes the writes since the savepoint, and closes it. */
   rollBack(savepoint: number): void {
-    this.#logged.clear();
-    for (const [name, before] of this.#undoLog.splice(savepoint).reverse()) {
-      if (before === undefined) this.#written.delete(name);
-      else this.#written.set(name, before);
-    }
+    for (const replaced of this.#undo.splice(savepoint).reverse())
+      for (const [name, before] of replaced) {
+        if (before === undefined) this.#written.delete(name);
+        else this.#written.set(name, before);
+      }
+  }
+
+  /** Closes the savepoint and keeps the writes. Otherwise a long MULTI would hold the states after each of its scripts. */
+  release(savepoint: number): void {
+    const closed = this.#undo.splice(savepoint);
+    const outer = this.#undo.at(-1);
+    if (outer === undefined) return;
+    for (const replaced of closed)
+      for (const [name, before] of replaced) if (!outer.has(name)) outer.set(name, before);
   }
 
   /** Runs `work`, which may write even in a read-only transaction, and then undoes its writes. */
@@ -288,8 +295,8 @@ export class TransactionView {
     const before = this.#written.get(name);
     this.charge(copiedBytesOf(state));
     this.keep(this.#ownBytesOf(name, state) - this.#ownBytesOf(name, before));
-    if (!this.#logged.has(name)) this.#undoLog.push([name, before]);
-    this.#logged.add(name);
+    const replaced = this.#undo.at(-1);
+    if (replaced?.has(name) === false) replaced.set(name, before);
     this.#written.set(name, {
       value,
       expiryMs: value === undefined ? 0 : expiryMs,

@@ -5,12 +5,15 @@ import { freePorts, HOST } from './ports.js';
 import { until } from './program.js';
 
 /** Three nodes, and where each answers, as `http://127.0.0.1:8400`. */
-export async function formHttpCluster(t: Test): Promise<{ cluster: RealCluster; urls: string[] }> {
+export async function formHttpCluster(
+  t: Test,
+  flags: readonly string[] = [],
+): Promise<{ cluster: RealCluster; urls: string[] }> {
   const cluster = await RealCluster.empty(t);
   const ports = await freePorts(3);
   let join: string[] = [];
   for (const [i, port] of ports.entries()) {
-    const options = ['--http', `${HOST}:${port}`, '--founder-wait', '0'];
+    const options = ['--http', `${HOST}:${port}`, '--founder-wait', '0', ...flags];
     const node = await cluster.add({ name: `n${i + 1}`, join, options });
     await node.up();
     join = [node.address];

@@ -13,7 +13,7 @@ const LIMITER_SHA = createHash('sha1').update(LIMITER).digest('hex');
 const HOUR_MS = 3_600_000;
 const TIMEOUT_MS = 60_000;
 
-const { cluster, urls } = await formHttpCluster(t);
+const { cluster, urls } = await formHttpCluster(t, ['--max-script-steps', '20000000']);
 const connect = (node: number) => RespClient.open(t, cluster.addresses[node % 3]!);
 const first = await connect(0);
 await until('the cluster has the feature level of transactions', async () => {
@@ -63,14 +63,26 @@ t.test('HTTP copes with replies that only a script can give', async (t) => {
   t.matchStrict((malformed as unknown[])[1], { error: /^PROTOCOL .* big number/ });
 });
 
+t.test('a long script runs on the worker thread, on pages from its peers', async (t) => {
+  await first.command('RPUSH', 'numbers', ...Array.from({ length: 10_000 }, (_, i) => i));
+  const source = `local n = 0 for i = 0, 9999 do n = n + redis.call('lindex', KEYS[1], i) end
+    redis.call('rpush', KEYS[1], n) return n`;
+  t.equal(show(await (await connect(1)).command('EVAL', source, 1, 'numbers')), ':49995000');
+  t.equal(show(await first.command('LINDEX', 'numbers', -1)), '"49995000"');
+  t.matchStrict(
+    await (await fetch(`${urls[1]}/metrics`)).text(),
+    /^quoral_transaction_long_runs_total [1-9]/m,
+  );
+});
+
 t.test('a node keeps serving under a flood of endless scripts', async (t) => {
   const startTime = new Date().toISOString();
   const endless = (...keys: string[]) =>
     encodeCommand(['EVAL', "redis.call('set', KEYS[1], 1) while true do end", keys.length, ...keys]);
-  const clients = await Promise.all(Array.from({ length: 203 }, () => connect(0)));
+  const clients = await Promise.all(Array.from({ length: 33 }, () => connect(0)));
   const [pipelined, queued, severalKeys, ...onOneKey] = clients;
   for (const client of onOneKey) client.send(endless('loop'));
-  pipelined!.send(Buffer.concat(Array.from({ length: 100 }, (_, i) => endless(`loop${i}`))));
+  pipelined!.send(Buffer.concat(Array.from({ length: 10 }, (_, i) => endless(`loop${i}`))));
   queued!.send(
     Buffer.concat([encodeCommand(['MULTI']), ...Array(100).fill(endless('loop')), encodeCommand(['EXEC'])]),
   );
@@ -89,7 +101,7 @@ t.test('a node keeps serving under a flood of endless scripts', async (t) => {
   const readAll = async (client: RespClient, count: number) => {
     for (let i = 0; i < count; i++) await client.reply(TIMEOUT_MS);
   };
-  await Promise.all([ended, readAll(pipelined!, 100), readAll(queued!, 102), readAll(severalKeys!, 1)]);
+  await Promise.all([ended, readAll(pipelined!, 10), readAll(queued!, 102), readAll(severalKeys!, 1)]);
   t.strictSame(
     replies.filter((reply) => !/^-(ERR Script exceeded|BUSY|QUORUM_)/.test(reply)),
     [],

@@ -7,10 +7,10 @@ import type { Allowance } from '../../base/work-meter.js';
 import { isCollection, type Value } from '../../collections/collection.js';
 import { stringEnd } from '../../collections/strings.js';
 
-/** For each argument, key and string in a collection: enough for several commands. */
-const ITEM_STEPS = 8000;
-/** Enough to decode and encode JSON. */
-const BYTE_STEPS = 32;
+/** This many arguments, keys or strings in collections earn the fixed part again. By default each gets 8,000 steps, or several commands. */
+const ITEMS_PER_LIMIT = 25_000;
+/** The same for their bytes. By default each gets 32 steps, enough to decode and encode JSON. */
+const BYTES_PER_LIMIT = 6_250_000;
 const ADVICE = 'split its work, or raise --max-script-steps';
 const KILLED = 'Script killed by user with SCRIPT KILL...';
 
@@ -19,10 +19,12 @@ export class GrowingAllowance implements Allowance {
   readonly batchSteps = Number.POSITIVE_INFINITY;
   readonly error: KvError;
   stepsMax: number;
+  readonly #fixedSteps: number;
 
-  constructor(steps: number) {
-    this.stepsMax = steps;
-    this.error = definite('TOO_LARGE', `the request exceeded the limit of ${steps} steps; ${ADVICE}`);
+  constructor(steps: number, isScript: boolean) {
+    this.stepsMax = this.#fixedSteps = steps;
+    const problem = isScript ? 'Script exceeded the limit' : 'the request exceeds the work limit';
+    this.error = definite('TOO_LARGE', `${problem} of ${steps} steps; ${ADVICE}`);
   }
 
   /** @param input plain data. Only its byte arrays count. */
@@ -48,7 +50,7 @@ export class GrowingAllowance implements Allowance {
   }
 
   #earn(items: number, bytes: number): void {
-    this.stepsMax += items * ITEM_STEPS + bytes * BYTE_STEPS;
+    this.stepsMax += this.#fixedSteps * (items / ITEMS_PER_LIMIT + bytes / BYTES_PER_LIMIT);
   }
 }
 

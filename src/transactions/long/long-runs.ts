@@ -7,7 +7,6 @@ import type { FoundKey } from '../../ops/key-view.js';
 import type { Random } from '../../ports/random.js';
 import type { PageLoader } from '../../replication/pages/page-loader.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
-import type { Deadline } from '../deadline.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import { type LocalStates, UNKNOWN } from '../local-states.js';
 import { entryBytesOf } from '../pages/sizes.js';
@@ -40,18 +39,16 @@ const BLOCK_BYTES = 128 * 1024;
 const KEY_STEPS = 100;
 
 export class LongRuns<R> implements LongJob {
+  readonly owner: RunOwner;
   readonly isScript: boolean;
-  readonly deadline: Deadline;
   stoppedBy: KvError | undefined;
-  readonly #job: RunOwner;
   readonly #program: WorkerProgram<R>;
   readonly #parts: LongRunParts;
   readonly #seed: number;
 
   constructor(job: RunOwner, program: WorkerProgram<R>, parts: LongRunParts) {
     this.isScript = program.isScript;
-    this.deadline = job.deadline;
-    this.#job = job;
+    this.owner = job;
     this.#program = program;
     this.#parts = parts;
     this.#seed = parts.random.u32();
@@ -60,10 +57,11 @@ export class LongRuns<R> implements LongJob {
   /** Adds the keys that a void run has missed. @throws KvError, definite. */
   async run(input: RunInput, mayPeek: boolean): Promise<Run<R>> {
     const { queue, random, pages, work, counters } = this.#parts;
-    const { keys, isReadOnly, limits } = this.#job;
+    const { keys, isReadOnly, limits } = this.owner;
     const { blocks, blockStates } = await this.#blocksOf(input.states);
     const task: RunTask = {
       program: this.#program.input,
+      isScript: this.isScript,
       seed: this.#seed,
       nowMs: input.nowMs,
       isReadOnly,
@@ -94,7 +92,7 @@ export class LongRuns<R> implements LongJob {
     const blocks: string[][] = [];
     const blockStates: FoundKey[][] = [];
     let bytes = BLOCK_BYTES;
-    await this.#forEach(this.#job.keys.keys(), (name) => {
+    await this.#forEach(this.owner.keys.keys(), (name) => {
       const state = states.get(name);
       if (state === undefined) return;
       if (bytes >= BLOCK_BYTES) {
@@ -125,7 +123,7 @@ export class LongRuns<R> implements LongJob {
       },
       pages: (name, refs) => this.#pagesOf(latin1Bytes(name), refs),
       hash: (name) => pages.keyRef(latin1Bytes(name)).hashLo,
-      keep: (bytes) => this.#job.memory?.cover(stateBytes + bytes),
+      keep: (bytes) => this.owner.memory?.cover(stateBytes + bytes),
       program: (question) => this.#program.answer(question),
     };
   }
@@ -144,13 +142,14 @@ export class LongRuns<R> implements LongJob {
   }
 
   async #runOf({ missing, error, writes: written, result }: RunReport): Promise<Run<R>> {
+    if (error === undefined) this.#parts.queue.onProgress();
     if (missing !== undefined) {
-      await this.#forEach(missing, (name) => this.#job.addKeys([name]));
+      await this.#forEach(missing, (name) => this.owner.addKeys([name]));
       return { ...failedRun(undefined), isVoid: true };
     }
     if (this.stoppedBy !== undefined) throw this.stoppedBy;
     this.end();
-    if (error !== undefined) return failedRun(errorOf(error, this.#job.limits));
+    if (error !== undefined) return failedRun(errorOf(error, this.owner.limits));
     const writes = new Map<string, FoundKey>();
     await this.#forEach(written, ([name, state]) => writes.set(name, stateOf(state)));
     return { writes, outcome: () => ({ isCommitted: true, result: this.#program.resultOf(result) }) };

@@ -13,6 +13,7 @@ import { LimitError, type SizeLimits } from '../limits.js';
 
 export interface RunTask {
   readonly program: unknown;
+  readonly isScript: boolean;
   /** The same for all runs of a transaction. */
   readonly seed: number;
   readonly nowMs: number;

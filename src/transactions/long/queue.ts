@@ -3,7 +3,7 @@ import { type KvError, stoppingError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Worker } from '../../ports/worker.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import type { Deadline } from '../deadline.js';
+import type { RunOwner } from '../running/run.js';
 import { killedError } from './allowance.js';
 import { PAGE_CACHE_BYTES } from './blocking-pages.js';
 import { STATE_CACHE_BYTES } from './blocking-states.js';
@@ -11,7 +11,7 @@ import { STATE_CACHE_BYTES } from './blocking-states.js';
 /** A transaction from its first long run until a run counts or it ends. */
 export interface LongJob {
   readonly isScript: boolean;
-  readonly deadline: Deadline;
+  readonly owner: Pick<RunOwner, 'deadline' | 'isLarge' | 'memory'>;
   /** Only the queue sets it. All further runs fail with it. */
   stoppedBy: KvError | undefined;
 }
@@ -26,9 +26,9 @@ interface Entry {
   readonly turn: Turn;
   readonly resolve: (report: unknown) => void;
   readonly reject: (error: unknown) => void;
+  endWait?: (() => void) | undefined;
 }
 
-/** The steps of a run are bounded, so it counts as progress for as long as it lasts. */
 const PROGRESS_MS = 100;
 
 export class LongQueue {
@@ -50,15 +50,28 @@ export class LongQueue {
   async run(job: LongJob, turn: Turn): Promise<unknown> {
     if (this.#isClosed) throw stoppingError();
     if (job.stoppedBy !== undefined) throw job.stoppedBy;
+    const { deadline, memory } = job.owner;
+    const interrupt = (error: KvError): void => this.#interrupt(job, error);
     this.#jobs.add(job);
-    const cancel = job.deadline.whenPassed(() => this.#interrupt(job, job.deadline.error));
+    let entry!: Entry;
+    const report = new Promise((resolve, reject) => {
+      entry = { job, turn, resolve, reject };
+    });
+    if (this.#entries.push(entry) === 1) void this.#serve();
+    // An admitted transaction has begun, and ends even if its client leaves.
+    else if (!job.owner.isLarge) entry.endWait = memory?.presence.beginWait(interrupt);
+    const cancel = deadline.whenPassed(() => interrupt(deadline.error));
     try {
-      return await new Promise((resolve, reject) => {
-        if (this.#entries.push({ job, turn, resolve, reject }) === 1) void this.#serve();
-      });
+      return await report;
     } finally {
+      entry.endWait?.();
       cancel();
     }
+  }
+
+  /** A run has ended within its steps. Behind endless scripts there is no progress, so a flood of them times out. */
+  onProgress(): void {
+    for (const { job } of this.#entries) job.owner.deadline.onProgress();
   }
 
   forget(job: LongJob): void {
@@ -92,17 +105,27 @@ export class LongQueue {
       PAGE_CACHE_BYTES + STATE_CACHE_BYTES,
       Math.floor(this.#memory.ledger.limitBytes / 4),
     );
-    const onProgress = (): void => {
-      for (const { job } of this.#entries) job.deadline.onProgress();
-      timer = this.#clock.setTimer(PROGRESS_MS, onProgress);
+    const tick = (): void => {
+      this.#onTick();
+      timer = this.#clock.setTimer(PROGRESS_MS, tick);
     };
-    let timer = this.#clock.setTimer(0, onProgress);
+    let timer = this.#clock.setTimer(0, tick);
     this.#memory.addKept(cacheBytes);
     for (; this.#entries.length > 0; this.#entries.shift()) {
-      const { turn, resolve, reject } = this.#entries[0]!;
+      const { turn, resolve, reject, endWait } = this.#entries[0]!;
+      endWait?.();
       await this.#worker.run(turn.task, turn.answer).then(resolve, reject);
     }
     this.#memory.addKept(-cacheBytes);
     this.#clock.clearTimer(timer);
+  }
+
+  /** The steps of a run are bounded, so it counts as progress while it lasts. So does a wait of, or behind, the large transaction. */
+  #onTick(): void {
+    const running = this.#entries[0]!.job.owner;
+    for (const {
+      job: { owner },
+    } of this.#entries)
+      if (owner === running || owner.isLarge || running.isLarge) owner.deadline.onProgress();
   }
 }

@@ -41,7 +41,7 @@ function questionsOf(ask: Ask): Questions {
 }
 
 function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunReport {
-  const allowance = new GrowingAllowance(task.steps);
+  const allowance = new GrowingAllowance(task.steps, task.isScript);
   allowance.onInput(task.program);
   const states = new BlockingStates(task, questions, allowance);
   const pages = new BlockingPages(questions, allowance, task.paging);

@@ -9,6 +9,7 @@ import type { ViewStates, ViewWrites } from '../view.js';
 export interface RunOwner {
   readonly keys: ReadonlyMap<string, Uint8Array>;
   readonly isReadOnly: boolean;
+  readonly isLarge: boolean;
   readonly limits: SizeLimits;
   readonly deadline: Deadline;
   readonly memory: ResultMemory | undefined;

@@ -24,8 +24,7 @@ t.test('one script removes them all', async (t) => {
   t.equal(await client.run('KEYS', 'q:*[0-9]'), '[]');
 });
 
-t.test('the children of a flow beyond the step limit are all discarded', async (t) => {
-  const reply = await new ScriptedQueue(cluster, client, 'f').addFlow(1100);
-  t.matchStrict(reply, /^-EXECABORT .* common limit of 20000000 steps/);
-  t.equal(await client.run('KEYS', 'f:*'), '[]');
+t.test('a flow whose scripts exceed the steps of the event loop adds all its children', async (t) => {
+  t.matchStrict(await new ScriptedQueue(cluster, client, 'f').addFlow(1100), /^\[/);
+  t.equal(await client.run('LLEN', 'f:wait'), ':1100');
 });

@@ -10,7 +10,9 @@ import { SecuredRig } from './secured-rig.js';
 const TOO_LARGE =
   /^-ERR the collection would have \d+ bytes, and the limit is 1024 \(kvd --max-collection-size\)/;
 const ATOMIC_STEPS = 50_000_000;
-const TOO_MUCH = /^-(ERR|EXECABORT) .*the request exceeds the work limit of 50000000 steps/;
+/** Each megabyte of data adds a sixth. */
+const LONG_STEPS = 30_000_000;
+const TOO_MUCH = /^-(ERR|EXECABORT) .*the request exceeds the work limit of \d+ steps/;
 const KB = 'x'.repeat(1000);
 const MB = 'x'.repeat(2 ** 20);
 
@@ -115,7 +117,9 @@ t.test('below feature level 6, writes are refused and reads find nothing', async
 });
 
 longTest('costs that the size of a collection does not bound', async (t) => {
-  const { client, transact } = await start({ options: { workLimits: { atomicSteps: ATOMIC_STEPS } } });
+  const { client, transact } = await start({
+    options: { workLimits: { atomicSteps: ATOMIC_STEPS, longSteps: LONG_STEPS } },
+  });
   await client.lines(`HSET h f ${MB}`, `SADD s ${MB}`, `ZADD z 1 ${MB}`, 'SADD small a');
 
   await t.test('a reply that repeats elements is limited', async (t) => {

@@ -16,7 +16,7 @@ type Words = readonly string[];
 
 const shaOf = (source: string) => createHash('sha1').update(source).digest('hex');
 
-const rig = await SecuredRig.formed(['a', 'b', 'c']);
+const rig = await SecuredRig.formed(['a', 'b', 'c'], { workLimits: { longSteps: 20_000_000 } });
 const { cluster, admin: a } = rig;
 const [b, c] = [await logIn('b'), await logIn('c')];
 
@@ -75,7 +75,7 @@ t.test('an error keeps the earlier writes, and a limit discards them', async (t)
   t.matchStrict(await a.run('EVAL', ENDLESS, '1', 'e'), OVER_LIMIT);
   t.matchStrict(
     await multi(a, ['SET', 'e2', 'x'], ['EVAL', ENDLESS, '1', 'e'], ['EVAL', INCR, '1', 'e3'], ['GET', 'e']),
-    /^-EXECABORT .* the scripts of this transaction exceeded/,
+    /^-EXECABORT .* Script exceeded the limit/,
   );
   t.equal(await b.run('MGET', 'e', 'e2', 'e3'), '["kept", $-1, $-1]');
 });

@@ -1,5 +1,5 @@
 /** A virtual cluster that requires a login, and Redis connections to it. */
-import { Cluster } from '../../support/cluster.js';
+import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
 
 export const PASSWORD = 'secret-of-default';
@@ -14,8 +14,11 @@ export class SecuredRig {
     this.cluster = cluster;
   }
 
-  static async formed(nodes: readonly string[] = ['a']): Promise<SecuredRig> {
-    const rig = new SecuredRig(new Cluster({ nodes, credentials: CREDENTIALS }));
+  static async formed(
+    nodes: readonly string[] = ['a'],
+    options: ClusterOptions['options'] = {},
+  ): Promise<SecuredRig> {
+    const rig = new SecuredRig(new Cluster({ nodes, options, credentials: CREDENTIALS }));
     const { cluster } = rig;
     for (const name of nodes) await cluster.until(cluster.start(name));
     rig.admin = await rig.connect();

@@ -8,11 +8,14 @@ import { type BudgetRig, budgetRig, LIMIT, times, type Words } from '../../budge
 import { hostPrograms } from '../../support/programs.js';
 import { encodeCommand } from '../../support/resp-client.js';
 
-const OUT_OF_STEPS = /^-EXECABORT .*: the scripts .* common limit of 20000000 steps; split it$/;
+const OUT_OF_STEPS = /^-EXECABORT .*: Script exceeded the limit of 20000000 steps; .* --max-script-steps$/;
 const TOO_MANY_MESSAGES = /^-(ERR|EXECABORT) .*the messages of one transaction may have at most/;
 const MARK = "redis.call('incr', KEYS[1])";
 
-const rig = await budgetRig(['a', 'b'], { clientMemoryBytes: 256 * LIMIT });
+const rig = await budgetRig(['a', 'b'], {
+  clientMemoryBytes: 256 * LIMIT,
+  workLimits: { longSteps: 20_000_000 },
+});
 const { cluster, admin } = rig;
 const subscriber = await rig.connect();
 await subscriber.run('SUBSCRIBE', 'news');
@@ -214,7 +217,7 @@ t.test('a native script whose reply does not fit in a frame writes nothing', asy
 });
 
 t.test('with little memory for clients', async (t) => {
-  const small = await budgetRig(['a'], { workLimits: { atomicSteps: 2_000_000 } });
+  const small = await budgetRig(['a'], { workLimits: { atomicSteps: 2_000_000, longSteps: 1_000_000 } });
   const value = 'x'.repeat(LIMIT / 8);
   const mget = ['MGET', ...times(20, () => 'k')];
   await small.admin.run('SET', 'k', value);

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import { RespClient } from '../../support/resp-client.js';
 import { formCluster, pipeline, sendAll, takePayloads } from './pubsub-rig.js';
 
-const LIMITS = { turnSteps: 40_000, atomicSteps: 2_000_000 };
+const LIMITS = { turnSteps: 40_000, atomicSteps: 2_000_000, longSteps: 2_000_000 };
 const REFUSED = /^-(ERR|EXECABORT) .*exceeds the work limit of 2000000 steps/;
 const letters = (count: number): string => 'a'.repeat(count);
 const times = <T>(count: number, item: (i: number) => T): T[] =>
@@ -99,9 +99,9 @@ t.test('under scaled limits', async (t) => {
     t.matchStrict((await pipeline(cluster, client, lines)).slice(-2), [REFUSED, ':100000']);
   });
 
-  await t.test('a pipelined command past the limit fails alone', async (t) => {
+  await t.test('a pipelined command past the limit of the event loop keeps its place', async (t) => {
     const lines = ['RPUSH p a', `RPUSH p${' b'.repeat(100_000)}`, 'RPUSH p c'];
-    t.matchStrict(await pipeline(cluster, client, lines), [':1', REFUSED, ':2']);
+    t.matchStrict(await pipeline(cluster, client, lines), [':1', ':100001', ':100002']);
   });
 
   await t.test('postponed writes take effect once and in order', async (t) => {

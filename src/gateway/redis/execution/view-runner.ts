@@ -127,6 +127,8 @@ class ViewRunner implements Runner {
       if (!this.#view.isVoid) this.#view.rollBack(savepoint);
       messages.rollBack(messageCount);
       return context.fail(errorTextOf(error));
+    } finally {
+      this.#view.release(savepoint);
     }
     context.reply(reply);
   }

@@ -1,0 +1,56 @@
+/** The worker port on a real thread. After each kind of failure, the next task runs. */
+import assert from 'node:assert/strict';
+import t from 'tap';
+import { WorkerThread } from '../../src/os/worker-thread.js';
+
+let usedBytes = 0;
+const worker = new WorkerThread({
+  file: new URL('../support/fixtures/worker-main.js', import.meta.url),
+  memory: { read: () => ({ usedBytes, heapBytes: 0, heapLimitBytes: 0 }) },
+  memoryLimitBytes: 64 * 2 ** 20,
+});
+const echo = async (question: unknown) => question;
+
+t.afterEach(async () => assert.equal(await worker.run('next', echo), 'next'));
+t.teardown(() => worker.stop(new Error('the test has ended')));
+
+t.test('a large value crosses four times, one slice per turn', async (t) => {
+  const value = Array.from({ length: 4000 }, (_, i) => [i, new Uint8Array(1024).fill(i)]);
+  let [turns, isRunning] = [0, true];
+  const count = () => isRunning && ++turns && setImmediate(count);
+  count();
+  assert.deepEqual(await worker.run(value, echo), value);
+  isRunning = false;
+  t.ok(turns >= 4 * 7);
+});
+
+t.test('an endless task is stopped', async (t) => {
+  const stopLater = () => void setTimeout(() => worker.stop(new Error('stopped')), 20);
+  await t.rejects(worker.run('spin', stopLater), { message: 'stopped' });
+});
+
+t.test('the error of an answer ends the task', async (t) => {
+  await t.rejects(
+    worker.run('question', () => Promise.reject(new Error('no answer'))),
+    { message: 'no answer' },
+  );
+});
+
+t.test('a crash or a full heap fails the task, definitely', async (t) => {
+  await t.rejects(worker.run('throw', echo), { code: 'INTERNAL', definite: true, message: /a bug/ });
+  await t.rejects(worker.run('fill the heap', echo), { code: 'NO_SPACE', definite: true });
+});
+
+t.test(
+  'a task ends if it takes the process over its limit, but not because the process was over it before',
+  async (t) => {
+    const grow = () => {
+      usedBytes += 2 ** 30;
+    };
+    await t.rejects(worker.run('spin', grow), { code: 'NO_SPACE', message: /--max-memory/ });
+    t.equal(
+      await worker.run('question', () => new Promise((resolve) => setTimeout(resolve, 100, 'late'))),
+      'late',
+    );
+  },
+);
