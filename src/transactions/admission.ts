@@ -57,6 +57,8 @@ export class Admission {
   /** Calls `run` once the job is large. The next one is admitted when this one's keys are released. @throws KvError */
   async run<T>(job: Job<unknown>, run: () => Promise<T>): Promise<T> {
     const { limits, counters } = this.#parts;
+    // A new deadline would let the overdue run go on beside the next one.
+    if (job.deadline.remainingMs <= 0) await job.lastDecision;
     // Wrong guesses or predictions may have added the other keys.
     if (job.declaredCount > limits.large.keysMax) throw new LimitError('keysMax', limits.large);
     const ahead = this.#count++ > 0 ? this.#allLeft : undefined;
@@ -75,7 +77,7 @@ export class Admission {
       return await run();
     } finally {
       endWait?.();
-      void Promise.all(job.cleanUps).then(() => {
+      void Promise.allSettled(job.cleanUps).then(() => {
         this.#count--;
         leave();
       });

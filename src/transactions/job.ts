@@ -66,7 +66,9 @@ export class Job<R> {
   limits: SizeLimits;
   declaredCount: number;
   /** Of a large job: each resolves when an attempt has released its keys, or has given up. */
-  readonly cleanUps: Promise<void>[] = [];
+  readonly cleanUps: Promise<unknown>[] = [];
+  /** Until then its last attempt may still be running it, even if it has left. */
+  lastDecision: Promise<unknown> | undefined;
   #ceiling: SizeLimits | undefined;
   #hasDroppedKeys = false;
 
@@ -156,15 +158,10 @@ export class Job<R> {
     if (this.isPatient) this.deadline.followProgress(stallMs, totalMs, overdue);
   }
 
-  /** A large job keeps its admission until the returned function is called. */
-  beginAttempt(): (() => void) | undefined {
-    if (!this.isLarge) return undefined;
-    let onCleanedUp!: () => void;
-    const cleanedUp = new Promise<void>((resolve) => {
-      onCleanedUp = resolve;
-    });
-    this.cleanUps.push(cleanedUp);
-    return onCleanedUp;
+  /** It takes part in an attempt. */
+  onAttempt(decided: Promise<unknown>, released: Promise<unknown>): void {
+    this.lastDecision = decided;
+    if (this.isLarge) this.cleanUps.push(released);
   }
 
   /** Whether one of these states differs from its watch. */

@@ -98,7 +98,7 @@ t.test(
     for (const [prefix, request, expected, admissions] of cases) {
       const before = admitted();
       const outcome = await cluster.until(outcomeOf(session, request));
-      t.match(outcome, expected, prefix);
+      t.matchStrict(outcome, expected, prefix);
       t.equal(admitted() - before, admissions, prefix);
       t.equal(
         (await cluster.until(get(session, `${prefix}1`))) !== undefined,
@@ -119,7 +119,7 @@ t.test('a long request is large from the start', async (t) => {
 t.test('no transaction is large while older nodes may be members', async (t) => {
   const { cluster, session } = await start({ featureLevelMax: LARGE_TRANSACTIONS_LEVEL - 1 });
   for (const request of [incrementing('k', 33), writing('k', 600)])
-    t.match(await cluster.until(outcomeOf(session, request)), /^TOO_LARGE: .* feature level 8$/);
+    t.matchStrict(await cluster.until(outcomeOf(session, request)), /^TOO_LARGE: .* feature level 8$/);
 });
 
 t.test('large transactions run one at a time, in order, and small ones pass them', async (t) => {
@@ -177,7 +177,7 @@ for (const [name, count, lockMs, timeoutMs, expected, admissions] of [
   t.test(name, async (t) => {
     const { cluster, session, admitted } = await start();
     slowDown(t, cluster, 'lock', lockMs);
-    t.match(await cluster.until(outcomeOf(session, { ...incrementing('slow', count), timeoutMs })), expected);
+    t.matchStrict(await cluster.until(outcomeOf(session, { ...incrementing('slow', count), timeoutMs })), expected);
     t.equal(admitted(), admissions);
   });
 
@@ -188,7 +188,7 @@ for (const [count, admissions] of [
   t.test(`retries on ${count} keys are not progress`, async (t) => {
     const { cluster, session, admitted } = await start({ transactionLimits: { ...LIMITS, totalMs: 60_000 } });
     t.teardown(patch(Steps.prototype, { commit: async () => false }));
-    t.match(await cluster.until(outcomeOf(session, incrementing('k', count))), /the transaction timed out/);
+    t.matchStrict(await cluster.until(outcomeOf(session, incrementing('k', count))), /the transaction timed out/);
     t.equal(admitted(), admissions);
   });
 

@@ -166,6 +166,7 @@ export class Runner<R> {
       if (this.isHeavy)
         await new Promise<void>((resolve) => this.#work.wait(new Ticket('transaction'), resolve));
       await this.#job.deadline.wait(this.pages.load());
+      this.#job.deadline.onProgress();
       return true;
     } catch (error) {
       if (this.#mayRestart(error)) return false;

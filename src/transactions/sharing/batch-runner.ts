@@ -66,14 +66,15 @@ export class BatchRunner {
     const { isLarge } = batch.first.job;
     const attempt = this.#attemptOf(batch, { id, coordinator: contention.members.ownName });
     counters.attempts++;
-    const onCleanedUp = batch.participants()[0]?.job.beginAttempt();
-    const decision = await attempt.decide();
+    const participants = batch.participants();
+    const decided = attempt.decide();
     // The releases start before the replies, so that they are ahead of each client's next request.
-    const released = attempt.cleanUp().then((isLaneFree) => {
-      if (isLaneFree) lanes.free(id, attempt.hasPagedRecord);
+    const released = decided.then(async () => {
+      if (await attempt.cleanUp()) lanes.free(id, attempt.hasPagedRecord);
       return true;
     });
-    if (onCleanedUp !== undefined) void released.then(onCleanedUp, onCleanedUp);
+    for (const { job } of participants) job.onAttempt(decided, released);
+    const decision = await decided;
     const cleanUp = within(clock, roundTrips.waitMs(CLEANUP_MS_MAX, CLEANUP_ROUND_TRIPS), released);
     this.cleanUps.add(cleanUp);
     attempt.announce(decision);
