@@ -4,10 +4,9 @@ import type { Address } from '../../../src/ports/network.js';
 import { pause } from '../../../src/ports/pause.js';
 import type { Host } from '../../harness/host.js';
 import type { Shell } from '../../harness/shell.js';
-import type { LatencySummary } from '../../load/histogram.js';
 import { processGroupCpuUs } from '../../servers/process-cpu.js';
 import { processMib, resetPeakMemory } from '../../servers/process-memory.js';
-import { startProbe } from './probe.js';
+import { type ProbeResult, startProbe } from './probe.js';
 import { openScene, type Situation } from './situation.js';
 
 const QUIET_MS = 200;
@@ -21,17 +20,15 @@ export interface Servers {
   readonly pids: readonly number[];
 }
 
-export interface Measurement {
+export interface Measurement extends ProbeResult {
   readonly elapsedUs: number;
   /** Of all servers, including their cleanup after the reply. */
   readonly cpuUs: number;
   /** Of the largest server. */
   readonly peakMib: number;
-  /** Of the other client. */
-  readonly latencyUs: LatencySummary;
 }
 
-/** @throws if the situation, its check or a request of the other client fails. */
+/** @throws if the situation or its check fails. */
 export async function measure(
   situation: Situation,
   name: string,
@@ -47,12 +44,11 @@ export async function measure(
   const [startMs, startCpuUs] = [clock.monotonicMs(), cpuUsOf(pids)];
   const check = await step();
   const elapsedUs = 1000 * (clock.monotonicMs() - startMs);
-  const { latencyUs, problem } = await stopProbe();
+  const probed = await stopProbe();
   const cpuUs = (await settle(pids, host.shell)) - startCpuUs;
   const peakMib = Math.max(...pids.map((pid) => processMib(pid, 'VmHWM')));
   await check();
-  if (problem !== undefined) throw new Error(`the other client: ${problem}`);
-  return { elapsedUs, cpuUs, peakMib, latencyUs };
+  return { elapsedUs, cpuUs, peakMib, ...probed };
 }
 
 /** Waits until the servers are idle. @returns their CPU time when they became so. */

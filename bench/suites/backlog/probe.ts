@@ -15,7 +15,7 @@ const SCRIPT = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])";
 export interface ProbeResult {
   readonly latencyUs: LatencySummary;
   /** The first error. */
-  readonly problem: string | undefined;
+  readonly problem?: string | undefined;
 }
 
 /** Resolves once each kind of request has run, with a function that ends the measurement. */

@@ -123,11 +123,16 @@ async function measureRow(row: BacklogRow, settings: BacklogValues, host: Host):
       if (measured === undefined) throw new Error(`at ${grouped(runSize)}: over ${settings.timeoutS} s`);
       return measured;
     });
-  if (nodes === NO_NODES || settings.skipsRatio) return { ...row, measured: await run('full', size) };
-  await run('warm-up', Math.ceil(size / 10));
-  const tenth = await run('tenth', Math.ceil(size / 10));
+  let tenthCpuUs = 0;
+  if (nodes !== NO_NODES && !settings.skipsRatio)
+    for (const label of ['warm-up', 'tenth']) tenthCpuUs = (await run(label, Math.ceil(size / 10))).cpuUs;
   const measured = await run('full', size);
-  return { ...row, measured, ...(tenth.cpuUs > 0 && { ratio: measured.cpuUs / tenth.cpuUs }) };
+  return {
+    ...row,
+    measured,
+    ...(tenthCpuUs > 0 && { ratio: measured.cpuUs / tenthCpuUs }),
+    ...(measured.problem !== undefined && { problem: `the other client: ${measured.problem}` }),
+  };
 }
 
 async function startServers(nodes: number, { kvd, dataParent }: BacklogValues, host: Host): Promise<Servers> {
@@ -141,8 +146,8 @@ async function startServers(nodes: number, { kvd, dataParent }: BacklogValues, h
 }
 
 /** A missed aim is a result, and does not fail the run. */
-function outcomeOf({ nodes, measured, ratio = 0 }: BacklogRow): string {
-  if (measured === undefined) return 'FAILED';
+function outcomeOf({ nodes, measured, ratio = 0, problem }: BacklogRow): string {
+  if (measured === undefined || problem !== undefined) return 'FAILED';
   const missed = Object.entries({
     ratio: ratio > RATIO_AIM,
     RSS: measured.peakMib > MAX_MEMORY_MIB,
