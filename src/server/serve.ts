@@ -7,6 +7,7 @@ import { SOFTWARE } from '../base/software.js';
 import { addressProblem, type ClusterConfig, nameProblem } from '../membership/config/cluster-config.js';
 import { securityStatus } from '../monitoring/security-status.js';
 import { QuoralNode } from '../node/node.js';
+import type { NodeOptions } from '../node/options.js';
 import type { ServerOptions } from '../options/table.js';
 import { bootId } from '../os/boot-id.js';
 import { COUNTER_DIRECTORY, CommitCounterFiles } from '../os/commit-counter-files.js';
@@ -37,8 +38,13 @@ import { type HttpSettings, httpAddressOf, serveHttp } from './serve-http.js';
 import { WORKER_FILE } from './worker-entry.js';
 
 /** The user's options, and what only the calling program knows about its installation. */
-export type ServeOptions = ServerOptions &
-  Pick<HttpSettings, 'consoleFolder'> & { readonly pageBytes?: number | undefined };
+export type ServeOptions = ServerOptions & Pick<HttpSettings, 'consoleFolder'> & Thresholds;
+
+/** Tests lower these. The user's options for the same limits take precedence. */
+export type Thresholds = Pick<
+  NodeOptions,
+  'pageBytes' | 'pieceBytes' | 'transactionLimits' | 'workLimits' | 'clientMemoryBytes'
+>;
 
 export interface RunningServer {
   readonly name: string;
@@ -158,7 +164,7 @@ function ownProcess({ name, logLevel }: ServerOptions): ServerProcess {
 }
 
 async function makeNode(
-  options: ServerOptions,
+  options: ServeOptions,
   { clock, log, memory, onSocket }: ServerProcess,
   credentials: Credentials,
   tls: TlsFiles | undefined,
@@ -179,13 +185,14 @@ async function makeNode(
       memoryLimitBytes,
       collectionBytesMax: options.maxCollectionSize,
       transactionLimits: {
+        ...options.transactionLimits,
         large: {
           keysMax: options.maxTransactionKeys || undefined,
           writtenBytesMax: options.maxTransactionSize || undefined,
         },
         totalMs: options.maxTransactionTime * 1000,
       },
-      workLimits: { longSteps: options.maxScriptSteps },
+      workLimits: { ...options.workLimits, longSteps: options.maxScriptSteps },
       founderWaitMs: options.founderWait * 1000,
       tombstoneGraceMs: options.tombstoneGrace * 1000,
       autoRemoveAfterMs: options.autoRemoveAfter * 1000,
