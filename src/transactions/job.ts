@@ -5,6 +5,7 @@ import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { Requester } from '../scheduling/memory/account.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Deadline } from './deadline.js';
+import { type JobKeys, NamedKeys } from './job-keys.js';
 import type { SizeLimits, TransactionLimits } from './limits.js';
 import type { InputSize, Program, Sender, TransactionRequest } from './request.js';
 import { Runner, type RunnerParts } from './running/runner.js';
@@ -32,8 +33,7 @@ export interface JobCaller {
 export class Job<R> {
   /** Its place in the order of arrival on this node. */
   readonly number: number;
-  /** By key in Latin-1. */
-  readonly keys = new Map<string, Uint8Array>();
+  keys: JobKeys = new Map<string, Uint8Array>();
   readonly watched: ReadonlyMap<string, Watch>;
   readonly isReadOnly: boolean;
   readonly returnsVersions: boolean;
@@ -110,6 +110,11 @@ export class Job<R> {
     return this.sender === undefined ? (this.memory?.requester ?? {}) : { isForwarded: true };
   }
 
+  /** Call it only if the job has a key. */
+  get firstKey(): [name: string, key: Uint8Array] {
+    return this.keys[Symbol.iterator]().next().value;
+  }
+
   get hasUndeclaredKeys(): boolean {
     return this.keys.size > this.declaredCount;
   }
@@ -149,6 +154,7 @@ export class Job<R> {
   becomeLarge({ large, stallMs, totalMs }: TransactionLimits): void {
     this.isLarge = this.isAlone = true;
     this.limits = large;
+    this.keys = new NamedKeys(this.keys.keys());
     this.#ceiling = undefined;
     this.conflicts = this.mispredictions = 0;
     this.#hasDroppedKeys = false;

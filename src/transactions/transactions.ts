@@ -360,7 +360,7 @@ export class Transactions {
 
   async #updateOneKey<R>(job: Job<R>): Promise<Run<R> | undefined> {
     const { registers } = this.#parts;
-    const [name, key] = job.keys.entries().next().value!;
+    const [name, key] = job.firstKey;
     const startMs = this.#clock.monotonicMs();
     const { account, isPatient } = job.requester;
     if (!this.claims.isEmpty && !job.hasClaim) {

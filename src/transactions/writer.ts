@@ -59,7 +59,7 @@ export class Writer {
   /** Whether a transaction on one key should join the attempts on that key, instead of waiting for a gap between them. */
   attracts(job: Job<unknown>): boolean {
     if (job.isAlone) return false;
-    const [name, key] = job.keys.entries().next().value!;
+    const [name, key] = job.firstKey;
     if (this.#batches.latestOn(name)?.needsLocks) return true;
     const { contention, forwarder } = this.#parts;
     return contention.hasContendedKeys && forwarder.targetOf(job, [contention.hashOf(key)]) !== undefined;

@@ -2,7 +2,7 @@
  * The keys of a large attempt. Each is claimed, and then observed, or locked if that is not enough. A restart would lose minutes of work,
  * so the attempt waits for a held key, and locks a key again that fails validation.
  */
-import { equalBytes } from '../../base/bytes.js';
+import { equalBytes, latin1Bytes } from '../../base/bytes.js';
 import { asKvError, type KvError } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
 import { isPaged } from '../../collections/collection.js';
@@ -52,13 +52,14 @@ export class LargeLocks extends Locks {
   readonly #claimant: Claimant;
   /** So many of the first keys of the job are claimed. */
   #claimedCount = 0;
-  readonly #observed = new Map<string, Observation>();
+  /** By the state of each observed key. */
+  readonly #observations = new Map<FoundKey | undefined, Observation>();
   /** The keys without a record, by watermark. Most observed keys share one of these. */
   readonly #absences = new Map<number | undefined, Observation>();
   /** The keys that have failed validation, and are not locked again yet. */
   readonly #invalid = new Set<string>();
   /** The keys that may hold an intent of this attempt. */
-  readonly #touched = new Map<string, Uint8Array>();
+  readonly #touched = new Set<string>();
   #firstExpiryMs = Number.POSITIVE_INFINITY;
   #failedValidations = 0;
   #checkedMs: number;
@@ -79,7 +80,9 @@ export class LargeLocks extends Locks {
     const needsLock = (name: string) =>
       !mayObserve || writes.has(name) || watched.has(name) || this.#invalid.has(name);
     const isWanted = (name: string) =>
-      !this.states.has(name) || this.#invalid.has(name) || (this.#observed.has(name) && needsLock(name));
+      !this.states.has(name) ||
+      this.#invalid.has(name) ||
+      (this.#observationOf(name) !== undefined && needsLock(name));
     const acquire = async (name: string) => {
       if (needsLock(name) || !(await this.#observe(name))) await this.#lock(name);
     };
@@ -105,7 +108,7 @@ export class LargeLocks extends Locks {
   override async validate(): Promise<boolean> {
     const { steps } = this;
     await this.#forEach(this.states.keys(), async (name) => {
-      const [key, first, options] = [this.#keyOf(name), this.#observed.get(name), this.#job.deadline.step()];
+      const [key, first, options] = [latin1Bytes(name), this.#observationOf(name), this.#job.deadline.step()];
       const isValid = first
         ? steps.isUnchanged(key, first, options)
         : steps.isLocked(key, this.owner.id, options, true);
@@ -120,16 +123,16 @@ export class LargeLocks extends Locks {
   /** The job's first keys go first: they are the declared ones, for which others probably wait. Ends early if no release succeeds. */
   override async release(writes: Writes): Promise<boolean> {
     const touched = this.#touched;
-    const leading: Uint8Array[] = [];
+    const leading: string[] = [];
     let seen = 0;
-    for (const [name, key] of this.#job.keys) {
+    for (const name of this.#job.keys.keys()) {
       if (seen++ === WIDTH) break;
-      if (touched.delete(name)) leading.push(key);
+      if (touched.delete(name)) leading.push(name);
     }
-    for (const each of [this.states, this.predicted, this.#observed]) each.clear();
-    const release = (key: Uint8Array) => this.steps.release(key, this.owner.id, writes);
+    for (const each of [this.states, this.predicted, this.#observations]) each.clear();
+    const release = (name: string) => this.steps.release(latin1Bytes(name), this.owner.id, writes);
     let failures = (await forEachKey(leading, release, WIDTH, false)).errors.length;
-    for await (const slice of slicesOf(touched.values(), this.#parts.clock)) {
+    for await (const slice of slicesOf(touched, this.#parts.clock)) {
       const { errors } = await forEachKey(slice, release, WIDTH, false);
       if (errors.length === slice.length) return false;
       failures += errors.length;
@@ -137,20 +140,20 @@ export class LargeLocks extends Locks {
     return failures === 0;
   }
 
-  #keyOf(name: string): Uint8Array {
-    return this.#job.keys.get(name)!;
+  #observationOf(name: string): Observation | undefined {
+    return this.#observations.get(this.states.get(name));
   }
 
   async #claim(): Promise<void> {
     const { keys, deadline } = this.#job;
     if (this.#claimedCount === keys.size) return;
     let position = 0;
-    for await (const slice of slicesOf(keys.values(), this.#parts.clock)) {
+    for await (const slice of slicesOf(keys.keys(), this.#parts.clock)) {
       const fresh = slice.slice(Math.max(0, this.#claimedCount - position));
       position += slice.length;
       if (this.#participant.hasLeft) return;
       if (fresh.length === 0) continue;
-      await this.#claimant.add(fresh);
+      await this.#claimant.add(fresh.map(latin1Bytes));
       deadline.onProgress();
     }
     this.#claimedCount = position;
@@ -194,23 +197,23 @@ export class LargeLocks extends Locks {
 
   /** @returns false if the key needs a lock. Only an intent keeps a value from expiring, and keeps the pages of a root. */
   async #observe(name: string): Promise<boolean> {
-    let first = await this.steps.observe(this.#keyOf(name), this.#job.deadline.step());
+    let first = await this.steps.observe(latin1Bytes(name), this.#job.deadline.step());
     if (first === undefined || first.state.expiryMs !== 0 || isPaged(first.state.value)) return false;
     if (first.record.time === 0) {
       first = this.#absences.get(first.state.watermark) ?? first;
       this.#absences.set(first.state.watermark, first);
     }
     this.#keep(name, first.state);
-    this.#observed.set(name, first);
+    this.#observations.set(first.state, first);
     return true;
   }
 
   async #lock(name: string): Promise<void> {
-    const key = this.#keyOf(name);
+    const key = latin1Bytes(name);
     const { deadline, room } = this.#job;
     while (!this.#participant.hasLeft) {
       const options = { timeoutMs: deadline.step().timeoutMs, skipsRoomCheck: room === 'unneeded' };
-      this.#touched.set(name, key);
+      this.#touched.add(name);
       const result = await this.steps.lock(key, this.owner, options).catch((cause) => {
         const error = asKvError(cause);
         // This id must never lock the key again.
@@ -218,7 +221,8 @@ export class LargeLocks extends Locks {
         throw error;
       });
       if (result.kind === 'locked') {
-        this.#observed.delete(name);
+        const first = this.#observationOf(name);
+        if (first !== undefined && first.record.time !== 0) this.#observations.delete(first.state);
         this.#invalid.delete(name);
         return this.#keep(name, result.previous);
       }

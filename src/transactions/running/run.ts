@@ -1,13 +1,14 @@
 /** What one run of a transaction's function starts from, and what it leaves. */
 import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { Deadline } from '../deadline.js';
+import type { JobKeys } from '../job-keys.js';
 import { LimitError, type SizeLimits } from '../limits.js';
 import type { TransactionOutcome } from '../request.js';
 import type { ViewStates, ViewWrites } from '../view.js';
 
 /** What the runs use of their job. They read each field anew. */
 export interface RunOwner {
-  readonly keys: ReadonlyMap<string, Uint8Array>;
+  readonly keys: Pick<JobKeys, 'size' | 'keys'>;
   readonly isReadOnly: boolean;
   readonly isLarge: boolean;
   readonly limits: SizeLimits;
