@@ -5,7 +5,7 @@
  * A collection is decoded only on demand, and a series of edits is encoded once, at the end.
  */
 import { assert, definite, requireKvError } from '../base/errors.js';
-import { TRANSACTION_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
+import { VALUE_BYTES_MAX } from '../base/limits.js';
 import { spend } from '../base/work-meter.js';
 import { Entries, type Section } from './entries.js';
 import {
@@ -13,7 +13,7 @@ import {
   flatLength,
   flatLengthMax,
   readSections,
-  runOfSection,
+  runsOfSection,
   sectionOfRun,
   writeSections,
 } from './flat.js';
@@ -132,13 +132,17 @@ export class Collection {
     return this.isPaged && this.#tree().source !== source ? this.#withTree(this.#tree().bind(source)) : this;
   }
 
+  /** Whether it can be written under the key of `source` as it is. */
+  belongsTo(source: PageSource): boolean {
+    return !this.isPaged || this.#tree().belongsTo(source);
+  }
+
   /**
    * The value to write under the key of `source`. Keys share no pages, so the tree of another key is copied.
-   * @throws PagesMissing, or KvError `TOO_LARGE`
+   * @throws PagesMissing, or KvError
    */
   adopt(source: PageSource): Collection {
-    if (!this.isPaged || this.#tree().belongsTo(source)) return this;
-    return this.#flattenWithin(TRANSACTION_BYTES_MAX, 'renamed, copied or moved');
+    return this.belongsTo(source) ? this : this.#withTree(this.#tree().copyFor(source));
   }
 
   /** The form to write: a large collection is a tree, and all its pages have names. It reads no page, and never throws. */
@@ -166,7 +170,7 @@ export class Collection {
 
   /** The flat encoding, which the caller must not change. @throws for a tree, PagesMissing or KvError `TOO_LARGE` */
   encode(): Uint8Array {
-    if (this.isPaged) return this.#flattenWithin(VALUE_BYTES_MAX, 'read at once').encode();
+    if (this.isPaged) return this.#flattenWithin(VALUE_BYTES_MAX).encode();
     if (this.#encoded === undefined) {
       const target = Buffer.allocUnsafe(this.length);
       writeSections(target, this.#code, this.sections);
@@ -206,7 +210,7 @@ export class Collection {
   /** Bypasses {@link sections}, which could exhaust the work meter. */
   #buildTree(source: PageSource): Tree {
     const sections = this.#sections ?? readSections(this.#encoded!, WIDTHS[this.type]);
-    return Tree.build({ code: this.#code, shapes: shapesOf(this.type), source }, sections.map(runOfSection));
+    return Tree.build({ code: this.#code, shapes: shapesOf(this.type), source }, sections.map(runsOfSection));
   }
 
   #flatten(): Collection {
@@ -214,13 +218,13 @@ export class Collection {
     return Collection.of(this.type, sections);
   }
 
-  #flattenWithin(bytesMax: number, action: string): Collection {
+  #flattenWithin(bytesMax: number): Collection {
     const entryBytes = this.#tree().tops.reduce((sum, { bytes }) => sum + bytes, 0);
     const flat = entryBytes < bytesMax ? this.#flatten() : undefined;
     if (flat !== undefined && flat.length <= bytesMax) return flat;
     throw definite(
       'TOO_LARGE',
-      `the ${this.type} has ${this.length} bytes, and at most ${bytesMax} can be ${action}`,
+      `the ${this.type} has ${this.length} bytes, and at most ${bytesMax} can be read at once`,
     );
   }
 }

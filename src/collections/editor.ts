@@ -2,6 +2,7 @@
  * A collection as a mutable object. An editor starts from a {@link Collection}, which it never changes,
  * or empty. All strings are Latin-1, one character per byte.
  */
+import { piecesOf } from './bulk.js';
 import { Collection, type CollectionType, WIDTHS } from './collection.js';
 import { EMPTY_SECTION } from './entries.js';
 import type { SectionEditor } from './section-editor.js';
@@ -78,6 +79,11 @@ export abstract class Editor {
     return this.ranked().countAtEnd(ranks, bytesMax, isLast);
   }
 
+  /** See {@link SectionEditor.forgetReads}. */
+  forgetReads(): void {
+    for (const section of this.sections) section?.forgetReads();
+  }
+
   /** The current contents, if the collection exists. */
   seal(): Collection | undefined {
     return this.exists ? this.from.withEdits(this.sections) : undefined;
@@ -104,6 +110,11 @@ export abstract class NamedEditor extends Editor {
   /** Like {@link prefetchRanks}. */
   prefetch(names: readonly string[]): void {
     if (names.length > 1) this.entries.prefetch(names);
+  }
+
+  /** The names with these ranks, each followed by its value if the type has one. See {@link piecesOf}. */
+  pieces(ranks: readonly [number, number] = [0, this.size], bytesMax?: number): Iterable<string[]> {
+    return piecesOf(this.entries, ranks, bytesMax);
   }
 
   countNamesBelow(name: string): number {

@@ -1,5 +1,6 @@
 /** The editor of each type of collection. */
-import type { Collection, CollectionType } from './collection.js';
+import { EntryRun, piecesOf, Sorter } from './bulk.js';
+import { Collection, type CollectionType } from './collection.js';
 import { Editor, NamedEditor } from './editor.js';
 import { SCORE_BYTES, scoreIn, scoreKey } from './score-key.js';
 import type { SectionEditor } from './section-editor.js';
@@ -39,6 +40,11 @@ export class SetEditor extends NamedEditor {
     super('set', from);
   }
 
+  /** For the commands that combine it with sorted sets. */
+  scoreOf(member: string): 1 | undefined {
+    return this.has(member) ? 1 : undefined;
+  }
+
   /** @returns whether the member is new. */
   add(member: string): boolean {
     return this.entries.put([member]);
@@ -64,6 +70,11 @@ export class ListEditor extends Editor {
     return this.entries.slice(from, to);
   }
 
+  /** Those in [from, to) at which the element is, in ascending order. */
+  indexesOf(element: string, [from, to]: readonly [number, number]): number[] {
+    return this.entries.ranksOf(element, from, to);
+  }
+
   /** @param index from 0 to the size. */
   insert(index: number, element: string): void {
     this.entries.insertAt(index, [element]);
@@ -80,6 +91,11 @@ export class ListEditor extends Editor {
 }
 
 export type Scored = readonly [member: string, score: number];
+
+/** More members are sorted first, so that their pages are visited in order. */
+const UNSORTED_MAX = 256;
+/** The members that a removal sorts at a time. */
+const REMOVAL_BYTES = 8 * 1024 * 1024;
 
 /** Two sorted sections: entries of a member and its score key, and entries of the score key followed by the member. */
 export class SortedSetEditor extends NamedEditor {
@@ -149,25 +165,70 @@ export class SortedSetEditor extends NamedEditor {
     return this.#byScore.slice(from, to).map((key) => [key.slice(SCORE_BYTES), scoreIn(key)]);
   }
 
+  /** A new sorted set of the members with ranks in [from, to). */
+  copyRange(from: number, to: number): Collection {
+    const [byMember, byScore] = [new EntryRun(2), new EntryRun(1)];
+    this.#inMemberOrder(
+      [from, to],
+      (keys) => {
+        for (const key of keys) byMember.add(memberEntryOf(key));
+      },
+      byScore,
+    );
+    return Collection.of('zset', [byMember.toSection(), byScore.toSection()]);
+  }
+
   /** It reads the members that it removes or those that it keeps, whichever are fewer. */
   removeRange(from: number, to: number): void {
-    if (2 * (Math.min(to, this.size) - from) <= this.size) {
-      const members = this.#byScore.slice(from, to).map((key) => key.slice(SCORE_BYTES));
-      this.prefetch(members);
-      for (const member of members) this.entries.delete(member);
-      this.#byScore.removeRange(from, to);
-    } else {
+    let left = Math.min(to, this.size) - from;
+    if (2 * left > this.size) {
       this.#byScore.removeRange(from, to);
       this.entries.removeRange(0, this.size);
-      for (const key of this.#byScore.slice())
-        this.entries.put([key.slice(SCORE_BYTES), key.slice(0, SCORE_BYTES)]);
+      return this.#inMemberOrder([0, this.#byScore.count], (keys) => {
+        for (const key of keys) this.entries.put(memberEntryOf(key));
+      });
     }
+    while (left > 0) {
+      const count = this.#byScore.countAtEnd([from, from + left], REMOVAL_BYTES, false);
+      this.#inMemberOrder([from, from + count], (keys) => {
+        if (count > 1) this.entries.prefetch(membersIn(keys));
+        for (const key of keys) this.entries.delete(key.slice(SCORE_BYTES));
+      });
+      this.#byScore.removeRange(from, from + count);
+      left -= count;
+    }
+  }
+
+  /** Passes on the keys of the second section with these ranks. @param copy receives them in their own order. */
+  #inMemberOrder(
+    ranks: readonly [number, number],
+    use: (keys: Iterable<string>) => void,
+    copy?: EntryRun,
+  ): void {
+    if (ranks[1] - ranks[0] <= UNSORTED_MAX && copy === undefined) return use(this.#byScore.slice(...ranks));
+    const sorter = new Sorter(SCORE_BYTES);
+    for (const keys of piecesOf(this.#byScore, ranks))
+      for (const key of keys) {
+        sorter.add(key);
+        copy?.add([key]);
+      }
+    use(sorter);
+    sorter.discard();
   }
 
   /** The number of members that sort before this score and member. */
   countBelow(score: number, member: string): number {
     return this.#byScore.countBelow(scoreKey(score) + member);
   }
+}
+
+/** The entry of a sorted set's first section, for a key of its second. */
+function memberEntryOf(key: string): [member: string, scoreKey: string] {
+  return [key.slice(SCORE_BYTES), key.slice(0, SCORE_BYTES)];
+}
+
+function* membersIn(keys: Iterable<string>): Generator<string> {
+  for (const key of keys) yield key.slice(SCORE_BYTES);
 }
 
 export const EDITORS = {

@@ -76,6 +76,8 @@ export class Entries implements SectionEditor {
 
   prefetchRange(): void {}
 
+  forgetReads(): void {}
+
   // By rank.
 
   slice(from = 0, to = this.count): string[] {
@@ -105,6 +107,13 @@ export class Entries implements SectionEditor {
   /** It assumes entries of average length. */
   countAtEnd([from, to]: readonly [number, number], bytesMax: number): number {
     return from < to ? Math.min(to - from, Math.ceil((bytesMax * this.count) / this.bytes)) : 0;
+  }
+
+  ranksOf(key: string, from: number, to: number): number[] {
+    const strings = this.slice(from, to);
+    const ranks: number[] = [];
+    for (let i = strings.indexOf(key); i >= 0; i = strings.indexOf(key, i + 1)) ranks.push(from + i);
+    return ranks;
   }
 
   insertAt(rank: number, entry: readonly string[]): void {

@@ -12,6 +12,7 @@ import { entryEnd, malformed, type Target } from './strings.js';
 const TYPE_BYTES = 1;
 const PAGE_COUNT_BYTES = 4;
 const DIRECTORY_ENTRY_BYTES = 5;
+const RUN_PAGES = 16;
 
 export function flatLength(sections: readonly Section[]): number {
   let length = TYPE_BYTES;
@@ -48,15 +49,18 @@ export function sectionOfRun(run: Uint8Array, width: Width): Section {
   return { pages, count, bytes: run.length };
 }
 
-/** The inverse of {@link sectionOfRun}. */
-export function runOfSection({ pages, bytes }: Section): Uint8Array {
-  const run = Buffer.allocUnsafe(bytes);
-  let at = 0;
-  for (const page of pages) {
-    page.writeTo(run, at);
-    at += page.bytes;
+/** The inverse of {@link sectionOfRun}, a few pages at a time. */
+export function* runsOfSection({ pages }: Section): Generator<Uint8Array> {
+  for (let first = 0; first < pages.length; first += RUN_PAGES) {
+    const some = pages.slice(first, first + RUN_PAGES);
+    const run = Buffer.allocUnsafe(some.reduce((sum, { bytes }) => sum + bytes, 0));
+    let at = 0;
+    for (const page of some) {
+      page.writeTo(run, at);
+      at += page.bytes;
+    }
+    yield run;
   }
-  return run;
 }
 
 export function readSections(bytes: Uint8Array, widths: readonly Width[]): Section[] {

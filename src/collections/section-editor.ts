@@ -37,9 +37,13 @@ export interface SectionEditor {
   prefetchRanks(ranks: readonly number[]): void;
   /** The same for the ranks in [from, to), which must not be empty. */
   prefetchRange(from: number, to: number): void;
+  /** Tells that the strings which it has returned are no longer used, so that a long command holds only its current ones. */
+  forgetReads(): void;
 
   // In an unsorted section.
 
+  /** The ranks in [from, to) of the entries with this key, in ascending order. There must be one string per entry. */
+  ranksOf(key: string, from: number, to: number): number[];
   insertAt(rank: number, entry: Entry): void;
   replaceAt(rank: number, entry: Entry): void;
 
@@ -54,7 +58,7 @@ export interface SectionEditor {
   /** The number of entries whose key is below this one. */
   countBelow(key: string): number;
   /** Like {@link prefetchRanks}. */
-  prefetch(keys: readonly string[]): void;
+  prefetch(keys: Iterable<string>): void;
 }
 
 /** An entry is never split, and its page must fit in a frame. @throws KvError `TOO_LARGE` */

@@ -79,6 +79,16 @@ export function compareAt(source: Uint8Array, at: number, text: string): number 
   return length - text.length;
 }
 
+/** How many bytes of the string at `at` equal those of `text`, from the end, where ids differ. -1 if their lengths differ. */
+export function commonSuffixAt(source: Uint8Array, at: number, text: string): number {
+  const { length } = text;
+  if (length < 0x80 ? source[at] !== length : lengthAt(source, at) !== length) return -1;
+  const start = at + varintBytes(length);
+  let i = length;
+  while (i > 0 && source[start + i - 1] === text.charCodeAt(i - 1)) i--;
+  return length - i;
+}
+
 /** @returns the offset after them. */
 export function writeStrings(target: Target, start: number, strings: readonly string[]): number {
   let at = start;

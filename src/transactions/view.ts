@@ -3,8 +3,9 @@
 import { latin1 } from '../base/bytes.js';
 import { storedKey } from '../base/databases.js';
 import { definite, KvError, requireKvError } from '../base/errors.js';
-import { currentMeter, spend, spendOnCopy } from '../base/work-meter.js';
-import { isPaged } from '../collections/collection.js';
+import { swapScratchAccount } from '../base/scratch-memory.js';
+import { currentMeter, spend, spendOnCopy, spendOnScan } from '../base/work-meter.js';
+import { type Collection, isCollection, isPaged, type Value } from '../collections/collection.js';
 import { type PageSource, PagesMissing } from '../collections/tree/page-source.js';
 import { evaluate } from '../ops/evaluate.js';
 import { requireValueSize } from '../ops/fields.js';
@@ -53,6 +54,10 @@ export interface ViewOptions {
 }
 
 const KEY_STEPS = 30;
+/** Each edit of a flat collection copies the list of its pages, so a larger one becomes a tree at once. */
+const FLAT_BYTES_MAX = 64 * 1024;
+/** Only one command runs at a time, so this much of its temporary memory needs no reservation. */
+const SCRATCH_BYTES_FREE = 1024 * 1024;
 /** A run may add this many keys, or as many as it already has. */
 export const MISSING_MIN = 16;
 const UNREAD: FoundKey = { ...ABSENT, version: NO_VERSION };
@@ -75,6 +80,7 @@ export class TransactionView {
   /** For each open savepoint: the states that the writes since then have replaced. Later states need no entry, and can be freed. */
   readonly #undo: Map<string, FoundKey | undefined>[] = [];
   readonly #results = { cover: (bytes: number) => this.charge(bytes) };
+  readonly #onScratch = (bytes: number) => this.#holdScratch(bytes);
   #isDryRun = false;
   #hidesPaged = false;
   #missingMin = MISSING_MIN;
@@ -82,6 +88,7 @@ export class TransactionView {
   #copiedBytes = 0;
   #keptBytes = 0;
   #resultBytes = 0;
+  #scratchBytes = 0;
 
   constructor(options: ViewOptions) {
     this.#options = options;
@@ -142,6 +149,8 @@ export class TransactionView {
    * commands: this one writes nothing, and gets the result that it would have if paged collections were absent.
    */
   command<T>(work: () => T): T {
+    const outerAccount = swapScratchAccount(this.#onScratch);
+    const outerBytes = this.#scratchBytes;
     try {
       return work();
     } catch (error) {
@@ -149,9 +158,12 @@ export class TransactionView {
       this.#options.pages.onMissing(error);
       this.misses++;
       this.#hidesPaged = true;
+      this.#scratchBytes = outerBytes;
       return work();
     } finally {
       this.#hidesPaged = false;
+      this.#scratchBytes = outerBytes;
+      swapScratchAccount(outerAccount);
     }
   }
 
@@ -177,14 +189,11 @@ export class TransactionView {
     this.#options.access.requireWrite(stored);
     this.#requireWritable();
     const { value, expiryMs } = state;
-    if (!isPaged(value)) requireValueSize(value?.length ?? 0);
+    if (!isCollection(value)) requireValueSize(value?.length ?? 0);
     const name = latin1(stored);
     // A key that is only overwritten must be locked too.
     this.#stateOf(name);
-    if (!isPaged(value)) return this.#write(name, state);
-    // The copy of another key's pages must fit in the transaction's record.
-    const adopted = this.checkLimit(() => value.adopt(this.#options.pages.sourceOf(name)));
-    this.#write(name, { value: adopted, expiryMs });
+    this.#write(name, isPaged(value) ? { value: this.#adopted(name, value), expiryMs } : state);
   }
 
   /**
@@ -289,9 +298,40 @@ export class TransactionView {
     return this.#hidesPaged ? UNREAD : { ...state, value: value.bind(this.#options.pages.sourceOf(name)) };
   }
 
-  #write(name: string, state: KeyState): void {
+  #adopted(name: string, value: Collection): Collection {
+    const source = this.#options.pages.sourceOf(name);
+    if (value.belongsTo(source)) return value;
+    return this.#makingPages(value, () => this.checkLimit(() => value.adopt(source)));
+  }
+
+  #pagedIfLarge(name: string, value: Value | undefined): Value | undefined {
+    if (!isCollection(value) || value.isPaged || value.length <= FLAT_BYTES_MAX) return value;
+    const source = this.#options.pages.sourceOf(name);
+    if (!source.mayPage) {
+      requireValueSize(value.length);
+      return value;
+    }
+    spendOnScan(value.length);
+    return this.#makingPages(value, () => value.store(source));
+  }
+
+  /** Pays first for a tree whose pages are all new. They must fit in the transaction's record. */
+  #makingPages({ length }: Collection, make: () => Collection): Collection {
+    const { limits } = this.#options;
+    if (length > limits.writtenBytesMax) this.abort(new LimitError('writtenBytesMax', limits));
+    this.keep(length);
+    try {
+      return make();
+    } finally {
+      this.#keptBytes -= length;
+    }
+  }
+
+  #write(name: string, given: KeyState): void {
     if (this.#hidesPaged) return;
-    const { value, expiryMs } = state;
+    const { expiryMs } = given;
+    const value = this.#pagedIfLarge(name, given.value);
+    const state = value === given.value ? given : { value, expiryMs };
     const before = this.#written.get(name);
     this.charge(copiedBytesOf(state));
     this.keep(this.#ownBytesOf(name, state) - this.#ownBytesOf(name, before));
@@ -325,7 +365,7 @@ export class TransactionView {
   keep(bytes: number): void {
     this.#keptBytes += bytes;
     try {
-      this.#options.onKept?.(this.#keptBytes);
+      this.#options.onKept?.(this.#keptBytes + Math.max(0, this.#scratchBytes - SCRATCH_BYTES_FREE));
     } catch (error) {
       this.limitError ??= requireKvError(error);
       throw error;
@@ -337,6 +377,11 @@ export class TransactionView {
     const before = this.#resultBytes;
     this.#resultBytes = bytes;
     this.keep(bytes - before);
+  }
+
+  #holdScratch(bytes: number): void {
+    this.#scratchBytes += bytes;
+    if (bytes > 0 && this.#scratchBytes > SCRATCH_BYTES_FREE) this.keep(0);
   }
 
   #exceed(limit: keyof SizeLimits): never {

@@ -143,7 +143,6 @@ t.test('large elements', async (t) => {
   const [list, shelf] = [runner.values.get('l')!, runner.shelfOf('l')];
   t.matchStrict(runner.run(['lrange', 'l', '0', '-1']), /^TOO_LARGE: the command reads more/);
   t.throws(() => list.encode(), { code: 'TOO_LARGE' });
-  t.throws(() => list.adopt(runner.shelfOf('other')), { code: 'TOO_LARGE' });
   t.equal(shelf.loaded.size, 0, 'too much is refused before it is loaded');
   t.equal(runner.run(['lpos', 'l', MB]), ':0\r\n');
   runner.run(['rpush', 'l', 'small']);

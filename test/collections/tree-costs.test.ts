@@ -83,3 +83,42 @@ t.test('a transaction that is longer than a batch still loads many pages at a ti
   t.matchStrict(next?.value, { size: NAMES.length - sequence.operations.length });
   t.ok(shelf.voidRuns <= 15, `${shelf.voidRuns} rounds`);
 });
+
+t.test('long commands on cold trees give the results of flat collections, in few rounds', async (t) => {
+  const runners = [new CommandRunner(Number.POSITIVE_INFINITY), new CommandRunner(512)];
+  const membersOf = (step: number) =>
+    NAMES.filter((_, i) => i % step === 0).map((name) => name.padEnd(80, '.'));
+  for (const runner of runners) {
+    for (const step of [1, 2, 3])
+      runner.run([
+        'zadd',
+        `z${step}`,
+        ...membersOf(step).flatMap((name, i) => [`${(i * 7919) % 101}.1`, name]),
+      ]);
+    runner.run(['rpush', 'l', ...membersOf(1)]);
+  }
+  const [flat, paged] = runners as [CommandRunner, CommandRunner];
+  for (const line of [
+    'zunionstore d 4 z3 z1 z2 z3 weights 1 2 3 4',
+    'zinterstore d 2 z1 z3',
+    'zdiffstore d 3 z2 z3 none',
+    'zrangestore d z1 100 3000',
+    'zpopmax d 1000',
+    'zremrangebyrank d 300 1500',
+    'zremrangebyscore z1 10 40',
+    'rpop l 3000',
+  ]) {
+    paged.flush();
+    const words = line.split(' ');
+    const replies = (runner: CommandRunner) =>
+      [
+        words,
+        ...['d', 'z1'].flatMap((key) => [
+          ['zrange', key, '0', '-1', 'withscores'],
+          ['zinter', '2', key, key],
+        ]),
+      ].map((each) => runner.run(each));
+    t.ok(replies(paged).join() === replies(flat).join(), line);
+    t.ok(paged.shelfOf('z1').voidRuns <= 16, `${paged.shelfOf('z1').voidRuns} rounds`);
+  }
+});

@@ -1,7 +1,9 @@
 /** A node whose items are entries. */
+import { COPIED_BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, spendAfterwards } from '../../base/work-meter.js';
 import type { Entry, Width } from '../section-editor.js';
 import {
   bytesOf,
+  commonSuffixAt,
   entryEnd,
   readStrings,
   stringAt,
@@ -72,6 +74,24 @@ export class Leaf extends Node<Entry> {
         readStrings(this.data, slot, end, strings);
       }
     }
+  }
+
+  /** Appends `start` plus the index of each entry in [from, to) with this key to `found`. It decodes none. */
+  findAll(key: string, [from, to]: readonly [number, number], start: number, found: number[]): void {
+    // Fetching the page may have copied it.
+    let [scanned, compared] = [0, this.bytes];
+    for (let i = from; i < to; i++) {
+      const slot = this.slots[i]!;
+      if (typeof slot === 'number') {
+        const common = commonSuffixAt(this.data, slot, key);
+        if (common > 0) scanned += common;
+        if (common === key.length) found.push(start + i);
+      } else {
+        if (slot[0]!.length === key.length) compared += key.length;
+        if (slot[0] === key) found.push(start + i);
+      }
+    }
+    spendAfterwards(to - from + scanned / SCANNED_BYTES_PER_STEP + compared / COPIED_BYTES_PER_STEP);
   }
 
   /** The index that halves the bytes of two or more entries. */

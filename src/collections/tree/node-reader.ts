@@ -1,6 +1,7 @@
-/** Opens the pages that one command reads in one section. It bounds their size, and collects those that are missing. */
+/** Opens the pages that one command reads in one section. It counts their memory, and collects those that are missing. */
 import { assert, definite } from '../../base/errors.js';
-import { spend, spendOnScan } from '../../base/work-meter.js';
+import { holdScratch, isScratchCounted, releaseScratch, STRING_BYTES } from '../../base/scratch-memory.js';
+import { spend, spendOnCopy, spendOnScan } from '../../base/work-meter.js';
 import type { Width } from '../section-editor.js';
 import { malformed } from '../strings.js';
 import { Inner } from './inner.js';
@@ -8,8 +9,14 @@ import { Leaf } from './leaf.js';
 import type { Node } from './node.js';
 import { type PageName, type PageRef, type PageSource, PagesMissing, type ReadAhead } from './page-source.js';
 
-/** The most bytes of leaves. They all stay in memory until the command ends. */
+/** The most bytes of leaves that a command may keep if its memory is not counted. */
 const READ_BYTES_MAX = 32 * 1024 * 1024;
+/** Opened pages are dropped above the first size. Below the second, that is not worth opening some of them again. */
+const OPENED_BYTES_MAX = 16 * 1024 * 1024;
+const OPENED_BYTES_MIN = 64 * 1024;
+/** The objects of an opened page, and the offset of each item. */
+const NODE_BYTES = 400;
+const ITEM_BYTES = 8;
 const READ_AHEAD_BYTES_MAX = 256 * 1024;
 const OPEN_STEPS = 100;
 const STEPS_PER_ITEM = 2;
@@ -25,6 +32,9 @@ export class NodeReader {
   readonly #missing: PageRef[] = [];
   #leafBytes = 0;
   #decodedBytes = 0;
+  /** What it holds for opened pages, and for the strings that were decoded from them. */
+  #openedBytes = 0;
+  #stringBytes = 0;
 
   /** @param fresh pages that `source` may not have yet. */
   constructor(source: PageSource | undefined, fresh: PagesByName, width: Width) {
@@ -42,16 +52,34 @@ export class NodeReader {
   child(parent: Inner, index: number): Node | undefined {
     const name = parent.pageAt(index);
     if (typeof name !== 'string') return name;
-    this.#opened ??= new Map();
-    const known = this.#opened.get(name);
+    const known = this.#opened?.get(name);
     if (known !== undefined) return known ?? undefined;
     const ref = refAt(parent, index, name);
     if (ref.height === 0) this.#leafBytes += ref.length;
     requireReadable(this.#leafBytes);
+    if (this.#openedBytes > OPENED_BYTES_MAX && this.#missing.length === 0) this.#dropOpened();
     const node = this.#open(ref, parent.countAt(index));
     if (node === undefined) this.#missing.push(ref);
+    else {
+      const bytes = NODE_BYTES + node.length + node.size * ITEM_BYTES;
+      holdScratch(bytes);
+      this.#openedBytes += bytes;
+    }
+    this.#opened ??= new Map();
     this.#opened.set(name, node ?? null);
     return node;
+  }
+
+  /** {@link child} without decoding or keeping the page. */
+  pageOf(parent: Inner, index: number): Uint8Array | Node | undefined {
+    const name = parent.pageAt(index);
+    if (typeof name !== 'string') return name;
+    const ref = refAt(parent, index, name);
+    spend(OPEN_STEPS);
+    spendOnCopy(ref.length);
+    const page = this.#fresh.get(name) ?? this.source.get(ref);
+    if (page === undefined) this.#missing.push(ref);
+    return page;
   }
 
   /** For work that is not worth a load. */
@@ -62,16 +90,25 @@ export class NodeReader {
   }
 
   /** Pays for strings. HMGET could copy one element without end, whereas a pop decodes each at most twice. @throws KvError */
-  onDecoded(bytes: number): void {
+  onDecoded(count: number, bytes: number): void {
     spendOnScan(bytes);
     this.#decodedBytes += bytes;
     requireReadable(this.#decodedBytes / 2);
+    holdScratch(bytes + count * STRING_BYTES);
+    this.#stringBytes += bytes + count * STRING_BYTES;
+  }
+
+  /** The caller no longer uses the strings that were decoded. */
+  forgetReads(): void {
+    releaseScratch(this.#stringBytes);
+    this.#stringBytes = this.#decodedBytes = this.#leafBytes = 0;
+    if (this.#openedBytes > OPENED_BYTES_MIN) this.#dropOpened();
   }
 
   /** @throws PagesMissing with every page that {@link child} has lacked. */
   requireAll(readAhead?: ReadAhead): void {
     if (this.#missing.length === 0) return;
-    this.#opened = undefined;
+    this.#dropOpened();
     this.#leafBytes = 0;
     throw new PagesMissing(this.source, this.#missing.splice(0), readAhead);
   }
@@ -88,6 +125,12 @@ export class NodeReader {
       if (typeof name === 'string' && !this.#fresh.has(name)) refs.push(refAt(parent, index, name));
     }
     return refs.filter((ref) => this.source.get(ref) === undefined);
+  }
+
+  #dropOpened(): void {
+    releaseScratch(this.#openedBytes);
+    this.#openedBytes = 0;
+    this.#opened = undefined;
   }
 
   #open(ref: PageRef, count: number): Node | undefined {
@@ -109,7 +152,7 @@ export function decodeNode(page: Uint8Array, width: Width, name?: PageName): Nod
 
 /** @throws KvError `TOO_LARGE` */
 export function requireReadable(bytes: number): void {
-  if (bytes > READ_BYTES_MAX)
+  if (bytes > READ_BYTES_MAX && !isScratchCounted())
     throw definite(
       'TOO_LARGE',
       `the command reads more than ${READ_BYTES_MAX} bytes of a collection; use fewer elements, or a scan`,

@@ -27,6 +27,8 @@ export interface PageSource {
   readonly pageBytes: number;
   /** False below the feature level that has pages. */
   readonly mayPage: boolean;
+  /** Set if {@link get} waits for a page, and reads ahead by itself. Commands then ask for each page only when they need it. */
+  readonly blocks?: boolean;
   /** The verified page, or undefined if it must be loaded first. */
   get(ref: PageRef): Uint8Array | undefined;
   /** Names a new page. */

@@ -139,6 +139,20 @@ export function countAtEnd(
  * @throws PagesMissing for a whole level at a time, or KvError `TOO_LARGE` as soon as a level shows that there are too many.
  */
 export function leavesIn(reader: NodeReader, top: Node, from: number, to: number): Placed<Leaf>[] {
+  return descend(reader, top, [from, to], true);
+}
+
+/** Like {@link leavesIn}, but it only makes sure that they can be read. */
+export function requireLeaves(reader: NodeReader, top: Node, from: number, to: number): void {
+  descend(reader, top, [from, to], false);
+}
+
+function descend(
+  reader: NodeReader,
+  top: Node,
+  [from, to]: readonly [number, number],
+  opensLeaves: boolean,
+): Placed<Leaf>[] {
   let level: Placed<Node>[] = [{ node: top, start: 0 }];
   for (let height = top.height; height > 0; height--) {
     const below: Placed<Node>[] = [];
@@ -150,8 +164,11 @@ export function leavesIn(reader: NodeReader, top: Node, from: number, to: number
         const end = start + node.countAt(i);
         if (start >= from && end <= to) coveredBytes += node.bytesAt(i);
         requireReadable(coveredBytes);
-        const child = reader.child(node, i);
-        if (child !== undefined) below.push({ node: child, start });
+        if (height === 1 && !opensLeaves) reader.pageOf(node, i);
+        else {
+          const child = reader.child(node, i);
+          if (child !== undefined) below.push({ node: child, start });
+        }
         start = end;
       }
     }

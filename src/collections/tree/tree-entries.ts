@@ -4,6 +4,7 @@
  * An edit needs only the pages on its path. It merges a small node with a sibling only if that is in memory, so that a command
  * can name all its pages in advance. Readers rely on no minimum fill.
  */
+import { holdScratch } from '../../base/scratch-memory.js';
 import { spend, spendOnCopy } from '../../base/work-meter.js';
 import { type Entry, requireEntrySize, type SectionEditor, type SectionShape } from '../section-editor.js';
 import { Inner } from './inner.js';
@@ -20,6 +21,7 @@ import {
   pathToKey,
   pathToRank,
   rankOf,
+  requireLeaves,
 } from './search.js';
 import { type Edge, merge, type SplitRule, shouldMerge, split, topLengthMax } from './shape.js';
 
@@ -27,6 +29,9 @@ const STEPS_PER_STRING = 6;
 const LEVEL_STEPS = 10;
 /** To encode, name and send a page that has not been edited before. */
 const NEW_PAGE_STEPS = 400;
+/** A draft keeps the page that it was copied from, which may be larger. A new entry is an array of strings. */
+const DRAFT_COPIES = 1.5;
+const ENTRY_BYTES = 96;
 
 export class TreeEntries implements SectionEditor {
   readonly #reader: NodeReader;
@@ -36,9 +41,13 @@ export class TreeEntries implements SectionEditor {
   #owner: object | undefined;
   /** Until the next edit. Many commands read an entry and then write it. */
   #lastSearch: { readonly key: string; readonly path: Path<Leaf> } | undefined;
+  /** The memory of the drafts that it started with, less that of the entries which it has added; and the most that it has held since. */
+  #baseBytes: number;
+  #heldBytes = 0;
 
   constructor(top: Node, shape: SectionShape, reader: NodeReader) {
     this.#top = top;
+    this.#baseBytes = DRAFT_COPIES * top.draftBytesBelow;
     this.#shape = shape;
     this.#reader = reader;
   }
@@ -82,7 +91,7 @@ export class TreeEntries implements SectionEditor {
     for (const { node, start } of leavesIn(this.#reader, this.#top, from, end)) {
       const first = Math.max(0, from - start);
       const last = Math.min(node.size, end - start);
-      this.#reader.onDecoded((node.bytes * (last - first)) / node.size);
+      this.#reader.onDecoded((last - first) * this.#shape.width, (node.bytes * (last - first)) / node.size);
       node.collect(first, last, strings);
     }
     return strings;
@@ -99,7 +108,18 @@ export class TreeEntries implements SectionEditor {
   }
 
   prefetchRange(from: number, to: number): void {
-    leavesIn(this.#reader, this.#top, from, to);
+    if (!this.#reader.source.blocks) requireLeaves(this.#reader, this.#top, from, to);
+  }
+
+  forgetReads(): void {
+    this.#reader.forgetReads();
+  }
+
+  ranksOf(key: string, from: number, to: number): number[] {
+    const ranks: number[] = [];
+    for (const { node, start } of leavesIn(this.#reader, this.#top, from, to))
+      node.findAll(key, [Math.max(0, from - start), Math.min(node.size, to - start)], start, ranks);
+    return ranks;
   }
 
   insertAt(rank: number, entry: Entry): void {
@@ -122,6 +142,7 @@ export class TreeEntries implements SectionEditor {
   }
 
   prefetchRanks(ranks: readonly number[]): void {
+    if (this.#reader.source.blocks) return;
     for (const rank of ranks) pathToRank(this.#reader, this.#top, rank);
     this.#reader.requireAll();
   }
@@ -133,7 +154,7 @@ export class TreeEntries implements SectionEditor {
     if (!holds(path, key)) return undefined;
     if (this.#shape.width === 1) return key;
     const value = path.node.valueAt(path.index);
-    this.#reader.onDecoded(value.length);
+    this.#reader.onDecoded(1, value.length);
     return value;
   }
 
@@ -155,7 +176,8 @@ export class TreeEntries implements SectionEditor {
     return rankOf(this.#search(key));
   }
 
-  prefetch(keys: readonly string[]): void {
+  prefetch(keys: Iterable<string>): void {
+    if (this.#reader.source.blocks) return;
     let path: Path<Leaf> | undefined;
     for (const key of keys) path = this.#find(key, path);
     this.#reader.requireAll();
@@ -203,6 +225,11 @@ export class TreeEntries implements SectionEditor {
       node = parent;
     }
     this.#top = node.size === 0 ? new Leaf(this.#shape.width) : this.#fitTop(node, rule);
+    if (added !== undefined) this.#baseBytes -= ENTRY_BYTES;
+    const growth = DRAFT_COPIES * this.#top.draftBytesBelow - this.#baseBytes - this.#heldBytes;
+    if (growth <= 0) return;
+    holdScratch(growth);
+    this.#heldBytes += growth;
   }
 
   /** @param node the edited child at `index`. @returns whether it has replaced that child and a sibling. */

@@ -3,10 +3,11 @@
  * its tops, or *stored*, with an encoded root. Its *fresh* pages have names, but its source may not have them yet.
  */
 import { assert } from '../../base/errors.js';
+import { spend, spendOnScan } from '../../base/work-meter.js';
 import type { SectionShape } from '../section-editor.js';
 import { malformed, plain } from '../strings.js';
 import { Appender } from './appender.js';
-import { Inner } from './inner.js';
+import { childOf, Inner } from './inner.js';
 import type { Node } from './node.js';
 import { decodeNode, NodeReader, type PagesByName } from './node-reader.js';
 import type { NamedPage, PageName, PageSource } from './page-source.js';
@@ -25,6 +26,7 @@ interface Fresh {
   readonly bytes: number;
 }
 
+const NAME_STEPS = 100;
 const NO_FRESH: Fresh = { pages: new Map(), bytes: 0 };
 
 export class Tree {
@@ -49,12 +51,15 @@ export class Tree {
     return new Tree(context, freshOf(pages), root);
   }
 
-  /** @param runs the encoded entries of each section. */
-  static build(context: Context & { readonly source: PageSource }, runs: readonly Uint8Array[]): Tree {
+  /** @param runs the encoded entries of each section, in any number of runs. */
+  static build(
+    context: Context & { readonly source: PageSource },
+    runs: readonly Iterable<Uint8Array>[],
+  ): Tree {
     const pages = new Map<PageName, Uint8Array>();
     const tops = context.shapes.map((shape, i) => {
       const appender = new Appender(shape, context.source, ({ name, bytes }) => pages.set(name, bytes));
-      appender.add(runs[i]!);
+      for (const run of runs[i]!) appender.add(run);
       return appender.finish();
     });
     return new Tree(context, freshOf(pages), encodeRoot(context.code, tops));
@@ -110,13 +115,31 @@ export class Tree {
     return new Tree({ code, shapes, source }, this.#fresh, this.#root, this.#tops);
   }
 
+  /** The same pages under new names, for another key. The leaves share their bytes. @throws PagesMissing, or KvError */
+  copyFor(source: PageSource): Tree {
+    spendOnScan(this.tops.reduce((sum, top) => sum + top.bytesBelow, 0));
+    for (const [section, { count }] of this.tops.entries()) this.open(section).prefetchRange(0, count);
+    const pages = new Map<PageName, Uint8Array>();
+    const copyBelow = (node: Node, reader: NodeReader): Node => {
+      if (!(node instanceof Inner)) return node;
+      const copy = new Inner(node.height);
+      for (let i = 0; i < node.size; i++) {
+        spend(NAME_STEPS);
+        const child = node.height === 1 ? reader.pageOf(node, i) : reader.child(node, i);
+        reader.requireAll();
+        const page = child instanceof Uint8Array ? child : copyBelow(child!, reader).encode();
+        const [name, item] = [source.nameOf(page), node.itemAt(i)];
+        pages.set(name, page);
+        copy.splice(i, 0, [childOf(item.separator, name, item)]);
+      }
+      return copy;
+    };
+    const tops = this.tops.map((top, section) => copyBelow(top, this.#readerOf(section)));
+    return new Tree({ ...this.#context, source }, freshOf(pages), encodeRoot(this.#context.code, tops));
+  }
+
   open(section: number): TreeEntries {
-    const shape = this.#context.shapes[section]!;
-    return new TreeEntries(
-      this.tops[section]!,
-      shape,
-      new NodeReader(this.source, this.#fresh.pages, shape.width),
-    );
+    return new TreeEntries(this.tops[section]!, this.#context.shapes[section]!, this.#readerOf(section));
   }
 
   withFresh(pages: readonly NamedPage[]): Tree {
@@ -138,6 +161,10 @@ export class Tree {
 
   pack(): Uint8Array {
     return this.#fresh.bytes === 0 ? this.root : pack(this.root, this.#fresh.pages);
+  }
+
+  #readerOf(section: number): NodeReader {
+    return new NodeReader(this.source, this.#fresh.pages, this.#context.shapes[section]!.width);
   }
 
   /** Adds the drafts and fresh pages below the node to `pages`. @returns the node without drafts. */

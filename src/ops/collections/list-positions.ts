@@ -65,10 +65,10 @@ function search(keys: Workspace, query: Query, { compared, matches, chunkBytes }
   for (let readBytes = 0; compared < length; ) {
     if (readBytes >= pieceBytes) return { rows, next: { compared, matches, chunkBytes } };
     const end = compared + list.countAtEnd(ranksOf(length), chunkBytes, isFromTail);
-    const chunk = list.elements(...ranksOf(end));
-    if (isFromTail) chunk.reverse();
-    for (let i = chunk.indexOf(element); i >= 0; i = chunk.indexOf(element, i + 1)) {
-      if (++matches > query.skipped) rows.push(isFromTail ? size - 1 - compared - i : compared + i);
+    const indexes = list.indexesOf(element, ranksOf(end));
+    list.forgetReads();
+    for (const index of isFromTail ? indexes.reverse() : indexes) {
+      if (++matches > query.skipped) rows.push(index);
       if (matches === query.matchesMax) return { rows, next: undefined };
     }
     compared = end;

@@ -1,4 +1,5 @@
 /** The commands on lists. The left end is the head, at index 0. */
+import { holdScratch } from '../../base/scratch-memory.js';
 import type { ListEditor } from '../../collections/editors.js';
 import {
   badArgument,
@@ -14,7 +15,7 @@ import {
 import { growingChunks } from './chunks.js';
 import { inGroup } from './command.js';
 import { findPositions } from './list-positions.js';
-import { type RankedRows, rangeReply } from './long-replies.js';
+import { poppedReply, type RankedRows, rangeReply } from './long-replies.js';
 import { NIL_ARRAY, OK, type Reply } from './reply.js';
 import type { Workspace } from './workspace.js';
 
@@ -249,15 +250,21 @@ function popFromKey(end: End, [key, countText, extra]: readonly string[], keys: 
   const count = countText === undefined ? undefined : popCount(countText);
   const list = keys.open(key!, 'list');
   if (count === undefined) return popElements(list, end, 1)[0];
-  return list.size === 0 ? NIL_ARRAY : popElements(list, end, count);
+  return list.size === 0 ? NIL_ARRAY : popMany(keys, key!, end === 'RIGHT', count);
+}
+
+function popMany(keys: Workspace, key: string, isReversed: boolean, count: number): Reply {
+  const list = keys.open(key, 'list');
+  const ranks = ranksAtEnd(isReversed, count, list.size);
+  const reply = poppedReply(keys, key, ELEMENTS, { ranks, isReversed });
+  list.removeRange(...ranks);
+  return reply;
 }
 
 function popFromFirst(args: readonly string[], keys: Workspace): Reply {
   const { names, isFromLast, count } = parseMultiPop(args, ['LEFT', 'RIGHT']);
   const name = names.find((each) => keys.open(each, 'list').size > 0);
-  return name === undefined
-    ? NIL_ARRAY
-    : [name, popElements(keys.open(name, 'list'), isFromLast ? 'RIGHT' : 'LEFT', count)];
+  return name === undefined ? NIL_ARRAY : [name, popMany(keys, name, isFromLast, count)];
 }
 
 export function move(
@@ -318,6 +325,7 @@ function removeEach(list: ListEditor, indexes: readonly number[]): void {
     const end = indexes[i]! + 1;
     while (indexes[i + 1] === indexes[i]! - 1) i++;
     list.removeRange(indexes[i]!, end);
+    list.forgetReads();
   }
 }
 
@@ -330,6 +338,9 @@ function trim([key, start, stop]: readonly string[], keys: Workspace): Reply {
   return OK;
 }
 
+/** In an array that grows. */
+const INDEX_BYTES = 16;
+
 /** A maximum of 0 means no limit. */
 interface Search {
   readonly isFromTail: boolean;
@@ -340,9 +351,11 @@ function indexesOf(list: ListEditor, element: string, { isFromTail, countMax }: 
   const indexes: number[] = [];
   const { size } = list;
   for (const [done, end] of growingChunks(list)) {
-    const part = isFromTail ? list.elements(size - end, size - done).reverse() : list.elements(done, end);
-    for (let i = part.indexOf(element); i >= 0; i = part.indexOf(element, i + 1))
-      if (indexes.push(isFromTail ? size - 1 - done - i : done + i) === countMax) return indexes;
+    const found = list.indexesOf(element, isFromTail ? [size - end, size - done] : [done, end]);
+    holdScratch(found.length * INDEX_BYTES);
+    for (const index of isFromTail ? found.reverse() : found)
+      if (indexes.push(index) === countMax) return indexes;
+    list.forgetReads();
   }
   return indexes;
 }

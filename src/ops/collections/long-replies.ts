@@ -12,6 +12,8 @@ import type { Workspace } from './workspace.js';
 export const PIECE_BYTES_DEFAULT = 256 * 1024;
 /** A search with more rows runs a second time, once their number is known. */
 const KEPT_ROWS_MAX = 64;
+/** A pop of more elements decodes them in pieces, while it encodes its reply. */
+const POPPED_ROWS_MAX = 256;
 
 /** A reply with one row for each element in a range of ranks. */
 export interface RankedRows<Type extends CollectionType> {
@@ -59,10 +61,23 @@ export function rangeReply<Type extends CollectionType>(
       for (let left: Selection | undefined = all; left !== undefined; ) {
         const [reply, rest]: Piece = takePiece(editor, rows, left, pieceBytes);
         yield reply;
+        editor.forgetReads();
         left = rest;
       }
     })(),
   );
+}
+
+/** The reply of a pop with a count. It is made from the state before the run, so call it before the elements are removed. */
+export function poppedReply<Type extends CollectionType>(
+  keys: Workspace,
+  key: string,
+  rows: RankedRows<Type>,
+  selection: Selection,
+): Reply {
+  const [from, to] = selection.ranks;
+  if (to - from > POPPED_ROWS_MAX) return rangeReply(keys.unchanged(), key, rows, selection);
+  return SHAPES[rows.shape].whole(readRows(keys.open(key, rows.type), rows, selection));
 }
 
 function takePiece<Type extends CollectionType>(

@@ -2,6 +2,7 @@
 
 import { copyOfRange } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
+import { holdScratch, isScratchCounted, releaseScratch } from '../../base/scratch-memory.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
@@ -11,7 +12,7 @@ export type Reply = string | number | bigint | undefined | readonly Reply[] | ((
 
 export type Pair = readonly [Reply, Reply];
 
-/** It leaves room for the framing of a whole collection, and bounds commands that repeat elements, such as HMGET. */
+/** For a command whose memory is not counted. It leaves room for the framing of a whole flat collection. */
 export const REPLY_BYTES_MAX = 32 * 1024 * 1024;
 
 export const OK: Reply = (reply) => reply.status('OK');
@@ -42,19 +43,25 @@ export const SHAPES: Readonly<Record<Shape, Layout>> = {
 
 const ITEM_STEPS = 10;
 const DOUBLE_STEPS = 50;
+/** A reply's memory is counted in units of this size, and twice, because its buffer is copied as it grows. */
+const UNIT_BYTES = 256 * 1024;
 
 const held = new HeldBytes();
 const writer = new ReplyWriter(held);
 let heldBytesMax = REPLY_BYTES_MAX;
+let countedBytes = 0;
 
 /** @throws KvError `TOO_LARGE` */
-export function encodeReply(reply: Reply, protocol: 2 | 3, bytesMax = REPLY_BYTES_MAX): Uint8Array {
+export function encodeReply(reply: Reply, protocol: 2 | 3, bytesMax?: number): Uint8Array {
   writer.protocol = protocol;
-  heldBytesMax = bytesMax;
+  heldBytesMax = bytesMax ?? (isScratchCounted() ? Number.POSITIVE_INFINITY : REPLY_BYTES_MAX);
+  countedBytes = 0;
   try {
     write(reply);
     requireRoom(0);
-    return copyOfRange(held.bytes, 0, held.length);
+    if (countedBytes === 0) return copyOfRange(held.bytes, 0, held.length);
+    releaseScratch(2 * countedBytes);
+    return held.take(0);
   } finally {
     held.release();
   }
@@ -105,6 +112,8 @@ export function keyedReply(pairs: readonly Pair[]): Reply {
 function requireRoom(bytes: number): void {
   if (held.length + bytes > heldBytesMax)
     throw definite('TOO_LARGE', `the reply exceeds ${heldBytesMax} bytes; ask for fewer elements`);
+  for (; held.length + bytes > countedBytes + UNIT_BYTES; countedBytes += UNIT_BYTES)
+    holdScratch(2 * UNIT_BYTES);
 }
 
 function writeAll(replies: readonly Reply[]): void {

@@ -1,5 +1,7 @@
 /** The commands on sets. */
 
+import { EntryRun } from '../../collections/bulk.js';
+import { Collection } from '../../collections/collection.js';
 import type { SetEditor } from '../../collections/editors.js';
 import {
   atLeast,
@@ -12,10 +14,10 @@ import {
 } from './arguments.js';
 import { inGroup } from './command.js';
 import { type RankedRows, rangeReply } from './long-replies.js';
-import { type Reply, setReply } from './reply.js';
+import { inSequence, type Reply, SHAPES, setReply } from './reply.js';
 import { sample } from './sampling.js';
 import { SCAN_SYNTAX, scan } from './scanning.js';
-import { difference, intersection, intersectionSize, union } from './set-algebra.js';
+import { difference, distinct, intersection, intersectionSize, union } from './set-algebra.js';
 import type { Workspace } from './workspace.js';
 
 const MEMBERS: RankedRows<'set'> = {
@@ -149,7 +151,7 @@ export const SET_COMMANDS = inGroup('set', [
     keyUse: 'read',
     since: '1.0.0',
     summary: 'Returns the members that all sets have.',
-    run: (names, keys) => setReply(intersection(openAll(names, keys))),
+    run: (names, keys) => replyOf(combined(intersection, names, keys)),
   },
   {
     name: 'sinterstore',
@@ -160,7 +162,7 @@ export const SET_COMMANDS = inGroup('set', [
     keyUse: 'store',
     since: '1.0.0',
     summary: 'Stores the members that all sets have. Returns their number.',
-    run: ([destination, ...names], keys) => store(destination!, intersection(openAll(names, keys)), keys),
+    run: ([destination, ...names], keys) => store(destination!, combined(intersection, names, keys), keys),
   },
   {
     name: 'sunion',
@@ -170,7 +172,7 @@ export const SET_COMMANDS = inGroup('set', [
     keyUse: 'read',
     since: '1.0.0',
     summary: 'Returns the members that any set has.',
-    run: (names, keys) => setReply(union(openAll(names, keys))),
+    run: (names, keys) => replyOf(combined(union, names, keys)),
   },
   {
     name: 'sunionstore',
@@ -181,7 +183,7 @@ export const SET_COMMANDS = inGroup('set', [
     keyUse: 'store',
     since: '1.0.0',
     summary: 'Stores the members that any set has. Returns their number.',
-    run: ([destination, ...names], keys) => store(destination!, union(openAll(names, keys)), keys),
+    run: ([destination, ...names], keys) => store(destination!, combined(union, names, keys), keys),
   },
   {
     name: 'sdiff',
@@ -191,7 +193,7 @@ export const SET_COMMANDS = inGroup('set', [
     keyUse: 'read',
     since: '1.0.0',
     summary: 'Returns the members that only the first set has.',
-    run: (names, keys) => setReply(difference(openAll(names, keys))),
+    run: (names, keys) => replyOf(combined(difference, names, keys)),
   },
   {
     name: 'sdiffstore',
@@ -202,7 +204,7 @@ export const SET_COMMANDS = inGroup('set', [
     keyUse: 'store',
     since: '1.0.0',
     summary: 'Stores the members that only the first set has. Returns their number.',
-    run: ([destination, ...names], keys) => store(destination!, difference(openAll(names, keys)), keys),
+    run: ([destination, ...names], keys) => store(destination!, combined(difference, names, keys), keys),
   },
   {
     name: 'sintercard',
@@ -262,8 +264,20 @@ function openAll(names: readonly string[], keys: Workspace): SetEditor[] {
   return names.map((name) => keys.open(name, 'set'));
 }
 
-function store(destination: string, members: readonly string[], keys: Workspace): number {
-  const set = keys.replace(destination, 'set');
-  for (const member of members) set.add(member);
-  return set.size;
+function combined(combine: typeof difference, names: readonly string[], keys: Workspace): EntryRun {
+  const sets = openAll(names, keys);
+  const members = new EntryRun(1);
+  // A difference is empty if its first set is named again.
+  combine(combine === difference ? sets.map((set) => ({ set, weight: 1 })) : distinct(sets), (member) =>
+    members.add([member]),
+  );
+  return members;
+}
+
+function replyOf(members: EntryRun): Reply {
+  return inSequence([SHAPES.set.header(members.count), inSequence(members.strings())]);
+}
+
+function store(destination: string, members: EntryRun, keys: Workspace): number {
+  return keys.replace(destination, Collection.of('set', [members.toSection()]));
 }

@@ -1,33 +1,39 @@
 /** Unions, intersections and differences of sorted sets. A plain set counts as a sorted set whose scores are all 1. */
 
-import { type Scored, SetEditor, type SortedSetEditor } from '../../collections/editors.js';
+import { EntryRun, Sorter } from '../../collections/bulk.js';
+import { Collection } from '../../collections/collection.js';
+import { SCORE_BYTES, scoreIn, scoreKey } from '../../collections/score-key.js';
 import { badArgument, cardinalityLimit, integer, keyword, syntaxError } from './arguments.js';
 import { inGroup } from './command.js';
-import type { Reply } from './reply.js';
-import { membersReply, score } from './scores.js';
-import { intersectionSize, difference as ownMembers, spendOnElements } from './set-algebra.js';
-import { storeMembers } from './sorted-set-ranges.js';
+import { inSequence, type Reply, SHAPES } from './reply.js';
+import { score, scoredPair } from './scores.js';
+import {
+  type Aggregate,
+  difference,
+  intersection,
+  intersectionSize,
+  type Members,
+  SUM,
+  union,
+} from './set-algebra.js';
 import type { Workspace } from './workspace.js';
 
 interface Source {
-  /** A key that is named twice has the same object here. */
-  readonly set: SetEditor | SortedSetEditor;
+  readonly set: Members;
   weight: number;
 }
 
 interface Request {
   readonly sources: readonly Source[];
-  aggregate: (a: number, b: number) => number;
+  aggregate: Aggregate;
   hasScores: boolean;
   limit: number;
 }
 
-/** Returns the members in byte order. */
-type Combine = (request: Request) => Scored[];
+type Combine = typeof union;
 
-const sum = (a: number, b: number): number => a + b || 0;
 const AGGREGATES = new Map([
-  ['SUM', sum],
+  ['SUM', SUM],
   ['MIN', Math.min],
   ['MAX', Math.max],
 ]);
@@ -106,16 +112,27 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
     summary: 'Returns the number of members that all sorted sets have.',
     run: (args, keys) => {
       const request = parse('zintercard', args, ['LIMIT'], keys);
-      return intersectionSize(setsOf(request), request.limit);
+      return intersectionSize(
+        request.sources.map(({ set }) => set),
+        request.limit,
+      );
     },
   },
 ]);
 
 function read(name: string, combine: Combine, args: readonly string[], keys: Workspace): Reply {
-  const request = parse(name, args, [...optionsOf(combine), 'WITHSCORES'], keys);
-  // The sort is stable, so equal scores stay in the order of their members.
-  const members = combine(request).sort((a, b) => (a[1] === b[1] ? 0 : a[1] - b[1]));
-  return membersReply(members, request.hasScores);
+  const { sources, aggregate, hasScores } = parse(name, args, [...optionsOf(combine), 'WITHSCORES'], keys);
+  const sorter = new Sorter();
+  combine(sources, (member, value) => sorter.add(scoreKey(value) + member), aggregate);
+  const shape = hasScores ? SHAPES.pairs : SHAPES.array;
+  function* rows(): Generator<Reply> {
+    yield shape.header(sorter.count);
+    for (const key of sorter) {
+      const member = key.slice(SCORE_BYTES);
+      yield hasScores ? shape.rows([scoredPair([member, scoreIn(key)])]) : member;
+    }
+  }
+  return inSequence(rows());
 }
 
 function store(
@@ -124,7 +141,17 @@ function store(
   [destination, ...args]: readonly string[],
   keys: Workspace,
 ): Reply {
-  return storeMembers(destination!, combine(parse(name, args, optionsOf(combine), keys)), keys);
+  const { sources, aggregate } = parse(name, args, optionsOf(combine), keys);
+  const [byMember, sorter, byScore] = [new EntryRun(2), new Sorter(), new EntryRun(1)];
+  const add = (member: string, value: number): void => {
+    const key = scoreKey(value);
+    byMember.add([member, key]);
+    sorter.add(key + member);
+  };
+  combine(sources, add, aggregate);
+  for (const key of sorter) byScore.add([key]);
+  sorter.discard();
+  return keys.replace(destination!, Collection.of('zset', [byMember.toSection(), byScore.toSection()]));
 }
 
 function optionsOf(combine: Combine): string[] {
@@ -137,7 +164,7 @@ function parse(name: string, args: readonly string[], allowed: readonly string[]
   if (count < 1) throw badArgument(`at least 1 input key is needed for '${name}' command`);
   if (count >= args.length) throw syntaxError();
   const sources = args.slice(1, 1 + count).map((key) => sourceOf(key, keys));
-  const request: Request = { sources, aggregate: sum, hasScores: false, limit: Number.POSITIVE_INFINITY };
+  const request: Request = { sources, aggregate: SUM, hasScores: false, limit: Number.POSITIVE_INFINITY };
   for (let i = 1 + count; i < args.length; ) {
     const option = keyword(args[i++]);
     const needed = option === 'WEIGHTS' ? count : option === 'WITHSCORES' ? 0 : 1;
@@ -150,7 +177,7 @@ function parse(name: string, args: readonly string[], allowed: readonly string[]
   return request;
 }
 
-function aggregateOf(text: string): Request['aggregate'] {
+function aggregateOf(text: string): Aggregate {
   const aggregate = AGGREGATES.get(keyword(text));
   if (aggregate === undefined) throw syntaxError();
   return aggregate;
@@ -158,61 +185,4 @@ function aggregateOf(text: string): Request['aggregate'] {
 
 function sourceOf(key: string, keys: Workspace): Source {
   return { set: keys.typeOf(key) === 'set' ? keys.open(key, 'set') : keys.open(key, 'zset'), weight: 1 };
-}
-
-function setsOf({ sources }: Request): Source['set'][] {
-  return sources.map(({ set }) => set);
-}
-
-/** Redis adds scores in this order, and floating-point addition is not associative. */
-function smallestFirst(sources: readonly Source[]): Source[] {
-  return [...sources].sort((a, b) => a.set.size - b.set.size);
-}
-
-function scoreIn(set: Source['set'], member: string): number | undefined {
-  if (set instanceof SetEditor) return set.has(member) ? 1 : undefined;
-  return set.scoreOf(member);
-}
-
-/** In byte order. 0 × ∞ counts as 0. */
-function weighted({ set, weight }: Source): [member: string, score: number][] {
-  // A member with its score takes twice the memory.
-  spendOnElements(2 * set.size, set.bytes);
-  if (set instanceof SetEditor) return set.members().map((member) => [member, weight || 0]);
-  return set.byMember().map(([member, value]) => [member, value * weight || 0]);
-}
-
-function union({ sources, aggregate }: Request): Scored[] {
-  const all = smallestFirst(sources).flatMap((source) => weighted(source));
-  const members: typeof all = [];
-  // The sort is stable, so the scores of a member stay in the order of the sources.
-  for (const entry of all.sort((a, b) => (a[0] === b[0] ? 0 : a[0] < b[0] ? -1 : 1))) {
-    const last = members.at(-1);
-    if (last?.[0] === entry[0]) last[1] = aggregate(last[1], entry[1]);
-    else members.push(entry);
-  }
-  return members;
-}
-
-function intersection({ sources, aggregate }: Request): Scored[] {
-  const [smallest, ...others] = smallestFirst(sources);
-  let members = weighted(smallest!);
-  for (const { set, weight } of others) {
-    if (set.isPaged) set.prefetch(members.map(([member]) => member));
-    members = members.filter((entry) => {
-      spendOnElements(1, entry[0].length);
-      const value = scoreIn(set, entry[0]);
-      if (value === undefined) return false;
-      // As in Redis, 0 × ∞ resets a sum, and leaves a minimum or maximum as it is.
-      if (aggregate === sum || !Number.isNaN(value * weight))
-        entry[1] = aggregate(entry[1], value * weight) || 0;
-      return true;
-    });
-  }
-  return members;
-}
-
-function difference(request: Request): Scored[] {
-  const sets = setsOf(request);
-  return ownMembers(sets).map((member) => [member, scoreIn(sets[0]!, member)!]);
 }

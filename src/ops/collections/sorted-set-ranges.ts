@@ -1,6 +1,6 @@
 /** The commands on a range of a sorted set: by rank, by score, or by member if all scores are equal. */
 import { AFTER_ALL } from '../../collections/editor.js';
-import type { Scored, SortedSetEditor } from '../../collections/editors.js';
+import type { SortedSetEditor } from '../../collections/editors.js';
 import { badArgument, integer, keyword, type Ranks, ranksWithin, syntaxError } from './arguments.js';
 import { inGroup } from './command.js';
 import { rangeReply } from './long-replies.js';
@@ -86,7 +86,7 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
     summary: 'Stores a range of members. Returns their number.',
     run([destination, ...args], keys) {
       const { ranks } = select(args, { isStore: true }, keys);
-      return storeMembers(destination!, keys.open(args[0]!, 'zset').range(...ranks), keys);
+      return keys.replace(destination!, keys.open(args[0]!, 'zset').copyRange(...ranks));
     },
   },
   {
@@ -137,13 +137,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
     run: (args, keys) => removeRange('member', args, keys),
   },
 ]);
-
-/** Replaces a key with a sorted set. @returns its size. */
-export function storeMembers(destination: string, members: readonly Scored[], keys: Workspace): number {
-  const set = keys.replace(destination, 'zset');
-  for (const [member, score] of members) set.set(member, score);
-  return set.size;
-}
 
 function countRange(by: By, [key, min, max]: readonly string[], keys: Workspace): number {
   const [from, to] = parseRange(by, min!, max!)(keys.open(key!, 'zset'));

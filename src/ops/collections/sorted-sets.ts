@@ -4,7 +4,7 @@ import type { Scored, SortedSetEditor } from '../../collections/editors.js';
 import { doubleText } from '../../wire/resp/double-text.js';
 import { badArgument, keyword, parseMultiPop, popCount, ranksAtEnd, syntaxError } from './arguments.js';
 import { type ArgumentAt, inGroup } from './command.js';
-import { rangeReply } from './long-replies.js';
+import { poppedReply, rangeReply } from './long-replies.js';
 import { doubleReply, NIL_ARRAY, type Reply } from './reply.js';
 import { parseSample, sample } from './sampling.js';
 import { SCAN_SYNTAX, scan } from './scanning.js';
@@ -240,8 +240,12 @@ export function popMembers(set: SortedSetEditor, isFromMax: boolean, count: numb
 function popFromKey(isFromMax: boolean, [key, countText, extra]: readonly string[], keys: Workspace): Reply {
   if (extra !== undefined) throw syntaxError();
   const count = countText === undefined ? undefined : popCount(countText);
-  const members = popMembers(keys.open(key!, 'zset'), isFromMax, count ?? 1);
-  return count === undefined ? members.flatMap(scoredPair) : membersReply(members, true);
+  const set = keys.open(key!, 'zset');
+  if (count === undefined) return popMembers(set, isFromMax, 1).flatMap(scoredPair);
+  const ranks = ranksAtEnd(isFromMax, count, set.size);
+  const reply = poppedReply(keys, key!, memberRows(true), { ranks, isReversed: isFromMax });
+  set.removeRange(...ranks);
+  return reply;
 }
 
 function popFromFirst(args: readonly string[], keys: Workspace): Reply {

@@ -2,7 +2,13 @@
 import { definite, wrongType } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { SeededRandom } from '../../base/seeded-random.js';
-import { type CollectionType, isCollection, typeOf, type ValueType } from '../../collections/collection.js';
+import {
+  type Collection,
+  type CollectionType,
+  isCollection,
+  typeOf,
+  type ValueType,
+} from '../../collections/collection.js';
 import type { Editor } from '../../collections/editor.js';
 import { EDITORS, type EditorOf } from '../../collections/editors.js';
 import { ABSENT, type KeyState } from '../key-view.js';
@@ -77,11 +83,15 @@ export class Workspace {
     return open.editor as EditorOf<Type>;
   }
 
-  /** Discards the key's value and expiry, whatever its type. */
-  replace<Type extends CollectionType>(key: string, type: Type): EditorOf<Type> {
-    const editor = new EDITORS[type]();
-    this.#keep({ key, before: this.#load(key), editor, isReplaced: true });
-    return editor as EditorOf<Type>;
+  /** Discards the key's value and expiry, whatever its type. @param value flat, and possibly empty. @returns its size. */
+  replace(key: string, value: Collection): number {
+    this.#keep({ key, before: this.#load(key), editor: new EDITORS[value.type](value), isReplaced: true });
+    return value.size;
+  }
+
+  /** The keys as they were before this run. */
+  unchanged(): Workspace {
+    return new Workspace(this.#load, this.#settings, this.nowMs);
   }
 
   /** The new states of the keys that have changed. @throws KvError `TOO_LARGE` */
@@ -101,7 +111,7 @@ export class Workspace {
   }
 
   #addChange({ key, before, editor, isReplaced }: OpenKey, changes: [string, KeyState][]): void {
-    if (!editor.isChanged && !(isReplaced && before.value !== undefined)) return;
+    if (!editor.isChanged && !(isReplaced && (editor.exists || before.value !== undefined))) return;
     const value = editor.seal();
     // A collection above a lowered limit can still shrink.
     if (value !== undefined && (isReplaced || value.length > (before.value?.length ?? 0)))

@@ -143,11 +143,8 @@ longTest('costs that the size of a collection does not bound', async (t) => {
       ':1',
       '["a"]',
     ]);
-    t.matchStrict(await client.lines(`ZUNION 5000${many('z')}`, `ZINTERSTORE d 5000${many('z')}`, 'TYPE d'), [
-      /^-ERR the command reads more than 33554432 bytes/,
-      TOO_MUCH,
-      '+set',
-    ]);
+    const scored = [`ZUNIONSTORE z 5000${many('z')}`, 'ZCOUNT z 5000 5000', `ZINTERSTORE d 5000${many('z')}`];
+    t.matchStrict(await client.lines(...scored, 'TYPE d'), [':1', ':1', TOO_MUCH, '+set']);
   });
 
   await t.test('a pattern is limited in length and in work', async (t) => {
@@ -169,16 +166,16 @@ longTest('costs that the size of a collection does not bound', async (t) => {
     const times = (line: string, count = 300) => new Array<string>(count).fill(line);
     await client.lines(`RPUSH l ${MB}`);
     const cases = {
-      'one key': ['RPUSH l a', ...times('LPOS l none')],
-      'several keys': ['SET done 1', ...times('LPOS l none')],
+      'one key': ['RPUSH l a', ...times('LPOS l none', 1500)],
+      'several keys': ['SET done 1', ...times('LPOS l none', 1500)],
       'a command on several keys': ['SET done 1', ...times('SINTERCARD 1 s')],
       'failures on one key': ['HSET h g 1', ...times('HINCRBYFLOAT h f 1')],
-      'failures on several keys': ['SET done 1', ...times(`HMGET h${' f'.repeat(33)}`, 25)],
-      'failures of a command on several keys': ['SET done 1', ...times(`ZUNION 200${' z'.repeat(200)}`, 3)],
+      'failures on several keys': ['SET done 1', ...times('HINCRBYFLOAT h f 1')],
+      'failures of a command on several keys': ['SET done 1', ...times('LMOVE l s LEFT LEFT')],
     };
     for (const [name, lines] of Object.entries(cases))
       t.matchStrict(await transact(...lines), TOO_MUCH, name);
-    const script = "redis.call('set', 'done', 1) for i = 1, 300 do redis.pcall('lpos', KEYS[1], 'none') end";
+    const script = "redis.call('set', 'done', 1) for i = 1, 1500 do redis.pcall('lpos', KEYS[1], 'none') end";
     t.matchStrict(
       await client.run('EVAL', script, '2', 'l', 'done'),
       /^-ERR Script exceeded the limit of \d+ steps/,

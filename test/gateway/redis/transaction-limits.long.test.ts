@@ -197,9 +197,15 @@ t.test('a node that has no room for messages refuses a transaction that publishe
 });
 
 t.test('renaming a collection beyond the size of a transaction discards the transaction', async (t) => {
-  const one = await budgetRig(['a'], { clientMemoryBytes: 256 * LIMIT });
+  const one = await budgetRig(['a'], {
+    clientMemoryBytes: 256 * LIMIT,
+    transactionLimits: { large: { writtenBytesMax: 12 * 2 ** 20 } },
+  });
   for (let i = 0; i < 13; i++) await one.admin.run('RPUSH', 'large', 'x'.repeat(2 ** 20));
-  t.matchStrict(await multi(amidWrites(['RENAME', 'large', 'n']), one), /^-EXECABORT .* can be renamed/);
+  t.matchStrict(
+    await multi(amidWrites(['RENAME', 'large', 'n']), one),
+    /^-EXECABORT .* --max-transaction-size/,
+  );
   t.strictSame(await one.admin.lines('EXISTS before n after', 'LLEN large'), [':0', ':13']);
 });
 

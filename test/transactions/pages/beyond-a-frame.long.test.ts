@@ -22,7 +22,6 @@ t.test('whole reads report its size, and load nothing', async (t) => {
     t.matchStrict(await cluster.client('a').call(SCAN, options), { code: 'TOO_LARGE' }, 'an older client');
     t.equal(await a.ask('OBJECT', 'ENCODING', key), '"hashtable"');
     t.notMatch(await a.ask('MGET', key), /^-/);
-    t.matchStrict(await a.ask('RENAME', key, 'other'), /^-.*12582912/);
   });
   t.ok(sent < 200_000, `${sent} bytes`);
 });
@@ -54,8 +53,8 @@ t.test('a transaction pays only for the pages that it touches', async (t) => {
   t.ok(sent < 200_000, `${sent} bytes`);
 });
 
-t.test('once it has shrunk, it can be renamed and read whole', async (t) => {
-  await b.run('HDEL', key, ...numbers(7).flatMap((i) => numbers(100).map((j) => `${i}.${j}`)));
+t.test('it can be renamed, and read whole once it has shrunk', async (t) => {
   t.equal(await a.run('RENAME', key, 'renamed'), '+OK');
+  await b.run('HDEL', 'renamed', ...numbers(7).flatMap((i) => numbers(100).map((j) => `${i}.${j}`)));
   t.equal((await cluster.until(client.getAny('renamed')))?.collection?.size, 1101);
 });
