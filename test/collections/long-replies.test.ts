@@ -130,6 +130,14 @@ t.test(
   },
 );
 
+t.test('a piece of short elements has a bounded number of rows', async (t) => {
+  const runner = new CommandRunner(2048);
+  runner.run(['rpush', 'l', ...Array.from({ length: 10_000 }, () => 'x')]);
+  runner.flush();
+  const rows = piecesOf(runner, 'lrange l 0 -1', 2, 16_000).map(({ text }) => text.split('x').length - 1);
+  t.strictSame(rows, [0, 4096, 4096, 1808]);
+});
+
 t.test('a short range of a large collection is not streamed', async (t) => {
   const runner = filled(48, 300);
   for (const line of [

@@ -10,6 +10,8 @@ import type { Workspace } from './workspace.js';
 
 /** A piece reads about this many bytes of leaves. */
 export const PIECE_BYTES_DEFAULT = 256 * 1024;
+/** Short elements cost far more than their bytes. */
+const PIECE_ROWS_MAX = 4096;
 /** A search with more rows runs a second time, once their number is known. */
 const KEPT_ROWS_MAX = 64;
 /** A pop of more elements decodes them in pieces, while it encodes its reply. */
@@ -87,11 +89,11 @@ function takePiece<Type extends CollectionType>(
   pieceBytes: number,
 ): Piece {
   const [from, to] = ranks;
-  const count = editor.countAtEnd(ranks, pieceBytes, isReversed);
-  const taken: Ranks = isReversed ? [to - count, to] : [from, from + count];
+  const next = (rowCount: number): Ranks => (isReversed ? [to - rowCount, to] : [from, from + rowCount]);
+  const count = editor.countAtEnd(next(Math.min(to - from, PIECE_ROWS_MAX)), pieceBytes, isReversed);
   const left: Ranks = isReversed ? [from, to - count] : [from + count, to];
   return [
-    SHAPES[rows.shape].rows(readRows(editor, rows, { ranks: taken, isReversed })),
+    SHAPES[rows.shape].rows(readRows(editor, rows, { ranks: next(count), isReversed })),
     count < to - from ? { ranks: left, isReversed } : undefined,
   ];
 }
