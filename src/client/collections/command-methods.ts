@@ -37,6 +37,7 @@ export abstract class CommandMethods<Read extends object> {
    *
    * @typeParam T the expected result, which is not checked.
    * @throws KvError `BAD_REQUEST` with Redis's message; `TOO_LARGE` if the reply exceeds 16 MiB, and then nothing is changed.
+   * Outside a transaction, a range or all elements of one key may have any size.
    */
   command<T extends CommandReply = CommandReply>(name: string, ...given: CommandArguments<Read>): Promise<T> {
     const [args, options] = withoutOptions(given);
