@@ -156,14 +156,10 @@ export class Steps {
    * @param writes those that the transaction committed, or a part with this key's. A key without one gets its previous state and version back.
    * @returns whether the intent was still there.
    */
-  release(key: Uint8Array, id: TransactionId, writes: Writes, options?: UploadOptions): Promise<boolean> {
+  release(key: Uint8Array, id: TransactionId, writes: Writes): Promise<boolean> {
     const written = writes.get(latin1(key));
     if (written === undefined || !this.trees.needsUpload(written)) return this.storeRelease(key, id, written);
-    const onProgress = (): void => {
-      this.onReleased?.(id);
-      options?.onProgress?.();
-    };
-    const upload = { isWanted: () => this.isLocked(key, id), onProgress };
+    const upload = { id, isWanted: () => this.isLocked(key, id), onProgress: () => this.onReleased?.(id) };
     return this.trees
       .withPages(key, written, upload, (state) => this.storeRelease(key, id, state))
       .catch(async (error: unknown) => {

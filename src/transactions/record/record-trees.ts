@@ -3,7 +3,7 @@
  * of a released collection (`src/docs/large-transactions.md`).
  */
 
-import { latin1Bytes } from '../../base/bytes.js';
+import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { TRANSACTION_BYTES_MAX } from '../../base/limits.js';
 import { Semaphore } from '../../base/semaphore.js';
 import { Collection, isCollection, isPaged, type Value } from '../../collections/collection.js';
@@ -15,6 +15,7 @@ import { randomId } from '../../ports/random-id.js';
 import { noMajorityRoomError } from '../../replication/coordinator/room.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import { type LeaseContext, LeasedTree } from '../../replication/transfers/leased-tree.js';
+import type { TransactionId } from '../intent.js';
 import { slicesOf } from '../large/slices.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { Writes, WrittenState } from '../transaction-record.js';
@@ -32,6 +33,14 @@ export interface RecordTreesOptions extends LeaseContext {
 /** Called after each slice. */
 export type OnProgress = () => void;
 
+export interface PageUpload {
+  readonly id: TransactionId;
+  /** Whether the key still holds the intent. Another node may be releasing it too. */
+  isWanted(): Promise<boolean>;
+  readonly onProgress: OnProgress;
+}
+
+const SLICES_PER_CHECK = 8;
 /** What a key costs to encode and decode, in bytes of a value. */
 const KEY_WEIGHT = 64;
 /** An upload stops the key's sweep, so a release carries this many times the bytes of a flat record. */
@@ -42,6 +51,8 @@ const RELEASES_MAX = 8;
 export class RecordTrees {
   readonly #options: RecordTreesOptions;
   readonly #releases = new Semaphore(RELEASES_MAX);
+  /** By transaction and key. */
+  readonly #uploads = new Map<string, Promise<boolean>>();
 
   constructor(options: RecordTreesOptions) {
     this.#options = options;
@@ -92,18 +103,23 @@ export class RecordTrees {
 
   /**
    * Uploads the new pages of a paged collection under its key, even to full replicas, and keeps them there until `release` ends.
-   * @param isWanted asked first, because the upload may have waited for others.
+   * Concurrent calls for one intent share the work.
    * @param release gets the state without those pages.
-   * @returns false if it was not wanted. @throws KvError
+   * @returns its result; false if this call has not released the key. @throws KvError
    */
   withPages(
     key: Uint8Array,
     { value, expiryMs, newPages }: WrittenState,
-    { isWanted, onProgress }: { isWanted(): Promise<boolean>; readonly onProgress: OnProgress },
+    { id, isWanted, onProgress }: PageUpload,
     release: (state: WrittenState) => Promise<boolean>,
   ): Promise<boolean> {
+    const name = latin1(id) + latin1(key);
+    const shared = this.#uploads.get(name);
+    if (shared !== undefined) return shared.then(() => false);
     const upload = async (tree: LeasedTree): Promise<boolean> => {
+      let slices = 0;
       for await (const pages of newPages?.slices() ?? freshSlicesOf(value as Collection)) {
+        if (slices++ % SLICES_PER_CHECK === 0 && !(await isWanted())) return false;
         await tree.put(pages);
         onProgress();
       }
@@ -111,7 +127,9 @@ export class RecordTrees {
       await tree.completeAll(root, onProgress);
       return release({ value: Collection.decode(root), expiryMs });
     };
-    return this.#releases.run(1, async () => (await isWanted()) && this.#leased(key, true, upload));
+    const uploading = this.#releases.run(1, () => this.#leased(key, true, upload));
+    this.#uploads.set(name, uploading);
+    return uploading.finally(() => this.#uploads.delete(name));
   }
 
   /** The writes of a committed record, from the present replicas of its key. */

@@ -39,6 +39,16 @@ t.test('a resolver that looks a key up after the pages are freed disturbs nothin
   t.strictSame(await rig.read(), { ...AFTER, k7: 'newer', k8: 'newer' });
 });
 
+t.test('a request on the coordinator shares the upload of the key that it needs', async (t) => {
+  const rig = await recordRig();
+  const uploads = stall(LeasedTree.prototype, 'completeAll', 1);
+  await rig.cluster.until(rig.transact());
+  const reading = rig.run('a', ['LLEN', 'target']);
+  rig.cluster.clock.setTimer(1500, uploads.resume);
+  t.equal(await reading.finally(uploads.stop), ':200');
+  t.equal(uploads.held.length, 2, 'one for each list');
+});
+
 t.test('a new member gets a committed record with its pages', async (t) => {
   const rig = await recordRig();
   const { cluster } = rig;
