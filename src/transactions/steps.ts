@@ -1,6 +1,7 @@
 /** The atomic steps of the transaction protocol (`src/docs/transactions.md`). Each reads or updates one key. */
 import { latin1 } from '../base/bytes.js';
 import { requireKvError } from '../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import { copyValue } from '../collections/collection.js';
 import { LASTING_MARKS_LEVEL } from '../membership/config/feature-level.js';
 import { ABSENT, type FoundKey, provisionalBytes } from '../ops/key-view.js';
@@ -8,6 +9,7 @@ import { lastingMark } from '../version/record.js';
 import { isSameVersion, type Version } from '../version/version.js';
 import { type CommittedWrites, FlatWrites, NOTHING_COMMITTED, PagedWrites } from './committed-writes.js';
 import { belongsTo, decodeIntent, encodeIntent, type TransactionId } from './intent.js';
+import { heldBytesOf } from './pages/sizes.js';
 import type { OnProgress, RecordTrees } from './record/record-trees.js';
 import type { Registers, StepOptions } from './registers.js';
 import {
@@ -40,6 +42,10 @@ export interface Observation {
 export interface UploadOptions {
   readonly onProgress?: OnProgress;
 }
+
+/** A release that times out is repeated by other nodes, which only adds to the load if its value is large. */
+const SLOW_BYTES = 1024 * 1024;
+const SLOW_STEP: StepOptions = { timeoutMs: REQUEST_TIMEOUT_MS_MAX };
 
 const ignore = (): void => {};
 
@@ -172,17 +178,22 @@ export class Steps {
 
   /** The atomic step of {@link release}. */
   storeRelease(key: Uint8Array, id: TransactionId, written: WrittenState | undefined): Promise<boolean> {
-    return this.registers.update(key, (found) => {
-      this.onReleased?.(id);
-      if (!belongsTo(found, id)) return { result: false };
-      if (written !== undefined) {
-        const mark =
-          this.registers.featureLevel >= LASTING_MARKS_LEVEL ? lastingMark(found.version) : found.version;
-        return { next: { value: written.value, expiryMs: written.expiryMs, mark }, result: true };
-      }
-      const { previous } = decodeIntent(provisionalBytes(found));
-      return { next: { keptVersion: previous.version, ...previous }, result: true };
-    });
+    const options = heldBytesOf(written?.value) > SLOW_BYTES ? SLOW_STEP : undefined;
+    return this.registers.update(
+      key,
+      (found) => {
+        this.onReleased?.(id);
+        if (!belongsTo(found, id)) return { result: false };
+        if (written !== undefined) {
+          const mark =
+            this.registers.featureLevel >= LASTING_MARKS_LEVEL ? lastingMark(found.version) : found.version;
+          return { next: { value: written.value, expiryMs: written.expiryMs, mark }, result: true };
+        }
+        const { previous } = decodeIntent(provisionalBytes(found));
+        return { next: { keptVersion: previous.version, ...previous }, result: true };
+      },
+      options,
+    );
   }
 
   /** Call it only when every key that the transaction committed is known to be released. */

@@ -5,6 +5,7 @@
 import { equalBytes, latin1Bytes } from '../../base/bytes.js';
 import { asKvError, type KvError } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
+import { Semaphore } from '../../base/semaphore.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { within } from '../../ports/pause.js';
@@ -28,6 +29,8 @@ export interface LargeLockParts extends LockParts {
 
 /** The concurrent steps. Another client's request waits for about this many on each node that it passes. */
 const WIDTH = 2 * PARALLEL;
+/** The large values of the releases in flight. Each is copied into its record, and for every replica. */
+const RELEASED_BYTES_MAX = 2 * 1024 * 1024;
 /** How often a step is repeated that failed without effect, and after what pause. */
 const REPEATS_MAX = 3;
 const REPEAT_PAUSE_MS = 100;
@@ -130,7 +133,12 @@ export class LargeLocks extends Locks {
       if (touched.delete(name)) leading.push(name);
     }
     for (const each of [this.states, this.predicted, this.#observations]) each.clear();
-    const release = (name: string) => this.steps.release(latin1Bytes(name), this.owner.id, writes);
+    const window = new Semaphore(RELEASED_BYTES_MAX);
+    const release = (name: string) => {
+      const bytes = heldBytesOf(writes.get(name)?.value);
+      const step = () => this.steps.release(latin1Bytes(name), this.owner.id, writes);
+      return bytes * WIDTH <= RELEASED_BYTES_MAX ? step() : window.run(bytes, step);
+    };
     let failures = (await forEachKey(leading, release, WIDTH, false)).errors.length;
     for await (const slice of slicesOf(touched, this.#parts.clock)) {
       const { errors } = await forEachKey(slice, release, WIDTH, false);

@@ -49,6 +49,18 @@ t.test('a request on the coordinator shares the upload of the key that it needs'
   t.equal(uploads.held.length, 2, 'one for each list');
 });
 
+t.test('a large transaction has few bytes of releases in flight', async (t) => {
+  const { cluster, run } = await recordRig({ pageBytes: 2048, transactionLimits: { small: { keysMax: 2 } } });
+  const releases = stall(Steps.prototype, 'storeRelease');
+  const sets = [...'abcdefgh'].map((key) => ['SET', key, key.repeat(500_000)]);
+  await run('a', ['MULTI'], ...sets, ['EXEC'])
+    .then(() => cluster.run(100))
+    .finally(releases.stop);
+  t.equal(releases.held.length, 4);
+  releases.resume();
+  t.equal(await run('b', ['STRLEN', 'h']), ':500000');
+});
+
 t.test('a new member gets a committed record with its pages', async (t) => {
   const rig = await recordRig();
   const { cluster } = rig;
