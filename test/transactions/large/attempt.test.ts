@@ -237,3 +237,45 @@ t.test('tombstone GC waits for claims on many keys, but not for ever', async (t)
   while (timed.defersCollection && nowMs < 1_000_000) nowMs += 1000;
   t.equal(nowMs, 300_000);
 });
+
+longTest('no tombstone is collected while a claim defers that', async (t) => {
+  const own = await largeCluster(['a'], 100);
+  let defersCollection = true;
+  t.teardown(
+    patch(LargeClaims.prototype, {
+      get defersCollection() {
+        return defersCollection;
+      },
+    }),
+  );
+  await own.until(sessionOn(own, 'a').write(bytes('deleted'), undefined));
+  await own.run(5000);
+  t.ok(own.stored('a', 'deleted'));
+  defersCollection = false;
+  await own.run(5000);
+  t.notOk(own.stored('a', 'deleted'));
+});
+
+t.test('declared keys are released before those that were locked earlier', async (t) => {
+  const [hot, expiring] = [numbered('hot', 2), numbered('expiring', 2)];
+  for (const key of expiring) await cluster.until(set(key, 'x', Math.floor(clock.wallMs()) + 60_000));
+  const releases = t.capture(Steps.prototype, 'release', Steps.prototype.release);
+  await cluster.until(appendAll(a, [...hot, ...expiring], 'y'));
+  await cluster.run(100);
+  t.strictSame(
+    releases().map(({ args }) => text(args[0])),
+    [...hot, ...expiring],
+  );
+});
+
+longTest('the claim of a node that has died ends by itself', async (t) => {
+  const keys = numbered('orphaned', 3);
+  slowRun(t, 0, () => new Promise(() => {}));
+  appendAll(a, keys, 'x').catch(() => {});
+  await cluster.run(100);
+  cluster.crash('a');
+  const startMs = clock.monotonicMs();
+  await cluster.until(set(keys[0]!, 'free'));
+  const waitedMs = clock.monotonicMs() - startMs;
+  t.ok(waitedMs > 500 && waitedMs < 2000, `${waitedMs} ms of virtual time`);
+});

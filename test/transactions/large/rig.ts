@@ -8,11 +8,11 @@ import { patch, undoAll } from '../../simulation/planted/planted-bug.js';
 import { Cluster } from '../../support/cluster.js';
 import { bytes, type Session, text } from '../rig.js';
 
-export function largeCluster(nodes = ['a', 'b', 'c']): Promise<Cluster> {
+export function largeCluster(nodes = ['a', 'b', 'c'], tombstoneGraceMs = 60_000): Promise<Cluster> {
   return Cluster.formed({
     nodes,
     delayMs: [0.5, 0.5],
-    options: { transactionLimits: { small: { keysMax: 2 } } },
+    options: { tombstoneGraceMs, transactionLimits: { small: { keysMax: 2 } } },
   });
 }
 
