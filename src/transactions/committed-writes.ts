@@ -9,6 +9,8 @@ import { NO_WRITES, type Writes } from './transaction-record.js';
  * written keys are released by then.
  */
 export interface CommittedWrites {
+  /** The number of writes, if they are all in memory. */
+  readonly size?: number;
   /** The write of this key, if it has one. @throws KvError */
   lookUp(key: Uint8Array): Promise<Writes>;
   /** All writes, in parts of a bounded size. @throws KvError */
@@ -23,6 +25,10 @@ export class FlatWrites implements CommittedWrites {
 
   constructor(writes: Writes) {
     this.#writes = writes;
+  }
+
+  get size(): number {
+    return this.#writes.size;
   }
 
   async lookUp(key: Uint8Array): Promise<Writes> {

@@ -1,5 +1,5 @@
 /**
- * Removes the intents and records of other transactions. A request waits while the coordinator is undecided, and then releases only
+ * Removes the intents and records of other transactions. A request waits while the coordinator is undecided, and then releases
  * its own key. The sweeper finishes the rest, unless some node is at work on it.
  */
 
@@ -14,6 +14,9 @@ import { isRecordKey, type Writes } from './transaction-record.js';
 
 /** An outcome is kept until it has been unused for this long. */
 const OUTCOME_MS = 1000;
+
+/** A request's node finishes a transaction with no more writes than this. Several nodes may do so at once. */
+const FEW_WRITES_MAX = 16;
 
 interface Outcome {
   readonly writes: Promise<CommittedWrites>;
@@ -92,12 +95,19 @@ export class Resolver {
   }
 
   async #clear(key: Uint8Array, holder: Holder): Promise<void> {
-    if (!this.#outcomes.has(latin1(holder.id))) {
+    const { id } = holder;
+    const isKnown = () => this.#outcomes.has(latin1(id));
+    if (!isKnown()) {
       if (await this.#running.awaitEnd(holder)) return;
       // Usually the transaction has just ended.
-      if (!(await this.steps.isLocked(key, holder.id))) return;
+      if (!(await this.steps.isLocked(key, id))) return;
     }
-    await this.#resolve(key, holder.id);
+    if (!isKnown()) {
+      const { size = Infinity } = await this.#sharedOutcomeOf(id);
+      // If this fails, the sweeper tries again.
+      if (size <= FEW_WRITES_MAX) this.#finish(id).catch(() => {});
+    }
+    await this.#resolve(key, id);
   }
 
   async #resolve(key: Uint8Array, id: TransactionId): Promise<void> {

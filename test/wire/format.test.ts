@@ -70,6 +70,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   RESULT: 0x23,
   WATCH: 0x1e,
   UNWATCH: 0x1f,
+  WAITING: 0x26,
   EVAL: 0x32,
   POST: 0x33,
   SUBSCRIBE: 0x34,

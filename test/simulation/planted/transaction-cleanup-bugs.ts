@@ -18,7 +18,7 @@ import { NOT_SERIALIZABLE } from './violations.js';
 const { storeRelease } = Steps.prototype;
 const { cleanUp } = Attempt.prototype;
 const { begin: beginLane } = Lanes.prototype;
-const { sweep, outcomeOf } = Resolver.prototype;
+const { sweep } = Resolver.prototype;
 
 const coordinatorDropsRecord = bug(
   'a transaction gives up its record though a release timed out',
@@ -48,10 +48,8 @@ const resolverDropsRecord = bug(
   },
   () =>
     patch(Resolver.prototype, {
-      async outcomeOf(id) {
-        const writes = await outcomeOf.call(this, id);
-        await this.steps.deleteRecord(id);
-        return writes;
+      cleanUp(id) {
+        return this.steps.deleteRecord(id);
       },
     }),
 );

@@ -6,11 +6,12 @@ import { connected, outcome } from '../../client/on-cluster.js';
 import { show } from '../../clients/resp-reply.js';
 import { type Asked, answerOf, HttpRig } from '../../gateway/http/rig.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
+import { BackupClient } from '../../support/backup-client.js';
 import type { Cluster } from '../../support/cluster.js';
 import { IS_LONG } from '../../support/long.js';
 import { longTest } from '../../support/long-test.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
-import { leavePending, numbered } from '../readers/rig.js';
+import { leavePending, numbered, provisionalOn } from '../readers/rig.js';
 import { sessionOn, text } from '../rig.js';
 import { blockedBytesOn, formed, HOLD_MS, SMALL_KEYS_MAX } from './rig.js';
 
@@ -168,6 +169,20 @@ longTest('writes that were forwarded for a contended key wait too', async (t) =>
   resume();
   await cluster.eventually(() => clients.every(({ replies }) => replies.length === 1));
   t.strictSame(clients.map(({ replies }) => replies[0]).sort(), [':11', ':12', ':13']);
+});
+
+longTest('slots move and a backup completes while a request waits', async (t) => {
+  const cluster = await formed();
+  const resume = await leavePending(cluster, HELD);
+  const client = await send(cluster, 'b', ['INCR', 'k0']);
+  cluster.add('d');
+  await cluster.until(cluster.start('d'));
+  await cluster.settled();
+  t.equal([...(await (await new BackupClient(cluster, 'c').begin()).read())].length, 0);
+  t.strictSame(client.replies, []);
+  resume();
+  await cluster.eventually(() => client.replies.length === 1 && provisionalOn(cluster) === 0);
+  t.strictSame(client.replies, [':11']);
 });
 
 longTest('a watch outlasts the holder, and a stopping node sends its waiters elsewhere', async (t) => {

@@ -21,7 +21,7 @@ export const SERVICE_METRICS: readonly Metric[] = [
   {
     name: 'transaction_intents_unresolved',
     type: 'gauge',
-    help: 'Intents that have stayed on this replica for more than a second.',
+    help: 'Intents that have stayed on this replica for more than a second, and on which no node works.',
     read: ({ monitor }) => monitor.meters.transactions().unresolvedIntents,
   },
   {
