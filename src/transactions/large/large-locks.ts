@@ -18,10 +18,10 @@ import type { Batch } from '../sharing/batch.js';
 import { type LockParts, Locks } from '../sharing/locks.js';
 import { CONFLICT, type Participant } from '../sharing/participant.js';
 import { isSameState } from '../sharing/speculation.js';
+import { slicesOf } from '../slices.js';
 import type { Holder, Observation } from '../steps.js';
 import { NO_WRITES, type Writes } from '../transaction-record.js';
 import type { Claimant } from './claimant.js';
-import { slicesOf } from './slices.js';
 
 export interface LargeLockParts extends LockParts {
   readonly resolver: Resolver;

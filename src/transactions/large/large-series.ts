@@ -11,10 +11,10 @@ import { failedRun, type Run } from '../running/run.js';
 import type { Participant } from '../sharing/participant.js';
 import { bytesOf, Series } from '../sharing/series.js';
 import { BLOCKING_READS_MAX, mayPredict } from '../sharing/speculation.js';
+import { slicesOf } from '../slices.js';
 import { copyOf } from '../snapshot.js';
 import { MISSING_MIN, type ViewStates } from '../view.js';
 import type { LargeLocks } from './large-locks.js';
-import { slicesOf } from './slices.js';
 
 /** A run may miss this many keys, or guess that they are absent, for each one that is known. A wrong guess costs two reads, and no lock. */
 const GUESSES_PER_KEY = 32;
