@@ -24,6 +24,8 @@ export class RunPages {
   missingCount = 0;
   /** Over the whole transaction. */
   loads = 0;
+  /** The size of the pages that the runs have lacked since the last release. */
+  lackedBytes = 0;
   readonly #loader: PageLoader;
   #open:
     | { readonly scope: PageScope; readonly keys: Map<string, KeyPages>; readAheadBytes: number }
@@ -50,7 +52,10 @@ export class RunPages {
     assert(refs.length > 0, 'a missing page voids the run');
     const { missing } = this.#open!.keys.get(source.keyId)!;
     const before = missing.size;
-    for (const ref of refs) missing.set(ref.name, ref);
+    for (const ref of refs) {
+      if (!missing.has(ref.name)) this.lackedBytes += ref.length;
+      missing.set(ref.name, ref);
+    }
     this.missingCount += missing.size - before;
   }
 
@@ -70,6 +75,6 @@ export class RunPages {
   release(): void {
     this.#open?.scope.close();
     this.#open = undefined;
-    this.missingCount = 0;
+    this.missingCount = this.lackedBytes = 0;
   }
 }

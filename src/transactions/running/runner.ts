@@ -120,7 +120,8 @@ export class Runner<R> {
     if (this.isLong) return this.#leave();
     const keyCount = this.#job.keys.size;
     const { view, run } = this.#evaluate(this.#ticket, input);
-    if (run === TOO_LONG) {
+    // Each byte will cost about a step, so loading more would be in vain.
+    if (run === TOO_LONG || (this.#mayLeave && this.pages.lackedBytes > this.#work.limits.loopSteps)) {
       this.isLong = true;
       this.#job.addKeys(view.missing);
       return this.#leave();

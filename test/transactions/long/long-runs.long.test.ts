@@ -1,9 +1,12 @@
 /** Runs on the virtual worker: how many they take, what they ask for, and how they end. */
 import t, { type Test } from 'tap';
 import { definite } from '../../../src/base/errors.js';
+import { PageLoader } from '../../../src/replication/pages/page-loader.js';
+import { RunPages } from '../../../src/transactions/pages/run-pages.js';
 import { EVAL } from '../../../src/wire/message-type.js';
 import { show } from '../../clients/resp-reply.js';
 import { SecuredRig } from '../../gateway/redis/secured-rig.js';
+import { patch } from '../../simulation/planted/planted-bug.js';
 import { VirtualWorker } from '../../support/virtual-worker.js';
 import { longRig } from './rig.js';
 
@@ -55,6 +58,20 @@ t.test('a loop over a collection is one run, and reads ahead', async (t) => {
       .map((n) => `"${n}"`)
       .join(', ')}]`,
   );
+});
+
+t.test('a run that lacks many pages leaves the event loop without loading them', async (t) => {
+  const { client } = await longRig(['a'], { workLimits: { loopSteps: 100_000 } });
+  for (const _ of numbers(4)) await client.run('RPUSH', 'l', ...numbers(100).map((n) => n.padEnd(500)));
+  t.teardown(patch(PageLoader.prototype, { get: () => undefined }));
+  const { load } = RunPages.prototype;
+  let loadedBytes = 0;
+  t.capture(RunPages.prototype, 'load', function (this: RunPages) {
+    loadedBytes = this.lackedBytes;
+    return load.call(this);
+  });
+  t.equal(await client.run('EVAL_RO', "return #redis.call('lrange', KEYS[1], 0, -1)", '1', 'l'), ':400');
+  t.ok(loadedBytes < 10_000, 'only inner pages');
 });
 
 t.test('steps grow with the data, and only once', async (t) => {
