@@ -16,7 +16,7 @@ import type { ClientRouting } from './cluster/client-routing.js';
 import type { ReadyCheck } from './cluster/readiness.js';
 import type { Collections } from './collections.js';
 import type { FaultBoundary } from './fault-boundary.js';
-import { programNodeOf } from './programs/node.js';
+import { programNodeOf } from './program-node.js';
 import type { PubSub } from './pubsub/pubsub.js';
 import type { Reads } from './reads/reads.js';
 import { Reservations } from './reservations.js';

@@ -59,7 +59,7 @@ import {
   rangeOf,
 } from './listing/request.js';
 import { listPage, listPages, mayReadRange } from './listing/session-listing.js';
-import type { ProgramNode } from './programs/node.js';
+import type { ProgramNode } from './program-node.js';
 import type { ResponderGuards } from './responder-guards.js';
 import { RestoreSteps } from './restore/restore-steps.js';
 import { repeatWhileHeld } from './scan/held-pages.js';

@@ -9,8 +9,8 @@ import type { Program, WorkerProgram } from '../../transactions/request.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
 import { type KeyAccess, READ, READ_WRITE } from '../access/key-access.js';
+import type { NodeSettings } from '../program-node.js';
 import type { ServiceSession } from '../session.js';
-import type { NodeSettings } from './node.js';
 
 export interface ProgramKind<Input, Result> {
   readonly name: string;

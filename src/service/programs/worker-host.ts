@@ -10,10 +10,10 @@ import { CallerAccess } from '../access/caller-access.js';
 import { Grants } from '../access/grants.js';
 import { KeyChecks } from '../access/key-checks.js';
 import { Collections } from '../collections.js';
+import type { NodeServices, NodeSettings, ServiceReply } from '../program-node.js';
 import { type PubSub, requirePublishable } from '../pubsub/pubsub.js';
 import type { WorkerInput } from './encoding.js';
 import type { Loader } from './host.js';
-import type { NodeServices, NodeSettings, ServiceReply } from './node.js';
 
 export interface WorkerService {
   readonly origin: Origin;

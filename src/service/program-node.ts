@@ -1,13 +1,13 @@
 /** What a program on the worker needs of its node: some settings, which travel with it, and a few services, which it asks for. */
-import { KvError } from '../../base/errors.js';
-import type { Availability } from '../../membership/availability.js';
-import type { WorkLimits } from '../../scheduling/work-budget.js';
-import { type PlainError, plainError } from '../../transactions/long/messages.js';
-import type { Authenticator } from '../access/authenticator.js';
-import type { Collections } from '../collections.js';
-import type { Executor } from '../executor.js';
-import type { PubSub } from '../pubsub/pubsub.js';
-import type { ChannelKind } from '../pubsub/topics.js';
+import { KvError } from '../base/errors.js';
+import type { Availability } from '../membership/availability.js';
+import type { WorkLimits } from '../scheduling/work-budget.js';
+import { type PlainError, plainError } from '../transactions/long/messages.js';
+import type { Authenticator } from './access/authenticator.js';
+import type { Collections } from './collections.js';
+import type { Executor } from './executor.js';
+import type { PubSub } from './pubsub/pubsub.js';
+import type { ChannelKind } from './pubsub/topics.js';
 
 export interface NodeSettings {
   readonly placement: Availability;
