@@ -3,7 +3,8 @@ import { type KvError, stoppingError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Worker } from '../../ports/worker.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import type { RunOwner } from '../running/run.js';
+import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { Deadline } from '../deadline.js';
 import { killedError } from './allowance.js';
 import { PAGE_CACHE_BYTES } from './blocking-pages.js';
 import { STATE_CACHE_BYTES } from './blocking-states.js';
@@ -11,7 +12,11 @@ import { STATE_CACHE_BYTES } from './blocking-states.js';
 /** A transaction from its first long run until a run counts or it ends. */
 export interface LongJob {
   readonly isScript: boolean;
-  readonly owner: Pick<RunOwner, 'deadline' | 'isLarge' | 'memory'>;
+  readonly owner: {
+    readonly deadline: Deadline;
+    readonly isLarge: boolean;
+    readonly memory: ResultMemory | undefined;
+  };
   /** Only the queue sets it. All further runs fail with it. */
   stoppedBy: KvError | undefined;
 }

@@ -5,12 +5,12 @@ import type { FoundKey } from '../../ops/key-view.js';
 import { PagesGone } from '../../replication/pages/page-scope.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
-import { type LongRunParts, LongRuns } from '../long/long-runs.js';
 import { RunPages } from '../pages/run-pages.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { TransactionRequest } from '../request.js';
 import { RunClock } from '../run-clock.js';
 import { TransactionView, type ViewAccess } from '../view.js';
+import { type LongRunParts, LongRuns } from './long-runs.js';
 import { failedRun, type Run, type RunInput, type RunOwner } from './run.js';
 
 /** How often a transaction starts over because the pages of a root that it had read were gone. */

@@ -25,11 +25,18 @@ function listLoader(engine: LuaEngine): Loader<WorkerService> {
   return loaderOf(LONG_LIST_PROGRAM, (input, service: WorkerService) => {
     const session = sessionOf(service, engine, input.protocol);
     const commands = input.commands.map(({ words, script, database, refusal }) => {
-      const args = RequestArguments.of(words);
-      let command = COMMANDS.resolve(args, 0)!;
+      let command = COMMANDS.resolve(RequestArguments.of(words.slice(0, 2)), 0)!;
       if (script !== undefined)
         command = { ...command, begin: preparedScript(session, scriptOf(engine, script), script) };
-      return { command, args, database, refusal };
+      return {
+        command,
+        database,
+        refusal,
+        // A copy, which would otherwise double the memory of the whole list.
+        get args() {
+          return RequestArguments.of(words);
+        },
+      };
     });
     const list = { commands, isPipelined: input.isPipelined };
     return (view) => runCounted(session, () => runList(session, view, list));

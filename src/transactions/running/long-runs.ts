@@ -9,14 +9,21 @@ import type { PageLoader } from '../../replication/pages/page-loader.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import { type LocalStates, UNKNOWN } from '../local-states.js';
+import {
+  errorOf,
+  plainState,
+  type Questions,
+  type RunReport,
+  type RunTask,
+  stateOf,
+} from '../long/messages.js';
+import type { LongJob, LongQueue } from '../long/queue.js';
 import { entryBytesOf } from '../pages/sizes.js';
 import type { Registers } from '../registers.js';
 import type { WorkerProgram } from '../request.js';
-import { failedRun, type Run, type RunInput, type RunOwner } from '../running/run.js';
 import { copyOf } from '../snapshot.js';
 import type { ViewStates } from '../view.js';
-import { errorOf, plainState, type Questions, type RunReport, type RunTask, stateOf } from './messages.js';
-import type { LongJob, LongQueue } from './queue.js';
+import { failedRun, type Run, type RunInput, type RunOwner } from './run.js';
 
 export interface LongRunParts {
   readonly queue: LongQueue;
