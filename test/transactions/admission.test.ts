@@ -177,7 +177,10 @@ for (const [name, count, lockMs, timeoutMs, expected, admissions] of [
   t.test(name, async (t) => {
     const { cluster, session, admitted } = await start();
     slowDown(t, cluster, 'lock', lockMs);
-    t.matchStrict(await cluster.until(outcomeOf(session, { ...incrementing('slow', count), timeoutMs })), expected);
+    t.matchStrict(
+      await cluster.until(outcomeOf(session, { ...incrementing('slow', count), timeoutMs })),
+      expected,
+    );
     t.equal(admitted(), admissions);
   });
 
@@ -188,7 +191,10 @@ for (const [count, admissions] of [
   t.test(`retries on ${count} keys are not progress`, async (t) => {
     const { cluster, session, admitted } = await start({ transactionLimits: { ...LIMITS, totalMs: 60_000 } });
     t.teardown(patch(Steps.prototype, { commit: async () => false }));
-    t.matchStrict(await cluster.until(outcomeOf(session, incrementing('k', count))), /the transaction timed out/);
+    t.matchStrict(
+      await cluster.until(outcomeOf(session, incrementing('k', count))),
+      /the transaction timed out/,
+    );
     t.equal(admitted(), admissions);
   });
 
