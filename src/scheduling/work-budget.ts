@@ -9,7 +9,7 @@
 import { newCounters, WORK_COUNTERS } from '../base/counters.js';
 import { definite } from '../base/errors.js';
 import { LONG_STEPS_DEFAULT } from '../base/limits.js';
-import { type Allowance, WorkMeter } from '../base/work-meter.js';
+import { type Allowance, spend, WorkMeter } from '../base/work-meter.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import { type Lane, WorkQueue } from './work-queue.js';
 
@@ -37,6 +37,8 @@ export const POSTPONED = Symbol('postponed');
 /** The run was discarded, and must leave the event loop. */
 export const TOO_LONG = Symbol('too long');
 
+const FEW_ITEMS_MAX = 4096;
+const ITEM_STEPS = 400;
 const TRIALS_PER_TURN = 20;
 const MINIMAL_RUNS_PER_TURN = 400;
 /** Each batch writes its whole record, so it may take the steps of several turns. */
@@ -167,6 +169,15 @@ export class WorkBudget {
   /** Visits the items {@link inSlices}. */
   forEach<T>(items: Iterable<T>, visit: (item: T) => void): Promise<void> {
     return this.inSlices(visitAll(items, visit));
+  }
+
+  /** {@link forEach} for items that take a few microseconds each. @returns undefined if they were few, and have all been visited. */
+  forEachOfMany<T>(items: readonly T[], visit: (item: T) => void): Promise<void> | undefined {
+    if (items.length <= FEW_ITEMS_MAX) return void items.forEach((item) => void visit(item));
+    return this.forEach(items, (item) => {
+      spend(ITEM_STEPS);
+      visit(item);
+    });
   }
 
   async filter<T>(items: Iterable<T>, isKept: (item: T) => boolean): Promise<T[]> {

@@ -334,13 +334,16 @@ export class ServiceSession {
     payer: Payer,
   ): Promise<TransactionOutcome<R>> {
     const keys = request.keys.map((key) => storedKey(database, key));
-    for (const key of [...keys, ...[...(request.watched?.keys() ?? [])].map(latin1Bytes)]) {
+    const timeoutMs = request.timeoutMs ?? this.timeoutMs;
+    const result = new ResultMemory(payer, { isWrite: request.isReadOnly !== true, timeoutMs });
+    const watched = Array.from(request.watched?.keys() ?? [], latin1Bytes);
+    const checking = this.#coordinator.work.forEachOfMany(keys.concat(watched), (key) => {
       const mayWrite = this.access.mayAccess(WRITE, key);
       this.#checks.requireKey(mayWrite && request.isReadOnly !== true ? WRITE : READ, key);
-    }
-    const timeoutMs = request.timeoutMs ?? this.timeoutMs;
+    });
+    if (checking !== undefined) await checking;
     const run: typeof request.run = (view) => view.inDatabase(database, () => request.run(view));
-    return new ResultMemory(payer, { isWrite: request.isReadOnly !== true, timeoutMs }).run((memory) =>
+    return result.run((memory) =>
       this.#backend.transactions.run(
         { ...request, keys, run, timeoutMs: memory.timeoutMs },
         { origin: this.origin, access: this.#checks, memory },

@@ -30,6 +30,7 @@ export class GrowingAllowance implements Allowance {
   /** @param input plain data. Only its byte arrays count. */
   onInput(input: unknown): void {
     if (input instanceof Uint8Array) this.#earn(1, input.length);
+    else if (typeof input === 'number') this.#earn(1, 0);
     else if (typeof input === 'object' && input !== null)
       for (const part of Object.values(input)) this.onInput(part);
   }

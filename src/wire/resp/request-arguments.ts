@@ -27,7 +27,15 @@ export class RequestArguments {
   problem = '';
   #base = 0;
   /** Alternating start and length of each argument. */
-  #windows = new Int32Array(WINDOWS_FIRST);
+  #windows: Int32Array;
+  /** Where its own begin among them. */
+  readonly #first: number;
+
+  /** The parameters are for {@link ArgumentArena}. */
+  constructor(windows: Int32Array = new Int32Array(WINDOWS_FIRST), first = 0) {
+    this.#windows = windows;
+    this.#first = first;
+  }
 
   /** A request with copies of these arguments. */
   static of(words: readonly Uint8Array[]): RequestArguments {
@@ -46,11 +54,11 @@ export class RequestArguments {
 
   /** The offset of argument `i` in {@link bytes}. `i` must be below {@link count}. */
   start(i: number): number {
-    return this.#base + this.#windows[i * 2]!;
+    return this.#base + this.#windows[this.#first + i * 2]!;
   }
 
   length(i: number): number {
-    return this.#windows[i * 2 + 1]!;
+    return this.#windows[this.#first + i * 2 + 1]!;
   }
 
   /** A view of argument `i`, valid during the handler call. */
@@ -86,23 +94,30 @@ export class RequestArguments {
     return text;
   }
 
-  /** A deep copy that stays valid after the handler call. */
-  clone(): RequestArguments {
+  /** The length of all arguments together. */
+  get size(): number {
     let size = 0;
     for (let i = 0; i < this.count; i++) size += this.length(i);
-    const bytes = new Uint8Array(size);
-    const cloned = new RequestArguments();
+    return size;
+  }
+
+  /** A deep copy that stays valid after the handler call. By default it has buffers of its own. */
+  clone(
+    cloned = new RequestArguments(),
+    bytes: Uint8Array = new Uint8Array(this.size),
+    base = 0,
+  ): RequestArguments {
     for (let i = 0, at = 0; i < this.count; at += this.length(i++)) {
-      copyRange(bytes, at, this.bytes, this.start(i), this.length(i));
+      copyRange(bytes, base + at, this.bytes, this.start(i), this.length(i));
       cloned.add(at, this.length(i));
     }
-    cloned.setBuffer(bytes, 0);
+    cloned.setBuffer(bytes, base);
     return cloned;
   }
 
   /** For the parser: adds an argument, `start` bytes after the start of the request. */
   add(start: number, length: number): void {
-    const at = this.count * 2;
+    const at = this.#first + this.count * 2;
     if (at === this.#windows.length) this.#grow();
     this.#windows[at] = start;
     this.#windows[at + 1] = length;

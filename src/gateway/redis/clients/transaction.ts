@@ -5,6 +5,7 @@
 import { keyLengthProblem } from '../../../base/limits.js';
 import type { Watch } from '../../../ops/sequence.js';
 import type { InputSize } from '../../../transactions/request.js';
+import { ArgumentArena } from '../../../wire/resp/argument-arena.js';
 import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { type KnownCommand, keyIndexes } from '../catalog/command.js';
@@ -42,6 +43,8 @@ export const NEVER_QUEUED: ReadonlySet<string> = new Set([
 export const NOT_ALLOWED = 'ERR Command not allowed inside a transaction';
 /** The memory overhead charged for each queued command and each watched key. */
 export const COMMAND_BYTES = 512;
+/** The later commands share buffers, whose unused parts the overhead of the first ones pays for. */
+const ARENA_AFTER = 256;
 const BYTES_MAX = REQUEST_LIMITS.requestBytesMax;
 const TOO_MUCH_WATCHED = `ERR watched keys are over the limit of ${BYTES_MAX} bytes; send UNWATCH or EXEC`;
 
@@ -51,6 +54,7 @@ export class Transaction<Context = never> {
   #isDirty = false;
   #commands: QueuedCommand<Context>[] = [];
   #bytes = 0;
+  #arena: ArgumentArena | undefined;
   #watched = new Map<string, Watch | undefined>();
   #watchedBytes = 0;
 
@@ -99,11 +103,12 @@ export class Transaction<Context = never> {
     }
     // The transaction will be discarded, so there is no need to store the command.
     if (this.#isDirty) return undefined;
-    const copy = args.clone();
-    this.#bytes += copy.bytes.length + COMMAND_BYTES;
+    if (this.count === ARENA_AFTER) this.#arena = new ArgumentArena();
+    const copy = this.#arena?.clone(args) ?? args.clone();
+    this.#bytes += copy.size + COMMAND_BYTES;
     if (this.#bytes > this.#queuedBytesMax)
       return `ERR a transaction is over the limit of ${this.#queuedBytesMax} bytes; split it, or raise kvd --max-transaction-size`;
-    this.#commands.push({ command, name: command.fullName, args: copy, keys: [...keys] });
+    this.#commands.push({ command, name: command.fullName, args: copy, keys: Array.from(keys) });
     return undefined;
   }
 
@@ -115,8 +120,7 @@ export class Transaction<Context = never> {
     }
     if (!this.#isOpen) return text;
     this.#isDirty = true;
-    this.#commands = [];
-    this.#bytes = 0;
+    this.#clearQueue();
     return text;
   }
 
@@ -144,10 +148,15 @@ export class Transaction<Context = never> {
     const ended = { commands: this.#commands, watched: this.#watched, input, isDirty: this.#isDirty };
     this.#isOpen = false;
     this.#isDirty = false;
-    this.#commands = [];
-    this.#bytes = 0;
+    this.#clearQueue();
     this.unwatch();
     return ended;
+  }
+
+  #clearQueue(): void {
+    this.#commands = [];
+    this.#bytes = 0;
+    this.#arena = undefined;
   }
 }
 

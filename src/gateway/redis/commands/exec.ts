@@ -88,7 +88,7 @@ async function executeInto(
   { commands: queuedCommands, watched, input }: EndedTransaction<CommandContext>,
 ): Promise<Reply> {
   const { session } = context;
-  const { commands, lastDatabase } = placed(session, queuedCommands);
+  const { commands, lastDatabase } = await placed(session, queuedCommands);
   for (const [i, queued] of commands.entries())
     if (queued.command.prepare !== undefined) commands[i] = await prepared(context, queued);
   const hasScript = commands.some(({ command }) => command.group === 'scripting' && command.needsView);
@@ -122,20 +122,20 @@ async function executeInto(
 }
 
 /** Follows the SELECTs. As in Redis, one with an invalid index fails alone. */
-function placed(
-  { store }: Session,
+async function placed(
+  { store, host }: Session,
   queuedCommands: readonly QueuedCommand<CommandContext>[],
-): { commands: PlacedCommand[]; lastDatabase: number } {
+): Promise<{ commands: PlacedCommand[]; lastDatabase: number }> {
   let { database } = store;
-  const commands = queuedCommands.map((queued) => {
-    const keys = queued.keys.map((key) => storedName(database, key));
-    const command = { ...queued, keys, database };
-    const next = queued.name === 'select' ? databaseAt(queued.args, 1) : undefined;
+  const commands: PlacedCommand[] = [];
+  await host.service.work.forEachOfMany(queuedCommands, ({ command, name, args, keys: names }) => {
+    const keys = database === 0 ? names : names.map((key) => storedName(database, key));
+    commands.push({ command, name, args, keys, database });
+    const next = name === 'select' ? databaseAt(args, 1) : undefined;
     if (typeof next === 'number') {
       requireSelectable(store, next);
       database = next;
     }
-    return command;
   });
   return { commands, lastDatabase: database };
 }
@@ -350,11 +350,17 @@ async function runTransaction(
   inputSize?: InputSize,
 ): Promise<readonly BufferedReply[] | undefined> {
   if (commands.length === 0 && watched.size === 0) return [];
-  const checked = commands.map((queued) => ({ ...queued, refusal: refusalNow(session, queued) }));
+  const checked: PlacedCommand[] = [];
+  const keys = new Map<string, Uint8Array>();
+  let isReadOnly = true;
+  await session.host.service.work.forEachOfMany(commands, (queued) => {
+    const refusal = refusalNow(session, queued);
+    checked.push(refusal === undefined ? queued : { ...queued, refusal });
+    if (refusal !== undefined) return;
+    isReadOnly &&= isRead(queued);
+    for (const name of queued.keys) if (!keys.has(name)) keys.set(name, latin1Bytes(name));
+  });
   const list = { commands: checked, isPipelined: false };
-  const permitted = checked.filter(({ refusal }) => refusal === undefined);
-  const keys = [...new Set(permitted.flatMap((queued) => queued.keys))].map(latin1Bytes);
-  const isReadOnly = permitted.every(isRead);
   let hasRun = false;
   const runAll = (view: TransactionView): readonly BufferedReply[] => {
     hasRun = true;
@@ -363,7 +369,7 @@ async function runTransaction(
   try {
     return await inDatabase(session.store, 0, () =>
       transactCounted(session, {
-        keys,
+        keys: [...keys.values()],
         watched,
         isReadOnly,
         inputSize,

@@ -3,16 +3,20 @@ import type { LuaEngine } from '../../../scripting/lua-engine.js';
 import type { Script } from '../../../scripting/script.js';
 import { type Loader, loaderOf } from '../../../service/programs/host.js';
 import type { WorkerService } from '../../../service/programs/worker-host.js';
-import { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { ScriptCall } from '../catalog/command.js';
 import { COMMANDS } from '../commands/all.js';
 import { preparedScript } from '../commands/scripts.js';
 import { ReplyError } from '../errors.js';
 import type { Session } from '../execution/command-context.js';
-import { runList } from '../execution/command-list.js';
+import { type ListedCommand, runList } from '../execution/command-list.js';
 import { runCounted } from '../execution/run-statistics.js';
 import { limitedReply, scriptRequest } from '../execution/script-request.js';
-import { LONG_LIST_PROGRAM, LONG_SCRIPT_PROGRAM } from '../execution/worker-programs.js';
+import {
+  LONG_LIST_PROGRAM,
+  LONG_SCRIPT_PROGRAM,
+  type LongList,
+  unpacked,
+} from '../execution/worker-programs.js';
 import { bytesOfReply } from '../replies.js';
 
 type Part<T> = { readonly [Name in keyof T]?: T[Name] | Part<T[Name]> };
@@ -24,23 +28,20 @@ export function workerLoaders(engine: LuaEngine): Loader<WorkerService>[] {
 function listLoader(engine: LuaEngine): Loader<WorkerService> {
   return loaderOf(LONG_LIST_PROGRAM, (input, service: WorkerService) => {
     const session = sessionOf(service, engine, input.protocol);
-    const commands = input.commands.map(({ words, script, database, refusal }) => {
-      let command = COMMANDS.resolve(RequestArguments.of(words.slice(0, 2)), 0)!;
-      if (script !== undefined)
-        command = { ...command, begin: preparedScript(session, scriptOf(engine, script), script) };
-      return {
-        command,
-        database,
-        refusal,
-        // A copy, which would otherwise double the memory of the whole list.
-        get args() {
-          return RequestArguments.of(words);
-        },
-      };
-    });
-    const list = { commands, isPipelined: input.isPipelined };
-    return (view) => runCounted(session, () => runList(session, view, list));
+    return (view) => {
+      const commands = commandsOf(session, engine, input);
+      return runCounted(session, () => runList(session, view, { commands, isPipelined: input.isPipelined }));
+    };
   });
+}
+
+function* commandsOf(session: Session, engine: LuaEngine, list: LongList): Iterable<ListedCommand> {
+  for (const { args, script, database, refusal } of unpacked(list)) {
+    let command = COMMANDS.resolve(args, 0)!;
+    if (script !== undefined)
+      command = { ...command, begin: preparedScript(session, scriptOf(engine, script), script) };
+    yield { command, args, database, refusal, lendsArguments: true };
+  }
 }
 
 function scriptLoader(engine: LuaEngine): Loader<WorkerService> {

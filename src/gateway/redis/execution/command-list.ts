@@ -20,10 +20,12 @@ export interface ListedCommand {
   readonly database: number;
   /** An error to reply with instead of running the command. */
   readonly refusal?: string | undefined;
+  /** The view may keep a value in the buffer of `args` without a copy. */
+  readonly lendsArguments?: boolean;
 }
 
-export interface CommandList {
-  readonly commands: readonly ListedCommand[];
+export interface CommandList<Commands = readonly ListedCommand[]> {
+  readonly commands: Commands;
   /** The commands are separate requests, which their pipeline counts. Each has its own limits, and a run may end after any of them. */
   readonly isPipelined: boolean;
 }
@@ -32,17 +34,18 @@ export interface CommandList {
 export function runList(
   session: Session,
   view: TransactionView,
-  { commands, isPipelined }: CommandList,
+  { commands, isPipelined }: CommandList<Iterable<ListedCommand>>,
   heldBytes = 0,
 ): readonly BufferedReply[] {
   const replies: BufferedReply[] = [];
   const meter = currentMeter()!;
   const stepsMax = meter.steps + session.host.service.work.limits.turnSteps;
   let bytes = heldBytes;
-  for (const { command, args, database, refusal } of commands) {
+  for (const { command, args, database, refusal, lendsArguments } of commands) {
     if (view.hasExceededLimit) break;
     view.database = database;
-    const reply = runOnView(session, view, command, args, session.protocol, { refusal, isPipelined });
+    const lent = lendsArguments === true ? args.bytes : undefined;
+    const reply = runOnView(session, view, command, args, session.protocol, { refusal, isPipelined, lent });
     bytes += reply.bytes.length;
     if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
     view.keepResult(0);

@@ -12,7 +12,7 @@ import { type BufferedReply, replyOfBuffered } from './buffered-exchange.js';
 import type { CommandContext, RunnableCommand, Session } from './command-context.js';
 import type { CommandList } from './command-list.js';
 import { type Counted, RunStatistics } from './run-statistics.js';
-import { longList, longScript, wordsOf } from './worker-programs.js';
+import { longList, longScript } from './worker-programs.js';
 
 export const LIST_PROGRAM = {
   name: 'redis',
@@ -111,9 +111,11 @@ function inputOf(
   };
 }
 
+function wordsOf(args: RequestArguments): Uint8Array[] {
+  return Array.from({ length: args.count }, (_, i) => args.view(i));
+}
+
 /** A lower bound of the encoded size. */
 function bytesOf(args: RequestArguments): number {
-  let bytes = args.count;
-  for (let i = 0; i < args.count; i++) bytes += args.length(i);
-  return bytes;
+  return args.count + args.size;
 }

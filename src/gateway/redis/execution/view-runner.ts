@@ -24,6 +24,8 @@ export interface ViewRunOptions {
   readonly refusal?: string | undefined;
   /** The command is a request of a pipeline, which counts it. */
   readonly isPipelined?: boolean;
+  /** A buffer that never changes, and that the view may keep. */
+  readonly lent?: Uint8Array | undefined;
   /** Receives the size of the values of a reply such as MGET's before they are encoded, and may throw to prevent that. */
   readonly beforeValues?: (bytes: number) => void;
 }
@@ -90,7 +92,11 @@ class ViewRunner implements Runner {
     expiryMs: number,
   ): void {
     if (value !== undefined) spendOnCopy(length);
-    context.execute(writeOperation(value && copyBytes(value.subarray(start, start + length)), expiryMs), OK);
+    const part = value?.subarray(start, start + length);
+    context.execute(
+      writeOperation(value === this.#options.lent ? part : part && copyBytes(part), expiryMs),
+      OK,
+    );
   }
 
   perform<O extends Operation>(

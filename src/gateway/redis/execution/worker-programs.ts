@@ -1,8 +1,8 @@
 /** A list of commands and a script as programs for the worker, on the event loop's side. `connection/worker-session.ts` runs them. */
 import { definite } from '../../../base/errors.js';
-import { DATABASE, RESP_VERSION, workerProgramOf } from '../../../service/programs/encoding.js';
+import { RESP_VERSION, workerProgramOf } from '../../../service/programs/encoding.js';
 import type { WorkerProgram } from '../../../transactions/request.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { RequestArguments } from '../../../wire/resp/request-parser.js';
 import * as s from '../../../wire/schema.js';
 import type { Rest } from '../catalog/command.js';
 import { ReplyError } from '../errors.js';
@@ -22,14 +22,15 @@ const SCRIPT_CALL = s.map({
 export const LONG_LIST_PROGRAM = {
   name: 'list',
   input: s.map({
-    commands: s.array(
-      s.map({
-        /** Of a script, only the name. */
-        words: s.array(s.bytes),
-        script: s.optional(SCRIPT_CALL),
-        database: DATABASE,
-        refusal: s.optional(s.string),
-      }),
+    buffers: s.array(s.bytes),
+    /**
+     * For each command: the index of its buffer, its database, the number of its words, and the start and length of each. A script has
+     * only its name. Objects would take more memory than most commands.
+     */
+    layout: s.array(s.count),
+    /** The commands that are scripts or are refused, by position. */
+    special: s.array(
+      s.map({ index: s.count, script: s.optional(SCRIPT_CALL), refusal: s.optional(s.string) }),
     ),
     isPipelined: s.boolean,
     protocol: RESP_VERSION,
@@ -39,6 +40,8 @@ export const LONG_LIST_PROGRAM = {
     statistics: RunStatistics.ownSchema,
   }),
 };
+
+export type LongList = s.Infer<typeof LONG_LIST_PROGRAM.input>;
 
 export const LONG_SCRIPT_PROGRAM = {
   name: 'script',
@@ -58,16 +61,37 @@ export const LONG_SCRIPT_PROGRAM = {
 export function longList(
   { store, protocol }: Session,
   database: number,
-  { commands: listed, isPipelined }: CommandList,
+  { commands, isPipelined }: CommandList,
 ): WorkerProgram<Counted<readonly BufferedReply[]>> {
   // Their pipeline then runs each alone, with its own limit, and SCRIPT KILL ends only one.
-  if (isPipelined && listed.length > 1) throw definite('TOO_LARGE', 'a long request shares no batch');
-  const commands = listed.map(({ command, args, database, refusal }) => {
-    const { script } = command.begin as Rest<CommandContext>;
-    return { words: script === undefined ? wordsOf(args) : [args.view(0)], script, database, refusal };
-  });
-  const program = workerProgramOf(store, database, LONG_LIST_PROGRAM, { commands, isPipelined, protocol });
-  return { ...program, isScript: commands.some(({ script }) => script !== undefined) };
+  if (isPipelined && commands.length > 1) throw definite('TOO_LARGE', 'a long request shares no batch');
+  const buffers = new Map<Uint8Array, number>();
+  const layout: number[] = [];
+  const special: LongList['special'][number][] = [];
+  for (const [index, listed] of commands.entries()) {
+    const { script } = listed.command.begin as Rest<CommandContext>;
+    const args = script === undefined ? listed.args : RequestArguments.of([listed.args.view(0)]);
+    if (!buffers.has(args.bytes)) buffers.set(args.bytes, buffers.size);
+    layout.push(buffers.get(args.bytes)!, listed.database, args.count);
+    for (let i = 0; i < args.count; i++) layout.push(args.start(i), args.length(i));
+    if (script !== undefined || listed.refusal !== undefined)
+      special.push({ index, script, refusal: listed.refusal });
+  }
+  const input = { buffers: [...buffers.keys()], layout, special, isPipelined, protocol };
+  const program = workerProgramOf(store, database, LONG_LIST_PROGRAM, input);
+  return { ...program, isScript: special.some(({ script }) => script !== undefined) };
+}
+
+/** The commands that {@link longList} has packed, one at a time. Their arguments are views of the buffers. */
+export function* unpacked({ buffers, layout, special }: LongList) {
+  for (let [at, index, next] = [0, 0, 0]; at < layout.length; index++) {
+    const args = new RequestArguments();
+    args.setBuffer(buffers[layout[at++]!]!, 0);
+    const database = layout[at++]!;
+    for (let count = layout[at++]!; count > 0; count--) args.add(layout[at++]!, layout[at++]!);
+    const own = special[next]?.index === index ? special[next++] : undefined;
+    yield { args, database, script: own?.script, refusal: own?.refusal };
+  }
 }
 
 /** @throws KvError */
@@ -87,8 +111,4 @@ export function longScript(
       return { value: bytes ? (reply) => reply.ownedRaw(bytes) : errorReply(errorText!), statistics };
     },
   };
-}
-
-export function wordsOf(args: RequestArguments): Uint8Array[] {
-  return Array.from({ length: args.count }, (_, i) => args.view(i));
 }
