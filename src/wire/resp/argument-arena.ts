@@ -3,8 +3,9 @@ import { RequestArguments } from './request-arguments.js';
 
 const CHUNK_BYTES = 64 * 1024;
 const CHUNK_WINDOWS = 8192;
-/** A larger request gets buffers of its own, so that at most this share of a chunk is wasted. */
-const SHARE_MAX = 1 / 16;
+/** A larger request gets buffers of its own, so that little of a chunk is wasted. */
+export const SHARED_BYTES_MAX = CHUNK_BYTES / 16;
+const SHARED_WINDOWS_MAX = CHUNK_WINDOWS / 16;
 
 export class ArgumentArena {
   #bytes = new Uint8Array(0);
@@ -14,7 +15,7 @@ export class ArgumentArena {
 
   clone(args: RequestArguments): RequestArguments {
     const [size, windowCount] = [args.size, 2 * args.count];
-    if (size > CHUNK_BYTES * SHARE_MAX || windowCount > CHUNK_WINDOWS * SHARE_MAX) return args.clone();
+    if (size > SHARED_BYTES_MAX || windowCount > SHARED_WINDOWS_MAX) return args.clone();
     if (this.#usedBytes + size > this.#bytes.length) {
       this.#bytes = new Uint8Array(CHUNK_BYTES);
       this.#usedBytes = 0;

@@ -23,6 +23,7 @@ import type { ServiceSession } from '../../../service/session.js';
 import { LimitError } from '../../../transactions/limits.js';
 import type { InputSize } from '../../../transactions/request.js';
 import type { TransactionView } from '../../../transactions/view.js';
+import { SHARED_BYTES_MAX } from '../../../wire/resp/argument-arena.js';
 import { refusalOf } from '../catalog/authorization.js';
 import { keyIndexes } from '../catalog/command.js';
 import {
@@ -52,6 +53,7 @@ type Watches = ReadonlyMap<string, Watch>;
 /** A queued command in its database. Its `keys` are stored keys. */
 interface PlacedCommand extends QueuedCommand<CommandContext> {
   readonly database: number;
+  readonly lendsArguments: boolean;
   /** The error with which its preparatory step has failed, or was refused. It is final. */
   readonly refusal?: string | undefined;
 }
@@ -130,7 +132,9 @@ async function placed(
   const commands: PlacedCommand[] = [];
   await host.service.work.forEachOfMany(queuedCommands, ({ command, name, args, keys: names }) => {
     const keys = database === 0 ? names : names.map((key) => storedName(database, key));
-    commands.push({ command, name, args, keys, database });
+    // A short value would keep a whole shared buffer alive.
+    const lendsArguments = args.size > SHARED_BYTES_MAX;
+    commands.push({ command, name, args, keys, database, lendsArguments });
     const next = name === 'select' ? databaseAt(args, 1) : undefined;
     if (typeof next === 'number') {
       requireSelectable(store, next);

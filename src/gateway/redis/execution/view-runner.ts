@@ -91,12 +91,12 @@ class ViewRunner implements Runner {
     length: number,
     expiryMs: number,
   ): void {
-    if (value !== undefined) spendOnCopy(length);
-    const part = value?.subarray(start, start + length);
-    context.execute(
-      writeOperation(value === this.#options.lent ? part : part && copyBytes(part), expiryMs),
-      OK,
-    );
+    let kept = value?.subarray(start, start + length);
+    if (kept !== undefined && value !== this.#options.lent) {
+      spendOnCopy(length);
+      kept = copyBytes(kept);
+    }
+    context.execute(writeOperation(kept, expiryMs), OK);
   }
 
   perform<O extends Operation>(
