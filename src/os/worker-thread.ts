@@ -14,7 +14,7 @@ import {
 import { definite, type KvError, messageOf } from '../base/errors.js';
 import { type Slice, SliceJoiner, slicesOf } from '../base/slices.js';
 import type { ProcessMemory } from '../ports/usage.js';
-import type { Worker, WorkerMain } from '../ports/worker.js';
+import { OutOfMemory, type Worker, type WorkerMain } from '../ports/worker.js';
 
 export interface WorkerThreadOptions {
   /** A module that calls {@link serveIfWorkerThread}. */
@@ -151,7 +151,7 @@ export class WorkerThread implements Worker {
   #checkMemory(grantedBytes: number): void {
     const { memory, memoryLimitBytes } = this.#options;
     if (memoryLimitBytes > 0 && memory.read().usedBytes > Math.max(memoryLimitBytes, grantedBytes))
-      this.stop(outOfMemory());
+      this.stop(new OutOfMemory());
   }
 
   #takeTask(): Task | undefined {
@@ -170,13 +170,8 @@ export class WorkerThread implements Worker {
   }
 }
 
-function outOfMemory(): KvError {
-  const advice = 'process less data at once, or raise --max-memory';
-  return definite('NO_SPACE', `the request needs more memory than this node has left; ${advice}`);
-}
-
 function failureOf(error: unknown): KvError {
-  if ((error as NodeJS.ErrnoException).code === 'ERR_WORKER_OUT_OF_MEMORY') return outOfMemory();
+  if ((error as NodeJS.ErrnoException).code === 'ERR_WORKER_OUT_OF_MEMORY') return new OutOfMemory();
   return definite('INTERNAL', `the thread for long requests has failed: ${messageOf(error)}`, error);
 }
 

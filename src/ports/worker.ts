@@ -4,6 +4,7 @@
  * Tasks, questions, answers and results are *plain*: scalars, byte arrays, and arrays and objects of these. They are copied in slices,
  * over several turns of the event loop, and must not change meanwhile.
  */
+import { KvError } from '../base/errors.js';
 
 /** Blocks the thread until the event loop has answered. */
 export type Ask = (question: unknown) => unknown;
@@ -20,4 +21,12 @@ export interface Worker {
   run(task: unknown, answer: (question: unknown) => unknown): Promise<unknown>;
   /** Ends the thread, and fails its task. */
   stop(error: Error): void;
+}
+
+/** A task has exceeded the memory limit. Unlike a full replica's `NO_SPACE`, it would recur in a trial run. */
+export class OutOfMemory extends KvError {
+  constructor() {
+    const advice = 'process less data at once, or raise --max-memory';
+    super('NO_SPACE', `the request needs more memory than this node has left; ${advice}`, { definite: true });
+  }
 }

@@ -15,7 +15,7 @@ import { isUnchanged } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';
 import { within } from '../ports/pause.js';
 import type { Random } from '../ports/random.js';
-import type { Worker } from '../ports/worker.js';
+import { OutOfMemory, type Worker } from '../ports/worker.js';
 import type { IntentWait } from '../replication/coordinator/blocked-requests.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { RemotePeer } from '../replication/peer.js';
@@ -295,7 +295,7 @@ export class Transactions {
       if (error instanceof LimitError && job.mayExceed(error.limit)) throw error;
       const code = error instanceof KvError && error.definite ? error.code : undefined;
       if (code === 'TOO_LARGE' && job.dropPredictedKeys()) return undefined;
-      const isFull = code === 'NO_SPACE';
+      const isFull = code === 'NO_SPACE' && !(error instanceof OutOfMemory);
       if (!isFull || job.room !== 'assumed' || this.#parts.registers.featureLevel < LASTING_MARKS_LEVEL)
         throw error;
       job.room = 'refused';
