@@ -87,3 +87,15 @@ t.test('a long write to one key runs on the worker', async (t) => {
     t.ok(countersOn(cluster, 'a').longRuns > before, name);
   }
 });
+
+t.test('the worker gets each command of a long MULTI as it was sent', async (t) => {
+  // The values fill several shared buffers, and some have their own.
+  const values = times(300, (i) => `${i}`.padEnd(i % 50 === 0 ? 5000 : 1000, '.'));
+  const commands = values.flatMap((value, i): Words[] => [
+    ['SET', `packed${i % 2}`, value],
+    i % 100 === 0 ? ['EVAL', "return redis.call('get', KEYS[1])", '1', 'packed0'] : ['GET', `packed${i % 2}`],
+  ]);
+  const before = countersOn(cluster, 'a').longRuns;
+  t.equal(await multi(commands), `[${values.map((value) => `+OK, "${value}"`).join(', ')}]`);
+  t.ok(countersOn(cluster, 'a').longRuns > before);
+});
