@@ -1,4 +1,4 @@
-/** Paged records with expired leases, slow resolvers, moving slots, full disks and an older feature level. */
+/** Paged records with expired leases, slow resolvers, full disks and an older feature level. */
 import t from 'tap';
 import { TRANSACTION_BYTES_MAX } from '../../../src/base/limits.js';
 import { pause } from '../../../src/ports/pause.js';
@@ -59,24 +59,6 @@ t.test('a large transaction has few bytes of releases in flight', async (t) => {
   t.equal(releases.held.length, 4);
   releases.resume();
   t.equal(await run('b', ['STRLEN', 'h']), ':500000');
-});
-
-t.test('a new member gets a committed record with its pages', async (t) => {
-  const rig = await recordRig();
-  const { cluster } = rig;
-  await rig.reach(stall(Steps.prototype, 'release'));
-  // No node finishes the transaction while the slots move.
-  const releases = stall(Steps.prototype, 'release');
-  for (const name of 'efg') {
-    cluster.add(name);
-    await cluster.until(cluster.start(name));
-  }
-  await cluster.settled();
-  releases.stop();
-  for (const name of cluster.names) await cluster.restart(name);
-  await cluster.linked();
-  t.strictSame(await rig.read('e'), AFTER);
-  t.strictSame(rig.problems, []);
 });
 
 t.test('below feature level 8, the record stays flat', async (t) => {

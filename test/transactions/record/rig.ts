@@ -1,6 +1,11 @@
 /** A transaction with every kind of write, on a cluster in which all records are paged. Node `a` coordinates it. */
+
+import { latin1Bytes } from '../../../src/base/bytes.js';
 import { Collection } from '../../../src/collections/collection.js';
 import type { NodeOptions } from '../../../src/node/options.js';
+import { keyOfEngineKey } from '../../../src/storage/keyspace.js';
+import { isRecordKey } from '../../../src/transactions/transaction-record.js';
+import { holdsRoot } from '../../../src/version/record.js';
 import { show } from '../../clients/resp-reply.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { addressOf, Cluster } from '../../support/cluster.js';
@@ -30,10 +35,10 @@ export const AFTER: Content = {
 };
 const LISTS = ['grown', 'source', 'target'];
 
-export async function recordRig(options: Partial<NodeOptions> = {}, seed = 1) {
+export async function recordRig(options: Partial<NodeOptions> = {}, seed = 1, nodes = [...'abcd']) {
   const cluster = new Cluster({
     seed,
-    nodes: [...'abcd'],
+    nodes,
     options: { pageBytes: 128, transactionLimits: { flatRecordBytesMax: 200 }, ...options },
   });
   const problems: string[] = [];
@@ -106,6 +111,16 @@ export async function recordRig(options: Partial<NodeOptions> = {}, seed = 1) {
         space.report = () => {};
       }
     },
+    /** The nodes whose disks hold a paged transaction record. */
+    recordTreesOn: () =>
+      cluster.names.filter((name) =>
+        [...cluster.disk(name).content].some(
+          ([place, record]) =>
+            place.charCodeAt(0) < 0x10 &&
+            isRecordKey(keyOfEngineKey(latin1Bytes(place))) &&
+            holdsRoot(record),
+        ),
+      ),
     pagesDeleted: () => [...audits.values()].reduce((sum, { deletedPages }) => sum + deletedPages, 0),
   };
 }
