@@ -1,5 +1,7 @@
 /** Writes the keys of jobs directly, which is several times as fast as BullMQ's script. */
+import type { Clock } from '../../../src/ports/clock.js';
 import type { Address } from '../../../src/ports/network.js';
+import { pause } from '../../../src/ports/pause.js';
 import type { Host } from '../../harness/host.js';
 import { connectIoredis, execute, type Redis } from '../../protocols/ioredis.js';
 import { dataOf, JOB_NAME } from './client.js';
@@ -10,6 +12,8 @@ const COMMANDS_PER_PIPELINE = 128;
 const IDS_PER_PUSH = 2000;
 /** A timeout on a saturated machine should not end a load of minutes. */
 const TRIES_MAX = 5;
+/** An overloaded node refuses requests for at least this long. */
+const RETRY_PAUSE_MS = 1000;
 const CONNECTIONS = 4;
 const TIMEOUT_MS = 60_000;
 
@@ -58,7 +62,7 @@ export function writeEach(
     while (next < count) {
       const commands = indexesFrom(next, COMMANDS_PER_PIPELINE, count).map(commandOf);
       next += commands.length;
-      await withRetries(() => execute(client.pipeline(commands)));
+      await withRetries(() => execute(client.pipeline(commands)), host.shell.clock);
     }
   }
   return host.scoped(async () => {
@@ -71,6 +75,13 @@ function indexesFrom(first: number, count: number, end: number): number[] {
   return Array.from({ length: Math.min(count, end - first) }, (_, i) => first + i);
 }
 
-function withRetries(write: () => Promise<unknown>, triesLeft = TRIES_MAX): Promise<unknown> {
-  return triesLeft === 1 ? write() : write().catch(() => withRetries(write, triesLeft - 1));
+async function withRetries(write: () => Promise<unknown>, clock: Clock): Promise<unknown> {
+  for (let tries = 1; tries < TRIES_MAX; tries++) {
+    try {
+      return await write();
+    } catch {
+      await pause(clock, tries * RETRY_PAUSE_MS);
+    }
+  }
+  return write();
 }
