@@ -66,7 +66,8 @@ t.test('on two nodes', async (t) => {
     await cluster.until(Promise.all(writes));
     t.equal(counters.atomics - atomics, 5);
     t.strictSame(await client.run('HLEN cut'), [':209']);
-    t.matchStrict(await client.run('HVALS cut'), [/one request may (read|hold) at most/]);
+    const fields = times(9, (i) => `large${i}`).join(' ');
+    t.matchStrict(await client.run(`HMGET cut ${fields}`), [/one request may (read|hold) at most/]);
   });
 
   await t.test('a lock does not share a batch with an earlier change of the tree', async (t) => {
