@@ -40,7 +40,7 @@ import type { Welcome } from './transport/node-connection.js';
 import type { NodePool } from './transport/node-pool.js';
 import type { Request } from './transport/request.js';
 import { lastAttemptMs, RequestIds } from './transport/request-ids.js';
-import { RequestTable, SHARED_REQUESTS_MAX } from './transport/request-table.js';
+import { REQUESTS_MAX, RequestTable, SHARED_REQUESTS_MAX } from './transport/request-table.js';
 import { writeRequest } from './transport/request-writer.js';
 import {
   isRefusal,
@@ -55,6 +55,9 @@ import { WaitQueue } from './transport/wait-queue.js';
 
 /** Estimated time per atomic operation on a freshly started node on a busy machine. */
 const ATOMIC_OPERATION_MS = 2;
+
+/** The most requests that wait for a transaction outside the window. A node reads up to 4096 from one connection. */
+const ASIDE_MAX = 2048;
 
 /** Keeps the client's copy of the ring up to date. */
 export interface RingObserver {
@@ -85,6 +88,9 @@ export class Dispatcher implements NodeListener {
   /** User operations in flight, and the total size of their keys and values. Background requests do not count. */
   #inFlight = 0;
   #inFlightBytes = 0;
+  /** Those among them that are aside. */
+  #aside = 0;
+  readonly #asideMax: number;
   /** User operations that have not completed. `drain` waits for them. */
   #unfinished = 0;
   #parked = 0;
@@ -95,6 +101,7 @@ export class Dispatcher implements NodeListener {
     this.#clock = options.clock;
     this.#random = options.random;
     this.#settings = options.settings;
+    this.#asideMax = Math.min(ASIDE_MAX, REQUESTS_MAX - options.settings.inFlightMax);
     this.timeouts = new Timeouts(options.settings);
     this.#ids = new RequestIds(options.clock, options.random);
     this.#alarm = new Alarm(options.clock, () => this.#sweep());
@@ -108,7 +115,7 @@ export class Dispatcher implements NodeListener {
 
   /** How many renewals fit into the request table beside a full window of operations. */
   get spareRequests(): number {
-    return SHARED_REQUESTS_MAX - this.#settings.inFlightMax;
+    return SHARED_REQUESTS_MAX - this.#settings.inFlightMax - this.#asideMax;
   }
 
   run(request: Request): Promise<unknown> {
@@ -289,7 +296,7 @@ export class Dispatcher implements NodeListener {
   // Admission and sending.
 
   #hasRoom(request: Request): boolean {
-    if (this.#inFlight >= this.#settings.inFlightMax) return false;
+    if (this.#inFlight - this.#aside >= this.#settings.inFlightMax) return false;
     return this.#inFlight === 0 || this.#inFlightBytes + request.bytes <= this.#settings.inFlightBytesMax;
   }
 
@@ -428,6 +435,7 @@ export class Dispatcher implements NodeListener {
   #onSilence(request: Request, nowMs: number): void {
     const connection = request.connection!;
     const { silenceMs, pingMs } = this.timeouts;
+    if (connection.lastWaitingMs > request.sentAtMs) this.#setAside(request);
     if (request.type === BLOCK)
       return this.#wakeAt(request, connection.keepAlive(nowMs, 2 * silenceMs), nowMs);
     const silentSinceMs = Math.max(request.sentAtMs, connection.lastReceivedMs);
@@ -447,6 +455,14 @@ export class Dispatcher implements NodeListener {
     if (nowMs < failoverAtMs) this.#wakeAt(request, failoverAtMs, nowMs);
     else if (this.#pool.hasBetter(request, connection.node)) this.#failOver(request, connection, nowMs);
     else this.#pool.openConnections(request, nowMs);
+  }
+
+  /** Requests for other keys must not queue behind it. */
+  #setAside(request: Request): void {
+    if (request.isAside || this.#aside === this.#asideMax || !this.#isPatient(request)) return;
+    request.isAside = true;
+    this.#aside++;
+    this.#admitWaiting();
   }
 
   /** Resends a request to another node, and abandons the current attempt. */
@@ -496,6 +512,7 @@ export class Dispatcher implements NodeListener {
     if (request.index < 0) return;
     this.#table.remove(request);
     if (request.background) return;
+    if (request.isAside) this.#aside--;
     this.#inFlight--;
     this.#inFlightBytes -= request.bytes;
   }

@@ -135,6 +135,8 @@ export class Request {
   /** When the dispatcher's sweep must next examine the request. */
   dueMs = 0;
   sentAtMs = 0;
+  /** It probably waits for a transaction, so it no longer counts towards `inFlightMax`. */
+  isAside = false;
   /** The number of failed attempts. */
   failures = 0;
   connection: ClientConnection | undefined = undefined;

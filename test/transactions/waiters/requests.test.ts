@@ -76,6 +76,29 @@ t.test('the library waits with its default timeout, and keeps a given one', asyn
   t.equal(await outcome(cluster, kv.get('k4')), '10', 'the requests that timed out do not run later');
 });
 
+t.test('requests that wait leave the window of the library to other keys', async (t) => {
+  const cluster = await formed();
+  const kv = await connected(cluster, 'library', { inFlightMax: 4 });
+  const resume = await leavePending(cluster, HELD);
+  const waiting = Promise.all(Array.from({ length: 8 }, (_, i) => kv.get(`k${i}`)));
+  t.equal(await outcome(cluster, kv.increment('free')), 1);
+  resume();
+  t.strictSame(await outcome(cluster, waiting), Array(8).fill('10'));
+});
+
+t.test('a transaction that has waited for its turn is dropped if its client has left', async (t) => {
+  const cluster = await formed();
+  const resume = await leavePending(cluster, { k0: '10', k1: '10' });
+  const commands = words('MULTI', 'INCR k0', 'INCR k1', 'EXEC');
+  const [leaving, staying] = [await send(cluster, 'a', ...commands), await send(cluster, 'a', ...commands)];
+  await cluster.run(2000);
+  leaving.close();
+  await cluster.run(100);
+  resume();
+  await cluster.eventually(() => staying.replies.length === commands.length);
+  t.matchStrict(await staying.run('GET', 'k0'), /11/);
+});
+
 longTest('the library gives up on a node that freezes while a request waits', async (t) => {
   const cluster = await formed();
   const kv = await connected(cluster);
