@@ -27,7 +27,7 @@ export class GrowingAllowance implements Allowance {
     this.error = definite('TOO_LARGE', `${problem} of ${steps} steps; ${ADVICE}`);
   }
 
-  /** @param input plain data. Only its byte arrays count. */
+  /** @param input plain data. Its byte arrays count, and its numbers, which stand for the arguments of a packed list. */
   onInput(input: unknown): void {
     if (input instanceof Uint8Array) this.#earn(1, input.length);
     else if (typeof input === 'number') this.#earn(1, 0);

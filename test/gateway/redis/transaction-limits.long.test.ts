@@ -14,7 +14,8 @@ const MARK = "redis.call('incr', KEYS[1])";
 
 const rig = await budgetRig(['a', 'b'], {
   clientMemoryBytes: 256 * LIMIT,
-  workLimits: { longSteps: 20_000_000 },
+  // A program that `hostPrograms` runs has no sender to return to, and ends at `atomicSteps`.
+  workLimits: { longSteps: 20_000_000, atomicSteps: 20_000_000 },
 });
 const { cluster, admin } = rig;
 const subscriber = await rig.connect();

@@ -90,7 +90,7 @@ t.test('under scaled limits', async (t) => {
         ...(await spread(t, 'from many connections', () => fromAll(() => line))),
       ];
       if (!line.startsWith('SRAND')) t.ok(replies.every((reply) => reply === expected));
-      const transaction = ['MULTI', 'SET done 1', ...times(100, () => line), 'EXEC', 'EXISTS done'];
+      const transaction = ['MULTI', 'SET done 1', ...times(400, () => line), 'EXEC', 'EXISTS done'];
       t.matchStrict((await pipeline(cluster, client, transaction)).slice(-2), [REFUSED, ':0']);
     });
 
