@@ -2,6 +2,8 @@
  * How often BullMQ's scripts run. On three nodes, each stores every key. On five, the node that runs a script lacks two keys in five.
  * It also lacks their pages, and each load of pages follows a run that ends early.
  *
+ * The promotion and the flow are long. Each has a short run on the event loop, then a void one on the worker that finds its keys.
+ *
  * Virtual time stands still during a run. On real nodes, a script whose run and locks take over 250 ms runs once more, with a new time.
  */
 import t from 'tap';
@@ -15,8 +17,8 @@ const JOBS = 1000;
 const BACKLOG = 20;
 
 for (const { nodes, expected } of [
-  { nodes: 'abc', expected: { promotion: { runs: 1, loads: 0 }, flow: 1, job: 2 } },
-  { nodes: 'abcde', expected: { promotion: { runs: 2, loads: 4 }, flow: 1, job: 2 } },
+  { nodes: 'abc', expected: { promotion: { runs: 3, loads: 0 }, flow: 2.202, job: 2 } },
+  { nodes: 'abcde', expected: { promotion: { runs: 3, loads: 4 }, flow: 2.202, job: 2 } },
 ])
   await t.test(`${nodes.length} nodes`, async (t) => {
     const cluster = await Cluster.formed({ nodes: [...nodes] });

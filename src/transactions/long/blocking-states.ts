@@ -9,6 +9,8 @@ import { type Questions, type RunTask, stateOf } from './messages.js';
 export const STATE_CACHE_BYTES = 16 * 1024 * 1024;
 /** A run may peek at this many keys, or at as many as it began with. */
 const PEEKS_MIN = 256;
+/** A long run has no predictions, and is costly to repeat, so a void one more than doubles its keys. */
+const MISSING_PER_KEY = 8;
 
 export class BlockingStates implements ViewStates {
   /** The unlocked states that the run has used. If there is one, the run is void. */
@@ -32,8 +34,10 @@ export class BlockingStates implements ViewStates {
     return this.#task.keyCount + this.peeked.size;
   }
 
-  get missingMin(): number | undefined {
-    return this.#task.missingMin;
+  /** Half of the limit stays free for the right keys after wrong ones. */
+  get missingMin(): number {
+    const { missingMin = 0, keyCount, limits } = this.#task;
+    return Math.max(missingMin, Math.min(MISSING_PER_KEY * keyCount, limits.keysMax / 2 - keyCount));
   }
 
   get hasPredictions(): boolean {
