@@ -5,6 +5,7 @@ import { definite } from '../../src/base/errors.js';
 import { WorkMeter } from '../../src/base/work-meter.js';
 import { evaluate } from '../../src/ops/evaluate.js';
 import { NO_VERSION } from '../../src/version/version.js';
+import { longTest } from '../support/long-test.js';
 import { CommandRunner } from './command-runner.js';
 import { loading } from './page-shelf.js';
 
@@ -84,7 +85,7 @@ t.test('a transaction that is longer than a batch still loads many pages at a ti
   t.ok(shelf.voidRuns <= 15, `${shelf.voidRuns} rounds`);
 });
 
-t.test('long commands on cold trees give the results of flat collections, in few rounds', async (t) => {
+longTest('long commands on cold trees give the results of flat collections, in few rounds', async (t) => {
   const runners = [new CommandRunner(Number.POSITIVE_INFINITY), new CommandRunner(512)];
   const membersOf = (step: number) =>
     NAMES.filter((_, i) => i % step === 0).map((name) => name.padEnd(80, '.'));
