@@ -26,6 +26,8 @@ export interface LineKey {
   read(): Promise<{ supply: number; version: Version }>;
   /** From now on, every change of the key must wake the line. */
   subscribe(): void;
+  /** The line has gained its first member, or lost its last. */
+  onOccupied(isOccupied: boolean): void;
   /** The line has no members, and nothing to remember for later ones. */
   onUnused(): void;
 }
@@ -57,6 +59,7 @@ export class Line {
 
   /** A command may name a key twice. */
   join(member: LineMember): void {
+    if (this.#members.size === 0) this.#key.onOccupied(true);
     this.#members.add(member);
     this.#newcomers.set(member, ++this.arrivals);
     this.wake();
@@ -64,7 +67,9 @@ export class Line {
 
   leave(member: LineMember): void {
     this.#newcomers.delete(member);
-    if (this.#members.delete(member)) this.#closeIfUnused();
+    if (!this.#members.delete(member)) return;
+    if (this.#members.size === 0) this.#key.onOccupied(false);
+    this.#closeIfUnused();
   }
 
   isNewcomer(member: LineMember): boolean {

@@ -69,11 +69,11 @@ export class WaitedKeys {
 
   #openLine(key: WaitedKey, source: Source): Line {
     const { steps, clock, memory } = this.#parts;
-    memory.addBlocked(lineBytesOf(key.target.text));
     const line = new Line(
       {
         read: () => steps.readSupply(latin1Bytes(key.target.text), source),
         subscribe: () => this.#subscribe(key),
+        onOccupied: (isOccupied) => memory.addBlocked((isOccupied ? 1 : -1) * lineBytesOf(key.target.text)),
         onUnused: () => this.#closeLine(key, source.line),
       },
       clock,
@@ -90,7 +90,7 @@ export class WaitedKeys {
   }
 
   #closeLine(key: WaitedKey, line: string): void {
-    if (key.lines.delete(line)) this.#parts.memory.addBlocked(-lineBytesOf(key.target.text));
+    key.lines.delete(line);
     if (key.lines.size > 0) return;
     if (key.isSubscribed && this.#lingering.size < LINGERING_MAX)
       this.#lingering.set(key, this.#parts.clock.monotonicMs() + LINGER_MS);

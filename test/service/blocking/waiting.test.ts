@@ -210,6 +210,13 @@ t.test('the waiters of the same queues pay for their lines once', async (t) => {
   t.equal(memory.ledger.blocked, 0);
 });
 
+t.test('a line that only remembers a backlog holds no memory of the budget', async (t) => {
+  await rig.write('rpush backlog 1 2');
+  await cluster.until(rig.start('blpop backlog 0').ended);
+  await cluster.run(1);
+  t.equal(rig.service().memory.ledger.blocked, 0);
+});
+
 t.test('a push wakes one waiter at the same cost, however many wait', async (t) => {
   const own = await Rig.formed();
   const { attempt } = Waiter.prototype;
