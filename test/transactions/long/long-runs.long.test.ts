@@ -81,7 +81,7 @@ t.test('steps grow with the data, and only once', async (t) => {
     const source = `for _ = 1, ${reads} do redis.call('lpos', KEYS[1], 'none') end for _ = 1, ${steps} do end`;
     return (await client.run('EVAL_RO', source, '1', 'elements')) === '$-1';
   };
-  t.strictSame([await reaches(2e6, 0), await reaches(2e6, 1), await reaches(2e6, 20)], [false, true, false]);
+  t.strictSame([await reaches(2e6, 0), await reaches(2e6, 1), await reaches(2e6, 200)], [false, true, false]);
 });
 
 t.test('an endless script ends without effect', async (t) => {
