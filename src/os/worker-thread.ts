@@ -42,13 +42,15 @@ interface Task {
 const MIB = 1024 * 1024;
 const IDLE_MS = 30_000;
 const MEMORY_CHECK_MS = 20;
-const HEAP_SHARE = 1 / 2;
-const HEAP_BYTES_DEFAULT = 2048 * MIB;
 const YOUNG_MIB = 12;
 /** Only the end of a thread returns its memory at once. It ends after a task during which the process grew by this much. */
 const RETIRE_BYTES = 96 * MIB;
 /** A task may take this much even in a process at its limit, where it may be the one that deletes data. */
 const GRANTED_BYTES = 96 * MIB;
+/** The same in a process without a limit. */
+const UNLIMITED_GRANTED_BYTES = 2048 * MIB;
+/** For what a task allocates between two checks. */
+const HEAP_MARGIN_BYTES = 64 * MIB;
 
 export class WorkerThread implements Worker {
   readonly #options: WorkerThreadOptions;
@@ -65,7 +67,7 @@ export class WorkerThread implements Worker {
   run(input: unknown, answer: Task['answer']): Promise<unknown> {
     clearTimeout(this.#idle);
     return new Promise((resolve, reject) => {
-      const grantedBytes = this.#options.memory.read().usedBytes + GRANTED_BYTES;
+      const grantedBytes = this.#options.memory.read().usedBytes + this.#grantedBytes;
       const task = {
         answer,
         resolve,
@@ -91,7 +93,8 @@ export class WorkerThread implements Worker {
     const { file, memory, memoryLimitBytes } = this.#options;
     const { port1: port, port2 } = new MessageChannel();
     const signal = new Int32Array(new SharedArrayBuffer(4));
-    const heapBytes = memoryLimitBytes * HEAP_SHARE || HEAP_BYTES_DEFAULT;
+    // The check of the process must come first: a large allocation at the heap's limit would abort the whole process.
+    const heapBytes = Math.max(memoryLimitBytes, RETIRE_BYTES + this.#grantedBytes + HEAP_MARGIN_BYTES);
     let thread: Thread;
     try {
       thread = new Thread(file, {
@@ -147,11 +150,13 @@ export class WorkerThread implements Worker {
     step().catch((error) => this.#task === task && this.stop(error));
   }
 
-  /** The limit of the heap covers neither buffers nor the interpreter. */
+  get #grantedBytes(): number {
+    return this.#options.memoryLimitBytes > 0 ? GRANTED_BYTES : UNLIMITED_GRANTED_BYTES;
+  }
+
   #checkMemory(grantedBytes: number): void {
     const { memory, memoryLimitBytes } = this.#options;
-    if (memoryLimitBytes > 0 && memory.read().usedBytes > Math.max(memoryLimitBytes, grantedBytes))
-      this.stop(new OutOfMemory());
+    if (memory.read().usedBytes > Math.max(memoryLimitBytes, grantedBytes)) this.stop(new OutOfMemory());
   }
 
   #takeTask(): Task | undefined {

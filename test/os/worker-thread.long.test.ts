@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import t from 'tap';
 import { WorkerThread } from '../../src/os/worker-thread.js';
 
-let usedBytes = 0;
+let addedBytes = 0;
 const worker = new WorkerThread({
   file: new URL('../support/fixtures/worker-main.js', import.meta.url),
-  memory: { read: () => ({ usedBytes, heapBytes: 0, heapLimitBytes: 0 }) },
+  memory: {
+    read: () => ({ usedBytes: process.memoryUsage.rss() + addedBytes, heapBytes: 0, heapLimitBytes: 0 }),
+  },
   memoryLimitBytes: 64 * 2 ** 20,
 });
 const echo = async (question: unknown) => question;
@@ -38,14 +40,15 @@ t.test('the error of an answer ends the task', async (t) => {
 
 t.test('a crash or a full heap fails the task, definitely', async (t) => {
   await t.rejects(worker.run('throw', echo), { code: 'INTERNAL', definite: true, message: /a bug/ });
-  await t.rejects(worker.run('fill the heap', echo), { code: 'NO_SPACE', definite: true });
+  for (const task of ['fill the heap', 'grow an array'])
+    await t.rejects(worker.run(task, echo), { code: 'NO_SPACE', definite: true });
 });
 
 t.test(
   'a task ends if it takes the process over its limit, but not because the process was over it before',
   async (t) => {
     const grow = () => {
-      usedBytes += 2 ** 30;
+      addedBytes += 2 ** 30;
     };
     await t.rejects(worker.run('spin', grow), { code: 'NO_SPACE', message: /--max-memory/ });
     t.equal(
