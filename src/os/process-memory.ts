@@ -11,6 +11,7 @@ const MIB = 1024 * 1024;
 
 let session: Session | undefined;
 let isYoungCapped = false;
+let growthPercent = 0;
 let lastBufferBytes = 0;
 
 export function processMemory(): ProcessMemory {
@@ -23,12 +24,18 @@ export function processMemory(): ProcessMemory {
     bufferBytes,
     shrinkHeap,
     capYoungGeneration,
+    capHeapGrowth,
   };
 }
 
 /** For a process that belongs to another program: measures it, but leaves its garbage collector alone. */
 export function observedMemory(): ProcessMemory {
-  return { ...processMemory(), shrinkHeap: () => Promise.resolve(), capYoungGeneration: () => {} };
+  return {
+    ...processMemory(),
+    shrinkHeap: () => Promise.resolve(),
+    capYoungGeneration() {},
+    capHeapGrowth() {},
+  };
 }
 
 /** The resident size also counts the executable, and the table files that LevelDB maps, which can be gigabytes. */
@@ -69,4 +76,13 @@ function capYoungGeneration(bytes: number): void {
   if (isAtCap === isYoungCapped) return;
   isYoungCapped = isAtCap;
   setFlagsFromString(`--semi-space-growth-factor=${isYoungCapped ? 1 : 2}`);
+}
+
+/** V8 would let a heap grow to four times its live size. It reads the flag after each full collection, in all threads. */
+function capHeapGrowth(bytes: number): void {
+  const share = bytes / getHeapStatistics().used_heap_size;
+  const percent = share >= 1 ? 0 : Math.max(1, Math.floor(share * 10)) * 10;
+  if (percent === growthPercent) return;
+  growthPercent = percent;
+  setFlagsFromString(`--heap-growing-percent=${percent}`);
 }

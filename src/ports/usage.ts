@@ -32,4 +32,6 @@ export interface ProcessMemory {
   shrinkHeap(): Promise<void>;
   /** Keeps the heap's young generation from growing past about this size. Must be called regularly. */
   capYoungGeneration(bytes: number): void;
+  /** Makes a large heap collect its garbage whenever it has grown by about this much. Must be called regularly. */
+  capHeapGrowth(bytes: number): void;
 }

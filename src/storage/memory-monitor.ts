@@ -31,6 +31,8 @@ const VERSIONS_BYTES_UNLIMITED = 256 * 1024 * 1024;
 
 /** The young generation's share of the budget. V8 would let it take 32 to 128 MiB, whatever the limit. */
 const YOUNG_SHARE = 1 / 8;
+/** The share for the garbage of a large old generation. */
+const OLD_GARBAGE_SHARE = 1 / 10;
 
 /** The share of the budget for indexing tombstones. Tombstone GC finds the others by reading their slots. */
 const TOMBSTONES_SHARE = 1 / 16;
@@ -106,7 +108,10 @@ export class MemoryMonitor {
 
   onTick(): void {
     const { memory, cache, versions, space, clock, dueIndex } = this.#options;
-    if (this.#options.limitBytes > 0) memory.capYoungGeneration(this.#budgetBytes * YOUNG_SHARE);
+    if (this.#options.limitBytes > 0) {
+      memory.capYoungGeneration(this.#budgetBytes * YOUNG_SHARE);
+      memory.capHeapGrowth(this.#budgetBytes * OLD_GARBAGE_SHARE);
+    }
     const use = memory.read();
     const otherBytes = Math.max(0, use.usedBytes - cache.residentBytes - (versions?.bytes ?? 0));
     // Until the collection has run, a discarded arena would count as other use.

@@ -28,6 +28,8 @@ export class VirtualMemory implements ProcessMemory {
 
   capYoungGeneration(): void {}
 
+  capHeapGrowth(): void {}
+
   async shrinkHeap(): Promise<void> {
     this.keptBytes = Math.max(this.keptBytes, this.bufferBytes());
     this.garbageBytes = 0;
