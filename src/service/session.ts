@@ -337,11 +337,15 @@ export class ServiceSession {
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
     const result = new ResultMemory(payer, { isWrite: request.isReadOnly !== true, timeoutMs });
     const watched = Array.from(request.watched?.keys() ?? [], latin1Bytes);
-    const checking = this.#coordinator.work.forEachOfMany(keys.concat(watched), (key) => {
+    const check = (key: Uint8Array): void => {
       const mayWrite = this.access.mayAccess(WRITE, key);
       this.#checks.requireKey(mayWrite && request.isReadOnly !== true ? WRITE : READ, key);
-    });
+    };
+    const { work } = this.#coordinator;
+    const checking = work.forEachOfMany(keys.concat(watched), check);
     if (checking !== undefined) await checking;
+    if (request.keyNames !== undefined)
+      await work.forEachOfMany([...request.keyNames], (name) => check(latin1Bytes(name)));
     const run: typeof request.run = (view) => view.inDatabase(database, () => request.run(view));
     return result.run((memory) =>
       this.#backend.transactions.run(

@@ -95,6 +95,7 @@ export class Job<R> {
     this.returnsVersions = request.returnsVersions === true;
     this.hasClaim = request.hasClaim === true;
     this.settles = request.settles === true;
+    if (request.keyNames !== undefined) this.keys = new NamedKeys(request.keyNames);
     for (const key of request.keys) this.keys.set(latin1(key), key);
     this.declaredCount = this.keys.size;
     // A snapshot checks its watches afterwards, and needs no values of those keys.

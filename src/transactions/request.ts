@@ -8,6 +8,8 @@ import type { TransactionView } from './view.js';
 export interface TransactionRequest<R> {
   /** May be empty, or repeat a key. A run that touches another key is repeated with that key added. */
   readonly keys: readonly Uint8Array[];
+  /** In place of very many `keys`, whose arrays would take more memory: the stored keys in Latin-1. */
+  readonly keyNames?: ReadonlySet<string> | undefined;
   /** By stored key in Latin-1. The transaction does nothing if one of them has changed. */
   readonly watched?: ReadonlyMap<string, Watch> | undefined;
   /** It runs on a snapshot, and a write throws. */
@@ -68,6 +70,8 @@ export interface Program<R> {
 /** A program for this node's worker thread. Its size has no limit. All that crosses is plain data (`ports/worker.ts`). */
 export interface WorkerProgram<R> {
   readonly input: unknown;
+  /** Buffers that never change. A value that a run writes from one of them returns as its position, and needs no further copy. */
+  readonly lent?: readonly Uint8Array[];
   /** SCRIPT KILL may end it. */
   readonly isScript: boolean;
   /** Serves a question that the program asks of its node. */

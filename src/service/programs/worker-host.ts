@@ -19,6 +19,8 @@ export interface WorkerService {
   readonly origin: Origin;
   readonly settings: NodeSettings;
   readonly random: Random;
+  /** The buffers that the program has lent. */
+  readonly lent: readonly Uint8Array[];
   readonly access: CallerAccess;
   readonly checks: KeyChecks;
   readonly collections: Collections;
@@ -29,9 +31,9 @@ export interface WorkerService {
 const QUESTION_STEPS = 5000;
 
 export function workerLoader(loaders: readonly Loader<WorkerService>[]): ProgramLoader {
-  return (given, seed, ask) => {
+  return ({ program: given, lent, seed }, ask) => {
     const program = given as WorkerInput;
-    const service = serviceOf(program, new SeededRandom(seed), servicesOf(ask));
+    const service = { ...serviceOf(program, new SeededRandom(seed), servicesOf(ask)), lent };
     const run = loaders.find(({ name }) => name === program.kind)?.load(program.input, service);
     assert(typeof run === 'function', 'the worker loads every kind of program, at once');
     return { access: service.checks, run: (view) => view.inDatabase(program.database, () => run(view)) };
@@ -55,7 +57,7 @@ function servicesOf(ask: Ask): NodeServices {
   };
 }
 
-function serviceOf(program: WorkerInput, random: Random, node: NodeServices): WorkerService {
+function serviceOf(program: WorkerInput, random: Random, node: NodeServices): Omit<WorkerService, 'lent'> {
   const { origin, address, settings } = program;
   const principal = { name: program.user, grants: new Grants(program.rules) };
   const logins = {

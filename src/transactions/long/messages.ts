@@ -13,6 +13,7 @@ import { LimitError, type SizeLimits } from '../limits.js';
 
 export interface RunTask {
   readonly program: unknown;
+  readonly lent: readonly Uint8Array[];
   readonly isScript: boolean;
   /** The same for all runs of a transaction. */
   readonly seed: number;
@@ -53,7 +54,7 @@ export interface Questions {
 export interface RunReport {
   /** Of a void run: the keys to add. */
   readonly missing?: readonly string[];
-  readonly writes: readonly (readonly [key: string, state: PlainState])[];
+  readonly writes: readonly PlainWrite[];
   readonly result?: unknown;
   readonly error?: PlainError;
 }
@@ -66,6 +67,11 @@ export type PlainState = readonly [
   versionNode: number,
   freshPages: readonly NamedPage[] | undefined,
 ];
+
+/** A string within a lent buffer has only its position. */
+export type PlainWrite =
+  | readonly [key: string, state: PlainState]
+  | readonly [key: string, expiryMs: number, buffer: number, start: number, length: number];
 
 export type PlainError = readonly [code: ErrorCode, message: string, limit: keyof SizeLimits | undefined];
 

@@ -7,7 +7,8 @@ import { TransactionView, type ViewAccess } from '../view.js';
 import { GrowingAllowance } from './allowance.js';
 import { BlockingPages } from './blocking-pages.js';
 import { BlockingStates } from './blocking-states.js';
-import { plainError, plainState, type Questions, type RunReport, type RunTask } from './messages.js';
+import { writeEncoder } from './lent-values.js';
+import { plainError, type Questions, type RunReport, type RunTask } from './messages.js';
 
 export interface LoadedProgram {
   readonly access: ViewAccess;
@@ -16,7 +17,7 @@ export interface LoadedProgram {
 }
 
 /** @param ask reaches the program's `answer` on the event loop. */
-export type ProgramLoader = (program: unknown, seed: number, ask: Ask) => LoadedProgram;
+export type ProgramLoader = (task: Pick<RunTask, 'program' | 'lent' | 'seed'>, ask: Ask) => LoadedProgram;
 
 /** Memory is reserved ahead by this much, which saves most questions. */
 const KEPT_STEP_BYTES = 256 * 1024;
@@ -42,10 +43,10 @@ function questionsOf(ask: Ask): Questions {
 
 function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunReport {
   const allowance = new GrowingAllowance(task.steps, task.isScript);
-  allowance.onInput(task.program);
+  allowance.onInput([task.program, task.lent]);
   const states = new BlockingStates(task, questions, allowance);
   const pages = new BlockingPages(questions, allowance, task.paging);
-  const { access, run } = load(task.program, task.seed, questions.program);
+  const { access, run } = load(task, questions.program);
   let reservedBytes = 0;
   const onKept = (bytes: number): void => {
     if (bytes <= reservedBytes) return;
@@ -67,9 +68,10 @@ function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunR
     return { writes: [], missing: [...states.peeked.keys(), ...view.missing] };
   error = view.limitError ?? (meter.isExhausted ? allowance.error : error);
   if (error !== undefined) return { writes: [], error: plainError(requireKvError(error)) };
+  const encode = writeEncoder(task.lent);
   const writes = Array.from(view.writes, ([name, state]) => {
     const value = isPaged(state.value) ? state.value.store(pages.sourceOf(name)) : state.value;
-    return [name, plainState({ ...state, value })] as const;
+    return encode(name, value === state.value ? state : { ...state, value });
   });
   return { writes, result };
 }

@@ -9,14 +9,8 @@ import type { PageLoader } from '../../replication/pages/page-loader.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import { type LocalStates, UNKNOWN } from '../local-states.js';
-import {
-  errorOf,
-  plainState,
-  type Questions,
-  type RunReport,
-  type RunTask,
-  stateOf,
-} from '../long/messages.js';
+import { writtenState } from '../long/lent-values.js';
+import { errorOf, plainState, type Questions, type RunReport, type RunTask } from '../long/messages.js';
 import type { LongJob, LongQueue } from '../long/queue.js';
 import { entryBytesOf } from '../pages/sizes.js';
 import type { Registers } from '../registers.js';
@@ -68,6 +62,7 @@ export class LongRuns<R> implements LongJob {
     const { blocks, blockStates } = await this.#blocksOf(input.states);
     const task: RunTask = {
       program: this.#program.input,
+      lent: this.#program.lent ?? [],
       isScript: this.isScript,
       seed: this.#seed,
       nowMs: input.nowMs,
@@ -158,7 +153,8 @@ export class LongRuns<R> implements LongJob {
     this.end();
     if (error !== undefined) return failedRun(errorOf(error, this.owner.limits));
     const writes = new Map<string, FoundKey>();
-    await this.#forEach(written, ([name, state]) => writes.set(name, stateOf(state)));
+    const { lent = [] } = this.#program;
+    await this.#forEach(written, (write) => writes.set(write[0], writtenState(write, lent)));
     return { writes, outcome: () => ({ isCommitted: true, result: this.#program.resultOf(result) }) };
   }
 

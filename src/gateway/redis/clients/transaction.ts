@@ -58,9 +58,9 @@ export class Transaction<Context = never> {
   #watched = new Map<string, Watch | undefined>();
   #watchedBytes = 0;
 
-  /** @param writtenBytesMax of a transaction. The queue has an eighth more, for the overhead of its commands. */
+  /** @param writtenBytesMax of a transaction. The queue has as much again, for the overhead of its commands. */
   constructor(writtenBytesMax = 0) {
-    this.#queuedBytesMax = Math.max(BYTES_MAX, writtenBytesMax + Math.floor(writtenBytesMax / 8));
+    this.#queuedBytesMax = Math.max(BYTES_MAX, 2 * writtenBytesMax);
   }
 
   /** Whether the connection is inside MULTI. */

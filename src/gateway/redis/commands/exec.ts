@@ -355,15 +355,16 @@ async function runTransaction(
 ): Promise<readonly BufferedReply[] | undefined> {
   if (commands.length === 0 && watched.size === 0) return [];
   const checked: PlacedCommand[] = [];
-  const keys = new Map<string, Uint8Array>();
+  const names = new Set<string>();
   let isReadOnly = true;
   await session.host.service.work.forEachOfMany(commands, (queued) => {
     const refusal = refusalNow(session, queued);
     checked.push(refusal === undefined ? queued : { ...queued, refusal });
     if (refusal !== undefined) return;
     isReadOnly &&= isRead(queued);
-    for (const name of queued.keys) if (!keys.has(name)) keys.set(name, latin1Bytes(name));
+    for (const name of queued.keys) names.add(name);
   });
+  const areMany = names.size > session.host.service.transactionLimits.small.keysMax;
   const list = { commands: checked, isPipelined: false };
   let hasRun = false;
   const runAll = (view: TransactionView): readonly BufferedReply[] => {
@@ -373,7 +374,8 @@ async function runTransaction(
   try {
     return await inDatabase(session.store, 0, () =>
       transactCounted(session, {
-        keys: [...keys.values()],
+        keys: areMany ? [] : Array.from(names, latin1Bytes),
+        keyNames: areMany ? names : undefined,
         watched,
         isReadOnly,
         inputSize,

@@ -11,12 +11,7 @@ import type { Session } from '../execution/command-context.js';
 import { type ListedCommand, runList } from '../execution/command-list.js';
 import { runCounted } from '../execution/run-statistics.js';
 import { limitedReply, scriptRequest } from '../execution/script-request.js';
-import {
-  LONG_LIST_PROGRAM,
-  LONG_SCRIPT_PROGRAM,
-  type LongList,
-  unpacked,
-} from '../execution/worker-programs.js';
+import { LONG_LIST_PROGRAM, LONG_SCRIPT_PROGRAM, unpacked } from '../execution/worker-programs.js';
 import { bytesOfReply } from '../replies.js';
 
 type Part<T> = { readonly [Name in keyof T]?: T[Name] | Part<T[Name]> };
@@ -29,14 +24,18 @@ function listLoader(engine: LuaEngine): Loader<WorkerService> {
   return loaderOf(LONG_LIST_PROGRAM, (input, service: WorkerService) => {
     const session = sessionOf(service, engine, input.protocol);
     return (view) => {
-      const commands = commandsOf(session, engine, input);
+      const commands = commandsOf(session, engine, unpacked(input, service.lent));
       return runCounted(session, () => runList(session, view, { commands, isPipelined: input.isPipelined }));
     };
   });
 }
 
-function* commandsOf(session: Session, engine: LuaEngine, list: LongList): Iterable<ListedCommand> {
-  for (const { args, script, database, refusal } of unpacked(list)) {
+function* commandsOf(
+  session: Session,
+  engine: LuaEngine,
+  list: ReturnType<typeof unpacked>,
+): Iterable<ListedCommand> {
+  for (const { args, script, database, refusal } of list) {
     let command = COMMANDS.resolve(args, 0)!;
     if (script !== undefined)
       command = { ...command, begin: preparedScript(session, scriptOf(engine, script), script) };

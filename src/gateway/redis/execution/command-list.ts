@@ -1,5 +1,6 @@
 /** Runs commands one after another on a view: those of an EXEC, or of a pipeline. */
 
+import { equalBytes } from '../../../base/bytes.js';
 import { definite } from '../../../base/errors.js';
 import { currentMeter } from '../../../base/work-meter.js';
 import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../../ops/sequence.js';
@@ -12,6 +13,8 @@ import { runOnView } from './view-runner.js';
 
 /** For the requests of a pipelined list, and for its output. It leaves room in a program and its result. */
 export const PIPELINED_BYTES_MAX = PROGRAM_BYTES_MAX / 2;
+
+const SHORT_REPLY_BYTES = 16;
 
 export interface ListedCommand {
   /** If it has a `prepare` step, its `begin` is the result of that. */
@@ -50,11 +53,18 @@ export function runList(
     if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
     view.keepResult(0);
     view.keep(reply.bytes.length);
-    replies.push(reply);
+    replies.push(isSameShortReply(reply, replies.at(-1)) ? replies.at(-1)! : reply);
     if (!isPipelined) continue;
     bytes += session.runStatistics!.messages.renewLimit();
     if (bytes > PIPELINED_BYTES_MAX || meter.steps > stepsMax) break;
     view.allowMoreMissing();
   }
   return replies;
+}
+
+/** Most replies of a long list are alike, and each object takes over 200 bytes. */
+function isSameShortReply({ bytes, hasFailed }: BufferedReply, other: BufferedReply | undefined): boolean {
+  return (
+    bytes.length <= SHORT_REPLY_BYTES && hasFailed === other?.hasFailed && equalBytes(bytes, other.bytes)
+  );
 }

@@ -112,7 +112,7 @@ export class OperationRunner implements Runner {
 export async function transactCounted<R>(
   session: Session,
   request: ViewRequest<R> &
-    Pick<TransactionRequest<Counted<R>>, 'watched' | 'program' | 'staysSmall' | 'inputSize'>,
+    Pick<TransactionRequest<Counted<R>>, 'watched' | 'program' | 'staysSmall' | 'inputSize' | 'keyNames'>,
 ): Promise<R | undefined> {
   const running = transactGuessing(session, {
     ...request,

@@ -19,15 +19,27 @@ const SCRIPT_CALL = s.map({
   isReadOnly: s.boolean,
 });
 
+/** A reply that is the same object as the one before it crosses as null. */
+const REPLIES = s.convert(
+  s.opaque as s.Schema<readonly (BufferedReply | null)[]>,
+  (sent): readonly BufferedReply[] => {
+    let last: BufferedReply;
+    return sent.map((reply) => {
+      last = reply ?? last;
+      return last;
+    });
+  },
+  (replies) => replies.map((reply, i) => (reply === replies[i - 1] ? null : reply)),
+);
+
 export const LONG_LIST_PROGRAM = {
   name: 'list',
   input: s.map({
-    buffers: s.array(s.bytes),
     /**
-     * For each command: the index of its buffer, its database, the number of its words, and the start and length of each. A script has
+     * For each command: the index of its lent buffer, its database, the number of its words, and the start and length of each. A script has
      * only its name. Objects would take more memory than most commands.
      */
-    layout: s.array(s.count),
+    layout: s.opaque as s.Schema<readonly number[]>,
     /** The commands that are scripts or are refused, by position. */
     special: s.array(
       s.map({ index: s.count, script: s.optional(SCRIPT_CALL), refusal: s.optional(s.string) }),
@@ -36,7 +48,7 @@ export const LONG_LIST_PROGRAM = {
     protocol: RESP_VERSION,
   }),
   result: s.map({
-    value: s.array(s.map({ bytes: s.bytes, hasFailed: s.boolean })),
+    value: REPLIES,
     statistics: RunStatistics.ownSchema,
   }),
 };
@@ -77,13 +89,17 @@ export function longList(
     if (script !== undefined || listed.refusal !== undefined)
       special.push({ index, script, refusal: listed.refusal });
   }
-  const input = { buffers: [...buffers.keys()], layout, special, isPipelined, protocol };
+  const input = { layout, special, isPipelined, protocol };
   const program = workerProgramOf(store, database, LONG_LIST_PROGRAM, input);
-  return { ...program, isScript: special.some(({ script }) => script !== undefined) };
+  return {
+    ...program,
+    lent: [...buffers.keys()],
+    isScript: special.some(({ script }) => script !== undefined),
+  };
 }
 
 /** The commands that {@link longList} has packed, one at a time. Their arguments are views of the buffers. */
-export function* unpacked({ buffers, layout, special }: LongList) {
+export function* unpacked({ layout, special }: LongList, buffers: readonly Uint8Array[]) {
   for (let [at, index, next] = [0, 0, 0]; at < layout.length; index++) {
     const args = new RequestArguments();
     args.setBuffer(buffers[layout[at++]!]!, 0);
