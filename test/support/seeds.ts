@@ -11,6 +11,7 @@ export type SeedFile =
   | 'ordered'
   | 'pages'
   | 'queues'
+  | 'large'
   | 'regions'
   | 'beyond'
   | 'clocks'
