@@ -31,6 +31,10 @@ export interface ViewStates extends Pick<ReadonlyMap<string, FoundKey>, 'get' | 
   readonly missingMin?: number | undefined;
   /** Adds a key that `get` lacks, and returns its probable state. @param writtenCount the keys that the run has written. */
   predict?(name: string, writtenCount: number): FoundKey | undefined;
+  /** Adds a key that a long run has taken for absent. Without it, such a run is void. */
+  readonly assumeAbsent?: ((name: string) => void) | undefined;
+  /** Called when a void run touches a key that it may not add. */
+  onOverflow?(): void;
 }
 export type ViewWrites = ReadonlyMap<string, FoundKey>;
 
@@ -285,6 +289,7 @@ export class TransactionView {
     // Only the first missing key is certainly needed: the run may touch the others because that one read as absent.
     const most = Math.max(this.#missingMin, states.size, states.missingMin ?? 0);
     if (this.missing.size < Math.min(room, most)) this.missing.add(name);
+    else if (!this.missing.has(name)) states.onOverflow?.();
     return UNREAD;
   }
 

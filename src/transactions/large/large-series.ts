@@ -66,6 +66,7 @@ export class LargeSeries extends Series {
       missingMin: Math.min(this.#guessesMax, job.limits.keysMax / 2 - states.size),
       get: (name) => states.get(name) ?? predicted.get(name),
       predict: (name) => (isAllowed ? this.#predict(name, job) : undefined),
+      assumeAbsent: isAllowed ? (name) => predicted.set(name, UNKNOWN) : undefined,
     };
   }
 

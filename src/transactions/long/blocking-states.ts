@@ -1,5 +1,7 @@
 /** The states of a long run, on the worker. It asks for them block by block, and keeps the latest. */
+import { currentMeter } from '../../base/work-meter.js';
 import type { FoundKey } from '../../ops/key-view.js';
+import { UNKNOWN } from '../local-states.js';
 import { entryBytesOf } from '../pages/sizes.js';
 import type { ViewStates } from '../view.js';
 import type { GrowingAllowance } from './allowance.js';
@@ -9,12 +11,14 @@ import { type Questions, type RunTask, stateOf } from './messages.js';
 export const STATE_CACHE_BYTES = 16 * 1024 * 1024;
 /** A run may peek at this many keys, or at as many as it began with. */
 const PEEKS_MIN = 256;
-/** A long run has no predictions, and is costly to repeat, so a void one more than doubles its keys. */
+/** A long run is costly to repeat, so a void one more than doubles its keys. */
 const MISSING_PER_KEY = 8;
 
 export class BlockingStates implements ViewStates {
   /** The unlocked states that the run has used. If there is one, the run is void. */
   readonly peeked = new Map<string, FoundKey>();
+  /** The keys that the run has taken for absent. */
+  readonly guessed = new Set<string>();
   readonly #task: RunTask;
   readonly #questions: Questions;
   readonly #allowance: GrowingAllowance;
@@ -31,7 +35,7 @@ export class BlockingStates implements ViewStates {
   }
 
   get size(): number {
-    return this.#task.keyCount + this.peeked.size;
+    return this.#task.keyCount + this.peeked.size + this.guessed.size;
   }
 
   /** Half of the limit stays free for the right keys after wrong ones. */
@@ -41,22 +45,40 @@ export class BlockingStates implements ViewStates {
   }
 
   get hasPredictions(): boolean {
-    return this.#task.hasPredictions || this.peeked.size > 0;
+    return this.#task.hasPredictions || this.peeked.size + this.guessed.size > 0;
   }
 
   get(name: string): FoundKey | undefined {
     const place = this.#places.get(name);
-    if (place === undefined) return this.peeked.get(name);
+    if (place === undefined) return this.guessed.has(name) ? UNKNOWN : this.peeked.get(name);
     const state = (this.#blocks.get(place.block) ?? this.#load(place.block))[place.at]!;
     if (!place.isUsed) this.#allowance.onValue(state.value);
     place.isUsed = true;
     return state;
   }
 
-  predict(name: string): FoundKey | undefined {
-    const { mayPeek, keyCount, limits, isReadOnly } = this.#task;
+  predict(name: string, writtenCount: number): FoundKey | undefined {
+    return this.#task.mayPeek ? this.#peek(name) : this.#guess(name, writtenCount);
+  }
+
+  /** The rest of the run would add nothing. */
+  onOverflow(): void {
+    currentMeter()?.exhaust();
+  }
+
+  /** A run that writes its keys, as when it creates them, may go on. */
+  #guess(name: string, writtenCount: number): FoundKey | undefined {
+    const { mayGuess, limits } = this.#task;
+    const isFull = this.guessed.size >= this.missingMin + writtenCount || this.size >= limits.keysMax / 2;
+    if (!mayGuess || isFull) return undefined;
+    this.guessed.add(name);
+    return UNKNOWN;
+  }
+
+  #peek(name: string): FoundKey | undefined {
+    const { keyCount, limits, isReadOnly } = this.#task;
     const isFull = this.peeked.size >= Math.max(PEEKS_MIN, keyCount) || this.#peekedBytes > STATE_CACHE_BYTES;
-    if (!mayPeek || isFull || (!isReadOnly && this.size >= limits.keysMax)) return undefined;
+    if (isFull || (!isReadOnly && this.size >= limits.keysMax)) return undefined;
     const plain = this.#questions.peek(name);
     if (plain === undefined) return undefined;
     const state = stateOf(plain);

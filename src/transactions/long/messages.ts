@@ -30,6 +30,8 @@ export interface RunTask {
   readonly missingMin: number | undefined;
   /** The run may ask for the unlocked states of other keys. */
   readonly mayPeek: boolean;
+  /** Otherwise it may guess that they are absent. */
+  readonly mayGuess: boolean;
   readonly paging: {
     readonly pageBytes: number;
     readonly mayPage: boolean;
@@ -54,6 +56,8 @@ export interface Questions {
 export interface RunReport {
   /** Of a void run: the keys to add. */
   readonly missing?: readonly string[];
+  /** Of any other run: the keys to add. It counts only if they are absent. */
+  readonly guessed?: readonly string[];
   readonly writes: readonly PlainWrite[];
   readonly result?: unknown;
   readonly error?: PlainError;

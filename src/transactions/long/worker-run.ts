@@ -63,15 +63,16 @@ function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunR
   } catch (thrown) {
     error = requireKvError(thrown);
   }
+  const guessed = [...states.guessed];
   const isCertain = view.limitError !== undefined && states.peeked.size === 0;
   if (!isCertain && (view.isVoid || states.peeked.size > 0))
-    return { writes: [], missing: [...states.peeked.keys(), ...view.missing] };
+    return { writes: [], missing: [...guessed, ...states.peeked.keys(), ...view.missing] };
   error = view.limitError ?? (meter.isExhausted ? allowance.error : error);
-  if (error !== undefined) return { writes: [], error: plainError(requireKvError(error)) };
+  if (error !== undefined) return { writes: [], guessed, error: plainError(requireKvError(error)) };
   const encode = writeEncoder(task.lent);
   const writes = Array.from(view.writes, ([name, state]) => {
     const value = isPaged(state.value) ? state.value.store(pages.sourceOf(name)) : state.value;
     return encode(name, value === state.value ? state : { ...state, value });
   });
-  return { writes, result };
+  return { writes, guessed, result };
 }

@@ -55,7 +55,7 @@ export class LongRuns<R> implements LongJob {
     this.#seed = parts.random.u32();
   }
 
-  /** Adds the keys that a void run has missed. @throws KvError, definite. */
+  /** Adds the keys that the run has missed or guessed. @throws KvError, definite. */
   async run(input: RunInput, mayPeek: boolean): Promise<Run<R>> {
     const { queue, random, pages, work, counters } = this.#parts;
     const { keys, isReadOnly, limits } = this.owner;
@@ -74,6 +74,7 @@ export class LongRuns<R> implements LongJob {
       hasPredictions: input.states.hasPredictions === true,
       missingMin: input.states.missingMin,
       mayPeek,
+      mayGuess: input.states.assumeAbsent !== undefined,
       paging: { pageBytes: pages.pageBytes, mayPage: pages.mayPage, serial: [random.u32(), random.u32()] },
     };
     const answers = this.#answersFor(input, blockStates);
@@ -82,7 +83,12 @@ export class LongRuns<R> implements LongJob {
       return (answers[name] as (...args: never[]) => unknown)(...args);
     };
     counters.longRuns++;
-    return this.#runOf((await queue.run(this, { task, answer })) as RunReport);
+    const report = (await queue.run(this, { task, answer })) as RunReport;
+    await this.#forEach(report.guessed ?? [], (name) => {
+      this.owner.addKeys([name]);
+      input.states.assumeAbsent!(name);
+    });
+    return this.#runOf(report);
   }
 
   /** SCRIPT KILL no longer finds the transaction, unless it runs again. */

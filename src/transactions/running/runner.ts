@@ -98,7 +98,7 @@ export class Runner<R> {
     const keyCount = this.#job.keys.size;
     try {
       const run = await this.#long.run(input, this.#poorRuns >= PEEK_AFTER);
-      this.#onEnd(run.isVoid === true, keyCount);
+      this.#onEnd(run.isVoid === true || this.#job.keys.size > keyCount, keyCount);
       return run;
     } catch (error) {
       if (this.#mayRestart(error)) return undefined;
