@@ -4,6 +4,7 @@
  */
 import type { TransactionCounters } from '../base/counters.js';
 import { definite, KvError } from '../base/errors.js';
+import { PARALLEL } from '../base/key-window.js';
 import { LARGE_TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import type { Job } from './job.js';
 import { LimitError, type SizeLimits, type TransactionLimits } from './limits.js';
@@ -15,6 +16,8 @@ export interface AdmissionParts {
   readonly featureLevel: () => number;
 }
 
+/** A script of a job queue takes about as long as the steps for this many keys. */
+const KEYS_PER_SCRIPT = 4;
 const NEEDS_LEVEL = `upgrade the cluster to feature level ${LARGE_TRANSACTIONS_LEVEL}`;
 const NOT_ADMITTED = 'the transaction timed out behind other large transactions, and had no effect';
 
@@ -38,8 +41,10 @@ export class Admission {
 
   /** Whether the size of its request shows that a small attempt would be in vain. */
   isLargeFromStart(job: Job<unknown>): boolean {
-    const isWrite = !job.isReadOnly && job.keys.size > 1;
-    return isWrite && job.inputSize.bytes > job.limits.writtenBytesMax && job.mayExceed('writtenBytesMax');
+    if (job.isReadOnly || job.keys.size <= 1) return false;
+    const { bytes, scripts = 0 } = job.inputSize;
+    if (scripts * KEYS_PER_SCRIPT > job.limits.keysMax && job.mayExceed('keysMax')) return true;
+    return bytes > job.limits.writtenBytesMax && job.mayExceed('writtenBytesMax');
   }
 
   /** Passes on the error of a small transaction, unless a large one may succeed. */
@@ -51,7 +56,10 @@ export class Admission {
       throw isLevelTooLow ? new LimitError(error.limit, job.limits, NEEDS_LEVEL) : error;
     }
     const isOverdue = error instanceof KvError && error.definite && error.code === 'QUORUM_TIMEOUT';
-    if (!(isOverdue && job.mayBecomeLarge && job.isPatient && job.deadline.hasCutProgressShort)) throw error;
+    // Among many steps, one may time out on a busy node. Only a large attempt survives that.
+    const isCutShort = job.deadline.remainingMs <= 0 || job.isLong || job.keys.size > PARALLEL;
+    if (!(isOverdue && isCutShort && job.mayBecomeLarge && job.isPatient && job.deadline.wasAdvancing))
+      throw error;
   }
 
   /** Calls `run` once the job is large. The next one is admitted when this one's keys are released. @throws KvError */
@@ -74,6 +82,7 @@ export class Admission {
       if (ahead !== undefined) await this.#wait(job, ahead);
       counters.large++;
       job.becomeLarge(limits);
+      await this.#awaitRelease(job);
       return await run();
     } finally {
       endWait?.();
@@ -86,6 +95,13 @@ export class Admission {
 
   get #isEnabled(): boolean {
     return this.#parts.featureLevel() >= LARGE_TRANSACTIONS_LEVEL;
+  }
+
+  /** The intents of its small attempt would cost the large one a lock on each of those keys. */
+  async #awaitRelease({ deadline, isPatient, smallCleanUp }: Job<unknown>): Promise<void> {
+    if (smallCleanUp === undefined) return;
+    await deadline.wait(smallCleanUp).catch(() => {});
+    if (isPatient) deadline.restart();
   }
 
   #wait(job: Job<unknown>, ahead: Promise<unknown>): Promise<unknown> {

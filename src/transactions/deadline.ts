@@ -6,6 +6,7 @@ import type { RoundTrips } from '../replication/round-trips.js';
 
 /** After this many tries that got no further than an earlier one, repeating its steps gains no time. */
 const FRUITLESS_TRIES_MAX = 3;
+const COSTLY_SHARE = 3 / 4;
 
 export class Deadline {
   /** Monotonic. */
@@ -62,9 +63,9 @@ export class Deadline {
     this.#steps = 0;
   }
 
-  /** Whether it has passed, although there was progress in the second half of its time. */
-  get hasCutProgressShort(): boolean {
-    return this.remainingMs <= 0 && this.#advancedMs > this.atMs - this.#spanMs / 2;
+  /** Whether there was progress within half of its time before now, or before it passed. */
+  get wasAdvancing(): boolean {
+    return this.#advancedMs > Math.min(this.atMs, this.#clock.monotonicMs()) - this.#spanMs / 2;
   }
 
   /** It does not pass until the returned function is called, which restarts it. */
@@ -118,6 +119,12 @@ export class Deadline {
     this.check();
     const { remainingMs } = this;
     return { timeoutMs: remainingMs < this.#roundTrips.requestTimeoutMs ? Math.ceil(remainingMs) : 0 };
+  }
+
+  /** {@link step} for one whose timeout would lose much work. It leaves some time to start over. */
+  costlyStep(): { readonly timeoutMs: number } {
+    const timeoutMs = Math.floor(this.remainingMs * COSTLY_SHARE);
+    return timeoutMs > this.#roundTrips.requestTimeoutMs ? { timeoutMs } : this.step();
   }
 
   /** Waits for a promise. @throws {@link error} if the deadline comes first. */

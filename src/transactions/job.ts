@@ -67,6 +67,8 @@ export class Job<R> {
   declaredCount: number;
   /** Of a large job: each resolves when an attempt has released its keys, or has given up. */
   readonly cleanUps: Promise<unknown>[] = [];
+  /** The same for its last attempt as a small job. */
+  smallCleanUp: Promise<unknown> | undefined;
   /** Until then its last attempt may still be running it, even if it has left. */
   lastDecision: Promise<unknown> | undefined;
   #ceiling: SizeLimits | undefined;
@@ -169,6 +171,7 @@ export class Job<R> {
   onAttempt(decided: Promise<unknown>, released: Promise<unknown>): void {
     this.lastDecision = decided;
     if (this.isLarge) this.cleanUps.push(released);
+    else this.smallCleanUp = released;
   }
 
   /** Whether one of these states differs from its watch. */

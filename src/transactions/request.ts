@@ -40,6 +40,8 @@ export interface TransactionRequest<R> {
 }
 
 export interface InputSize {
+  /** The scripts among its commands. */
+  readonly scripts?: number;
   /** Of its keys and values. It will probably write as much. */
   readonly bytes: number;
   /** What the caller's account counts for it while it runs. */

@@ -39,8 +39,10 @@ export interface Observation {
   readonly record: Version;
 }
 
-export interface UploadOptions {
+export interface CommitOptions {
   readonly onProgress?: OnProgress;
+  /** Of the atomic step; 0 or absent for the default. */
+  readonly timeoutMs?: number;
 }
 
 /** A release that times out is repeated by other nodes, which only adds to the load if its value is large. */
@@ -118,18 +120,25 @@ export class Steps {
   }
 
   /** Large writes are uploaded first. @returns false if the record is no longer pending. */
-  commit(id: TransactionId, writes: Writes, round?: number, options?: UploadOptions): Promise<boolean> {
-    if (!this.trees.needsTree(writes)) return this.storeCommit(id, writes, round);
+  commit(id: TransactionId, writes: Writes, round?: number, options?: CommitOptions): Promise<boolean> {
+    if (!this.trees.needsTree(writes)) return this.storeCommit(id, writes, round, options?.timeoutMs);
     return this.trees.withRecord(recordKeyOf(id), writes, options?.onProgress ?? ignore, (root) =>
-      this.storeCommit(id, root, round),
+      this.storeCommit(id, root, round, options?.timeoutMs),
     );
   }
 
   /** The atomic step of {@link commit}. */
-  storeCommit(id: TransactionId, writes: TransactionRecord['writes'], round?: number): Promise<boolean> {
+  storeCommit(
+    id: TransactionId,
+    writes: TransactionRecord['writes'],
+    round?: number,
+    timeoutMs = 0,
+  ): Promise<boolean> {
     const next = encodeTransactionRecord({ id, state: 'committed', writes, round });
-    return this.registers.update(recordKeyOf(id), (found) =>
-      recordIn(found, id)?.state === 'pending' ? { next, result: true } : { result: false },
+    return this.registers.update(
+      recordKeyOf(id),
+      (found) => (recordIn(found, id)?.state === 'pending' ? { next, result: true } : { result: false }),
+      { timeoutMs },
     );
   }
 

@@ -1,10 +1,12 @@
 /** Which transactions become large, their admission, their limits and their deadlines. */
 import t, { type Test } from 'tap';
+import { definite } from '../../src/base/errors.js';
 import { LARGE_TRANSACTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { pause } from '../../src/ports/pause.js';
 import { type TransactionLimitOptions, transactionLimits } from '../../src/transactions/limits.js';
 import type { TransactionRequest } from '../../src/transactions/request.js';
+import { Resolver } from '../../src/transactions/resolver.js';
 import { Snapshot } from '../../src/transactions/snapshot.js';
 import { Steps } from '../../src/transactions/steps.js';
 import type { TransactionView } from '../../src/transactions/view.js';
@@ -114,6 +116,33 @@ t.test('a long request is large from the start', async (t) => {
   const { cluster, session } = await start();
   await cluster.until(session.transact({ ...writing('k', 600), inputSize: { bytes: 1200, heldBytes: 0 } }));
   t.matchStrict(countersOn(cluster, 'a'), { attempts: 1, large: 1 });
+});
+
+for (const [count, expected] of [
+  [10, /^QUORUM_TIMEOUT: one step/],
+  [70, /^committed/],
+] as const)
+  t.test(`one step of a small transaction on ${count} keys times out`, async (t) => {
+    const { cluster, session } = await start({ transactionLimits: { ...LIMITS, small: { keysMax: 80 } } });
+    let locks = 0;
+    t.teardown(
+      patch(Steps.prototype, {
+        async lock(...args) {
+          if (++locks === count) throw definite('QUORUM_TIMEOUT', 'one step');
+          return lock.apply(this, args);
+        },
+      }),
+    );
+    t.matchStrict(await cluster.until(outcomeOf(session, incrementing('k', count))), expected);
+  });
+
+t.test('a promoted transaction does not meet the intents of its small attempt', async (t) => {
+  const { cluster, session } = await start();
+  slowDown(t, cluster, 'release', 50);
+  const clears = t.capture(Resolver.prototype, 'clear', Resolver.prototype.clear);
+  await cluster.until(session.transact(writing('slow', 600)));
+  t.matchStrict(countersOn(cluster, 'a'), { attempts: 2, large: 1 });
+  t.equal(clears().length, 0);
 });
 
 t.test('no transaction is large while older nodes may be members', async (t) => {

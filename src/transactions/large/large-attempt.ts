@@ -70,6 +70,11 @@ export class LargeAttempt extends Attempt {
     return undefined;
   }
 
+  /** A commit that times out is aborted. */
+  protected override get commitTimeoutMs(): number {
+    return this.batch.first.job.isPatient ? REQUEST_TIMEOUT_MS_MAX : 0;
+  }
+
   /** The time as of which the locked states expire. */
   expiryMs(): number {
     const wallMs = this.#parts.clock.wallMs();

@@ -31,8 +31,7 @@ export interface LargeLockParts extends LockParts {
 const WIDTH = 2 * PARALLEL;
 /** The large values of the releases in flight. Each is copied into its record, and for every replica. */
 const RELEASED_BYTES_MAX = 2 * 1024 * 1024;
-/** How often a step is repeated that failed without effect, and after what pause. */
-const REPEATS_MAX = 3;
+/** A step that failed without effect is repeated while the deadline allows, after growing pauses. */
 const REPEAT_PAUSE_MS = 100;
 /** The holder of a key has this long before it counts as its node's large attempt, and that long if there is none. */
 const SMALL_HOLDER_MS = 500;
@@ -182,11 +181,12 @@ export class LargeLocks extends Locks {
     };
     for await (const slice of slicesOf(names, clock)) {
       if (clock.monotonicMs() - this.#checkedMs >= RECORD_CHECK_MS) await this.#checkRecord();
-      for (let [pending, repeats] = [slice.filter(isWanted), 0]; pending.length > 0; repeats++) {
-        if (repeats > 0) await deadline.sleep(repeats * REPEAT_PAUSE_MS);
+      for (let [pending, repeats] = [slice.filter(isWanted), 1]; pending.length > 0; repeats++) {
         const { failures } = await forEachKey(pending, take, WIDTH, false);
+        const pauseMs = repeats * REPEAT_PAUSE_MS;
         for (const { error } of failures)
-          if (repeats === REPEATS_MAX || !mayPass(asKvError(error))) throw error;
+          if (deadline.remainingMs <= pauseMs || !mayPass(asKvError(error))) throw error;
+        if (failures.length > 0) await deadline.sleep(pauseMs);
         pending = failures.map(({ index }) => pending[index]!);
       }
       if (this.#participant.hasLeft) return;
@@ -220,7 +220,7 @@ export class LargeLocks extends Locks {
     const key = latin1Bytes(name);
     const { deadline, room } = this.#job;
     while (!this.#participant.hasLeft) {
-      const options = { timeoutMs: deadline.step().timeoutMs, skipsRoomCheck: room === 'unneeded' };
+      const options = { timeoutMs: deadline.costlyStep().timeoutMs, skipsRoomCheck: room === 'unneeded' };
       this.#touched.add(name);
       const result = await this.steps.lock(key, this.owner, options).catch((cause) => {
         const error = asKvError(cause);

@@ -145,7 +145,10 @@ export class Attempt {
         this.hasPagedRecord = true;
         this.batch.deadline.onProgress();
       };
-      return (await this.steps.commit(this.owner.id, series.writes, round, { onProgress }))
+      return (await this.steps.commit(this.owner.id, series.writes, round, {
+        onProgress,
+        timeoutMs: this.commitTimeoutMs,
+      }))
         ? { kind: 'committed', series }
         : CONFLICT;
     } catch (error) {
@@ -154,6 +157,11 @@ export class Attempt {
       // The size of the shared record may be the cause.
       return this.batch.isShared ? ALONE : { kind: 'failed', error: cause };
     }
+  }
+
+  /** 0 for the default. */
+  protected get commitTimeoutMs(): number {
+    return 0;
   }
 
   /** Learns the outcome of a commit that may have happened, by trying to abort. */

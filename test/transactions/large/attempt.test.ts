@@ -1,5 +1,6 @@
 /** A large attempt beside other requests, and across expiries. `planted/large-attempt-bugs.ts` has the races. */
 import t, { type Test } from 'tap';
+import { definite } from '../../../src/base/errors.js';
 import { CLAIMED_KEYS_MAX } from '../../../src/base/limits.js';
 import { pause } from '../../../src/ports/pause.js';
 import { SlotWatermarks } from '../../../src/storage/slot-watermarks.js';
@@ -200,6 +201,52 @@ t.test('an aborted attempt takes no further step', async (t) => {
   t.strictSame([counts.attempts, commits().length], [2, 1]);
   t.strictSame(await cluster.until(snapshot(b, keys)), ['x', 'x', 'x']);
 });
+
+for (const step of ['lock', 'storeCommit'] as const)
+  t.test(`disks that stall for longer than a request during ${step} cost no restart`, async (t) => {
+    const keys = numbered(`stalled ${step}`, 3);
+    const real = Steps.prototype[step] as (...args: unknown[]) => Promise<never>;
+    let isDue = true;
+    function stalling(this: Steps, ...args: unknown[]) {
+      if (isDue)
+        for (const name of ['b', 'c']) {
+          const disk = cluster.disk(name);
+          const { writeMs } = disk;
+          disk.writeMs = [2300, 2300];
+          clock.setTimer(100, () => Object.assign(disk, { writeMs }));
+        }
+      isDue = false;
+      return real.apply(this, args);
+    }
+    t.teardown(patch(Steps.prototype, { [step]: stalling }));
+    const aborts = t.capture(Steps.prototype, 'abort', Steps.prototype.abort);
+    const counts = counting(t);
+    await cluster.until(appendAll(a, keys, 'x'));
+    t.strictSame([counts.attempts, aborts().length], [1, 0]);
+    t.strictSame(await cluster.until(snapshot(a, keys)), ['x', 'x', 'x']);
+  });
+
+for (const [refusals, expected] of [
+  [20, 'committed'],
+  [Infinity, 'overloaded'],
+] as const)
+  t.test(`${refusals} refused steps are repeated while the deadline allows`, async (t) => {
+    const { isLocked } = Steps.prototype;
+    let left = refusals;
+    t.teardown(
+      patch(Steps.prototype, {
+        isLocked(...args) {
+          return left-- > 0 ? Promise.reject(definite('BUSY', 'overloaded')) : isLocked.apply(this, args);
+        },
+      }),
+    );
+    const counts = counting(t);
+    const outcome = appendAll(a, numbered(`refused ${refusals}`, 3), 'x').then(
+      () => 'committed',
+      ({ message }) => message,
+    );
+    t.strictSame([await cluster.until(outcome), counts.attempts], [expected, 1]);
+  });
 
 t.test('a member that has lost the claim gets all its keys again', async (t) => {
   const keys = numbered('lost claim', 3);

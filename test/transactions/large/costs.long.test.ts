@@ -1,8 +1,9 @@
 /** The steps and runs of a large attempt that removes jobs as BullMQ does: one of each job's six keys exists, and none is declared. */
 import t from 'tap';
+import { BlockingStates } from '../../../src/transactions/long/blocking-states.js';
 import type { TransactionView } from '../../../src/transactions/view.js';
-import { budgetRig } from '../../budgets/rig.js';
-import { bytes, get, sessionOn } from '../rig.js';
+import { budgetRig, times } from '../../budgets/rig.js';
+import { bytes, countersOn, get, sessionOn } from '../rig.js';
 import { counting, largeCluster, numbered, put } from './rig.js';
 
 const SUFFIXES = ['', ':logs', ':dependencies', ':processed', ':failed', ':unsuccessful'];
@@ -50,16 +51,44 @@ for (const { names, runs } of CASES) {
     });
 }
 
-/** A run on the worker predicts nothing, and is void while it misses keys. Doubling from 16 keys would take 6 and 9 runs. */
+const LONG = { transactionLimits: { small: { keysMax: 2 } }, workLimits: { loopSteps: 1000 } };
+
+/** A run on the worker guesses that keys are absent, and is void once it misses more. Doubling from 16 keys would take 6 and 9 runs. */
 for (const [count, runs] of [
-  [400, 2],
-  [4000, 3],
+  [400, 1],
+  [4000, 2],
 ] as const)
   t.test(`a long script deletes ${count} absent keys`, async (t) => {
-    const options = { transactionLimits: { small: { keysMax: 2 } }, workLimits: { loopSteps: 1000 } };
-    const { admin } = await budgetRig(['a'], options);
+    const { admin } = await budgetRig(['a'], LONG);
     const counts = counting(t);
     const script = `for _ = 1, 2000 do end for i = 1, ${count} do redis.call('del', 'job:' .. i) end return 1`;
     t.equal(await admin.run('EVAL', script, '3', 'x', 'y', 'z'), ':1');
     t.matchStrict(counts, { attempts: 1, runs, observe: count + 3, isUnchanged: count + 3, lock: 0 });
+  });
+
+t.test('a void run ends when it can add no more keys', async (t) => {
+  const { admin } = await budgetRig(['a'], LONG);
+  const reads = t.capture(BlockingStates.prototype, 'get', BlockingStates.prototype.get);
+  const script = "for _ = 1, 2000 do end for i = 1, 4000 do redis.call('exists', 'job:' .. i) end return 1";
+  t.equal(await admin.run('EVAL', script, '3', 'x', 'y', 'z'), ':1');
+  t.equal(reads().filter(({ args }) => args[0] === 'job:4000').length, 1);
+});
+
+for (const [what, present, runs, last] of [
+  ['right', 'other', 1, '"1"'],
+  ['wrong', 'job:700', 2, '"6"'],
+] as const)
+  t.test(`a MULTI of many scripts is large from the start, and its guesses are ${what}`, async (t) => {
+    const { admin, cluster } = await budgetRig(['a'], {
+      ...LONG,
+      transactionLimits: { small: { keysMax: 2000 } },
+    });
+    await admin.run('SET', present, '5');
+    const counts = counting(t);
+    const script = "return redis.call('incr', 'job:' .. redis.call('incr', KEYS[1]))";
+    const commands = [['MULTI'], ...times(700, () => ['EVAL', script, '2', 'id', 'meta']), ['EXEC']];
+    await cluster.until(admin.pipeline(commands));
+    t.equal(countersOn(cluster, 'a').attempts, 1);
+    t.matchStrict(counts, { attempts: 1, runs, lock: 701 });
+    t.equal(await admin.run('GET', 'job:700'), last);
   });

@@ -93,9 +93,9 @@ async function executeInto(
   const { commands, lastDatabase } = await placed(session, queuedCommands);
   for (const [i, queued] of commands.entries())
     if (queued.command.prepare !== undefined) commands[i] = await prepared(context, queued);
-  const hasScript = commands.some(({ command }) => command.group === 'scripting' && command.needsView);
+  const scripts = commands.filter(({ command }) => command.group === 'scripting' && command.needsView).length;
   const onKeys = commands.filter(
-    ({ command }) => command.keys !== undefined || (hasScript && command.order === 'publish'),
+    ({ command }) => command.keys !== undefined || (scripts > 0 && command.order === 'publish'),
   );
   const scans = commands.filter(readsAllKeys);
   if (scans.length > 0 && !onKeys.every(isRead))
@@ -106,7 +106,7 @@ async function executeInto(
 
   if (scans.length > 0) await readEachAlone(session, scans, replies);
   const key = onlyKey(onKeys, watched);
-  const onView = () => runTransaction(session, onKeys, watched, replies, input);
+  const onView = () => runTransaction(session, onKeys, watched, replies, { ...input, scripts });
   const committed = await (key === undefined
     ? onView()
     : runSequence(session, onKeys, key, watched.get(key), input).catch((error: unknown) => {
