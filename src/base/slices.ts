@@ -3,10 +3,12 @@
 export interface Slice {
   /** For each value in depth-first order: its kind, plus {@link KINDS} times its size. */
   readonly shape: number[];
-  /** Includes the names of fields. */
+  /** Includes the names of fields, and the byte arrays that threads can share. */
   readonly scalars: unknown[];
   /** All its byte arrays. It has a buffer of its own. */
   readonly bytes: Uint8Array;
+  /** Whether it has such an array, which the receiver then keeps alive. */
+  readonly isSharing: boolean;
   readonly isLast: boolean;
 }
 
@@ -14,6 +16,8 @@ const [SCALAR, BYTES, ARRAY, OBJECT, KINDS] = [0, 1, 2, 3, 4];
 const VALUES_MAX = 8192;
 /** A slice ends after the value with which it reaches this size. */
 const BYTES_MAX = 512 * 1024;
+/** A shorter array is copied even if it could be shared, and a shared one counts as this long. */
+const SHARED_COST_BYTES = 8192;
 
 export function* slicesOf(whole: unknown): Generator<Slice, void> {
   const open: { readonly items: readonly unknown[]; at: number }[] = [{ items: [whole], at: 0 }];
@@ -22,6 +26,7 @@ export function* slicesOf(whole: unknown): Generator<Slice, void> {
     const scalars: unknown[] = [];
     const arrays: Uint8Array[] = [];
     let [byteCount, textLength] = [0, 0];
+    let isSharing = false;
     while (open.length > 0 && shape.length < VALUES_MAX && byteCount + textLength < BYTES_MAX) {
       const parent = open.at(-1)!;
       const value = parent.items[parent.at++];
@@ -30,6 +35,11 @@ export function* slicesOf(whole: unknown): Generator<Slice, void> {
         shape.push(SCALAR);
         scalars.push(value);
         if (typeof value === 'string') textLength += value.length;
+      } else if (isShareable(value)) {
+        shape.push(SCALAR);
+        scalars.push(value);
+        textLength += SHARED_COST_BYTES;
+        isSharing = true;
       } else if (value instanceof Uint8Array) {
         shape.push(BYTES + KINDS * value.length);
         arrays.push(value);
@@ -40,8 +50,16 @@ export function* slicesOf(whole: unknown): Generator<Slice, void> {
         if (items.length > 0) open.push({ items, at: 0 });
       }
     }
-    yield { shape, scalars, bytes: joined(arrays, byteCount), isLast: open.length === 0 };
+    yield { shape, scalars, bytes: joined(arrays, byteCount), isSharing, isLast: open.length === 0 };
   }
+}
+
+function isShareable(value: object): boolean {
+  return (
+    value instanceof Uint8Array &&
+    value.length >= SHARED_COST_BYTES &&
+    value.buffer instanceof SharedArrayBuffer
+  );
 }
 
 /** Names and values, alternating. */

@@ -58,6 +58,8 @@ export class WorkerThread implements Worker {
   /** Resolves when the previous thread has returned its memory. */
   #ended: Promise<unknown> = Promise.resolve();
   #task: Task | undefined;
+  /** The thread holds memory of the event loop, and an idle one would never collect it. */
+  #isSharing = false;
   #idle: NodeJS.Timeout | undefined;
 
   constructor(options: WorkerThreadOptions) {
@@ -128,7 +130,8 @@ export class WorkerThread implements Worker {
 
   async #onMessage(task: Task, message: FromThread): Promise<void> {
     if ('question' in message) return this.#send(task, await task.answer(message.question));
-    if (this.#options.memory.read().usedBytes - this.#started!.usedBytes > RETIRE_BYTES) this.#endThread();
+    const grownBytes = this.#options.memory.read().usedBytes - this.#started!.usedBytes;
+    if (this.#isSharing || grownBytes > RETIRE_BYTES) this.#endThread();
     else this.#idle = setTimeout(() => this.#endThread(), IDLE_MS).unref();
     this.#takeTask();
     await this.#ended;
@@ -140,6 +143,7 @@ export class WorkerThread implements Worker {
       await nextTurn();
       if (this.#task !== task) return;
       const { port, signal } = this.#started!;
+      this.#isSharing ||= slice.isSharing;
       port.postMessage(slice, [slice.bytes.buffer as ArrayBuffer]);
       Atomics.add(signal, 0, 1);
       Atomics.notify(signal, 0);
@@ -169,6 +173,7 @@ export class WorkerThread implements Worker {
   #endThread(): void {
     clearTimeout(this.#idle);
     if (this.#started === undefined) return;
+    this.#isSharing = false;
     this.#started.port.close();
     this.#ended = this.#started.thread.terminate();
     this.#started = undefined;

@@ -2,7 +2,7 @@
  * A thread that computes for the event loop: the real one in `os/`, and one that replays in the simulator.
  *
  * Tasks, questions, answers and results are *plain*: scalars, byte arrays, and arrays and objects of these. They are copied in slices,
- * over several turns of the event loop, and must not change meanwhile.
+ * over several turns of the event loop, and must not change meanwhile. A long array on a SharedArrayBuffer is not copied.
  */
 import { KvError } from '../base/errors.js';
 

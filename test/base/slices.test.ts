@@ -52,3 +52,14 @@ t.test('a slice has only the bytes of its views, and ends at its size', async (t
     [2, 2, 1],
   );
 });
+
+t.test('a long array that threads can share is not copied', async (t) => {
+  const shared = new Uint8Array(new SharedArrayBuffer(65_536));
+  const { slices, value } = roundTrip([shared, shared.subarray(0, 10)]);
+  shared[0] = 1;
+  t.strictSame(
+    (value as Uint8Array[]).map(([first]) => first),
+    [1, 0],
+  );
+  t.ok(slices[0]!.isSharing);
+});

@@ -32,7 +32,7 @@ export class GrowingAllowance implements Allowance {
     if (input instanceof Uint8Array) this.#earn(1, input.length);
     else if (typeof input === 'number') this.#earn(1, 0);
     else if (typeof input === 'object' && input !== null)
-      for (const part of Object.values(input)) this.onInput(part);
+      for (const part of Array.isArray(input) ? input : Object.values(input)) this.onInput(part);
   }
 
   /** An absent key earns nothing, because a script can name any number of them. */

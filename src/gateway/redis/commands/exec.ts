@@ -11,6 +11,7 @@
  * Each command runs in the database that the queued SELECTs before it choose, so a transaction can span databases.
  */
 
+import { ARENA_BYTES_MAX } from '../../../base/byte-arena.js';
 import { latin1Bytes } from '../../../base/bytes.js';
 import { definite, KvError, requireKvError } from '../../../base/errors.js';
 import { allOf } from '../../../base/key-window.js';
@@ -23,7 +24,6 @@ import type { ServiceSession } from '../../../service/session.js';
 import { LimitError } from '../../../transactions/limits.js';
 import type { InputSize } from '../../../transactions/request.js';
 import type { TransactionView } from '../../../transactions/view.js';
-import { SHARED_BYTES_MAX } from '../../../wire/resp/argument-arena.js';
 import { refusalOf } from '../catalog/authorization.js';
 import { keyIndexes } from '../catalog/command.js';
 import {
@@ -133,7 +133,7 @@ async function placed(
   await host.service.work.forEachOfMany(queuedCommands, ({ command, name, args, keys: names }) => {
     const keys = database === 0 ? names : names.map((key) => storedName(database, key));
     // A short value would keep a whole shared buffer alive.
-    const lendsArguments = args.size > SHARED_BYTES_MAX;
+    const lendsArguments = args.size > ARENA_BYTES_MAX;
     commands.push({ command, name, args, keys, database, lendsArguments });
     const next = name === 'select' ? databaseAt(args, 1) : undefined;
     if (typeof next === 'number') {
