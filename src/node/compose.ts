@@ -204,6 +204,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       },
       limits: transactionLimits(options.transactionLimits, limitBytes),
       worker: ports.worker,
+      isOutOfMemory: () => memory.isAtLimit,
       peers: () => [...peers.links()],
       recentVersionTime: () => node.background()?.collector.horizon.recentVersionTime() ?? 0,
     }),

@@ -83,6 +83,8 @@ export interface MemoryMonitorOptions {
 }
 
 export class MemoryMonitor {
+  /** Memory is exhausted, and a collection has not helped. */
+  isAtLimit = false;
   readonly #options: MemoryMonitorOptions;
   readonly #budgetBytes: number;
   #shares = MEMORY;
@@ -126,6 +128,7 @@ export class MemoryMonitor {
     let level: SpaceLevel = isOver && (isShort || this.#hasCollected) ? 'short' : 'enough';
     if (reaches('exhausted') || otherBytes + CACHE_BYTES_MIN >= this.#budgetBytes + RESERVE_BYTES)
       level = 'exhausted';
+    this.isAtLimit = level === 'exhausted' && (this.isAtLimit || this.#hasCollected);
     this.#warn(reaches('low'), use);
     space.report('memory', level);
     dueIndex.tombstones.budgetBytes = level === 'enough' ? this.#budgetBytes * TOMBSTONES_SHARE : 0;

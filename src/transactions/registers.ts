@@ -67,6 +67,11 @@ export class Registers {
     return hasSelf(this.#coordinator.placement.owners(slotOf(this.keyRef(key).hashHi)));
   }
 
+  /** About the size of the key's record, if this node is a replica. It is 0 if the engine cannot tell. */
+  storedBytesOf(key: Uint8Array): number | undefined {
+    return this.isLocal(key) ? this.#coordinator.diskBytesOf(this.#key) : undefined;
+  }
+
   /** Whether a running flush deletes the key's records of this version time. */
   isFlushed(key: Uint8Array, time: number): boolean {
     return this.#coordinator.flushFences.between(this.keyRef(key), time) !== undefined;

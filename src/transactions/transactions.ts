@@ -36,6 +36,7 @@ import { Receiver } from './forwarding/receiver.js';
 import { isPatient, Job, type JobCaller, type JobParts } from './job.js';
 import { KeyWait } from './key-wait.js';
 import { Lanes } from './lanes.js';
+import type { LargeLockParts } from './large/large-locks.js';
 import { LimitError, type TransactionLimits } from './limits.js';
 import { type LocalRecords, LocalStates } from './local-states.js';
 import { LongQueue } from './long/queue.js';
@@ -67,6 +68,7 @@ export interface TransactionsOptions {
   readonly recentVersionTime: SnapshotParts['recentVersionTime'];
   readonly limits: TransactionLimits;
   readonly worker: Worker;
+  readonly isOutOfMemory: LargeLockParts['isOutOfMemory'];
 }
 
 export interface TransactionCaller extends JobCaller {
@@ -156,7 +158,12 @@ export class Transactions {
     this.#forwarder = new Forwarder({ ...parts, inquiries: this.inquiries });
     this.#receiver = new Receiver(this.inquiries, () => this.programHost);
     const speculator = new Speculator(local);
-    this.#writer = new Writer({ ...parts, speculator, forwarder: this.#forwarder });
+    this.#writer = new Writer({
+      ...parts,
+      speculator,
+      isOutOfMemory: options.isOutOfMemory,
+      forwarder: this.#forwarder,
+    });
   }
 
   /** @throws KvError, or what the request's function throws. */
@@ -281,6 +288,8 @@ export class Transactions {
 
   /** Locking an absent key leaves a tombstone, so on full replicas only a transaction that is likely to commit may lock. */
   async #write<R>(job: Job<R>): Promise<Run<R> | undefined> {
+    // A large attempt makes the trial itself, with far less memory than a snapshot.
+    if (job.room === 'refused' && job.isLarge) job.room = 'unneeded';
     if (job.room === 'refused') {
       const trial = await definitely(this.#read(job));
       if (trial === undefined || trial.writes.size === 0) return trial;

@@ -7,7 +7,7 @@ import type { RemotePeer } from '../replication/peer.js';
 import { Precedence } from './contention/precedence.js';
 import type { Forwarder } from './forwarding/forwarder.js';
 import type { Job } from './job.js';
-import { LargeAttempt } from './large/large-attempt.js';
+import { LargeAttempt, type LargeAttemptParts } from './large/large-attempt.js';
 import { LimitError } from './limits.js';
 import type { Resolver } from './resolver.js';
 import { type Run, WATCH_CHANGED } from './running/run.js';
@@ -16,7 +16,7 @@ import { BatchRunner, type BatchRunnerParts } from './sharing/batch-runner.js';
 import { Batches } from './sharing/batches.js';
 import { type AttemptResult, type Blocker, Participant } from './sharing/participant.js';
 
-export interface WriterParts extends BatchRunnerParts {
+export interface WriterParts extends LargeAttemptParts, BatchRunnerParts {
   readonly random: Random;
   readonly resolver: Resolver;
   readonly forwarder: Forwarder;

@@ -40,7 +40,7 @@ export class LargeAttempt extends Attempt {
     const { job } = participant;
     let series: LargeSeries | undefined;
     for (; !participant.hasLeft; this.round++) {
-      await locks.acquire(series?.writes);
+      await this.#acquireFor(series);
       const hasFired = job.hasWatchChanged(locks.states);
       // An expiry that fires a watch must be committed.
       if (hasFired && locks.expired.size === 0) participant.leave({ kind: 'done', run: WATCH_CHANGED });
@@ -73,6 +73,18 @@ export class LargeAttempt extends Attempt {
   /** A commit that times out is aborted. */
   protected override get commitTimeoutMs(): number {
     return this.batch.first.job.isPatient ? REQUEST_TIMEOUT_MS_MAX : 0;
+  }
+
+  /** On full replicas, the written keys get their locks only once the writes are known, and need no room. @throws KvError */
+  async #acquireFor(series: LargeSeries | undefined): Promise<void> {
+    const { locks } = this;
+    const participant = this.batch.first;
+    if (participant.job.room === 'unneeded') {
+      await locks.acquire();
+      if (series === undefined || series.isVoid || locks.hasChanged || participant.hasLeft) return;
+      this.steps.registers.requireRoom(locks.states, series.writes);
+    }
+    await locks.acquire(series?.writes);
   }
 
   /** The time as of which the locked states expire. */

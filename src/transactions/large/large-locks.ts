@@ -2,13 +2,14 @@
  * The keys of a large attempt. Each is claimed, and then observed, or locked if that is not enough. A restart would lose minutes of work,
  * so the attempt waits for a held key, and locks a key again that fails validation.
  */
+import { ARENA_BYTES_MAX, ByteArena } from '../../base/byte-arena.js';
 import { equalBytes, latin1Bytes } from '../../base/bytes.js';
 import { asKvError, type KvError } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
-import { Semaphore } from '../../base/semaphore.js';
-import { isPaged } from '../../collections/collection.js';
+import { isCollection, isPaged } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { within } from '../../ports/pause.js';
+import { OutOfMemory } from '../../ports/worker.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
 import { LimitError } from '../limits.js';
@@ -21,16 +22,19 @@ import { isSameState } from '../sharing/speculation.js';
 import { slicesOf } from '../slices.js';
 import type { Holder, Observation } from '../steps.js';
 import { NO_WRITES, type Writes } from '../transaction-record.js';
+import { ValueWindow } from '../value-window.js';
 import type { Claimant } from './claimant.js';
 
 export interface LargeLockParts extends LockParts {
   readonly resolver: Resolver;
+  /** Whether the process is about to reach its limit, even without its garbage. */
+  readonly isOutOfMemory: () => boolean;
 }
 
 /** The concurrent steps. Another client's request waits for about this many on each node that it passes. */
 const WIDTH = 2 * PARALLEL;
-/** The large values of the releases in flight. Each is copied into its record, and for every replica. */
-const RELEASED_BYTES_MAX = 2 * 1024 * 1024;
+/** The large values in flight. */
+const WINDOW_BYTES = 2 * 1024 * 1024;
 /** A step that failed without effect is repeated while the deadline allows, after growing pauses. */
 const REPEAT_PAUSE_MS = 100;
 /** The holder of a key has this long before it counts as its node's large attempt, and that long if there is none. */
@@ -62,6 +66,8 @@ export class LargeLocks extends Locks {
   readonly #invalid = new Set<string>();
   /** The keys that may hold an intent of this attempt. */
   readonly #touched = new Set<string>();
+  readonly #window: ValueWindow;
+  readonly #arena = new ByteArena();
   #firstExpiryMs = Number.POSITIVE_INFINITY;
   #failedValidations = 0;
   #checkedMs: number;
@@ -72,6 +78,7 @@ export class LargeLocks extends Locks {
     this.#job = batch.first.job;
     this.#parts = parts;
     this.#claimant = claimant;
+    this.#window = new ValueWindow(parts.steps.registers, WINDOW_BYTES, WIDTH);
     this.#checkedMs = parts.clock.monotonicMs();
   }
 
@@ -132,11 +139,10 @@ export class LargeLocks extends Locks {
       if (touched.delete(name)) leading.push(name);
     }
     for (const each of [this.states, this.predicted, this.#observations]) each.clear();
-    const window = new Semaphore(RELEASED_BYTES_MAX);
     const release = (name: string) => {
-      const bytes = heldBytesOf(writes.get(name)?.value);
-      const step = () => this.steps.release(latin1Bytes(name), this.owner.id, writes);
-      return bytes * WIDTH <= RELEASED_BYTES_MAX ? step() : window.run(bytes, step);
+      const key = latin1Bytes(name);
+      const step = () => this.steps.release(key, this.owner.id, writes);
+      return this.#window.run(key, step, heldBytesOf(writes.get(name)?.value));
     };
     let failures = (await forEachKey(leading, release, WIDTH, false)).errors.length;
     for await (const slice of slicesOf(touched, this.#parts.clock)) {
@@ -174,12 +180,14 @@ export class LargeLocks extends Locks {
   ): Promise<void> {
     const { clock } = this.#parts;
     const { deadline } = this.#job;
-    const take = async (name: string): Promise<void> => {
-      if (this.#participant.hasLeft) return;
-      await step(name);
-      deadline.onProgress();
-    };
+    const take = (name: string): Promise<void> =>
+      this.#window.run(latin1Bytes(name), async () => {
+        if (this.#participant.hasLeft) return;
+        await step(name);
+        deadline.onProgress();
+      });
     for await (const slice of slicesOf(names, clock)) {
+      if (this.#parts.isOutOfMemory()) throw new OutOfMemory();
       if (clock.monotonicMs() - this.#checkedMs >= RECORD_CHECK_MS) await this.#checkRecord();
       for (let [pending, repeats] = [slice.filter(isWanted), 1]; pending.length > 0; repeats++) {
         const { failures } = await forEachKey(pending, take, WIDTH, false);
@@ -211,8 +219,8 @@ export class LargeLocks extends Locks {
       first = this.#absences.get(first.state.watermark) ?? first;
       this.#absences.set(first.state.watermark, first);
     }
-    this.#keep(name, first.state);
-    this.#observations.set(first.state, first);
+    const state = this.#keep(name, first.state);
+    this.#observations.set(state, state === first.state ? first : { ...first, state });
     return true;
   }
 
@@ -232,7 +240,8 @@ export class LargeLocks extends Locks {
         const first = this.#observationOf(name);
         if (first !== undefined && first.record.time !== 0) this.#observations.delete(first.state);
         this.#invalid.delete(name);
-        return this.#keep(name, result.previous);
+        this.#keep(name, result.previous);
+        return;
       }
       await this.#waitFor(key, result.holder);
     }
@@ -256,8 +265,8 @@ export class LargeLocks extends Locks {
     }
   }
 
-  /** @throws KvError if the job may not hold so many bytes. */
-  #keep(name: string, state: FoundKey): void {
+  /** @returns the state as it is kept. @throws KvError if the job may not hold so many bytes. */
+  #keep(name: string, state: FoundKey): FoundKey {
     const participant = this.#participant;
     const { limits, memory } = this.#job;
     const [before, predicted] = [this.states.get(name), this.predicted.get(name)];
@@ -270,14 +279,26 @@ export class LargeLocks extends Locks {
       throw error;
     }
     participant.lockedBytes = bytes;
-    if (!isSameState(state, before ?? predicted)) {
+    this.#window.latestBytes = heldBytesOf(state.value);
+    const isSame = isSameState(state, before ?? predicted);
+    if (!isSame) {
       this.hasChanged = true;
       this.hasMispredicted ||= predicted !== undefined;
     }
     if (state.expiryMs !== 0) this.#firstExpiryMs = Math.min(this.#firstExpiryMs, state.expiryMs);
     this.predicted.delete(name);
     this.expired.delete(name);
-    this.states.set(name, state);
+    const kept = this.#compact(state, isSame ? before : undefined);
+    this.states.set(name, kept);
+    return kept;
+  }
+
+  /** @param same an earlier state with the same value. */
+  #compact(state: FoundKey, same: FoundKey | undefined): FoundKey {
+    const { value } = state;
+    if (value === undefined || isCollection(value)) return state;
+    if (same !== undefined) return { ...state, value: same.value };
+    return value.length > ARENA_BYTES_MAX ? state : { ...state, value: this.#arena.copy(value) };
   }
 }
 

@@ -17,6 +17,7 @@ import { LimitError } from '../limits.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { Holder, Observation, Steps } from '../steps.js';
 import type { Writes } from '../transaction-record.js';
+import { ValueWindow } from '../value-window.js';
 import type { Batch } from './batch.js';
 import { ALONE, type Blocker, CONFLICT, DEFERRED, type Participant, type Setback } from './participant.js';
 
@@ -32,6 +33,9 @@ const STRAGGLER_MS = 400;
 const STRAGGLER_ROUND_TRIPS = 6;
 /** The concurrent steps of a shared attempt. */
 const SHARED_PARALLEL = 4 * PARALLEL;
+/** The large values in flight, once an attempt has more keys than this. */
+const WINDOW_BYTES = 16 * 1024 * 1024;
+const UNWINDOWED_KEYS_MAX = 8;
 
 export class Locks {
   readonly owner: Holder;
@@ -133,8 +137,9 @@ export class Locks {
 
   /** @returns whether every release was acknowledged. */
   async release(writes: Writes): Promise<boolean> {
-    const release = (key: Uint8Array) => this.steps.release(key, this.owner.id, writes);
-    const { errors } = await forEachKey([...this.#touched.values()], release, this.#width(), false);
+    const release = (name: string) =>
+      this.steps.release(this.#touched.get(name) ?? latin1Bytes(name), this.owner.id, writes);
+    const { errors } = await this.#inWindow([...this.#touched.keys()], release);
     return errors.length === 0;
   }
 
@@ -217,13 +222,16 @@ export class Locks {
 
   /** Takes one step for each key, and gives up the keys whose step fails. */
   async #forEach(names: readonly string[], step: (name: string) => Promise<void>): Promise<void> {
-    const { failures } = await forEachKey(names, step, this.#width(), false);
+    const { failures } = await this.#inWindow(names, step);
     for (const { index, error } of failures)
       this.#lose(names[index]!, { kind: 'failed', error: asKvError(error) });
   }
 
-  #width(): number {
-    return this.batch.isShared ? SHARED_PARALLEL : PARALLEL;
+  #inWindow(names: readonly string[], step: (name: string) => Promise<unknown>) {
+    const width = this.batch.isShared ? SHARED_PARALLEL : PARALLEL;
+    if (names.length <= UNWINDOWED_KEYS_MAX) return forEachKey(names, step, width, false);
+    const window = new ValueWindow(this.steps.registers, WINDOW_BYTES, width);
+    return forEachKey(names, (name) => window.run(latin1Bytes(name), () => step(name)), width, false);
   }
 
   #lose(name: string, setback: Setback): void {

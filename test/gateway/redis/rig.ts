@@ -228,6 +228,7 @@ export class Rig {
         hasher,
         coordinator: executor.coordinator,
         worker: new VirtualWorker(this.clock),
+        isOutOfMemory: () => false,
         records: {
           find: () => MISSING,
           findForRead: () => MISSING,

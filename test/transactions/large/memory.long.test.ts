@@ -1,0 +1,72 @@
+/** What bounds the memory of a large transaction. */
+import t from 'tap';
+import { Registers, type StepOptions } from '../../../src/transactions/registers.js';
+import { Steps } from '../../../src/transactions/steps.js';
+import { patch } from '../../simulation/planted/planted-bug.js';
+import { Cluster } from '../../support/cluster.js';
+import { RespClient } from '../../support/resp-client.js';
+import { longRig } from '../long/rig.js';
+import { sessionOn } from '../rig.js';
+import { appendAll, largeCluster, numbered } from './rig.js';
+
+const MIB = 1024 * 1024;
+
+t.test('a node that is short of memory runs large deletes until it is at its limit', async (t) => {
+  const options = { replicas: 1, memoryLimitBytes: 116 * MIB, transactionLimits: { small: { keysMax: 2 } } };
+  const cluster = await Cluster.formed({ nodes: ['a'], options });
+  const client = await RespClient.connect(cluster, 'a');
+  const use = async (mib: number) => {
+    cluster.machine('a').memory.liveBytes = mib * MIB;
+    await cluster.run(3500);
+  };
+  const onAll = (call: string) =>
+    client.run('EVAL', `for i = 1, 40 do redis.call(${call}) end return 1`, '0');
+  t.equal(await onAll("'set', 'k' .. i, i"), ':1');
+  await use(99);
+  t.matchStrict(await onAll("'del', 'k' .. i"), /^-OOM .* --max-memory$/);
+  await use(92);
+  const locks = t.capture(Steps.prototype, 'lock', Steps.prototype.lock);
+  t.matchStrict(await onAll("'set', 'new' .. i, i"), /^-OOM node a is out of memory/);
+  const forced = locks().filter(({ args }) => (args[2] as StepOptions).skipsRoomCheck);
+  t.equal(forced.length, 0, 'no lock leaves a tombstone');
+  t.equal(await client.run('EXISTS', 'k1', 'k40', 'new1'), ':2');
+  t.equal(await onAll("'del', 'k' .. i"), ':1');
+  t.equal(await client.run('EXISTS', 'k1', 'k40'), ':0');
+});
+
+t.test('few steps on large values are in flight at once', async (t) => {
+  const small = await Cluster.formed({});
+  const large = await largeCluster();
+  t.teardown(patch(Registers.prototype, { storedBytesOf: () => 5 * MIB }));
+  let [running, most] = [0, 0];
+  for (const name of ['observe', 'lock', 'isLocked', 'release'] as const) {
+    const step = Steps.prototype[name] as (...args: unknown[]) => Promise<unknown>;
+    const counted = function (this: Steps, ...args: unknown[]) {
+      most = Math.max(most, ++running);
+      return step.apply(this, args).finally(() => running--);
+    };
+    t.teardown(patch(Steps.prototype, { [name]: counted }));
+  }
+  for (const [cluster, expected] of [
+    [small, 3],
+    [large, 1],
+  ] as const) {
+    most = 0;
+    await cluster.until(appendAll(sessionOn(cluster, cluster.names[0]!), numbered('k', 20), 'x'));
+    await cluster.run(500);
+    t.equal(most, expected);
+  }
+});
+
+t.test('values return from the worker as positions in a MULTI', async (t) => {
+  const { client, pipeline } = await longRig(['a'], { replicas: 1 });
+  // The later commands are in chunks that the threads share.
+  const values = Array.from({ length: 8600 }, (_, i) => `${i}-`.repeat(i === 300 ? 2000 : 20));
+  const keyOf = (i: number) => `k${i % 50 === 0 ? i : 1}`;
+  const sets = values.map((value, i) => ['SET', keyOf(i), value, 'EX', `${1000 + i}`]);
+  const replies = await pipeline([['MULTI'], ...sets, ['APPEND', 'k8500', '!'], ['INCR', 'k0'], ['EXEC']]);
+  t.matchStrict(replies.at(-1), /^\[(\+OK, ){8600}:101, -ERR [^,]*]$/);
+  for (const i of [0, 300, 350, 8550, 8599]) t.equal(await client.run('GET', keyOf(i)), `"${values[i]}"`);
+  t.equal(await client.run('GET', 'k8500'), `"${values[8500]}!"`);
+  t.matchStrict(await client.run('TTL', 'k8550'), /^:95[45]\d$/);
+});
