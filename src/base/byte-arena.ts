@@ -3,6 +3,8 @@
 const CHUNK_BYTES = 64 * 1024;
 /** A longer string needs a buffer of its own, so that little of a chunk is wasted. */
 export const ARENA_BYTES_MAX = CHUNK_BYTES / 16;
+/** V8 keeps a shorter array in its heap, and asking for its buffer would move it out. */
+export const ARENA_BYTES_MIN = 65;
 
 export class ByteArena {
   /** Replaced when it is full, so read it after {@link reserve}. */
@@ -21,8 +23,8 @@ export class ByteArena {
     return this.#usedBytes - size;
   }
 
-  copy(bytes: Uint8Array): Uint8Array {
-    const at = this.reserve(bytes.length);
+  copy(bytes: Uint8Array, isShareable = false): Uint8Array {
+    const at = this.reserve(bytes.length, isShareable);
     this.chunk.set(bytes, at);
     return this.chunk.subarray(at, at + bytes.length);
   }

@@ -58,7 +58,7 @@ export class WorkerThread implements Worker {
   /** Resolves when the previous thread has returned its memory. */
   #ended: Promise<unknown> = Promise.resolve();
   #task: Task | undefined;
-  /** The thread holds memory of the event loop, and an idle one would never collect it. */
+  /** The thread shares memory with the event loop, and an idle one would never collect it. */
   #isSharing = false;
   #idle: NodeJS.Timeout | undefined;
 
@@ -119,6 +119,7 @@ export class WorkerThread implements Worker {
       if (task === undefined || this.#started?.thread !== thread) return;
       const message = joiner;
       message.add(slice);
+      this.#isSharing ||= slice.isSharing;
       if (slice.isLast) joiner = new SliceJoiner();
       this.#guard(task, () =>
         slice.isLast ? this.#onMessage(task, message.value as FromThread) : this.#send(task, undefined),

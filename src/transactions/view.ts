@@ -1,6 +1,7 @@
 /** A private copy of some keys, on which one run of a transaction reads and writes. */
 
-import { latin1 } from '../base/bytes.js';
+import { ARENA_BYTES_MAX, ARENA_BYTES_MIN, type ByteArena } from '../base/byte-arena.js';
+import { copyBytes, latin1 } from '../base/bytes.js';
 import { storedKey } from '../base/databases.js';
 import { definite, KvError, requireKvError } from '../base/errors.js';
 import { swapScratchAccount } from '../base/scratch-memory.js';
@@ -55,6 +56,8 @@ export interface ViewOptions {
   readonly limits: SizeLimits;
   /** Receives the total size of what the run keeps, and may throw a KvError. */
   readonly onKept?: (bytes: number) => void;
+  /** For the short values of a run that writes very many keys. */
+  readonly arena?: ByteArena;
 }
 
 const KEY_STEPS = 30;
@@ -62,6 +65,7 @@ const KEY_STEPS = 30;
 const FLAT_BYTES_MAX = 64 * 1024;
 /** Only one command runs at a time, so this much of its temporary memory needs no reservation. */
 const SCRATCH_BYTES_FREE = 1024 * 1024;
+const ARENA_AFTER_KEYS = 8192;
 /** A run may add this many keys, or as many as it already has. */
 export const MISSING_MIN = 16;
 const UNREAD: FoundKey = { ...ABSENT, version: NO_VERSION };
@@ -198,6 +202,13 @@ export class TransactionView {
     // A key that is only overwritten must be locked too.
     this.#stateOf(name);
     this.#write(name, isPaged(value) ? { value: this.#adopted(name, value), expiryMs } : state);
+  }
+
+  /** A copy for {@link write}. */
+  copyOf(value: Uint8Array): Uint8Array {
+    const { arena } = this.#options;
+    const fits = arena !== undefined && value.length >= ARENA_BYTES_MIN && value.length <= ARENA_BYTES_MAX;
+    return fits && this.#written.size > ARENA_AFTER_KEYS ? arena.copy(value, true) : copyBytes(value);
   }
 
   /**

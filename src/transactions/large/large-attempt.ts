@@ -50,7 +50,7 @@ export class LargeAttempt extends Attempt {
       // The serialization point, if the last run saw these states and validation succeeds.
       const expiryMs = this.expiryMs();
       await locks.expireAll(expiryMs);
-      const run = series?.runs.get(participant);
+      let run = series?.runs.get(participant);
       if (
         series === undefined ||
         run === undefined ||
@@ -58,6 +58,8 @@ export class LargeAttempt extends Attempt {
         (hasFired && run !== WATCH_CHANGED)
       ) {
         locks.hasChanged = false;
+        // Its writes would stay in memory beside those of the next run.
+        run = undefined;
         series = new LargeSeries(locks, series?.nowMs ?? expiryMs, this.#parts.speculator.local);
         await series.run(participant, this.#parts.clock);
         continue;

@@ -1,23 +1,24 @@
-/** Lets the writes of a long run refer to the buffers that its program has lent, of which the event loop has the originals. */
+/** Lets the writes of a long run refer to buffers that the event loop has too: those that the program has lent, and the run's shareable ones. */
+import { ARENA_BYTES_MIN } from '../../base/byte-arena.js';
 import { isCollection } from '../../collections/collection.js';
 import { type FoundKey, UNKNOWN_VERSION } from '../../ops/key-view.js';
 import { type PlainWrite, plainState, stateOf } from './messages.js';
 
-/** V8 keeps a shorter array in its heap, and asking for its buffer would move it out. */
-const LENT_BYTES_MIN = 65;
-
-/** On the worker. @param lent its copies, of which several may share an ArrayBuffer. */
-export function writeEncoder(lent: readonly Uint8Array[]): (name: string, state: FoundKey) => PlainWrite {
+/** On the worker. @param lent its copies, of which several may share an ArrayBuffer. The run's shareable buffers are appended. */
+export function writeEncoder(lent: Uint8Array[]): (name: string, state: FoundKey) => PlainWrite {
   const indexes = new Map<ArrayBufferLike, number[]>();
   for (const [i, { buffer }] of lent.entries()) indexes.get(buffer)?.push(i) ?? indexes.set(buffer, [i]);
   return (name, state) => {
     const { value, expiryMs } = state;
-    if (value !== undefined && !isCollection(value) && value.length >= LENT_BYTES_MIN)
+    if (value !== undefined && !isCollection(value) && value.length >= ARENA_BYTES_MIN) {
+      if (value.buffer instanceof SharedArrayBuffer && !indexes.has(value.buffer))
+        indexes.set(value.buffer, [lent.push(new Uint8Array(value.buffer)) - 1]);
       for (const i of indexes.get(value.buffer) ?? []) {
         const start = value.byteOffset - lent[i]!.byteOffset;
         if (start >= 0 && start + value.length <= lent[i]!.length)
           return [name, expiryMs, i, start, value.length];
       }
+    }
     return [name, plainState(state)];
   };
 }

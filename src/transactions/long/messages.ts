@@ -59,6 +59,8 @@ export interface RunReport {
   /** Of any other run: the keys to add. It counts only if they are absent. */
   readonly guessed?: readonly string[];
   readonly writes: readonly PlainWrite[];
+  /** The writes count these after the lent buffers. */
+  readonly buffers?: readonly Uint8Array[];
   readonly result?: unknown;
   readonly error?: PlainError;
 }

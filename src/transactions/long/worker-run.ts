@@ -1,4 +1,5 @@
 /** One long run, on the worker: evaluates a program on a view whose states and pages come from the event loop. */
+import { ByteArena } from '../../base/byte-arena.js';
 import { requireKvError } from '../../base/errors.js';
 import { WorkMeter } from '../../base/work-meter.js';
 import { isPaged } from '../../collections/collection.js';
@@ -54,7 +55,8 @@ function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunR
     questions.keep(reservedBytes);
   };
   const { nowMs, isReadOnly, limits } = task;
-  const view = new TransactionView({ states, pages, access, onKept, nowMs, isReadOnly, limits });
+  const arena = new ByteArena();
+  const view = new TransactionView({ states, pages, access, onKept, arena, nowMs, isReadOnly, limits });
   const meter = new WorkMeter(allowance);
   let result: unknown;
   let error: unknown;
@@ -69,10 +71,11 @@ function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunR
     return { writes: [], missing: [...guessed, ...states.peeked.keys(), ...view.missing] };
   error = view.limitError ?? (meter.isExhausted ? allowance.error : error);
   if (error !== undefined) return { writes: [], guessed, error: plainError(requireKvError(error)) };
-  const encode = writeEncoder(task.lent);
+  const lent = [...task.lent];
+  const encode = writeEncoder(lent);
   const writes = Array.from(view.writes, ([name, state]) => {
     const value = isPaged(state.value) ? state.value.store(pages.sourceOf(name)) : state.value;
     return encode(name, value === state.value ? state : { ...state, value });
   });
-  return { writes, guessed, result };
+  return { writes, buffers: lent.slice(task.lent.length), guessed, result };
 }

@@ -149,7 +149,7 @@ export class LongRuns<R> implements LongJob {
     });
   }
 
-  async #runOf({ missing, error, writes: written, result }: RunReport): Promise<Run<R>> {
+  async #runOf({ missing, error, writes: written, buffers, result }: RunReport): Promise<Run<R>> {
     if (error === undefined) this.#parts.queue.onProgress();
     if (missing !== undefined) {
       await this.#forEach(missing, (name) => this.owner.addKeys([name]));
@@ -159,7 +159,7 @@ export class LongRuns<R> implements LongJob {
     this.end();
     if (error !== undefined) return failedRun(errorOf(error, this.owner.limits));
     const writes = new Map<string, FoundKey>();
-    const { lent = [] } = this.#program;
+    const lent = [...(this.#program.lent ?? []), ...(buffers ?? [])];
     await this.#forEach(written, (write) => writes.set(write[0], writtenState(write, lent)));
     return { writes, outcome: () => ({ isCommitted: true, result: this.#program.resultOf(result) }) };
   }

@@ -58,6 +58,13 @@ t.test('few steps on large values are in flight at once', async (t) => {
   }
 });
 
+t.test('the values of a script that sets many keys return in shared chunks', async (t) => {
+  const { client } = await longRig(['a'], { replicas: 1 });
+  const script = "for i = 1, 8400 do redis.call('set', 'k' .. i, string.rep(i, 200)) end return 1";
+  t.equal(await client.run('EVAL', script, '0'), ':1');
+  for (const i of [1, 8200, 8300, 8400]) t.equal(await client.run('GET', `k${i}`), `"${`${i}`.repeat(200)}"`);
+});
+
 t.test('values return from the worker as positions in a MULTI', async (t) => {
   const { client, pipeline } = await longRig(['a'], { replicas: 1 });
   // The later commands are in chunks that the threads share.

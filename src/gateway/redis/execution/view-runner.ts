@@ -1,6 +1,5 @@
 /** Runs Redis commands synchronously on a transaction's view, for EXEC and for scripts. */
 
-import { copyBytes } from '../../../base/bytes.js';
 import { assert, KvError } from '../../../base/errors.js';
 import { COPIED_BYTES_PER_STEP, spend, spendAfterwards, spendOnCopy } from '../../../base/work-meter.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
@@ -94,7 +93,7 @@ class ViewRunner implements Runner {
     let kept = value?.subarray(start, start + length);
     if (kept !== undefined && value !== this.#options.lent) {
       spendOnCopy(length);
-      kept = copyBytes(kept);
+      kept = this.#view.copyOf(kept);
     }
     context.execute(writeOperation(kept, expiryMs), OK);
   }
