@@ -157,7 +157,7 @@ export class Job<R> {
   becomeLarge({ large, stallMs, totalMs }: TransactionLimits): void {
     this.isLarge = this.isAlone = true;
     this.limits = large;
-    this.keys = new NamedKeys(this.keys.keys());
+    if (!(this.keys instanceof NamedKeys)) this.keys = new NamedKeys(this.keys.keys());
     this.#ceiling = undefined;
     this.conflicts = this.mispredictions = 0;
     this.#hasDroppedKeys = false;
