@@ -14,6 +14,8 @@ const KEYS_MAX = 2 ** 22;
 /** Tombstone GC waits for claims at most this long, until there has been none for a while. */
 const DEFERRAL_MS_MAX = 300_000;
 const DEFERRAL_GAP_MS = 30_000;
+/** It also waits this long after a lease has run out, because a busy owner will send its claim again. */
+const LAPSE_MS = 10_000;
 
 /** One request of a claim's owner. It renews the lease. */
 export interface ClaimPart {
@@ -40,6 +42,7 @@ export class LargeClaims {
   /** By member, which runs one large attempt at a time. */
   readonly #claims = new Map<string, Claim>();
   #deferral = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
+  #lapsedMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -51,8 +54,8 @@ export class LargeClaims {
 
   /** Whether tombstone GC should wait. A new watermark would make an attempt lock the absent keys that it has only read. */
   get defersCollection(): boolean {
-    if (![...this.#claims.values()].some(({ keys }) => keys.size > CLAIMED_KEYS_MAX)) return false;
     const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#lapsedMs >= LAPSE_MS && ![...this.#claims.values()].some(hasManyKeys)) return false;
     const { firstMs, lastMs } = this.#deferral;
     this.#deferral = { firstMs: nowMs - lastMs > DEFERRAL_GAP_MS ? nowMs : firstMs, lastMs: nowMs };
     return nowMs - this.#deferral.firstMs < DEFERRAL_MS_MAX;
@@ -77,7 +80,10 @@ export class LargeClaims {
     const claim = this.#claims.get(member) ?? newClaim(id, since);
     this.#claims.set(member, claim);
     if (claim.timer !== undefined) this.#clock.clearTimer(claim.timer);
-    claim.timer = this.#clock.setTimer(leaseMs, () => this.remove(member, id));
+    claim.timer = this.#clock.setTimer(leaseMs, () => {
+      if (hasManyKeys(claim)) this.#lapsedMs = this.#clock.monotonicMs();
+      this.remove(member, id);
+    });
     if (keys === undefined || at !== claim.parts) return claim.parts;
     for (let i = 0; i < keys.length && claim.keys.size < KEYS_MAX; i += KEY_NUMBER_BYTES)
       claim.keys.add(u64At(keys, i));
@@ -91,6 +97,10 @@ export class LargeClaims {
     this.#clock.clearTimer(claim.timer!);
     claim.end();
   }
+}
+
+function hasManyKeys({ keys }: Claim): boolean {
+  return keys.size > CLAIMED_KEYS_MAX;
 }
 
 function newClaim(id: string, since: number): Claim {

@@ -283,6 +283,11 @@ t.test('tombstone GC waits for claims on many keys, but not for ever', async (t)
   timed.add('a', { id: '1', since: 0, at: 0, keys: keysOf(CLAIMED_KEYS_MAX + 1) }, 1);
   while (timed.defersCollection && nowMs < 1_000_000) nowMs += 1000;
   t.equal(nowMs, 300_000);
+  claims.add('a', { id: '2', since: 0, at: 0, keys: keysOf(CLAIMED_KEYS_MAX + 1) }, 1);
+  await cluster.run(100);
+  t.strictSame([claims.isEmpty, claims.defersCollection], [true, true], 'its owner may only be slow');
+  await cluster.run(10_000);
+  t.equal(claims.defersCollection, false);
 });
 
 longTest('no tombstone is collected while a claim defers that', async (t) => {
