@@ -25,6 +25,9 @@ const PEEK_AFTER = 2;
 /** After this many poor runs in a row, or this many loads, repeating the run costs more than the worker, which waits instead. */
 const REPEATS_MAX = 32;
 
+/** The time that even a short script takes. A trial run of many would hold the event loop in vain. */
+const SCRIPT_STEPS = 4000;
+
 export interface RunnerParts extends LongRunParts {
   readonly roundTrips: RoundTrips;
 }
@@ -52,7 +55,8 @@ export class Runner<R> {
 
   constructor(job: RunOwner, request: TransactionRequest<R>, access: ViewAccess, parts: RunnerParts) {
     this.pages = new RunPages(parts.pages);
-    this.isLong = request.isLong === true;
+    const scripts = request.program === undefined ? 0 : (request.inputSize?.scripts ?? 0);
+    this.isLong = request.isLong === true || scripts * SCRIPT_STEPS > parts.work.limits.loopSteps;
     this.#job = job;
     this.#request = request;
     this.#access = access;

@@ -1,5 +1,6 @@
 /** The steps and runs of a large attempt that removes jobs as BullMQ does: one of each job's six keys exists, and none is declared. */
 import t from 'tap';
+import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import { BlockingStates } from '../../../src/transactions/long/blocking-states.js';
 import type { TransactionView } from '../../../src/transactions/view.js';
 import { budgetRig, times } from '../../budgets/rig.js';
@@ -92,3 +93,17 @@ for (const [what, present, runs, last] of [
     t.matchStrict(counts, { attempts: 1, runs, lock: 701 });
     t.equal(await admin.run('GET', 'job:700'), last);
   });
+
+t.test(
+  'a MULTI of many scripts is prepared in several turns, and makes no run on the event loop',
+  async (t) => {
+    const workLimits = { loopSteps: 300_000, turnSteps: 50_000 };
+    const { admin, cluster, work } = await budgetRig(['a'], { workLimits });
+    const attempts = t.capture(WorkBudget.prototype, 'attemptIfShort', WorkBudget.prototype.attemptIfShort);
+    const waits = t.capture(work, 'wait', work.wait);
+    const commands = [['MULTI'], ...times(200, () => ['EVAL', 'return 1', '2', 'x', 'y']), ['EXEC']];
+    await cluster.until(admin.pipeline(commands));
+    t.strictSame([attempts().length, countersOn(cluster, 'a').longRuns], [0, 1]);
+    t.ok(waits().length > 0);
+  },
+);

@@ -15,8 +15,10 @@ import { ARENA_BYTES_MAX } from '../../../base/byte-arena.js';
 import { latin1Bytes } from '../../../base/bytes.js';
 import { definite, KvError, requireKvError } from '../../../base/errors.js';
 import { allOf } from '../../../base/key-window.js';
+import { SCANNED_BYTES_PER_STEP, spend } from '../../../base/work-meter.js';
 import { pairOf } from '../../../ops/keys.js';
 import { SEQUENCE_BYTES_MAX, type Watch } from '../../../ops/sequence.js';
+import { ChargedWork } from '../../../scheduling/charged-work.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
 import { SELECT } from '../../../service/access/permission.js';
@@ -47,6 +49,9 @@ import type { Reply } from '../replies.js';
 
 /** Redis's reply when a watched key has changed. */
 const CHANGED: Reply = (reply) => reply.nilArray();
+
+/** Besides the bytes, which it copies or hashes. */
+const PREPARATION_STEPS = 1000;
 
 type Watches = ReadonlyMap<string, Watch>;
 
@@ -91,8 +96,13 @@ async function executeInto(
 ): Promise<Reply> {
   const { session } = context;
   const { commands, lastDatabase } = await placed(session, queuedCommands);
-  for (const [i, queued] of commands.entries())
-    if (queued.command.prepare !== undefined) commands[i] = await prepared(context, queued);
+  const preparing = new ChargedWork(session.host.service.work);
+  for (const [i, queued] of commands.entries()) {
+    if (queued.command.prepare === undefined) continue;
+    commands[i] = await prepared(context, queued);
+    preparing.charge(() => spend(PREPARATION_STEPS + queued.args.size / SCANNED_BYTES_PER_STEP));
+    if (preparing.pause !== undefined) await preparing.pause;
+  }
   const scripts = commands.filter(({ command }) => command.group === 'scripting' && command.needsView).length;
   const onKeys = commands.filter(
     ({ command }) => command.keys !== undefined || (scripts > 0 && command.order === 'publish'),
