@@ -1,9 +1,11 @@
 /** The steps and runs of a large attempt that removes jobs as BullMQ does: one of each job's six keys exists, and none is declared. */
 import t from 'tap';
+import { slicesOf } from '../../../src/base/slices.js';
 import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import { BlockingStates } from '../../../src/transactions/long/blocking-states.js';
 import type { TransactionView } from '../../../src/transactions/view.js';
 import { budgetRig, times } from '../../budgets/rig.js';
+import { VirtualWorker } from '../../support/virtual-worker.js';
 import { bytes, countersOn, get, sessionOn } from '../rig.js';
 import { counting, largeCluster, numbered, put } from './rig.js';
 
@@ -100,10 +102,13 @@ t.test(
     const workLimits = { loopSteps: 300_000, turnSteps: 50_000 };
     const { admin, cluster, work } = await budgetRig(['a'], { workLimits });
     const attempts = t.capture(WorkBudget.prototype, 'attemptIfShort', WorkBudget.prototype.attemptIfShort);
+    const tasks = t.capture(VirtualWorker.prototype, 'run', VirtualWorker.prototype.run);
     const waits = t.capture(work, 'wait', work.wait);
     const commands = [['MULTI'], ...times(200, () => ['EVAL', 'return 1', '2', 'x', 'y']), ['EXEC']];
     await cluster.until(admin.pipeline(commands));
     t.strictSame([attempts().length, countersOn(cluster, 'a').longRuns], [0, 1]);
     t.ok(waits().length > 0);
+    const sent = Buffer.concat(Array.from(slicesOf(tasks()[0]!.args[0]), (slice) => slice.bytes));
+    t.equal(sent.toString('latin1').split('return 1').length - 1, 1, 'the worker gets the source once');
   },
 );

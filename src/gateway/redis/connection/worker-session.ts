@@ -3,7 +3,6 @@ import type { LuaEngine } from '../../../scripting/lua-engine.js';
 import type { Script } from '../../../scripting/script.js';
 import { type Loader, loaderOf } from '../../../service/programs/host.js';
 import type { WorkerService } from '../../../service/programs/worker-host.js';
-import type { ScriptCall } from '../catalog/command.js';
 import { COMMANDS } from '../commands/all.js';
 import { preparedScript } from '../commands/scripts.js';
 import { ReplyError } from '../errors.js';
@@ -23,8 +22,9 @@ export function workerLoaders(engine: LuaEngine): Loader<WorkerService>[] {
 function listLoader(engine: LuaEngine): Loader<WorkerService> {
   return loaderOf(LONG_LIST_PROGRAM, (input, service: WorkerService) => {
     const session = sessionOf(service, engine, input.protocol);
+    const scripts = input.sources.map((source) => scriptOf(engine, source));
     return (view) => {
-      const commands = commandsOf(session, engine, unpacked(input, service.lent));
+      const commands = commandsOf(session, scripts, unpacked(input, service.lent));
       return runCounted(session, () => runList(session, view, { commands, isPipelined: input.isPipelined }));
     };
   });
@@ -32,13 +32,13 @@ function listLoader(engine: LuaEngine): Loader<WorkerService> {
 
 function* commandsOf(
   session: Session,
-  engine: LuaEngine,
+  scripts: readonly Script[],
   list: ReturnType<typeof unpacked>,
 ): Iterable<ListedCommand> {
   for (const { args, script, database, refusal } of list) {
     let command = COMMANDS.resolve(args, 0)!;
     if (script !== undefined)
-      command = { ...command, begin: preparedScript(session, scriptOf(engine, script), script) };
+      command = { ...command, begin: preparedScript(session, scripts[script.sourceIndex]!, script) };
     yield { command, args, database, refusal, lendsArguments: true };
   }
 }
@@ -46,7 +46,7 @@ function* commandsOf(
 function scriptLoader(engine: LuaEngine): Loader<WorkerService> {
   return loaderOf(LONG_SCRIPT_PROGRAM, ({ script, protocol, replyBytesMax }, service: WorkerService) => {
     const session = sessionOf(service, engine, protocol);
-    const { run } = scriptRequest(session, scriptOf(engine, script), script);
+    const { run } = scriptRequest(session, scriptOf(engine, script.source), script);
     return (view) =>
       runCounted(session, () => {
         const savepoint = view.savepoint();
@@ -65,7 +65,7 @@ function scriptLoader(engine: LuaEngine): Loader<WorkerService> {
 }
 
 /** The node has checked its flags, and has compiled it once. */
-function scriptOf(engine: LuaEngine, { source }: ScriptCall): Script {
+function scriptOf(engine: LuaEngine, source: Uint8Array): Script {
   return { sha: engine.shaOf(source), source, flags: undefined };
 }
 

@@ -12,12 +12,9 @@ import type { CommandContext, Session } from './command-context.js';
 import type { CommandList } from './command-list.js';
 import { type Counted, RunStatistics } from './run-statistics.js';
 
-const SCRIPT_CALL = s.map({
-  source: s.bytes,
-  keys: s.array(s.bytes),
-  argv: s.array(s.bytes),
-  isReadOnly: s.boolean,
-});
+const SCRIPT_ARGUMENTS = { keys: s.array(s.bytes), argv: s.array(s.bytes), isReadOnly: s.boolean };
+const SCRIPT_CALL = s.map({ source: s.bytes, ...SCRIPT_ARGUMENTS });
+const LISTED_CALL = s.map({ sourceIndex: s.count, ...SCRIPT_ARGUMENTS });
 
 /** A reply that is the same object as the one before it crosses as null. */
 const REPLIES = s.convert(
@@ -40,9 +37,11 @@ export const LONG_LIST_PROGRAM = {
      * only its name. Objects would take more memory than most commands.
      */
     layout: s.opaque as s.Schema<readonly number[]>,
+    /** Of the scripts, each once. */
+    sources: s.array(s.bytes),
     /** The commands that are scripts or are refused, by position. */
     special: s.array(
-      s.map({ index: s.count, script: s.optional(SCRIPT_CALL), refusal: s.optional(s.string) }),
+      s.map({ index: s.count, script: s.optional(LISTED_CALL), refusal: s.optional(s.string) }),
     ),
     isPipelined: s.boolean,
     protocol: RESP_VERSION,
@@ -78,24 +77,36 @@ export function longList(
   // Their pipeline then runs each alone, with its own limit, and SCRIPT KILL ends only one.
   if (isPipelined && commands.length > 1) throw definite('TOO_LARGE', 'a long request shares no batch');
   const buffers = new Map<Uint8Array, number>();
+  const sources = new Map<Uint8Array, number>();
   const layout: number[] = [];
   const special: LongList['special'][number][] = [];
   for (const [index, listed] of commands.entries()) {
     const { script } = listed.command.begin as Rest<CommandContext>;
     const args = script === undefined ? listed.args : RequestArguments.of([listed.args.view(0)]);
-    if (!buffers.has(args.bytes)) buffers.set(args.bytes, buffers.size);
-    layout.push(buffers.get(args.bytes)!, listed.database, args.count);
+    layout.push(indexIn(buffers, args.bytes), listed.database, args.count);
     for (let i = 0; i < args.count; i++) layout.push(args.start(i), args.length(i));
-    if (script !== undefined || listed.refusal !== undefined)
-      special.push({ index, script, refusal: listed.refusal });
+    if (script !== undefined) {
+      const { source, ...rest } = script;
+      special.push({
+        index,
+        script: { sourceIndex: indexIn(sources, source), ...rest },
+        refusal: listed.refusal,
+      });
+    } else if (listed.refusal !== undefined) special.push({ index, refusal: listed.refusal });
   }
-  const input = { layout, special, isPipelined, protocol };
+  const input = { layout, sources: [...sources.keys()], special, isPipelined, protocol };
   const program = workerProgramOf(store, database, LONG_LIST_PROGRAM, input);
   return {
     ...program,
     lent: [...buffers.keys()],
     isScript: special.some(({ script }) => script !== undefined),
   };
+}
+
+/** Adds the bytes if they are new. */
+function indexIn(indexes: Map<Uint8Array, number>, bytes: Uint8Array): number {
+  if (!indexes.has(bytes)) indexes.set(bytes, indexes.size);
+  return indexes.get(bytes)!;
 }
 
 /** The commands that {@link longList} has packed, one at a time. Their arguments are views of the buffers. */
