@@ -46,7 +46,7 @@ export interface CommitOptions {
 }
 
 /** A release that times out is repeated by other nodes, which only adds to the load if its value is large. */
-const SLOW_BYTES = 1024 * 1024;
+export const SLOW_BYTES = 1024 * 1024;
 const SLOW_STEP: StepOptions = { timeoutMs: REQUEST_TIMEOUT_MS_MAX };
 
 const ignore = (): void => {};
@@ -169,11 +169,13 @@ export class Steps {
   /**
    * Replaces this transaction's intent with the key's final state.
    * @param writes those that the transaction committed, or a part with this key's. A key without one gets its previous state and version back.
+   * @param isSlow the previous value may be large.
    * @returns whether the intent was still there.
    */
-  release(key: Uint8Array, id: TransactionId, writes: Writes): Promise<boolean> {
+  release(key: Uint8Array, id: TransactionId, writes: Writes, isSlow = false): Promise<boolean> {
     const written = writes.get(latin1(key));
-    if (written === undefined || !this.trees.needsUpload(written)) return this.storeRelease(key, id, written);
+    if (written === undefined || !this.trees.needsUpload(written))
+      return this.storeRelease(key, id, written, isSlow);
     const upload = { id, isWanted: () => this.isLocked(key, id), onProgress: () => this.onReleased?.(id) };
     return this.trees
       .withPages(key, written, upload, (state) => this.storeRelease(key, id, state))
@@ -186,8 +188,13 @@ export class Steps {
   }
 
   /** The atomic step of {@link release}. */
-  storeRelease(key: Uint8Array, id: TransactionId, written: WrittenState | undefined): Promise<boolean> {
-    const options = heldBytesOf(written?.value) > SLOW_BYTES ? SLOW_STEP : undefined;
+  storeRelease(
+    key: Uint8Array,
+    id: TransactionId,
+    written: WrittenState | undefined,
+    isSlow = false,
+  ): Promise<boolean> {
+    const options = isSlow || heldBytesOf(written?.value) > SLOW_BYTES ? SLOW_STEP : undefined;
     return this.registers.update(
       key,
       (found) => {

@@ -1,12 +1,15 @@
 /** Bounds the large values in one attempt's concurrent steps. Each is copied several times, and for every replica. */
+import { latin1Bytes } from '../base/bytes.js';
 import { Semaphore } from '../base/semaphore.js';
 import type { Registers } from './registers.js';
+import { SLOW_BYTES } from './steps.js';
 
 export class ValueWindow {
   readonly #registers: Pick<Registers, 'storedBytesOf'>;
   readonly #semaphore: Semaphore;
   /** The steps on smaller values fit in the window together. */
   readonly #bytesMin: number;
+  readonly #slow = new Set<string>();
   /** The size of the latest value, which predicts that of a key that this node does not store. */
   latestBytes = 0;
 
@@ -17,10 +20,16 @@ export class ValueWindow {
     this.#bytesMin = bytesMax / width;
   }
 
-  /** @param writtenBytes of the value that the step stores. */
-  run<T>(key: Uint8Array, step: () => Promise<T>, writtenBytes = 0): Promise<T> {
-    this.latestBytes = this.#registers.storedBytesOf(key) ?? this.latestBytes;
+  /** Whether a step on this key has had a value that takes long to move. */
+  isSlow(name: string): boolean {
+    return this.#slow.has(name);
+  }
+
+  /** @param name a key in Latin-1. @param writtenBytes of the value that the step stores. */
+  run<T>(name: string, step: () => Promise<T>, writtenBytes = 0): Promise<T> {
+    this.latestBytes = this.#registers.storedBytesOf(latin1Bytes(name)) ?? this.latestBytes;
     const bytes = Math.max(this.latestBytes, writtenBytes);
+    if (bytes > SLOW_BYTES) this.#slow.add(name);
     return bytes <= this.#bytesMin ? step() : this.#semaphore.run(bytes, step);
   }
 }

@@ -117,7 +117,7 @@ export class LargeLocks extends Locks {
   override async validate(): Promise<boolean> {
     const { steps } = this;
     await this.#forEach(this.states.keys(), async (name) => {
-      const [key, first, options] = [latin1Bytes(name), this.#observationOf(name), this.#job.deadline.step()];
+      const [key, first, options] = [latin1Bytes(name), this.#observationOf(name), this.#readOn(name)];
       const isValid = first
         ? steps.isUnchanged(key, first, options)
         : steps.isLocked(key, this.owner.id, options, true);
@@ -140,9 +140,9 @@ export class LargeLocks extends Locks {
     }
     for (const each of [this.states, this.predicted, this.#observations]) each.clear();
     const release = (name: string) => {
-      const key = latin1Bytes(name);
-      const step = () => this.steps.release(key, this.owner.id, writes);
-      return this.#window.run(key, step, heldBytesOf(writes.get(name)?.value));
+      const step = () =>
+        this.steps.release(latin1Bytes(name), this.owner.id, writes, this.#window.isSlow(name));
+      return this.#window.run(name, step, heldBytesOf(writes.get(name)?.value));
     };
     let failures = (await forEachKey(leading, release, WIDTH, false)).errors.length;
     for await (const slice of slicesOf(touched, this.#parts.clock)) {
@@ -151,6 +151,12 @@ export class LargeLocks extends Locks {
       failures += errors.length;
     }
     return failures === 0;
+  }
+
+  /** A read of a large value gets more time, because the copies of one that has timed out are still in memory when it is repeated. */
+  #readOn(name: string): { readonly timeoutMs: number } {
+    const { deadline } = this.#job;
+    return this.#window.isSlow(name) ? deadline.costlyStep() : deadline.step();
   }
 
   #observationOf(name: string): Observation | undefined {
@@ -181,13 +187,13 @@ export class LargeLocks extends Locks {
     const { clock } = this.#parts;
     const { deadline } = this.#job;
     const take = (name: string): Promise<void> =>
-      this.#window.run(latin1Bytes(name), async () => {
+      this.#window.run(name, async () => {
         if (this.#participant.hasLeft) return;
+        if (this.#parts.isOutOfMemory()) throw new OutOfMemory();
         await step(name);
         deadline.onProgress();
       });
     for await (const slice of slicesOf(names, clock)) {
-      if (this.#parts.isOutOfMemory()) throw new OutOfMemory();
       if (clock.monotonicMs() - this.#checkedMs >= RECORD_CHECK_MS) await this.#checkRecord();
       for (let [pending, repeats] = [slice.filter(isWanted), 1]; pending.length > 0; repeats++) {
         const { failures } = await forEachKey(pending, take, WIDTH, false);
@@ -213,7 +219,7 @@ export class LargeLocks extends Locks {
 
   /** @returns false if the key needs a lock. Only an intent keeps a value from expiring, and keeps the pages of a root. */
   async #observe(name: string): Promise<boolean> {
-    let first = await this.steps.observe(latin1Bytes(name), this.#job.deadline.step());
+    let first = await this.steps.observe(latin1Bytes(name), this.#readOn(name));
     if (first === undefined || first.state.expiryMs !== 0 || isPaged(first.state.value)) return false;
     if (first.record.time === 0) {
       first = this.#absences.get(first.state.watermark) ?? first;

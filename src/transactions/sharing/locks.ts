@@ -231,7 +231,7 @@ export class Locks {
     const width = this.batch.isShared ? SHARED_PARALLEL : PARALLEL;
     if (names.length <= UNWINDOWED_KEYS_MAX) return forEachKey(names, step, width, false);
     const window = new ValueWindow(this.steps.registers, WINDOW_BYTES, width);
-    return forEachKey(names, (name) => window.run(latin1Bytes(name), () => step(name)), width, false);
+    return forEachKey(names, (name) => window.run(name, () => step(name)), width, false);
   }
 
   #lose(name: string, setback: Setback): void {
