@@ -6,7 +6,9 @@ import { LeasedTree } from '../../../src/replication/transfers/leased-tree.js';
 import { PagedWrites } from '../../../src/transactions/committed-writes.js';
 import { Steps } from '../../../src/transactions/steps.js';
 import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.js';
+import { show } from '../../clients/resp-reply.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
+import { RespClient } from '../../support/resp-client.js';
 import { bytes, sessionOn } from '../rig.js';
 import { AFTER, BEFORE, problemsAtRest, recordRig, SWEPT_MS, stall } from './rig.js';
 
@@ -28,13 +30,14 @@ t.test('a resolver that looks a key up after the pages are freed disturbs nothin
   const { cluster, run } = rig;
   const releases = await rig.reach(stall(Steps.prototype, 'release'));
   const lookUp = stall(PagedWrites.prototype, 'lookUp');
-  await run('b', ['GET', 'k7']);
-  t.ok(lookUp.isReached());
-  lookUp.stop();
+  const reader = await cluster.until(RespClient.connect(cluster, 'b'));
+  const reading = reader.ask('GET', 'k7');
+  await cluster.eventually(lookUp.isReached).finally(lookUp.stop);
   releases.resume();
   t.strictSame(await problemsAtRest(rig), []);
   await run('a', ['MULTI'], ['SET', 'k7', 'newer'], ['SET', 'k8', 'newer'], ['EXEC']);
   lookUp.resume();
+  t.matchStrict(show((await cluster.until(reading))!), /^"new(er)?"$/);
   await cluster.run(100);
   t.strictSame(await rig.read(), { ...AFTER, k7: 'newer', k8: 'newer' });
 });
