@@ -104,6 +104,9 @@ export class WorkerThread implements Worker {
         transferList: [port2],
         // The flags of an embedding program may load other code, or be invalid for a file.
         execArgv: [],
+        // Otherwise Node adds listeners to the streams of an embedding program. The thread prints nothing.
+        stdout: true,
+        stderr: true,
         resourceLimits: { maxOldGenerationSizeMb: heapBytes / MIB, maxYoungGenerationSizeMb: YOUNG_MIB },
       });
     } catch (error) {
