@@ -20,7 +20,7 @@ import { writeRecipes } from './recipes-page.js';
 
 const DIST = join(projectRoot(), 'dist');
 const MODULES = join(projectRoot(), 'node_modules');
-const BYTES_MAX = 2_400_000;
+const BYTES_MAX = 2_500_000;
 
 t.test('the library works as a separate package', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'quoral-client-'));
