@@ -1,7 +1,6 @@
 /** BullMQ with its default settings. */
 import t from 'tap';
 import { until } from '../../process/program.js';
-import { IS_AGAINST_REDIS } from '../servers.js';
 import { openQueue } from './bullmq-rig.js';
 
 const HOUR_MS = 3_600_000;
@@ -90,14 +89,11 @@ t.test('a parent in a flow gets the results of its children, or fails with them'
   await t.rejects(resultOf(failing.job), /child .* failed/);
 });
 
-t.test('a flow beyond the limits of a transaction is refused, and leaves no job', async (t) => {
+t.test('a flow that is too long for the event loop adds all its jobs', async (t) => {
   const { queue, flows } = await openQueue(t);
   const job = { name: 'job', queueName: queue.name };
-  const adding = flows().add({ ...job, children: Array.from({ length: 1100 }, () => job) });
-  // A slow machine reaches the time limit first.
-  if (!IS_AGAINST_REDIS) await t.rejects(adding, /^EXECABORT /);
-  else await adding;
-  t.equal(await queue.getJobCountByTypes('waiting', 'waiting-children'), IS_AGAINST_REDIS ? 1101 : 0);
+  await flows().add({ ...job, children: Array.from({ length: 1100 }, () => job) });
+  t.equal(await queue.getJobCountByTypes('waiting', 'waiting-children'), 1101);
 });
 
 t.test('workers on different nodes share a rate limit', async (t) => {
