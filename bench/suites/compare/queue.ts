@@ -20,8 +20,8 @@ const BUSY_QUEUE = 'busy';
 const BACKLOG = 1000;
 /** A worker's script promotes no more. */
 const DELAYED_JOBS_MAX = 1000;
-/** Release 0.4.0 refuses a flow of this size. `--children 800` gives figures for both builds. */
-const FLOW_CHILDREN = 1000;
+/** Release 0.4.0 refuses a flow of 1,000. */
+const FLOW_CHILDREN = 800;
 
 const OPTIONS = {
   Load: {
