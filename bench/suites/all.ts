@@ -24,6 +24,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   tls: `compare tls ${TURNS}`,
   collections: 'collections --nodes 5 --duration 0.5 --sustain 30',
   queue: 'queue',
+  backlog: 'backlog --nodes 0,3 --no-ratio',
   watch: 'watch',
   heavy: 'heavy',
   full: 'full',
@@ -37,7 +38,7 @@ export const allSuite = defineSuite({
   summary: 'every figure of bench/README.md',
   about: `
 Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. On two cores, scale takes about 30 minutes, and the rest about 40.
+fails does not stop the others. On two cores, scale takes about 30 minutes, and the rest about 50.
 Requires redis-server and etcd on the PATH.`,
   epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
   options: {
