@@ -134,7 +134,7 @@ export class WorkBudget {
     return allowance === undefined ? POSTPONED : (this.#runWithin(allowance, ticket, run) as T);
   }
 
-  /** {@link attempt} for a run that can take place on the worker instead. @throws what `run` throws. */
+  /** {@link attempt} for a run that can move to the worker instead. @throws what `run` throws. */
   attemptIfShort<T>(ticket: Ticket, run: () => T): T | typeof POSTPONED | typeof TOO_LONG {
     const allowance = this.#admit(ticket);
     if (allowance === undefined) return POSTPONED;

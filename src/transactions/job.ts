@@ -104,7 +104,7 @@ export class Job<R> {
     if (!this.isReadOnly) this.#declareWatched();
   }
 
-  /** Its runs take place on the worker. It shares no attempt, and locks even a single key. */
+  /** Its function runs on the worker. It shares no attempt, and locks even a single key. */
   get isLong(): boolean {
     return this.runner.isLong;
   }

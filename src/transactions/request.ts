@@ -24,7 +24,7 @@ export interface TransactionRequest<R> {
   readonly timeoutMs?: number | undefined;
   /** It fails instead of becoming large, because its caller can split it. */
   readonly staysSmall?: boolean | undefined;
-  /** It has proved long as an atomic operation, so its first run takes place on the worker. It needs a program. */
+  /** It has proved long as an atomic operation, so it starts on the worker. It needs a program. */
   readonly isLong?: boolean | undefined;
   /** For a request that can be very long. */
   readonly inputSize?: InputSize | undefined;

@@ -34,7 +34,7 @@ export interface RunnerParts extends LongRunParts {
 
 export class Runner<R> {
   readonly pages: RunPages;
-  /** A run has needed more steps than the event loop allows, so all further ones take place on the worker. */
+  /** A run has needed more steps than the event loop allows, so all further ones go to the worker. */
   isLong: boolean;
   /** Its last run took the work of a whole event-loop turn. */
   isHeavy = false;
