@@ -77,6 +77,11 @@ export class Registers {
     return this.#coordinator.flushFences.between(this.keyRef(key), time) !== undefined;
   }
 
+  /** Keeps this many concurrent steps of `work` from displacing other requests under load. */
+  withHeadroom<T>(steps: number, work: () => Promise<T>): Promise<T> {
+    return this.#coordinator.withHeadroom(steps, work);
+  }
+
   /** Names the new pages of a key's collection. */
   namePages(key: Uint8Array, tree: Collection): Collection {
     const scope = this.#coordinator.pages.open();

@@ -32,6 +32,8 @@ const CALM_MS = 1000;
 const ADMITTED_MIN = 16;
 
 export class LoadLimit {
+  /** Admitted beyond the limit. A large transaction bounds its own steps, which would otherwise take every place for minutes. */
+  headroom = 0;
   readonly #roundTrips: RoundTrips;
   #limitedUntilMs = FLOAT_ZERO;
   #active = 0;
@@ -81,7 +83,7 @@ export class LoadLimit {
   #hasRoom(timeoutMs: number, waitedMs: number): boolean {
     const shareMs = this.#roundTrips.waitMs(timeoutMs * SHARE_OF_TIMEOUT, SHARE_ROUND_TRIPS);
     const leftMs = Math.min(shareMs, timeoutMs) - waitedMs;
-    return leftMs > 0 && this.#active < Math.max(ADMITTED_MIN, this.#completedPerMs * leftMs);
+    return leftMs > 0 && this.#active - this.headroom < Math.max(ADMITTED_MIN, this.#completedPerMs * leftMs);
   }
 
   onBegin(): void {

@@ -144,13 +144,17 @@ export class LargeLocks extends Locks {
         this.steps.release(latin1Bytes(name), this.owner.id, writes, this.#window.isSlow(name));
       return this.#window.run(name, step, heldBytesOf(writes.get(name)?.value));
     };
-    let failures = (await forEachKey(leading, release, WIDTH, false)).errors.length;
+    let failures = (await this.#inParallel(leading, release)).errors.length;
     for await (const slice of slicesOf(touched, this.#parts.clock)) {
-      const { errors } = await forEachKey(slice, release, WIDTH, false);
+      const { errors } = await this.#inParallel(slice, release);
       if (errors.length === slice.length) return false;
       failures += errors.length;
     }
     return failures === 0;
+  }
+
+  #inParallel(names: readonly string[], step: (name: string) => Promise<unknown>) {
+    return this.steps.registers.withHeadroom(WIDTH, () => forEachKey(names, step, WIDTH, false));
   }
 
   /** A read of a large value gets more time, because the copies of one that has timed out are still in memory when it is repeated. */
@@ -196,7 +200,7 @@ export class LargeLocks extends Locks {
     for await (const slice of slicesOf(names, clock)) {
       if (clock.monotonicMs() - this.#checkedMs >= RECORD_CHECK_MS) await this.#checkRecord();
       for (let [pending, repeats] = [slice.filter(isWanted), 1]; pending.length > 0; repeats++) {
-        const { failures } = await forEachKey(pending, take, WIDTH, false);
+        const { failures } = await this.#inParallel(pending, take);
         const pauseMs = repeats * REPEAT_PAUSE_MS;
         for (const { error } of failures)
           if (deadline.remainingMs <= pauseMs || !mayPass(asKvError(error))) throw error;
