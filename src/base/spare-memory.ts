@@ -7,6 +7,9 @@
 /** Smaller arrays are cheap to allocate, and are not pooled. */
 const BYTES_MIN = 64 * 1024;
 const SPARE_BYTES_MAX = 16 * 1024 * 1024;
+/** An array of this size that does not fit in the pool stays available until the garbage collector frees it. */
+const OVERFLOW_BYTES_MIN = 2 * 1024 * 1024;
+const OVERFLOW_ARRAYS_MAX = 32;
 /** A pooled array may be at most this many times longer than requested. */
 const WASTE_MAX = 2;
 
@@ -18,23 +21,40 @@ let block = new ArrayBuffer(BLOCK_BYTES);
 let blockEnd = 0;
 const spare: Uint8Array[] = [];
 let spareBytes = 0;
+/** The length is kept apart, because a dereference can keep an array alive through a collection. */
+const overflow: { readonly length: number; readonly memory: WeakRef<Uint8Array> }[] = [];
 
 /** An array of at least `bytes` bytes, with unspecified contents. */
 export function takeMemory(bytes: number): Uint8Array {
   if (bytes < BYTES_MIN) return new Uint8Array(bytes);
-  const at = spare.findIndex(({ length }) => length >= bytes && length <= bytes * WASTE_MAX);
+  const at = indexOfFit(spare, bytes);
   // Sizes are rounded up, so that records of similar size can reuse the same array.
-  if (at < 0) return new Uint8Array(Math.ceil(bytes / BYTES_MIN) * BYTES_MIN);
+  if (at < 0) return takeOverflow(bytes) ?? new Uint8Array(Math.ceil(bytes / BYTES_MIN) * BYTES_MIN);
   const [memory] = spare.splice(at, 1);
   spareBytes -= memory!.length;
   return memory!;
 }
 
+function indexOfFit(arrays: readonly { readonly length: number }[], bytes: number): number {
+  return arrays.findIndex(({ length }) => length >= bytes && length <= bytes * WASTE_MAX);
+}
+
+function takeOverflow(bytes: number): Uint8Array | undefined {
+  const at = indexOfFit(overflow, bytes);
+  return at < 0 ? undefined : (overflow.splice(at, 1)[0]!.memory.deref() ?? takeOverflow(bytes));
+}
+
 /** Returns an array to the pool. It must span its whole buffer, and neither it nor any view of it may be used again. */
 export function recycleMemory(memory: Uint8Array): void {
-  if (memory.length < BYTES_MIN || spareBytes + memory.length > SPARE_BYTES_MAX) return;
-  spare.push(memory);
-  spareBytes += memory.length;
+  const { length } = memory;
+  if (length < BYTES_MIN) return;
+  if (spareBytes + length <= SPARE_BYTES_MAX) {
+    spare.push(memory);
+    spareBytes += length;
+  } else if (length >= OVERFLOW_BYTES_MIN) {
+    if (overflow.length === OVERFLOW_ARRAYS_MAX) overflow.shift();
+    overflow.push({ length, memory: new WeakRef(memory) });
+  }
 }
 
 /** Leaves the pooled arrays to the garbage collector. */

@@ -4,6 +4,7 @@
  */
 import { copyBetween } from '../base/bytes.js';
 import type { ErrorCode } from '../base/errors.js';
+import { takeMemory } from '../base/spare-memory.js';
 import { RecordRef } from '../version/record-ref.js';
 
 export type ReplyKind =
@@ -135,7 +136,7 @@ export class Reply {
     if (other.kind !== 'record') return this;
     const { view, start, length } = other.record;
     const { record } = this;
-    if (record.bytes.length < length) record.setWhole(new Uint8Array(Math.max(length, COPY_BYTES_MIN)));
+    if (record.bytes.length < length) record.setWhole(takeMemory(Math.max(length, COPY_BYTES_MIN)));
     copyBetween(record.view, 0, view, start, length);
     record.length = length;
     return this;

@@ -232,7 +232,7 @@ export class FrameDecoder {
     if (held.length >= bytes) return;
     const whole = this.#partialBytes < PARTIAL_BYTES_KEPT ? 0 : this.#partialBytes + this.#missing();
     const step = whole <= WHOLE_BYTES_MAX ? whole : 0;
-    const limit = this.#frameBytesMax + LENGTH_BYTES;
+    const limit = whole || this.#frameBytesMax + LENGTH_BYTES;
     const grown = takeMemory(Math.min(Math.max(bytes, held.length * 2, step), limit));
     grown.set(held.subarray(0, this.#partialBytes));
     recycleMemory(held);

@@ -1,5 +1,7 @@
+import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { recycleMemory, takeMemory, transientCopy } from '../../src/base/spare-memory.js';
+import { collectGarbage } from '../support/collect-garbage.js';
 
 const KIB = 1024;
 
@@ -27,6 +29,22 @@ t.test('small arrays are not pooled, and the pool is bounded', async (t) => {
   for (const memory of many) recycleMemory(memory);
   const again = Array.from({ length: 40 }, () => takeMemory(1024 * KIB));
   t.equal(again.filter((memory) => many.includes(memory)).length, 16);
+});
+
+t.test('the largest arrays are reused beyond that bound, but only until a collection', async (t) => {
+  const take = () => Array.from({ length: 3 }, () => takeMemory(17 * KIB * KIB));
+  const firstBytes = (arrays: Uint8Array[]) => arrays.map((memory) => memory[0]);
+  const cycle = () => {
+    const arrays = take();
+    const found = firstBytes(arrays);
+    for (const [i, memory] of arrays.entries()) recycleMemory(memory.fill(i + 1, 0, 1));
+    return found;
+  };
+  cycle();
+  t.strictSame(cycle(), [1, 2, 3]);
+  await setImmediate();
+  collectGarbage();
+  t.strictSame(cycle(), [0, 0, 0]);
 });
 
 t.test('transient copies are independent of their sources and of each other', async (t) => {

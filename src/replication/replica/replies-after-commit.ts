@@ -2,6 +2,7 @@
  * Holds replies until a batch is in the log. Every promise waits here, so the copies are pooled. Plain acknowledgements
  * do not come here: they wait in the committer.
  */
+import { recycleMemory } from '../../base/spare-memory.js';
 import type { CommitListener, GroupCommitter } from '../../storage/group-committer.js';
 import { Reply } from '../reply.js';
 import type { ReplicaClient } from './replica-client.js';
@@ -36,7 +37,8 @@ export class RepliesAfterCommit {
     this.#size--;
     client!.onReply(id, ok ? reply : this.#lost);
     waiting.client = undefined;
-    if (this.#pool.length < POOL_MAX && reply.record.length <= RECORD_BYTES_KEPT) this.#pool.push(waiting);
+    if (reply.record.length > RECORD_BYTES_KEPT) recycleMemory(reply.record.bytes);
+    else if (this.#pool.length < POOL_MAX) this.#pool.push(waiting);
   };
 
   constructor(committer: GroupCommitter) {
