@@ -9,7 +9,8 @@ export class ValueWindow {
   readonly #semaphore: Semaphore;
   /** The steps on smaller values fit in the window together. */
   readonly #bytesMin: number;
-  readonly #slow = new Set<string>();
+  /** The keys whose old or new value takes long to move. */
+  readonly slow = new Set<string>();
   /** The size of the latest value, which predicts that of a key that this node does not store. */
   latestBytes = 0;
 
@@ -20,16 +21,16 @@ export class ValueWindow {
     this.#bytesMin = bytesMax / width;
   }
 
-  /** Whether a step on this key has had a value that takes long to move. */
-  isSlow(name: string): boolean {
-    return this.#slow.has(name);
+  /** A step on this key will move so many bytes. */
+  expect(name: string, bytes: number): void {
+    if (bytes > SLOW_BYTES) this.slow.add(name);
   }
 
   /** @param name a key in Latin-1. @param writtenBytes of the value that the step stores. */
   run<T>(name: string, step: () => Promise<T>, writtenBytes = 0): Promise<T> {
     this.latestBytes = this.#registers.storedBytesOf(latin1Bytes(name)) ?? this.latestBytes;
     const bytes = Math.max(this.latestBytes, writtenBytes);
-    if (bytes > SLOW_BYTES) this.#slow.add(name);
+    this.expect(name, bytes);
     return bytes <= this.#bytesMin ? step() : this.#semaphore.run(bytes, step);
   }
 }

@@ -52,6 +52,7 @@ export class LargeLocks extends Locks {
   /** Whether a state differs from the one that the last run saw, and whether that was a prediction. */
   hasChanged = false;
   hasMispredicted = false;
+  readonly window: ValueWindow;
   readonly #participant: Participant;
   readonly #job: Job<unknown>;
   readonly #parts: LargeLockParts;
@@ -66,7 +67,6 @@ export class LargeLocks extends Locks {
   readonly #invalid = new Set<string>();
   /** The keys that may hold an intent of this attempt. */
   readonly #touched = new Set<string>();
-  readonly #window: ValueWindow;
   readonly #arena = new ByteArena();
   #firstExpiryMs = Number.POSITIVE_INFINITY;
   #failedValidations = 0;
@@ -78,7 +78,7 @@ export class LargeLocks extends Locks {
     this.#job = batch.first.job;
     this.#parts = parts;
     this.#claimant = claimant;
-    this.#window = new ValueWindow(parts.steps.registers, WINDOW_BYTES, WIDTH);
+    this.window = new ValueWindow(parts.steps.registers, WINDOW_BYTES, WIDTH);
     this.#checkedMs = parts.clock.monotonicMs();
   }
 
@@ -132,6 +132,7 @@ export class LargeLocks extends Locks {
   /** The job's first keys go first: they are the declared ones, for which others probably wait. Ends early if no release succeeds. */
   override async release(writes: Writes): Promise<boolean> {
     const touched = this.#touched;
+    const slow = [...this.window.slow].filter((name) => touched.delete(name));
     const leading: string[] = [];
     let seen = 0;
     for (const name of this.#job.keys.keys()) {
@@ -141,10 +142,15 @@ export class LargeLocks extends Locks {
     for (const each of [this.states, this.predicted, this.#observations]) each.clear();
     const release = (name: string) => {
       const step = () =>
-        this.steps.release(latin1Bytes(name), this.owner.id, writes, this.#window.isSlow(name));
-      return this.#window.run(name, step, heldBytesOf(writes.get(name)?.value));
+        this.steps.release(latin1Bytes(name), this.owner.id, writes, this.window.slow.has(name));
+      return this.window.run(name, step, heldBytesOf(writes.get(name)?.value));
     };
-    let failures = (await this.#inParallel(leading, release)).errors.length;
+    const first = this.#inParallel(leading, release);
+    // The window runs these one at a time.
+    const slowReleases = slow.map(release);
+    this.slowReleases = Promise.all(slowReleases).catch(() => {});
+    let failures = (await first).errors.length;
+    for (const released of slowReleases) await released.catch(() => failures++);
     for await (const slice of slicesOf(touched, this.#parts.clock)) {
       const { errors } = await this.#inParallel(slice, release);
       if (errors.length === slice.length) return false;
@@ -160,7 +166,7 @@ export class LargeLocks extends Locks {
   /** A read of a large value gets more time, because the copies of one that has timed out are still in memory when it is repeated. */
   #readOn(name: string): { readonly timeoutMs: number } {
     const { deadline } = this.#job;
-    return this.#window.isSlow(name) ? deadline.costlyStep() : deadline.step();
+    return this.window.slow.has(name) ? deadline.costlyStep() : deadline.step();
   }
 
   #observationOf(name: string): Observation | undefined {
@@ -191,7 +197,7 @@ export class LargeLocks extends Locks {
     const { clock } = this.#parts;
     const { deadline } = this.#job;
     const take = (name: string): Promise<void> =>
-      this.#window.run(name, async () => {
+      this.window.run(name, async () => {
         if (this.#participant.hasLeft) return;
         if (this.#parts.isOutOfMemory()) throw new OutOfMemory();
         await step(name);
@@ -289,7 +295,7 @@ export class LargeLocks extends Locks {
       throw error;
     }
     participant.lockedBytes = bytes;
-    this.#window.latestBytes = heldBytesOf(state.value);
+    this.window.latestBytes = heldBytesOf(state.value);
     const isSame = isSameState(state, before ?? predicted);
     if (!isSame) {
       this.hasChanged = true;

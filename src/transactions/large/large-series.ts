@@ -47,7 +47,10 @@ export class LargeSeries extends Series {
     const counted =
       bytes > limits.writtenBytesMax ? failedRun(new LimitError('writtenBytesMax', limits)) : run;
     for await (const slice of slicesOf(counted.writes, clock))
-      for (const [name, state] of slice) this.writes.set(name, state);
+      for (const [name, state] of slice) {
+        this.writes.set(name, state);
+        this.locks.window.expect(name, heldBytesOf(state.value));
+      }
     this.isVoid = run.isVoid === true;
     if (!this.isVoid) this.runs.set(participant, counted);
   }

@@ -14,7 +14,7 @@ export interface BatchRunnerParts extends AttemptParts {
   readonly counters: TransactionCounters;
 }
 
-/** After this much of its cleanup, an attempt counts as ended, so that others release the keys that they need. A large one does at once. */
+/** After this much of its cleanup, an attempt counts as ended, so that others release the keys that they need. */
 const CLEANUP_MS_MAX = 1000;
 const CLEANUP_ROUND_TRIPS = 8;
 
@@ -79,6 +79,8 @@ export class BatchRunner {
     this.cleanUps.add(cleanUp);
     attempt.announce(decision);
     void cleanUp.then(() => this.cleanUps.delete(cleanUp));
+    // A large attempt ends at once, except that each waiting node would move its large values a second time.
+    if (isLarge) await attempt.locks.slowReleases;
     if (isLarge || !(await cleanUp)) contention.running.addReleasing(id, released);
   }
 }

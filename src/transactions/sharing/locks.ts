@@ -49,6 +49,8 @@ export class Locks {
   readonly skipped = new Set<string>();
   /** If set, only these keys get locks, and the others are observed. */
   expectedWrites: Writes | undefined;
+  /** Set when a large attempt starts to release. Resolves once its large values are released, or one of them has failed. */
+  slowReleases: Promise<unknown> | undefined;
   readonly #parts: LockParts;
   readonly #observed = new Map<string, Observation & { readonly payer: Participant }>();
   /** The keys that this attempt has given up. It never locks them again. */
