@@ -1,7 +1,7 @@
 /**
  * The rounds of a large attempt (`src/docs/large-transactions.md`), on two linearizable registers. The transaction reads key 0 and writes
  * key 1. If it finds the value {@link CONSUMED}, it writes both. It may observe key 0 in any round, lock it later, and lock it again after
- * a plain write. Claims are advisory, so the model has none.
+ * a plain write. Claims are advisory, so the model has none. A run may find that the attempt has dropped the values, and read them again.
  *
  * As in `unlocked-reads.ts`, the state lists every serial history that explains the replies so far. In those, a value expires on time,
  * with one exception: it may outlive its expiry while an old request has it locked.
@@ -15,6 +15,7 @@ const KEPT = 'a value that an old request has acquired does not expire before it
 export const LARGE_RULES = {
   'all keys are validated again after a new lock': ['plain writes', SERIAL],
   'a run counts only if later locks find the states that it saw': ['plain writes', SERIAL],
+  'a dropped value is compared by its version': ['plain writes', SERIAL],
   'a run that writes an observed key does not count': ['plain writes', SERIAL],
   'an absent key whose watermark has moved gets a lock': ['plain writes', SERIAL],
   'a young request evaluates expiry in every round': ['expiry', SERIAL],
@@ -50,6 +51,8 @@ interface State {
   /** What the attempt has found. With an intent, the key was locked. */
   readonly held: readonly (Cell | null)[];
   readonly seen: readonly number[] | null;
+  /** If the run has read its values again: what the attempt kept of them. */
+  readonly kept: readonly number[] | null;
   /** Null outside validation. */
   readonly valid: readonly boolean[] | null;
   /** The keys that a broken attempt does not validate again. */
@@ -92,6 +95,8 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
     const cell = cells[key]!;
     return cell.value === LEASED && due !== 'no' && !cell.hasIntent ? { ...cell, value: ABSENT } : cell;
   };
+  const readAgain = (state: State, key: number): Cell =>
+    holds('only a locked value outlives its expiry') ? found(state, key) : state.cells[key]!;
 
   function* otherSteps(state: State, key: number): Iterable<Step> {
     const { cells, histories, writes } = state;
@@ -144,12 +149,17 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
   }
 
   function* roundSteps(state: State): Iterable<Step> {
-    const { held, seen, trusted } = state;
+    const { held, seen, kept, trusted } = state;
     if (held.includes(null)) return;
     const states = statesOf(state);
-    yield ['run', { seen: states }];
+    const versions = states.map((value, key) =>
+      value === ABSENT ? -1 : holds('a dropped value is compared by its version') ? held[key]!.version : 0,
+    );
+    const reloaded = states.map((value, key) => (value === ABSENT ? value : readAgain(state, key).value));
+    yield ['run', { seen: states, kept: null }];
+    yield ['run on reloaded values', { seen: reloaded, kept: versions }];
     if (seen === null) return;
-    const isSame = seen.join() === states.join();
+    const isSame = kept === null ? seen.join() === states.join() : kept.join() === versions.join();
     if (!isSame && holds('a run counts only if later locks find the states that it saw')) return;
     const isCovered = held[1]!.hasIntent && (seen[0] !== CONSUMED || held[0]!.hasIntent);
     if (isCovered || !holds('a run that writes an observed key does not count'))
@@ -158,7 +168,7 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
 
   function isValid(state: State, key: number): boolean {
     const first = state.held[key]!;
-    const second = holds('only a locked value outlives its expiry') ? found(state, key) : state.cells[key]!;
+    const second = readAgain(state, key);
     if (first.hasIntent) return second.hasIntent;
     const hasMoved = first.value === ABSENT && first.watermark !== second.watermark;
     if (hasMoved && holds('an absent key whose watermark has moved gets a lock')) return false;
@@ -200,6 +210,7 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
     cells: [{ ...empty, value: scenario.value }, empty],
     held: [null, null],
     seen: null,
+    kept: null,
     valid: null,
     trusted: NONE,
     histories: [[scenario.value, ABSENT]],
