@@ -150,6 +150,7 @@ export class Job<R> {
   /** Whether reaching this limit only makes the job large. Locks would not help a reader to hold more values. */
   mayExceed(limit: keyof SizeLimits): boolean {
     if (this.isReadOnly && limit === 'copiedBytesMax') return false;
+    if (limit === 'heldBytesMax') return this.mayBecomeLarge && this.runner.hasProgram;
     return this.#ceiling !== undefined && this.#ceiling[limit] > this.limits[limit];
   }
 

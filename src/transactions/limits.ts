@@ -15,6 +15,8 @@ export interface SizeLimits {
   readonly writtenBytesMax: number;
   /** Of the states that it holds, and of what one run copies. */
   readonly copiedBytesMax: number;
+  /** Of the old values of a transaction with a program. It fails none: a large transaction drops the further ones. */
+  readonly heldBytesMax: number;
 }
 
 export interface TransactionLimits {
@@ -41,6 +43,7 @@ export const SMALL_LIMITS: SizeLimits = {
   keysMax: TRANSACTION_KEYS_MAX,
   writtenBytesMax: TRANSACTION_BYTES_MAX,
   copiedBytesMax: SEQUENCE_BYTES_MAX,
+  heldBytesMax: SEQUENCE_BYTES_MAX,
 };
 
 const MIB = 1024 * 1024;
@@ -49,8 +52,12 @@ const MEMORY_BYTES_MAX = 2048 * MIB;
 /** A node under load needs this much without any large transaction. */
 const BASE_MEMORY_BYTES = 128 * MIB;
 const KEYS_PER_MIB = 1000;
-/** The old values, the new ones and their record are all in memory at once. */
+/** The new values stay in memory until they are released, beside the state of each key. */
 const WRITTEN_SHARE = 1 / 8;
+/** For the old values. A small transaction has few keys, and may hold twice as much. */
+const HELD_SHARE = 1 / 32;
+/** One value never makes a transaction large. */
+const HELD_BYTES_MIN = 24 * MIB;
 
 /** @param memoryLimitBytes the node's memory limit; 0 for none. */
 export function transactionLimits(
@@ -63,6 +70,7 @@ export function transactionLimits(
     keysMax = Math.max(2 * TRANSACTION_KEYS_MAX, affordableKeys),
     writtenBytesMax = Math.floor(memoryBytes * WRITTEN_SHARE),
     copiedBytesMax = Math.max(SEQUENCE_BYTES_MAX, 2 * writtenBytesMax),
+    heldBytesMax = memoryBytes * HELD_SHARE,
   } = options.large ?? {};
   const small = { ...SMALL_LIMITS, ...options.small };
   return {
@@ -70,8 +78,9 @@ export function transactionLimits(
       keysMax: Math.min(small.keysMax, keysMax),
       writtenBytesMax: Math.min(small.writtenBytesMax, writtenBytesMax),
       copiedBytesMax: Math.min(small.copiedBytesMax, copiedBytesMax),
+      heldBytesMax: Math.min(small.heldBytesMax, Math.max(HELD_BYTES_MIN, 2 * memoryBytes * HELD_SHARE)),
     },
-    large: { keysMax, writtenBytesMax, copiedBytesMax },
+    large: { keysMax, writtenBytesMax, copiedBytesMax, heldBytesMax },
     stallMs: options.stallMs ?? REQUEST_TIMEOUT_MS_MAX,
     totalMs: options.totalMs ?? TRANSACTION_SECONDS_DEFAULT * 1000,
     flatRecordBytesMax: options.flatRecordBytesMax ?? 512 * 1024,
@@ -82,6 +91,7 @@ const PROBLEMS: Record<keyof SizeLimits, (most: number) => string> = {
   keysMax: (most) => `a transaction may use at most ${most} keys`,
   writtenBytesMax: (most) => `a transaction may write at most ${most} bytes of keys and values`,
   copiedBytesMax: (most) => `the transaction copies more than ${most} bytes`,
+  heldBytesMax: (most) => `the keys of the transaction hold more than ${most} bytes`,
 };
 
 /** Definite. It makes a small transaction large, and fails a large one. */

@@ -2,7 +2,7 @@
 import { latin1 } from '../base/bytes.js';
 import { requireKvError } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
-import { copyValue } from '../collections/collection.js';
+import { copyValue, type Value } from '../collections/collection.js';
 import { LASTING_MARKS_LEVEL } from '../membership/config/feature-level.js';
 import { ABSENT, type FoundKey, provisionalBytes } from '../ops/key-view.js';
 import { lastingMark } from '../version/record.js';
@@ -102,6 +102,15 @@ export class Steps {
         ? { state: { ...found, value: found.value && copyValue(found.value) }, record }
         : undefined;
     return this.registers.read(key, pick, { ...options, wantsWatermark: true });
+  }
+
+  /** The key's value, or the one that its intent has replaced. */
+  readValue(key: Uint8Array, options: StepOptions): Promise<Value | undefined> {
+    const pick = (found: FoundKey) => {
+      const { value } = found.isProvisional === true ? decodeIntent(provisionalBytes(found)).previous : found;
+      return value && copyValue(value);
+    };
+    return this.registers.read(key, pick, options);
   }
 
   /** Whether the key has had the observed state ever since. */

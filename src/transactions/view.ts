@@ -34,6 +34,8 @@ export interface ViewStates extends Pick<ReadonlyMap<string, FoundKey>, 'get' | 
   predict?(name: string, writtenCount: number): FoundKey | undefined;
   /** Adds a key that a long run has taken for absent. Without it, such a run is void. */
   readonly assumeAbsent?: ((name: string) => void) | undefined;
+  /** Reads the keys for which `get` returns a `DroppedState`. Only a long run meets those. @throws KvError */
+  reload?(names: readonly string[]): Promise<ReadonlyMap<string, FoundKey>>;
   /** Called when a void run touches a key that it may not add. */
   onOverflow?(): void;
 }

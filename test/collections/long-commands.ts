@@ -81,7 +81,12 @@ export class Store {
       states: { get: (name) => this.#states.get(name) ?? { ...ABSENT, version: NO_VERSION }, size: 0 },
       pages: { missingCount: 0, sourceOf: (name) => this.#shelfOf(name), onMissing: () => assert.fail() },
       access: { requireRead() {}, requireWrite() {}, requireOperation() {} },
-      limits: { keysMax: UNLIMITED, writtenBytesMax: UNLIMITED, copiedBytesMax: UNLIMITED },
+      limits: {
+        keysMax: UNLIMITED,
+        writtenBytesMax: UNLIMITED,
+        copiedBytesMax: UNLIMITED,
+        heldBytesMax: UNLIMITED,
+      },
       nowMs: 1000,
       isReadOnly: false,
       onKept,

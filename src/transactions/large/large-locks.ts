@@ -2,28 +2,26 @@
  * The keys of a large attempt. Each is claimed, and then observed, or locked if that is not enough. A restart would lose minutes of work,
  * so the attempt waits for a held key, and locks a key again that fails validation.
  */
-import { ARENA_BYTES_MAX, ByteArena } from '../../base/byte-arena.js';
 import { equalBytes, latin1Bytes } from '../../base/bytes.js';
-import { asKvError, type KvError } from '../../base/errors.js';
+import { asKvError, definite, type KvError } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
-import { isCollection, isPaged } from '../../collections/collection.js';
+import { isPaged } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { within } from '../../ports/pause.js';
 import { OutOfMemory } from '../../ports/worker.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
-import { LimitError } from '../limits.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { Resolver } from '../resolver.js';
 import type { Batch } from '../sharing/batch.js';
 import { type LockParts, Locks } from '../sharing/locks.js';
 import { CONFLICT, type Participant } from '../sharing/participant.js';
-import { isSameState } from '../sharing/speculation.js';
 import { slicesOf } from '../slices.js';
 import type { Holder, Observation } from '../steps.js';
 import { NO_WRITES, type Writes } from '../transaction-record.js';
 import { ValueWindow } from '../value-window.js';
 import type { Claimant } from './claimant.js';
+import { HeldValues } from './held-values.js';
 
 export interface LargeLockParts extends LockParts {
   readonly resolver: Resolver;
@@ -53,6 +51,7 @@ export class LargeLocks extends Locks {
   hasChanged = false;
   hasMispredicted = false;
   readonly window: ValueWindow;
+  readonly values: HeldValues;
   readonly #participant: Participant;
   readonly #job: Job<unknown>;
   readonly #parts: LargeLockParts;
@@ -67,7 +66,6 @@ export class LargeLocks extends Locks {
   readonly #invalid = new Set<string>();
   /** The keys that may hold an intent of this attempt. */
   readonly #touched = new Set<string>();
-  readonly #arena = new ByteArena();
   #firstExpiryMs = Number.POSITIVE_INFINITY;
   #failedValidations = 0;
   #checkedMs: number;
@@ -78,6 +76,7 @@ export class LargeLocks extends Locks {
     this.#job = batch.first.job;
     this.#parts = parts;
     this.#claimant = claimant;
+    this.values = new HeldValues(batch.first);
     this.window = new ValueWindow(parts.steps.registers, WINDOW_BYTES, WIDTH);
     this.#checkedMs = parts.clock.monotonicMs();
   }
@@ -99,6 +98,21 @@ export class LargeLocks extends Locks {
     // The watch of an absent key fires once the GC watermark has passed it.
     await this.#forEach(watched.keys(), acquire, isWanted);
     await this.#forEach(keys.keys(), acquire, isWanted);
+  }
+
+  /**
+   * Reads dropped values again. A key that has changed since it was acquired needs no check here: its lock or its validation finds that.
+   * @throws KvError
+   */
+  async reload(names: readonly string[]): Promise<ReadonlyMap<string, FoundKey>> {
+    const reloaded = new Map<string, FoundKey>();
+    await this.#forEach(names, async (name) => {
+      const value = await this.steps.readValue(latin1Bytes(name), this.#readOn(name));
+      const { expiryMs, version } = this.states.get(name) ?? EXPIRED;
+      reloaded.set(name, { value, expiryMs, version });
+    });
+    if (this.#participant.hasLeft) throw definite('CONFLICT', 'the attempt has ended');
+    return reloaded;
   }
 
   /** {@link Locks.expire} in slices. */
@@ -283,20 +297,16 @@ export class LargeLocks extends Locks {
 
   /** @returns the state as it is kept. @throws KvError if the job may not hold so many bytes. */
   #keep(name: string, state: FoundKey): FoundKey {
-    const participant = this.#participant;
-    const { limits, memory } = this.#job;
     const [before, predicted] = [this.states.get(name), this.predicted.get(name)];
-    const bytes = participant.lockedBytes + heldBytesOf(state.value) - heldBytesOf(before?.value);
+    const isSame = this.values.isSame(state, before ?? predicted);
+    let kept: FoundKey;
     try {
-      if (bytes > limits.copiedBytesMax) throw new LimitError('copiedBytesMax', limits);
-      if (!participant.hasLeft) memory?.cover(bytes);
+      kept = this.values.hold(name, state, before, isSame);
     } catch (error) {
-      participant.leave({ kind: 'failed', error: asKvError(error) });
+      this.#participant.leave({ kind: 'failed', error: asKvError(error) });
       throw error;
     }
-    participant.lockedBytes = bytes;
     this.window.latestBytes = heldBytesOf(state.value);
-    const isSame = isSameState(state, before ?? predicted);
     if (!isSame) {
       this.hasChanged = true;
       this.hasMispredicted ||= predicted !== undefined;
@@ -304,17 +314,8 @@ export class LargeLocks extends Locks {
     if (state.expiryMs !== 0) this.#firstExpiryMs = Math.min(this.#firstExpiryMs, state.expiryMs);
     this.predicted.delete(name);
     this.expired.delete(name);
-    const kept = this.#compact(state, isSame ? before : undefined);
     this.states.set(name, kept);
     return kept;
-  }
-
-  /** @param same an earlier state with the same value. */
-  #compact(state: FoundKey, same: FoundKey | undefined): FoundKey {
-    const { value } = state;
-    if (value === undefined || isCollection(value)) return state;
-    if (same !== undefined) return { ...state, value: same.value };
-    return value.length > ARENA_BYTES_MAX ? state : { ...state, value: this.#arena.copy(value) };
   }
 }
 

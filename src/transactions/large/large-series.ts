@@ -68,6 +68,7 @@ export class LargeSeries extends Series {
       // Leaves room for the right keys after wrong ones.
       missingMin: Math.min(this.#guessesMax, job.limits.keysMax / 2 - states.size),
       get: (name) => states.get(name) ?? predicted.get(name),
+      reload: (names) => this.locks.reload(names),
       predict: (name) => (isAllowed ? this.#predict(name, job) : undefined),
       assumeAbsent: isAllowed ? (name) => predicted.set(name, UNKNOWN) : undefined,
     };
@@ -84,7 +85,7 @@ export class LargeSeries extends Series {
     const found = this.#local.peek(key, this.#mayBlock);
     if (found === undefined || (found === UNKNOWN && this.#guesses++ >= this.#guessesMax)) return undefined;
     this.#predictedBytes += heldBytesOf(found.value);
-    if (this.locks.batch.first.lockedBytes + this.#predictedBytes > limits.copiedBytesMax) return undefined;
+    if (this.#predictedBytes > Math.max(0, this.locks.values.freeBytes)) return undefined;
     const state = hasExpired(found, this.nowMs) ? EXPIRED : found.value === undefined ? found : copyOf(found);
     keys.set(name, key);
     this.locks.predicted.set(name, state);

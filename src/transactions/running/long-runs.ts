@@ -7,6 +7,7 @@ import type { FoundKey } from '../../ops/key-view.js';
 import type { Random } from '../../ports/random.js';
 import type { PageLoader } from '../../replication/pages/page-loader.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
+import { DroppedState } from '../dropped-state.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import { type LocalStates, UNKNOWN } from '../local-states.js';
 import { writtenState } from '../long/lent-values.js';
@@ -36,6 +37,8 @@ type Answers = {
 };
 
 const BLOCK_BYTES = 128 * 1024;
+/** A block takes one read for each dropped value, and a run may need only one of them. */
+const DROPPED_BYTES_MIN = BLOCK_BYTES / 32;
 /** What the event loop spends on each key that crosses. */
 const KEY_STEPS = 100;
 
@@ -77,7 +80,9 @@ export class LongRuns<R> implements LongJob {
       mayGuess: input.states.assumeAbsent !== undefined,
       paging: { pageBytes: pages.pageBytes, mayPage: pages.mayPage, serial: [random.u32(), random.u32()] },
     };
-    const answers = this.#answersFor(input, blockStates);
+    const answers = this.#answersFor(input, (index) =>
+      plainBlock(blocks[index]!, blockStates[index]!, input.states),
+    );
     const answer = (question: unknown): unknown => {
       const [name, ...args] = question as [keyof Questions, ...never[]];
       return (answers[name] as (...args: never[]) => unknown)(...args);
@@ -109,20 +114,21 @@ export class LongRuns<R> implements LongJob {
         bytes = 0;
       }
       bytes += entryBytesOf(name, state.value);
+      if (state instanceof DroppedState) bytes += Math.max(DROPPED_BYTES_MIN, state.bytes);
       blocks.at(-1)!.push(name);
       blockStates.at(-1)!.push(state);
     });
     return { blocks, blockStates };
   }
 
-  #answersFor({ nowMs, stateBytes }: RunInput, blockStates: readonly FoundKey[][]): Answers {
+  #answersFor({ nowMs, stateBytes }: RunInput, block: Answers['block']): Answers {
     const { pages, registers, local } = this.#parts;
     const probable = (found: FoundKey | undefined) => {
       if (found === undefined || found.isProvisional === true) return undefined;
       return plainState(hasExpired(found, nowMs) ? EXPIRED : copyOf(found));
     };
     return {
-      block: (index) => blockStates[index]!.map(plainState),
+      block,
       peek(name) {
         const key = latin1Bytes(name);
         const found = local.peek(key);
@@ -170,4 +176,12 @@ export class LongRuns<R> implements LongJob {
       visit(item);
     });
   }
+}
+
+function plainBlock(names: readonly string[], held: readonly FoundKey[], states: ViewStates) {
+  const dropped = names.filter((_, i) => held[i] instanceof DroppedState);
+  if (dropped.length === 0) return held.map(plainState);
+  return states.reload!(dropped).then((reloaded) =>
+    held.map((state, i) => plainState(state instanceof DroppedState ? reloaded.get(names[i]!)! : state)),
+  );
 }

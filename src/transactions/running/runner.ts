@@ -65,6 +65,11 @@ export class Runner<R> {
     this.#parts = parts;
   }
 
+  /** Whether this node's worker can run it. */
+  get hasProgram(): boolean {
+    return this.#request.program !== undefined;
+  }
+
   /** Never throws. @returns undefined if the run is void. Then call {@link beforeRerun}, and include any new keys. */
   run(states: ReadonlyMap<string, FoundKey>, wallMs: number): Run<R> | undefined {
     const keyCount = this.#job.keys.size;
@@ -197,7 +202,7 @@ export class Runner<R> {
 
   /** A forwarded transaction leaves for its sender. */
   get #mayLeave(): boolean {
-    return this.#request.program !== undefined || this.#request.sender !== undefined;
+    return this.hasProgram || this.#request.sender !== undefined;
   }
 
   #leave(): 'long' {

@@ -206,8 +206,9 @@ export class Locks {
     // A straggler's lock comes after the serialization point.
     if (this.#lost.has(name)) return;
     const bytes = heldBytesOf(previous.value);
-    if (this.#bytes + bytes > payer.job.limits.copiedBytesMax) {
-      const error = new LimitError('copiedBytesMax', payer.job.limits);
+    const limit = payer.job.mayExceed('heldBytesMax') ? 'heldBytesMax' : 'copiedBytesMax';
+    if (this.#bytes + bytes > payer.job.limits[limit]) {
+      const error = new LimitError(limit, payer.job.limits);
       return this.#lose(name, this.batch.isShared ? ALONE : { kind: 'failed', error });
     }
     try {

@@ -2,7 +2,9 @@
 
 import { latin1 } from '../../../src/base/bytes.js';
 import { definite, type KvError } from '../../../src/base/errors.js';
+import { DroppedState } from '../../../src/transactions/dropped-state.js';
 import { Claimant } from '../../../src/transactions/large/claimant.js';
+import { HeldValues } from '../../../src/transactions/large/held-values.js';
 import { LargeLocks } from '../../../src/transactions/large/large-locks.js';
 import { Steps } from '../../../src/transactions/steps.js';
 import { type Interleaving, interleaved } from './interleaving.js';
@@ -11,6 +13,7 @@ import { append, appendBoth, get, set } from './transaction-scripts.js';
 import { NOT_SERIALIZABLE } from './violations.js';
 
 const { acquire } = LargeLocks.prototype;
+const { isSame } = HeldValues.prototype;
 const { isUnchanged, lock } = Steps.prototype;
 
 /** Every transaction on both keys is large, and its claim is lost. */
@@ -18,9 +21,12 @@ function bug(
   name: string,
   script: (run: Interleaving) => Promise<void>,
   plant: () => () => void,
+  heldBytesMax?: number,
 ): PlantedBug {
   const unclaimed = (run: Interleaving) => script(run).finally(patch(Claimant.prototype, { async add() {} }));
-  const run = interleaved(unclaimed, { transactionLimits: { small: { keysMax: 1 } } });
+  const run = interleaved(unclaimed, {
+    transactionLimits: { small: { keysMax: 1 }, large: { heldBytesMax } },
+  });
   return { name: `a large attempt ${name}`, run, violation: NOT_SERIALIZABLE, plant };
 }
 
@@ -59,6 +65,39 @@ const changeIgnored = bug(
         this.hasChanged = false;
       },
     }),
+);
+
+const droppedVersionIgnored = bug(
+  'does not compare the version of a dropped value',
+  async (run) => {
+    await run.start('b', set('y', 'v1'));
+    const lockY = run.hold('lock', 'y');
+    await run.start('a', get('x'), append('y', 'v2'));
+    await run.start('b', set('y', 'v3'));
+    await lockY.proceed();
+  },
+  () =>
+    patch(HeldValues.prototype, {
+      isSame(found, held) {
+        return held instanceof DroppedState || isSame.call(this, found, held);
+      },
+    }),
+  0,
+);
+
+const droppedNotReloaded = bug(
+  'runs on what it has kept of a dropped value',
+  async (run) => {
+    await run.start('b', set('y', 'v1'));
+    await run.start('a', get('x'), append('y', 'v2'));
+  },
+  () =>
+    patch(LargeLocks.prototype, {
+      async reload() {
+        return this.states;
+      },
+    }),
+  0,
 );
 
 const observedWrite = bug(
@@ -108,6 +147,8 @@ const earlyException = bug(
 export const LARGE_ATTEMPT_BUGS: readonly PlantedBug[] = [
   validatedOnce,
   changeIgnored,
+  droppedVersionIgnored,
+  droppedNotReloaded,
   observedWrite,
   lockRepeated,
   earlyException,

@@ -8,6 +8,7 @@ const PIECE_BYTES = [1, 48, 200] as const;
 const KEYS_MAX = [1, 2, 3] as const;
 const WRITTEN_BYTES_MAX = [24, 100, 100_000] as const;
 const FLAT_RECORD_BYTES_MAX = [0, 200, 100_000] as const;
+const HELD_BYTES_MAX = [0, 100_000] as const;
 /** A command takes about 500 steps. */
 const LOOP_STEPS = [1, 1500, 4_000_000] as const;
 
@@ -19,6 +20,7 @@ export function largeOptionsOf({ large, seed }: SimulationOptions): Partial<Node
     transactionLimits: {
       flatRecordBytesMax: pick(FLAT_RECORD_BYTES_MAX, random),
       small: { keysMax: pick(KEYS_MAX, random), writtenBytesMax: pick(WRITTEN_BYTES_MAX, random) },
+      large: { heldBytesMax: HELD_BYTES_MAX[seed % HELD_BYTES_MAX.length] },
     },
     workLimits: { loopSteps: pick(LOOP_STEPS, random) },
   };

@@ -34,6 +34,32 @@ t.test('a node that is short of memory runs large deletes until it is at its lim
   t.equal(await client.run('EXISTS', 'k1', 'k40'), ':0');
 });
 
+t.test('scripts and MULTIs may change keys whose old values exceed what a request may hold', async (t) => {
+  const sizes = { heldBytesMax: 20_000, copiedBytesMax: 50_000 };
+  const cluster = await Cluster.formed({ options: { transactionLimits: { small: sizes, large: sizes } } });
+  const client = await RespClient.connect(cluster, 'a');
+  const keys = numbered('k', 30);
+  // Keys with a TTL are locked before the run, and the others afterwards.
+  const fill = () =>
+    client.lines(...keys.map((key, i) => `SET ${key} ${key.padStart(9000, 'x')}${i % 2 ? ' EX 1000' : ''}`));
+  await fill();
+  await client.run('HSET', 'hash', 'padding', 'x'.repeat(3000), 'field', 'found');
+  const script = `local ends = {}
+    for i = 0, 29 do ends[i + 1] = redis.call('getrange', 'k' .. i, -1, -1) redis.call('del', 'k' .. i) end
+    return table.concat(ends) .. redis.call('hget', 'hash', 'field')`;
+  t.equal(await client.run('EVAL', script, '0'), `"${'0123456789'.repeat(3)}found"`);
+  t.equal(await client.run('EXISTS', ...keys), ':0');
+  await fill();
+  const replies = await client.lines(
+    'WATCH k28',
+    'MULTI',
+    ...keys.map((key) => `SET ${key} 1 XX KEEPTTL`),
+    'EXEC',
+  );
+  t.equal(replies.at(-1), `[${keys.map(() => '+OK').join(', ')}]`);
+  t.matchStrict(await client.lines('GET k29', 'TTL k29', 'TTL k28'), ['"1"', /^:(99\d|1000)$/, ':-1']);
+});
+
 t.test('few steps on large values are in flight at once', async (t) => {
   const small = await Cluster.formed({});
   const large = await largeCluster();

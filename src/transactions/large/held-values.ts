@@ -1,0 +1,68 @@
+/**
+ * The old values of a large attempt's keys. It holds them up to a limit. Of the others it keeps only the version, and each run reads
+ * them again, so a transaction may delete or overwrite more data than fits in memory.
+ */
+import { ARENA_BYTES_MAX, ByteArena } from '../../base/byte-arena.js';
+import { isCollection, isPaged } from '../../collections/collection.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import { isSameVersion } from '../../version/version.js';
+import { DroppedState } from '../dropped-state.js';
+import { LimitError } from '../limits.js';
+import { heldBytesOf } from '../pages/sizes.js';
+import type { Participant } from '../sharing/participant.js';
+import { isSameState } from '../sharing/speculation.js';
+
+export class HeldValues {
+  readonly #participant: Participant;
+  readonly #arena = new ByteArena();
+
+  constructor(participant: Participant) {
+    this.#participant = participant;
+  }
+
+  /** Only the worker can wait for a value, so a job without a program holds them all. */
+  get freeBytes(): number {
+    const { job, lockedBytes } = this.#participant;
+    return (job.runner.hasProgram ? job.limits.heldBytesMax : job.limits.copiedBytesMax) - lockedBytes;
+  }
+
+  /** Versions never repeat, so a key with the same one has also had the same value whenever a run has read it again. */
+  isSame(found: FoundKey, held: FoundKey | undefined): boolean {
+    if (!(held instanceof DroppedState)) return isSameState(found, held);
+    return (
+      found.value !== undefined &&
+      found.expiryMs === held.expiryMs &&
+      isSameVersion(found.version, held.version)
+    );
+  }
+
+  /**
+   * @param before the key's state so far. @param isSame whether that, if any, has the same value.
+   * @returns the state to keep in its place. @throws KvError if the job may not hold so many bytes.
+   */
+  hold(name: string, found: FoundKey, before: FoundKey | undefined, isSame: boolean): FoundKey {
+    const participant = this.#participant;
+    const { limits, memory, runner } = participant.job;
+    if (isSame && before instanceof DroppedState) return before;
+    const isHeld = isSame && before !== undefined;
+    participant.lockedBytes -= heldBytesOf(before?.value);
+    if (!isHeld && this.#drops(name, found)) {
+      runner.isLong = true;
+      return new DroppedState(found);
+    }
+    participant.lockedBytes += heldBytesOf(found.value);
+    if (participant.lockedBytes > limits.copiedBytesMax) throw new LimitError('copiedBytesMax', limits);
+    if (!participant.hasLeft) memory?.cover(participant.lockedBytes);
+    const { value } = found;
+    if (value === undefined || isCollection(value)) return found;
+    if (isHeld) return { ...found, value: before.value };
+    return value.length > ARENA_BYTES_MAX ? found : { ...found, value: this.#arena.copy(value) };
+  }
+
+  /** A value is not worth another read if the most keys that a transaction may have would fit with one each. */
+  #drops(name: string, { value }: FoundKey): boolean {
+    const { limits, runner, watched } = this.#participant.job;
+    const bytesMin = Math.max(this.freeBytes, limits.heldBytesMax / limits.keysMax);
+    return runner.hasProgram && heldBytesOf(value) > bytesMin && !isPaged(value) && !watched.has(name);
+  }
+}
