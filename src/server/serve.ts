@@ -187,6 +187,7 @@ async function makeNode(
       transactionLimits: {
         ...options.transactionLimits,
         large: {
+          ...options.transactionLimits?.large,
           keysMax: options.maxTransactionKeys || undefined,
           writtenBytesMax: options.maxTransactionSize || undefined,
         },

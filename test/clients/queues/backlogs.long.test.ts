@@ -23,7 +23,11 @@ type Path = keyof typeof COUNTERS;
 
 const KIB = 1024;
 const THRESHOLDS: Thresholds = {
-  transactionLimits: { small: { keysMax: 40, writtenBytesMax: 120 * KIB }, flatRecordBytesMax: 5 * KIB },
+  transactionLimits: {
+    small: { keysMax: 40, writtenBytesMax: 120 * KIB },
+    large: { heldBytesMax: 160 * KIB },
+    flatRecordBytesMax: 5 * KIB,
+  },
   workLimits: { loopSteps: 40_000 },
   pieceBytes: 8 * KIB,
 };
@@ -47,6 +51,9 @@ const CASES: Record<Exclude<SituationName, 'blocked'>, readonly [size: number, .
   drain: [100, 'large', 'long'],
   clean: [100, 'large', 'long'],
   flow: [100, 'large', 'long'],
+  purge: [100, 'large', 'long'],
+  overwrite: [500, 'large', 'long'],
+  'large-values': [150_000, 'large', 'long'],
 };
 
 const shell = systemShell();
