@@ -51,6 +51,8 @@ const GRANTED_BYTES = 96 * MIB;
 const UNLIMITED_GRANTED_BYTES = 2048 * MIB;
 /** For what a task allocates between two checks. */
 const HEAP_MARGIN_BYTES = 64 * MIB;
+/** A task usually allocates less than this until it has been stopped. */
+const STOP_MARGIN_BYTES = 12 * MIB;
 
 export class WorkerThread implements Worker {
   readonly #options: WorkerThreadOptions;
@@ -164,7 +166,8 @@ export class WorkerThread implements Worker {
 
   #checkMemory(grantedBytes: number): void {
     const { memory, memoryLimitBytes } = this.#options;
-    if (memory.read().usedBytes > Math.max(memoryLimitBytes, grantedBytes)) this.stop(new OutOfMemory());
+    if (memory.read().usedBytes > Math.max(memoryLimitBytes - STOP_MARGIN_BYTES, grantedBytes))
+      this.stop(new OutOfMemory());
   }
 
   #takeTask(): Task | undefined {
