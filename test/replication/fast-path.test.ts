@@ -36,6 +36,18 @@ t.test('a run of fast-path versions is bounded in length and time', async (t) =>
   t.equal(own.baseOf(KEY, EPOCH), undefined, 'it counts from the beginning');
 });
 
+t.test('under a steady flow of new keys, only the usable bases remain', async (t) => {
+  const { clock, chains: own } = chains();
+  const keyAt = (hashLo: number) => Object.assign(keyRef('k'), { hashLo });
+  for (let i = 0; i < 200; i++) {
+    if (i >= 100) clock.advance(2000);
+    own.remember(keyAt(i), FIRST, EPOCH, undefined);
+  }
+  for (let i = 0; i < 20; i++) own.remember(keyAt(200 + i), FIRST, EPOCH, undefined);
+  t.equal(own.size, 30);
+  t.ok(own.baseOf(keyAt(190), EPOCH));
+});
+
 t.test('there is no fast path after the owners change, or while a member has no number', async (t) => {
   const { chains: own } = chains();
   own.remember(KEY, FIRST, EPOCH, undefined);

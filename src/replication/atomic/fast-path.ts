@@ -91,12 +91,21 @@ export class FastPath {
     const sinceMs = base?.version.time === version.time ? base.sinceMs : now;
     const known = this.#bases.get(key.hashHi, key.hashLo);
     if (known !== undefined) this.#bases.touch(known);
-    else if (this.#bases.size === KEYS_MAX) this.#bases.delete(this.#bases.oldest!);
+    else this.#makeRoom(now);
     const entry = known ?? this.#bases.add(key.hashHi, key.hashLo);
     entry.time = version.time;
     entry.node = version.node;
     entry.sinceMs = sinceMs;
     entry.epoch = epoch;
+  }
+
+  /** Evicts more than one expired base for each new one, so that the table shrinks after a burst. */
+  #makeRoom(nowMs: number): void {
+    const bases = this.#bases;
+    for (let evicted = 0; evicted < 2 && bases.oldest !== undefined; evicted++) {
+      if (bases.size < KEYS_MAX && nowMs - bases.oldest.sinceMs < CHAIN_MS_MAX) return;
+      bases.delete(bases.oldest);
+    }
   }
 
   /**
