@@ -225,6 +225,7 @@ export class Dispatcher implements NodeListener {
   #onAtomicReply(request: Request, connection: ClientConnection, reply: Body): void {
     if (reply.refused === true && request.isRepeatable) return this.#onRefused(request, connection, reply);
     if (reply.redirected === true) return this.#onRedirected(request);
+    if (reply.tooLong === true && !request.isLongWrite) return this.#onTooLong(request, connection);
     const result = request.parseResult!(reply);
     if (result === undefined) return this.#onMalformed(request, connection, RESULT);
     this.#ids.onReply(request, connection, reply);
@@ -239,6 +240,19 @@ export class Dispatcher implements NodeListener {
     this.#ids.onReply(request, connection, reply);
     if (request.isInDoubt) return this.#fail(request, noReceiptError(request, connection.label));
     request.refusals++;
+    this.#sendAgain(request, connection);
+  }
+
+  /** No attempt has taken effect, or ever will. The write starts over as a transaction. */
+  #onTooLong(request: Request, connection: ClientConnection): void {
+    this.#ids.close(request);
+    request.attemptsInDoubt = 0;
+    request.body = { ...request.body, long: true };
+    if (this.#isPatient(request)) request.deadlineMs = this.#clock.monotonicMs() + request.timeoutMs;
+    this.#sendAgain(request, connection);
+  }
+
+  #sendAgain(request: Request, connection: ClientConnection): void {
     this.#table.renew(request);
     connection.inFlight--;
     this.#send(request, connection, this.#clock.monotonicMs());
@@ -321,7 +335,7 @@ export class Dispatcher implements NodeListener {
     this.#setState(request, 'sent');
     request.connection = connection;
     request.sentAtMs = nowMs;
-    const hasId = request.type === CHANGE && this.#settings.retries > 0;
+    const hasId = request.type === CHANGE && this.#settings.retries > 0 && !request.isLongWrite;
     let idFields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
     // Nodes would count the field as content of a request with a legacy id, which must not differ between attempts.
     if (request.requestId !== undefined && this.#pool.routesByDistance(request))

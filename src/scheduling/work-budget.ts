@@ -37,6 +37,11 @@ export const POSTPONED = Symbol('postponed');
 /** The run was discarded, and must leave the event loop. */
 export const TOO_LONG = Symbol('too long');
 
+/** When a run leaves the event loop: after `loopSteps`, or only before it would hold the loop until clients fail over. */
+export type GiveUp = 'early' | 'late';
+/** Of `atomicSteps`: up to half a second. */
+const LATE_SHARE = 1 / 4;
+
 const FEW_ITEMS_MAX = 4096;
 const ITEM_STEPS = 400;
 const TRIALS_PER_TURN = 20;
@@ -81,7 +86,7 @@ export class WorkBudget {
   /** Since the node started. */
   readonly counters = newCounters(WORK_COUNTERS);
   readonly #clock: Clock;
-  readonly #allowances: Readonly<Record<Allowance['kind'] | 'unlimited' | 'loop', Allowance>>;
+  readonly #allowances: Readonly<Record<Allowance['kind'] | 'unlimited' | GiveUp, Allowance>>;
   readonly #long = new WorkQueue<{ readonly ticket: Ticket; readonly resume: () => void }>();
   /** Runs that wait only for a turn with room for their trial. */
   readonly #short: (() => void)[] = [];
@@ -110,7 +115,8 @@ export class WorkBudget {
     this.#allowances = {
       unlimited: { ...common, kind: 'whole', stepsMax: Number.POSITIVE_INFINITY },
       whole: { ...common, kind: 'whole', stepsMax: atomicSteps },
-      loop: { ...common, kind: 'whole', stepsMax: loopSteps },
+      early: { ...common, kind: 'whole', stepsMax: loopSteps },
+      late: { ...common, kind: 'whole', stepsMax: Math.max(loopSteps, LATE_SHARE * atomicSteps) },
       trial: { ...common, kind: 'trial', stepsMax: this.trialSteps },
       minimal: {
         ...common,
@@ -135,10 +141,14 @@ export class WorkBudget {
   }
 
   /** {@link attempt} for a run that can move to the worker instead. @throws what `run` throws. */
-  attemptIfShort<T>(ticket: Ticket, run: () => T): T | typeof POSTPONED | typeof TOO_LONG {
+  attemptIfShort<T>(
+    ticket: Ticket,
+    run: () => T,
+    when: GiveUp = 'early',
+  ): T | typeof POSTPONED | typeof TOO_LONG {
     const allowance = this.#admit(ticket);
     if (allowance === undefined) return POSTPONED;
-    return this.#runWithin(allowance.kind === 'whole' ? this.#allowances.loop : allowance, ticket, run);
+    return this.#runWithin(allowance.kind === 'whole' ? this.#allowances[when] : allowance, ticket, run);
   }
 
   /** {@link attempt} for a caller that cannot wait. Other long work makes up for it. */
@@ -245,7 +255,7 @@ export class WorkBudget {
     }
     if (allowance.kind === 'trial') ticket.state = 'long';
     if (allowance.kind !== 'whole') return POSTPONED;
-    if (allowance === this.#allowances.loop) return TOO_LONG;
+    if (allowance !== this.#allowances.whole) return TOO_LONG;
     this.counters.refusals++;
     throw allowance.error;
   }

@@ -8,6 +8,7 @@ import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../base/e
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
 import { PagesMissing } from '../collections/tree/page-source.js';
+import { LARGE_TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import { evaluate } from '../ops/evaluate.js';
 import type { FoundKey, KeyState } from '../ops/key-view.js';
 import type { Operation, ResultOf } from '../ops/table.js';
@@ -22,6 +23,7 @@ import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
 import type { Payer, Requester } from '../scheduling/memory/account.js';
 import { ResultMemory } from '../scheduling/memory/result-memory.js';
+import type { GiveUp } from '../scheduling/work-budget.js';
 import type { Version } from '../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../wire/body.js';
 import { clockField, type RequestId } from '../wire/request-id.js';
@@ -56,8 +58,8 @@ export interface Execution extends Partial<Payer> {
   readonly wantsVersion?: boolean | undefined;
   readonly identity?: RetryIdentity | undefined;
   readonly order?: WriteOrder | undefined;
-  /** A long write fails early with {@link GAVE_UP}. */
-  readonly mayGiveUp?: boolean | undefined;
+  /** A long write fails with {@link GAVE_UP}. Ignored below the feature level of large transactions. */
+  readonly givesUp?: GiveUp | undefined;
   /** For a write that waits on behalf of a client, but reserves nothing from its account. */
   readonly requester?: Requester;
 }
@@ -175,6 +177,8 @@ export class Executor {
         resolve,
         reject,
       });
+      if (this.coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL)
+        step.givesUp = execution.givesUp;
       this.coordinator.executeAtomic(this.keyRef(key), step, (memory ?? execution).timeoutMs);
     }) as Promise<Executed<ResultOf<O>>>;
   }
@@ -215,7 +219,7 @@ interface Ordering {
 const BLOCKED = definite('BUSY', 'an earlier write to the key is waiting for memory');
 
 /** An operation that may give up does so instead of loading more pages within its timeout. */
-const MISSED_BYTES_MAX = 8 * 1024 * 1024;
+const MISSED_BYTES_MAX: Readonly<Record<GiveUp, number>> = { early: 8 * 1024 * 1024, late: 32 * 1024 * 1024 };
 
 interface StepCallbacks {
   readonly meter: RequestMeter;
@@ -230,7 +234,7 @@ interface StepCallbacks {
 /** One write as the proposer sees it. */
 class AtomicStep implements AtomicOperation {
   readonly isPaced = true;
-  readonly mayGiveUp: boolean;
+  givesUp: GiveUp | undefined;
   readonly wantsVersion: boolean;
   readonly request: RequestId | undefined;
   readonly legacyId: LegacyId | undefined;
@@ -243,7 +247,6 @@ class AtomicStep implements AtomicOperation {
 
   constructor(operation: Operation, execution: Execution, callbacks: StepCallbacks) {
     this.wantsVersion = execution.wantsVersion === true;
-    this.mayGiveUp = execution.mayGiveUp === true;
     this.request = execution.identity?.request;
     this.legacyId = execution.identity?.legacyId;
     this.#operation = operation;
@@ -266,14 +269,21 @@ class AtomicStep implements AtomicOperation {
       return next;
     } catch (error) {
       if (error === BLOCKED || memory?.mayRetry(error)) ordering?.place.joinLine();
-      if (error instanceof PagesMissing && this.mayGiveUp) this.#missedBytes += bytesOfPages(error.refs);
-      if (this.#missedBytes > MISSED_BYTES_MAX) throw GAVE_UP;
+      if (error instanceof PagesMissing) this.#onMissing(error);
       if (error instanceof KvError || error instanceof PagesMissing) throw error;
       // An operation is pure, so its bug has changed nothing, and the rest of the batch can go on.
       const fields = { op: this.#operation.op, error: messageOf(error), stack: stackOf(error) };
       this.#callbacks.log?.error('an operation failed with an internal error', fields);
       throw definite('INTERNAL', fields.error, error);
     }
+  }
+
+  /** Each load repeats the run, so the second half of a timeout gets less far than the first. @throws {@link GAVE_UP} */
+  #onMissing({ refs }: PagesMissing): void {
+    if (this.givesUp === undefined) return;
+    this.#missedBytes += bytesOfPages(refs);
+    const isSlow = this.#callbacks.meter.nowMs() - this.#startMs > this.#execution.timeoutMs / 2;
+    if (this.#missedBytes > MISSED_BYTES_MAX[isSlow ? 'early' : this.givesUp]) throw GAVE_UP;
   }
 
   replyBytes(): Uint8Array | undefined {

@@ -97,12 +97,18 @@ export async function executeBatch(
     isForwarded: retryTimeoutMs === undefined,
     wantsVersion,
     identity,
+    givesUp: answerBytesMax !== undefined && changes.some(mayBeLong) ? 'early' : undefined,
   });
   const reply = replyOf(executed, identity);
   return {
     ...reply,
     answers: (executed.result.answers ?? []).map((each) => ({ version: reply.version, ...each })),
   };
+}
+
+/** A long command returns to its sender, which can run it as a transaction. */
+function mayBeLong({ op, stopsAtLimit }: Body): boolean {
+  return op === 'changeCollection' || stopsAtLimit === true;
 }
 
 /** Retries the batch on this node, after a forwarded attempt with an indeterminate outcome. However this fails, that attempt may have run. */

@@ -6,7 +6,7 @@ import { copyBytes } from '../base/bytes.js';
 import { KvError } from '../base/errors.js';
 import { UNKNOWN_VERSION } from '../ops/key-view.js';
 import { type Operation, parseOperation } from '../ops/table.js';
-import { GAVE_UP } from '../replication/atomic/operation.js';
+import { hasGivenUp } from '../replication/atomic/operation.js';
 import { LimitError } from '../transactions/limits.js';
 import { resultOf } from '../transactions/request.js';
 import type { Body } from '../wire/body.js';
@@ -15,6 +15,8 @@ import type { Executed } from './executor.js';
 import { programOf } from './programs/encoding.js';
 import { loaderOf } from './programs/host.js';
 import type { ServiceSession } from './session.js';
+
+export { hasGivenUp };
 
 const OPERATION_PROGRAM = {
   name: 'operation',
@@ -29,7 +31,7 @@ export const OPERATION_LOADER = loaderOf(OPERATION_PROGRAM, ({ key, operation })
 });
 
 /** Whether a transaction may succeed where an atomic operation has failed. No transaction lifts the limit on a collection's size. */
-function isTooLong(error: unknown): error is KvError {
+export function isTooLong(error: unknown): error is KvError {
   if (!(error instanceof KvError && error.definite && error.code === 'TOO_LARGE')) return false;
   return !error.message.includes('--max-collection-size');
 }
@@ -45,24 +47,42 @@ export function executeAnyLength(
 ): Promise<Executed> {
   const { replyIndex } = store;
   const key = copyBytes(given);
-  return store.execute(key, operation, { mayGiveUp: true }).catch(async (error: unknown) => {
+  return store.execute(key, operation, { givesUp: 'early' }).catch((error: unknown) => {
     if (!isTooLong(error)) throw error;
-    const gaveUp = error.message === GAVE_UP.message;
     store.replyIndex = replyIndex;
-    try {
-      const program = programOf(store, OPERATION_PROGRAM, () => ({ key, operation }));
-      const outcome = await store.transact({
-        keys: [key],
-        program,
-        isLong: gaveUp,
-        run: (view) => view.execute(key, operation),
-      });
-      return { result: resultOf(outcome), version: UNKNOWN_VERSION };
-    } catch (second) {
-      // An atomic operation has no limit on the bytes that it writes.
-      if (!(gaveUp && second instanceof LimitError)) throw second;
-      store.replyIndex = replyIndex;
-      return store.execute(key, operation);
-    }
+    return executeAsTransaction(store, { key, operation, isLong: hasGivenUp(error) });
   });
+}
+
+interface LongWrite {
+  /** It must not change. */
+  readonly key: Uint8Array;
+  readonly operation: Operation;
+  /** It starts on the worker. */
+  readonly isLong: boolean;
+  /** By default, the session's. */
+  readonly timeoutMs?: number;
+}
+
+/** The caller has authorized the write. @throws KvError */
+export async function executeAsTransaction(
+  store: ServiceSession,
+  { key, operation, isLong, timeoutMs = store.timeoutMs }: LongWrite,
+): Promise<Executed> {
+  const { replyIndex } = store;
+  try {
+    const outcome = await store.transact({
+      keys: [key],
+      program: programOf(store, OPERATION_PROGRAM, () => ({ key, operation })),
+      isLong,
+      timeoutMs,
+      run: (view) => view.execute(key, operation),
+    });
+    return { result: resultOf(outcome), version: UNKNOWN_VERSION };
+  } catch (error) {
+    // An atomic operation has no limit on the bytes that it writes.
+    if (!(isLong && error instanceof LimitError)) throw error;
+    store.replyIndex = replyIndex;
+    return store.execute(key, operation, { timeoutMs });
+  }
 }

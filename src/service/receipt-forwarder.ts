@@ -3,6 +3,7 @@
 import { indefinite, KvError } from '../base/errors.js';
 import { within } from '../ports/pause.js';
 import type { Random } from '../ports/random.js';
+import { hasGivenUp } from '../replication/atomic/operation.js';
 import { isResponsive, type RemotePeer } from '../replication/peer.js';
 import type { Inquiries, SentRequest } from '../transactions/forwarding/inquiries.js';
 import type { Body } from '../wire/body.js';
@@ -98,6 +99,7 @@ export class ReceiptForwarder implements Forwarder {
     try {
       return await retryBatch(this.#executor, bounded(batch), identity, deadlineMs);
     } catch (error) {
+      if (error instanceof KvError && hasGivenUp(error.cause)) return undefined;
       // The first attempt's outcome is the batch's only if the retry has had no effect.
       if (error instanceof KvError && isDefinite(error.cause)) return inquire(sent, error);
       throw error;

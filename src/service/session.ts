@@ -24,6 +24,7 @@ import type { ScanPage } from '../replication/ranges/by-slot/scan-page.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import type { MemoryAccount, Payer, Requester } from '../scheduling/memory/account.js';
 import { ResultMemory } from '../scheduling/memory/result-memory.js';
+import type { GiveUp } from '../scheduling/work-budget.js';
 import type { Claims } from '../transactions/contention/claims.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
 import type { Transactions } from '../transactions/transactions.js';
@@ -107,7 +108,7 @@ export interface ExecuteOptions {
   readonly wantsVersion?: boolean;
   readonly identity?: RetryIdentity | undefined;
   /** The caller repeats a long write as a transaction (`long-writes.ts`). */
-  readonly mayGiveUp?: boolean;
+  readonly givesUp?: GiveUp | undefined;
 }
 
 /** The version of a plain write, and whether the accepting replicas held a value before. */
@@ -167,6 +168,11 @@ export class ServiceSession {
   /** What this caller's programs need of the node. */
   get programNode(): ProgramNode {
     return this.#backend.programNode;
+  }
+
+  /** Whether the cluster's feature level allows large transactions. */
+  get hasLargeTransactions(): boolean {
+    return this.#coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL;
   }
 
   /** The session's timeout, or else the cluster's default. */
@@ -294,9 +300,7 @@ export class ServiceSession {
     const problem = this.#checks.operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
     const { origin, account, replyIndex, isPatient, writeOrder: order } = this;
-    const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity } = options;
-    const mayGiveUp =
-      options.mayGiveUp && this.#coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL;
+    const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity, givesUp } = options;
     const execution = {
       origin,
       account,
@@ -305,7 +309,7 @@ export class ServiceSession {
       timeoutMs,
       wantsVersion,
       identity,
-      mayGiveUp,
+      givesUp,
       order,
     };
     const { executor, forwarding } = this.#backend;

@@ -9,8 +9,13 @@ const text = s.lenient(s.string);
 const epoch = s.integer(0, 0xffffffff);
 const features = s.fallback(s.validItems(s.string), []);
 
-/** The client knows the code `WRONG_TYPE`, the type `stream`, and replies in pieces. */
-export const CLIENT_HELLO = s.map({ collections: s.flag, streams: s.flag, pieces: s.flag });
+/** The client knows the code `WRONG_TYPE`, the type `stream`, replies in pieces, and the reply `tooLong`. */
+export const CLIENT_HELLO = s.map({
+  collections: s.flag,
+  streams: s.flag,
+  pieces: s.flag,
+  longWrites: s.flag,
+});
 
 /** Read only from a HELLO that has a password. */
 export const CREDENTIALS = s.map({

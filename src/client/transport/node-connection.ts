@@ -45,6 +45,7 @@ const HELLO_BODY = {
   collections: true,
   streams: true,
   pieces: true,
+  longWrites: true,
 } satisfies Infer<typeof CLIENT_HELLO> & Body;
 
 /** The contents of a node's WELCOME. */

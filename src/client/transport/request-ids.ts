@@ -76,12 +76,14 @@ export class RequestIds {
 export function lastAttemptMs({
   type,
   isReadOnly,
+  isLongWrite,
   isInDoubt,
   legacyId,
   deadlineMs,
   timeoutMs,
 }: Request): number {
-  if (type === TRANSACT || (type === COMMAND && !isReadOnly)) return deadlineMs - timeoutMs / 2;
+  if (type === TRANSACT || isLongWrite || (type === COMMAND && !isReadOnly))
+    return deadlineMs - timeoutMs / 2;
   return isInDoubt && legacyId !== undefined
     ? Math.min(deadlineMs, legacyId.sinceMs + LEGACY_REQUEST_MS_MAX)
     : deadlineMs;

@@ -69,7 +69,11 @@ export function writeRequest(
         outbox,
         CHANGE,
         request.id,
-        { budget: budgetMs, ...request.body, ...idFields },
+        {
+          budget: request.isLongWrite ? Math.ceil(budgetMs * TRANSACT_BUDGET_SHARE) : budgetMs,
+          ...request.body,
+          ...idFields,
+        },
         request.key,
         isFallback(request) ? FLAG_FALLBACK : flags,
       );

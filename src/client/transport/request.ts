@@ -170,6 +170,11 @@ export class Request {
     return this.isRead || this.requestId !== undefined || this.legacyId !== undefined;
   }
 
+  /** A CHANGE that runs as a transaction, and so has no id. */
+  get isLongWrite(): boolean {
+    return this.type === CHANGE && this.body?.long === true;
+  }
+
   /** An earlier attempt may have taken effect. */
   get isInDoubt(): boolean {
     return this.attemptsInDoubt > 0;

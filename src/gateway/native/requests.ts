@@ -44,6 +44,7 @@ import type { RedisHost } from '../redis/host.js';
 import { command } from './command.js';
 import { evaluate } from './eval.js';
 import { list } from './list.js';
+import { longWrite, needsTransaction, whenToGiveUp } from './long-writes.js';
 import { operationFrom } from './operations.js';
 import { publish } from './publish.js';
 import { scan } from './scan.js';
@@ -72,6 +73,7 @@ export interface NativeRequest {
   readonly arrivedMs: number;
   readonly knowsStreams: boolean;
   readonly knowsPieces: boolean;
+  readonly knowsLongWrites: boolean;
 }
 
 /** The operations that a CHANGE request may name. */
@@ -153,7 +155,7 @@ async function status({ overview }: RequestOf<typeof STATUS_RPC>, { store }: Nat
   return overview === undefined ? monitor.status() : monitor.overviews.extendedStatus(overview);
 }
 
-async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise<Body> {
+async function change({ host, store, frame, arrivedMs, knowsLongWrites }: NativeRequest): Promise<Body> {
   const [key, body] = [frame.key(), bodyOf(frame)];
   if (!CHANGE_OPERATIONS.has(body.op)) throw unknownOperation(body);
   const operation = operationFrom(host, body);
@@ -162,7 +164,11 @@ async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise
     hasLegacyId ? LEGACY_CHANGE : CHANGE_RPC,
     body,
   );
-  const { budget = 0, request, redirect } = fields;
+  const { budget = 0, request, redirect, long } = fields;
+  const mayBeLong =
+    knowsLongWrites && operation.op === 'changeCollection' && !hasLegacyId && store.hasLargeTransactions;
+  if (mayBeLong && long === true && request === undefined)
+    return longWrite(store, { key: copyBytes(key), operation }, budget);
   const legacy = hasLegacyId ? host.parseLegacyId(body, key, arrivedMs, budget) : undefined;
   const isFallback = (frame.flags & FLAG_FALLBACK) !== 0;
   const mayRedirect = redirect === true && request?.isRetry === false;
@@ -173,12 +179,14 @@ async function change({ host, store, frame, arrivedMs }: NativeRequest): Promise
     timeoutMs: legacy?.timeoutMs ?? budget,
     wantsVersion: operation.op === 'set' || operation.op === 'setCollection' || operation.op === 'setLeased',
     identity,
+    givesUp: mayBeLong ? whenToGiveUp(store, operation) : undefined,
   };
   try {
     const reply = replyOf(await store.execute(key, operation, options), identity);
     // The clock field signals to the client that it can switch to request ids.
     return legacy === undefined ? reply : { ...reply, ...host.service.clockField() };
   } catch (error) {
+    if (mayBeLong && needsTransaction(error, request?.isRetry === true)) return { tooLong: true };
     return host.service.refusalOf(error);
   }
 }

@@ -104,6 +104,7 @@ export class NativeSession implements FrameConsumer, Responder {
   #knowsCollections = false;
   #knowsStreams = false;
   #knowsPieces = false;
+  #knowsLongWrites = false;
   #heldSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(channel: FrameConnection, host: NativeHost, faults: FaultBoundary, onOtherFrame: OtherFrames) {
@@ -248,6 +249,7 @@ export class NativeSession implements FrameConsumer, Responder {
         arrivedMs,
         knowsStreams: this.#knowsStreams,
         knowsPieces: this.#knowsPieces,
+        knowsLongWrites: this.#knowsLongWrites,
       }),
     );
   }
@@ -258,10 +260,16 @@ export class NativeSession implements FrameConsumer, Responder {
    */
   logIn(id: number, hello: Body, welcome: () => void): void {
     const { access, channel } = this;
-    const { collections = false, streams = false, pieces = false } = parse(CLIENT_HELLO, hello)!;
+    const {
+      collections = false,
+      streams = false,
+      pieces = false,
+      longWrites = false,
+    } = parse(CLIENT_HELLO, hello)!;
     this.#knowsCollections = collections;
     this.#knowsStreams = streams;
     this.#knowsPieces = pieces;
+    this.#knowsLongWrites = longWrites;
     if (hello.password === undefined) {
       const problem = access.loginProblem();
       return problem === undefined ? welcome() : channel.refuse(id, problem);

@@ -14,6 +14,8 @@ export type Pair = readonly [Reply, Reply];
 
 /** For a command whose memory is not counted. It leaves room for the framing of a whole flat collection. */
 export const REPLY_BYTES_MAX = 32 * 1024 * 1024;
+/** How the error for a larger reply begins. */
+export const REPLY_TOO_LARGE = 'the reply exceeds';
 
 export const OK: Reply = (reply) => reply.status('OK');
 export const NIL_ARRAY: Reply = (reply) => reply.nilArray();
@@ -111,7 +113,7 @@ export function keyedReply(pairs: readonly Pair[]): Reply {
 
 function requireRoom(bytes: number): void {
   if (held.length + bytes > heldBytesMax)
-    throw definite('TOO_LARGE', `the reply exceeds ${heldBytesMax} bytes; ask for fewer elements`);
+    throw definite('TOO_LARGE', `${REPLY_TOO_LARGE} ${heldBytesMax} bytes; ask for fewer elements`);
   for (; held.length + bytes > countedBytes + UNIT_BYTES; countedBytes += UNIT_BYTES)
     holdScratch(2 * UNIT_BYTES);
 }

@@ -286,10 +286,13 @@ function attempt(
 ): KeyState | KvError | PagesMissing | typeof POSTPONED | undefined {
   try {
     const apply = () => operation.apply(found, step.nowMs);
+    const { isPaced, givesUp } = operation;
     const state =
-      operation.isPaced === true
-        ? work[operation.mayGiveUp === true ? 'attemptIfShort' : 'attempt'](ticket, apply)
-        : apply();
+      isPaced !== true
+        ? apply()
+        : givesUp === undefined
+          ? work.attempt(ticket, apply)
+          : work.attemptIfShort(ticket, apply, givesUp);
     if (state === TOO_LONG) return GAVE_UP;
     if (state === POSTPONED || state === undefined) return state;
     const refusal = operation.skipsRoomCheck === true ? undefined : step.noRoom?.(found, state);

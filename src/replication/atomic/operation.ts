@@ -3,9 +3,10 @@
  * outcome.
  */
 
-import { definite, type ErrorCode } from '../../base/errors.js';
+import { definite, type ErrorCode, KvError } from '../../base/errors.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import type { Requester } from '../../scheduling/memory/account.js';
+import type { GiveUp } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
 import type { RequestId } from '../../wire/request-id.js';
 import type { LegacyId } from '../legacy-hooks.js';
@@ -41,7 +42,7 @@ export interface AtomicOperation {
   /** {@link apply} runs within the work budget, which may move it and the operations behind it to a later batch. */
   readonly isPaced?: boolean;
   /** A paced one fails with {@link GAVE_UP} instead of holding the event loop for long. */
-  readonly mayGiveUp?: boolean;
+  readonly givesUp?: GiveUp | undefined;
   /** The result is an intent whose transaction checks for itself that the replicas have room. */
   readonly skipsRoomCheck?: boolean;
   /**
@@ -62,3 +63,8 @@ export interface AtomicOperation {
 
 /** No client sees this error. */
 export const GAVE_UP = definite('TOO_LARGE', 'the write is too long for an atomic operation');
+
+/** A retry that gives up leaves a receipt, so no attempt with its request id has taken effect, or ever will. */
+export function hasGivenUp(error: unknown): boolean {
+  return error instanceof KvError && error.definite && error.message === GAVE_UP.message;
+}

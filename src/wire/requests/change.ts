@@ -10,7 +10,7 @@ import { budget, version } from './fields.js';
  */
 export const CHANGE_RPC = {
   type: CHANGE,
-  request: s.map({ budget, redirect: s.flag, request: s.optional(requestIdSchema) }),
+  request: s.map({ budget, redirect: s.flag, long: s.flag, request: s.optional(requestIdSchema) }),
   replies: {
     done: s.map({ done: s.boolean }),
     stored: s.map({ done: s.boolean, version: s.lenient(version) }),

@@ -53,7 +53,9 @@ export class KeySequence implements Keys {
     // Every command has failed already, and the user may have no access to the key.
     if (operations.length === 0 && watch === undefined) return true;
     const sequence = { op: 'sequence', operations, ...watch, ...limitRuleOf(operations) } as const;
-    const { result, version } = await store.execute(key, sequence, { mayGiveUp });
+    const { result, version } = await store.execute(key, sequence, {
+      givesUp: mayGiveUp ? 'early' : undefined,
+    });
     if (result.answers === null) return false;
     this.#answer(result.answers, version);
     return true;
@@ -64,10 +66,11 @@ export class KeySequence implements Keys {
    * @returns the number of operations that ran, which may be 0. The commands of the others are never resumed.
    * @throws KvError
    */
-  async commitLeading(keys: Keys, key: Uint8Array, answerBytesMax: number): Promise<number> {
+  async commitLeading(store: ServiceSession, key: Uint8Array, answerBytesMax: number): Promise<number> {
     const operations = this.#close();
     const sequence = { op: 'sequence', operations, answerBytesMax, ...limitRuleOf(operations) } as const;
-    const { result, version } = await keys.execute(key, sequence);
+    const givesUp = sequence.stopsAtLimit ? 'early' : undefined;
+    const { result, version } = await store.execute(key, sequence, { givesUp });
     this.#answer(result.answers!, version);
     return result.answers!.length;
   }

@@ -1,0 +1,37 @@
+/**
+ * A CHANGE with a command that is too long for an atomic operation. A transaction leaves no receipt, so the node cannot start one for a
+ * request that its client may retry. It replies `tooLong`, and the client sends the write again, with `long` in place of an id.
+ */
+import { REPLY_TOO_LARGE } from '../../ops/collections/reply.js';
+import type { Operation } from '../../ops/table.js';
+import type { GiveUp } from '../../scheduling/work-budget.js';
+import { executeAsTransaction, hasGivenUp, isTooLong } from '../../service/long-writes.js';
+import type { ServiceSession } from '../../service/session.js';
+import { authorizeStep, type KeyOperation } from '../../service/transaction-steps.js';
+import type { Body } from '../../wire/body.js';
+
+const FEW_ARGUMENTS_MAX = 16;
+
+/** A write keeps its request id up to the limits if its caller has chosen its timeout, or could split it. */
+export function whenToGiveUp({ isPatient }: ServiceSession, operation: Operation): GiveUp | undefined {
+  const isIndivisible = operation.op === 'changeCollection' && operation.args.length <= FEW_ARGUMENTS_MAX;
+  return isPatient === true && isIndivisible ? 'late' : undefined;
+}
+
+/** Whether no attempt of the failed write can take effect, and a transaction may succeed. Its reply must still fit in a frame. */
+export function needsTransaction(error: unknown, isRetry: boolean): boolean {
+  return isRetry ? hasGivenUp(error) : isTooLong(error) && !error.message.startsWith(REPLY_TOO_LARGE);
+}
+
+/** @returns the reply. @throws KvError */
+export async function longWrite(store: ServiceSession, write: KeyOperation, budgetMs: number): Promise<Body> {
+  authorizeStep(store, write);
+  // The client extends its default timeout meanwhile.
+  const endWait = store.account.presence.beginWait(() => {});
+  try {
+    const timeoutMs = store.isPatient === true ? 0 : budgetMs;
+    return (await executeAsTransaction(store, { ...write, isLong: true, timeoutMs })).result;
+  } finally {
+    endWait();
+  }
+}
