@@ -12,7 +12,7 @@ import { type ErrorView, writeError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type CommandHint, hintOf, namesText, redisCommands } from '../redis/command-docs.js';
 import { errorOfReply, INDEFINITE } from '../redis/error-reply.js';
-import { isFlush, requestFlush } from '../redis/flush.js';
+import { isFlush, requestLong } from '../redis/long-request.js';
 import { openSessionRedis } from '../redis/open.js';
 import { replyBytes, replyJson, replyText } from '../redis/reply-text.js';
 import { followSubscription, isSubscription } from '../redis/subscription.js';
@@ -113,8 +113,8 @@ async function sendCommand(
       const set = await connection.request(['QUORAL', 'LEVEL', String(r ?? 0), String(w ?? 0)], timeoutMs);
       if (set.type === 'error') return set;
     }
-    const reply = await (isFlush(args)
-      ? requestFlush(session, connection, args)
+    const reply = await (mayTakeLong(args, session.settings)
+      ? requestLong(session, connection, args)
       : connection.request(args, timeoutMs + waitMsOf(args)));
     if (connection.hasExtra)
       session.output.note('kvcli: the node sent additional replies, which are not shown');
@@ -123,6 +123,12 @@ async function sendCommand(
     connection.close();
     await shown;
   }
+}
+
+/** Any command on data may be long, or wait for a transaction. CLIENT REPLY and SHUTDOWN may get no reply at all. */
+function mayTakeLong(args: readonly string[], { timeoutMs }: Settings): boolean {
+  if (isFlush(args)) return true;
+  return timeoutMs === undefined && waitMsOf(args) === 0 && !/^(client|shutdown)$/i.test(args[0]!);
 }
 
 function waitMsOf([name = '', ...args]: readonly string[]): number {

@@ -4,6 +4,7 @@ import type { KvError } from '../../src/base/errors.js';
 import { LongQueue } from '../../src/transactions/long/queue.js';
 import { CHANGE } from '../../src/wire/message-type.js';
 import { clientOf } from '../cli/restore/rig.js';
+import { kvcli } from '../cli/virtual-kvcli.js';
 import { times } from '../pages/request-rig.js';
 import { codeOf } from '../support/code-of.js';
 import { RespClient } from '../support/resp-client.js';
@@ -79,6 +80,17 @@ t.test('a long write outlasts the default timeout, and close() waits for it', as
   t.strictSame(await cluster.until(Promise.all([remove(), kv.close()])), [1, undefined]);
 });
 
+t.test('kvcli waits for a long write, unless it has --timeout', async (t) => {
+  const { cluster } = await start(LONG);
+  const remove = (...options: string[]) => {
+    beforeLongRun(() => new Promise<void>((resolve) => cluster.clock.setTimer(5000, resolve)));
+    return kvcli(cluster, 'a', ...options, 'redis', 'LREM', 'list', '1', JOB);
+  };
+  const { text, notes } = await remove();
+  t.strictSame([text, notes], ['1\n', []]);
+  t.matchStrict((await remove('--timeout', '2s')).notes, [/TIMEOUT/]);
+});
+
 t.test('a long write is not sent again after a lost reply', async (t) => {
   const { cluster, remove, jobsLeft } = await start(LONG);
   beforeLongRun(() => {
@@ -113,7 +125,9 @@ t.test('a reply that exceeds a frame is refused at once', async (t) => {
 t.test("a long write leaves a pipeline's batch", async (t) => {
   const { rig, cluster, longRuns } = await start(LONG);
   const client = await RespClient.connect(cluster, NODES.find((name) => rig.pages(name) > 0)!);
-  const replies = await client.lines('RPUSH list x', `LREM list 1 ${JOB}`, 'RPUSH list y');
+  client.send(`RPUSH list x\r\nLREM list 1 ${JOB}\r\nRPUSH list y\r\n`);
+  const { replies } = client;
+  await cluster.eventually(() => replies.length === 3);
   t.strictSame([replies, longRuns()], [[`:${LONG + 3}`, ':1', `:${LONG + 3}`], 1]);
 });
 

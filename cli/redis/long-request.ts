@@ -1,6 +1,6 @@
 /**
- * Waits for FLUSHALL or FLUSHDB, which take as long as their keys need. A second connection to the same node counts the keys that are
- * left, and shows that the node still responds.
+ * Waits for a command that takes as long as its data needs. A second connection shows that the node still responds, and for FLUSHALL and
+ * FLUSHDB counts the keys that are left.
  */
 import { formatDuration } from '../../src/base/duration.js';
 import { indefinite, KvError, requireKvError } from '../../src/base/errors.js';
@@ -14,7 +14,7 @@ import type { RedisConnection } from './connection.js';
 import { openSessionRedis } from './open.js';
 
 const POLL_MS = 1000;
-/** A node that answers no count for this long is given up. */
+/** A node that answers no poll for this long is given up. */
 const SILENCE_MS = 30_000;
 const MAY_CONTINUE = 'the flush may still be running';
 
@@ -22,28 +22,29 @@ export function isFlush([name = '']: readonly string[]): boolean {
   return /^flush(all|db)$/i.test(name);
 }
 
-/** Sends the command, and shows progress until its reply. @throws KvError as `RedisConnection.request` does. */
-export async function requestFlush(
+/** Sends the command, and polls until its reply. @throws KvError as `RedisConnection.request` does. */
+export async function requestLong(
   session: Session,
   connection: RedisConnection,
   args: readonly string[],
 ): Promise<Reply> {
-  const progress = new FlushProgress(session, connection.host, args[0]!.toUpperCase());
+  const progress = new Progress(session, connection.host, args[0]!.toUpperCase());
   try {
     return await Promise.race([connection.request(args, Infinity), progress.silence]);
   } catch (error) {
-    if (!(error instanceof KvError) || error.definite) throw error;
+    if (!(error instanceof KvError) || error.definite || !isFlush(args)) throw error;
     throw indefinite(error.code, `${error.message}; ${MAY_CONTINUE}`, error);
   } finally {
     progress.stop();
   }
 }
 
-class FlushProgress {
+class Progress {
   /** Rejects if the node stops responding. */
   readonly silence: Promise<never>;
   readonly #session: Session;
   readonly #command: string;
+  readonly #isFlush: boolean;
   readonly #stopped = new AbortController();
   readonly #startMs: number;
   #fail: (error: unknown) => void = () => {};
@@ -57,6 +58,7 @@ class FlushProgress {
   constructor(session: Session, host: Address, command: string) {
     this.#session = { ...session, hosts: [host], signal: this.#stopped.signal };
     this.#command = command;
+    this.#isFlush = isFlush([command]);
     this.#startMs = this.#heardAtMs = session.clock.monotonicMs();
     this.silence = new Promise((_, reject) => {
       this.#fail = reject;
@@ -82,6 +84,7 @@ class FlushProgress {
     const nowMs = clock.monotonicMs();
     if (nowMs - this.#heardAtMs >= SILENCE_MS)
       throw indefinite('CONNECTION_LOST', `the node has not responded for ${formatDuration(SILENCE_MS)}`);
+    if (!this.#isFlush) return this.#pollLater();
     this.#keysMax = Math.max(this.#keysMax, keys ?? 0);
     const left = keys === undefined ? '' : `${formatCount(keys)} keys left, `;
     this.#steps ??= startSteps({ output, clock, label: this.#command, quiet: settings.json });
@@ -95,7 +98,10 @@ class FlushProgress {
     const { clock, db = 0 } = this.#session;
     try {
       this.#connection ??= (await openSessionRedis(this.#session)).connection;
-      const reply = await this.#connection.request(['INFO', 'keyspace'], SILENCE_MS);
+      const reply = await this.#connection.request(
+        this.#isFlush ? ['INFO', 'keyspace'] : ['PING'],
+        SILENCE_MS,
+      );
       this.#heardAtMs = clock.monotonicMs();
       return keysIn(reply, this.#command === 'FLUSHDB' ? db : undefined);
     } catch (error) {
