@@ -141,9 +141,16 @@ export class CollectionClient extends AtomicClient {
     if (wait !== undefined) return convert(await this.waits.run(command, wait));
     const { timeoutMs } = this.targetOf('', command.options);
     const request = commandRequest(command, timeoutMs);
-    const reply = command.isEmpty ? EMPTY_REPLY : await this.runRequest<Reply | FirstPiece>(() => request);
-    if (reply.type !== 'piece') return convert(reply);
-    return convert(await completeReply(reply, { ...this.#longReads, command, timeoutMs }));
+    if (command.isEmpty) return convert(EMPTY_REPLY);
+    const { dispatcher } = this.#longReads;
+    dispatcher.beginOperation();
+    try {
+      const reply = await this.runRequest<Reply | FirstPiece>(() => request);
+      if (reply.type !== 'piece') return convert(reply);
+      return convert(await completeReply(reply, { ...this.#longReads, command, timeoutMs }));
+    } finally {
+      dispatcher.endOperation();
+    }
   }
 
   /** For kvcli. Not for applications: it may change between releases. */

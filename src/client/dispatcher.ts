@@ -125,13 +125,22 @@ export class Dispatcher implements NodeListener {
     });
   }
 
+  /** Keeps {@link drain} waiting between the requests of one operation, until {@link endOperation}. */
+  beginOperation(): void {
+    this.#unfinished++;
+  }
+
+  endOperation(): void {
+    if (--this.#unfinished === 0) this.#onDrained?.();
+  }
+
   /** Starts a request that already has a `resolve` or a sink for its outcome. */
   start(request: Request): void {
     const nowMs = this.#clock.monotonicMs();
     const { signal } = request;
     const problem = enterDatabase(request, this.#settings.db);
     if (problem !== undefined) return this.#reject(request, problem);
-    if (this.#onDrained !== undefined || signal?.aborted) {
+    if ((this.#onDrained !== undefined && request.followUp === undefined) || signal?.aborted) {
       this.#reject(request, signal?.aborted ? abortedError(request) : closedError(request));
       return;
     }
@@ -464,7 +473,7 @@ export class Dispatcher implements NodeListener {
       !request.isSingleAttempt &&
       request.pinned === undefined &&
       request.failures < this.#settings.retries;
-    if (!canFailOver) return;
+    if (!canFailOver && request.followUp !== 'expendable') return;
     const failoverAtMs = failoverAt(request, silentSinceMs + silenceMs + pingMs, connection.inFlight - 1);
     if (nowMs < failoverAtMs) this.#wakeAt(request, failoverAtMs, nowMs);
     else if (this.#pool.hasBetter(request, connection.node)) this.#failOver(request, connection, nowMs);
@@ -487,6 +496,8 @@ export class Dispatcher implements NodeListener {
       'TIMEOUT',
       `${from.label} did not respond for ${this.timeouts.silenceMs} ms`,
     );
+    if (request.followUp === 'expendable')
+      return this.#fail(request, lostError(request, from.label, request.lastError));
     this.#detach(request);
     this.#dispatch(request, nowMs);
   }

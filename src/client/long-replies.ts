@@ -30,13 +30,16 @@ export async function completeReply(first: FirstPiece, read: LongRead): Promise<
   } catch (error) {
     if (restarts === 0 || !(error instanceof KvError && mayStartOver(error))) throw error;
   }
-  const again = (await dispatcher.run(commandRequest(command, timeoutMs))) as Reply | FirstPiece;
+  const request = commandRequest(command, timeoutMs);
+  request.followUp = 'needed';
+  request.avoid = first.node;
+  const again = (await dispatcher.run(request)) as Reply | FirstPiece;
   return again.type === 'piece' ? completeReply(again, { ...read, restarts: restarts - 1 }) : again;
 }
 
 async function readPieces(
   { reply, transfer, node }: FirstPiece,
-  { dispatcher, command }: LongRead,
+  { dispatcher, command, restarts }: LongRead,
 ): Promise<Reply> {
   const reader = new ReplyReader(LIMITS);
   let piece = { reply, more: true };
@@ -53,6 +56,7 @@ async function readPieces(
     request.pinned = node;
     request.isReadOnly = true;
     request.isSingleAttempt = true;
+    request.followUp = restarts > 0 ? 'expendable' : 'needed';
     piece = (await dispatcher.run(request)) as typeof piece;
   }
 }

@@ -152,7 +152,9 @@ export class NodePool {
    * password file reaches the nodes one by one.
    */
   openConnections(request: Request, nowMs: number): number {
-    const all = request.pinned === undefined ? this.#candidates(request) : [request.pinned];
+    // A pinned request that has been sent looks for a node on which to start over.
+    const pinned = request.connection === undefined ? request.pinned : undefined;
+    const all = pinned === undefined ? this.#candidates(request) : [pinned];
     const isRefused = this.refusalOf(request) !== undefined;
     const candidates = isRefused ? all.filter((node) => node.failedAtMs <= request.startMs) : all;
     let opening = candidates.filter((node) => node.isOpening).length;

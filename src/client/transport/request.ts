@@ -115,6 +115,8 @@ export class Request {
   attemptsInDoubt = 0;
   /** The dispatcher never retries it: its caller does, or a second request would be rejected while the first still runs. */
   isSingleAttempt = false;
+  /** It continues an operation, so a closing client still sends it. An `expendable` one fails if its node falls silent and another is ready. */
+  followUp: 'needed' | 'expendable' | undefined = undefined;
   /** An internal request, a renewal or a BLOCK. It is exempt from the in-flight limits, and `drain` does not wait for it. */
   background = false;
 

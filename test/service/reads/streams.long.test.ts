@@ -214,12 +214,27 @@ t.test('the library', async (t) => {
   await cluster.restart(lost);
   await cluster.linked();
 
+  atPiece((name) => {
+    lost = name;
+    cluster.pause(name);
+  });
+  t.strictSame(brief([await cluster.until(read(), 2000)]), ['whole'], 'or if it is frozen');
+  cluster.resume(lost);
+  await cluster.linked();
+
   const aborter = new AbortController();
   atPiece(() => aborter.abort());
   const aborted = codeOf(kv.listRange('list', 0, -1, { signal: aborter.signal }));
   t.equal(await cluster.until(aborted), 'ABORTED');
   await cluster.until(kv.delete('list'));
   await rig.freed(LONG_MS);
+});
+
+t.test('close() waits for a long reply, and refuses further reads', async (t) => {
+  const { cluster, kv } = await start();
+  const read = () => kv.listRange('list', 0, -1);
+  const [before, , after] = await cluster.until(Promise.all([read(), kv.close(), codeOf(read())]));
+  t.strictSame([before.length, after], [ELEMENTS.length, 'CLOSED']);
 });
 
 t.test('HTTP', async (t) => {
