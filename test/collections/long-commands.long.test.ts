@@ -1,6 +1,6 @@
 /** The steps and the memory of long commands, at one size and at ten times that. */
 import t from 'tap';
-import { longCommands, storeOf } from './long-commands.js';
+import { longCommands, Store, storeOf } from './long-commands.js';
 
 const N = 2000;
 const MIB = 2 ** 20;
@@ -51,6 +51,16 @@ for (const [name, { commands, reply }] of Object.entries(longCommands(10 * N)))
       `${cost.peakBytes} bytes for a result of ${cost.resultBytes}`,
     );
   });
+
+t.test('LREM reads a run of large elements among small ones in pieces', async (t) => {
+  const store = new Store();
+  store.fill(['rpush', 'list'], 4000, (i) => [i >= 2000 && i < 2048 ? 'x'.repeat(MIB / 4) : `${i % 1000}`]);
+  for (const count of ['0', '-5']) {
+    const { peakBytes, reply } = store.costOf([['lrem', 'list', count, '500']]);
+    t.equal(reply, ':4');
+    t.ok(peakBytes < PIECES_BYTES + MIB, `${peakBytes} bytes`);
+  }
+});
 
 t.test('a command reserves its temporary memory too', async (t) => {
   const { peakBytes, resultBytes } = large.costOf([['zunion', '2', 'za', 'zb']]);

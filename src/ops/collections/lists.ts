@@ -7,12 +7,13 @@ import {
   keyword,
   parseMultiPop,
   popCount,
+  type Ranks,
   ranksAtEnd,
   ranksWithin,
   syntaxError,
   wrongArity,
 } from './arguments.js';
-import { growingChunks } from './chunks.js';
+import { CHUNK_BYTES_MAX, growingChunks } from './chunks.js';
 import { inGroup } from './command.js';
 import { findPositions } from './list-positions.js';
 import { poppedReply, type RankedRows, rangeReply } from './long-replies.js';
@@ -350,8 +351,10 @@ interface Search {
 function indexesOf(list: ListEditor, element: string, { isFromTail, countMax }: Search): number[] {
   const indexes: number[] = [];
   const { size } = list;
-  for (const [done, end] of growingChunks(list)) {
-    const found = list.indexesOf(element, isFromTail ? [size - end, size - done] : [done, end]);
+  const ranksOf = ([done, end]: Ranks): Ranks => (isFromTail ? [size - end, size - done] : [done, end]);
+  const countOf = (chunk: Ranks) => list.countAtEnd(ranksOf(chunk), CHUNK_BYTES_MAX, isFromTail);
+  for (const chunk of growingChunks(list, countOf)) {
+    const found = list.indexesOf(element, ranksOf(chunk));
     holdScratch(found.length * INDEX_BYTES);
     for (const index of isFromTail ? found.reverse() : found)
       if (indexes.push(index) === countMax) return indexes;
