@@ -36,10 +36,8 @@ local fields, sum = redis.call('hgetall', KEYS[1]), 0
 for i = 2, #fields, 2 do sum = sum + cjson.decode(fields[i]).amount end
 return sum`;
 
-/** Lua hashes only a sample of a long string's bytes, so texts that differ in one place would collide, on Redis too. */
-const varied = (text: string, length: number) => text.padEnd(length, text);
-const delayedJob = (index: number) => varied(numbered('job', index), 1000);
-const cachedValue = (index: number) => varied(numbered('value', index), 100);
+const delayedJob = (index: number) => numbered('job', index).padEnd(1000, 'x');
+const cachedValue = (index: number) => numbered('value', index).padEnd(100, 'x');
 
 export const TRANSACTION_SITUATIONS = {
   laravel: {

@@ -8,6 +8,7 @@ import { assert } from '../../base/errors.js';
 import { LimitError, SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from '../limits.js';
 import { type CApi, cApiOf } from './c-api.js';
 import { addMetering, type MeterExports } from './metering.js';
+import { stringHashInsertions } from './string-hash.js';
 import {
   PAGE_BYTES,
   toWasmFunction,
@@ -76,7 +77,7 @@ export class Machine {
   #stepsMax = SCRIPT_STEPS_MAX;
 
   constructor(binary: Uint8Array) {
-    this.#module = new wasm.Module(addMetering(binary));
+    this.#module = new wasm.Module(addMetering(binary, stringHashInsertions(binary)));
     this.#instantiate();
   }
 

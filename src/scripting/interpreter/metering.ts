@@ -78,8 +78,17 @@ interface Probes {
   readonly trackStack: Uint8Array;
 }
 
-/** @param binary a module that imports no globals. */
-export function addMetering(binary: Uint8Array): Uint8Array {
+/** Instructions to insert at an offset. */
+export interface Insertion {
+  readonly at: number;
+  readonly code: Uint8Array;
+}
+
+/**
+ * @param binary a module that imports no globals.
+ * @param unmetered further code for its functions, at offsets in `binary`.
+ */
+export function addMetering(binary: Uint8Array, unmetered: readonly Insertion[]): Uint8Array {
   const reader = new Reader(binary);
   const parts = [reader.take(HEADER_BYTES)];
   // The new globals follow the module's own, and the global section precedes the two that refer to them.
@@ -100,7 +109,8 @@ export function addMetering(binary: Uint8Array): Uint8Array {
         METERS.map((name, i) => exported(name, firstMeter + i)),
       );
     } else if (id === SECTION.code) {
-      content = meteredCode(content, probesFor(firstMeter, firstMeter + 1, firstMeter + 2));
+      const probes = probesFor(firstMeter, firstMeter + 1, firstMeter + 2);
+      content = meteredCode(content, probes, within(unmetered, reader.at - content.length, reader.at));
     }
     parts.push(Uint8Array.of(id, ...leb128(content.length)), content);
   }
@@ -142,37 +152,47 @@ function appended(vector: Uint8Array, entries: readonly number[][]): Uint8Array 
   return Buffer.concat([Uint8Array.from(count), vector.subarray(reader.at), Uint8Array.from(entries.flat())]);
 }
 
-function meteredCode(section: Uint8Array, probes: Probes): Uint8Array {
+/** The insertions in a range, at offsets from its start. */
+function within(insertions: readonly Insertion[], start: number, end: number): Insertion[] {
+  return insertions
+    .filter(({ at }) => at >= start && at < end)
+    .map(({ at, code }) => ({ at: at - start, code }));
+}
+
+function meteredCode(section: Uint8Array, probes: Probes, unmetered: readonly Insertion[]): Uint8Array {
   const reader = new Reader(section);
   const parts: Uint8Array[] = [Uint8Array.from(leb128(reader.unsigned()))];
   while (!reader.isDone) {
-    const body = meteredFunction(reader.take(reader.unsigned()), probes);
-    parts.push(Uint8Array.from(leb128(body.length)), body);
+    const body = reader.take(reader.unsigned());
+    const metered = meteredFunction(body, probes, within(unmetered, reader.at - body.length, reader.at));
+    parts.push(Uint8Array.from(leb128(metered.length)), metered);
   }
   return Buffer.concat(parts);
 }
 
-function meteredFunction(body: Uint8Array, probes: Probes): Uint8Array {
-  const insertions = insertionsFor(body, probes);
-  const metered = new Uint8Array(insertions.reduce((sum, { probe }) => sum + probe.length, body.length));
+function meteredFunction(body: Uint8Array, probes: Probes, unmetered: readonly Insertion[]): Uint8Array {
+  const insertions = insertionsFor(body, probes)
+    .concat(unmetered)
+    .sort((a, b) => a.at - b.at);
+  const metered = new Uint8Array(insertions.reduce((sum, { code }) => sum + code.length, body.length));
   let copied = 0;
   let added = 0;
-  for (const { at, probe } of insertions) {
+  for (const { at, code } of insertions) {
     copyRange(metered, copied + added, body, copied, at - copied);
-    metered.set(probe, at + added);
+    metered.set(code, at + added);
     copied = at;
-    added += probe.length;
+    added += code.length;
   }
   metered.set(body.subarray(copied), copied + added);
   return metered;
 }
 
 /** The probes that a function needs, in the order of their offsets in its body. */
-function insertionsFor(body: Uint8Array, probes: Probes): { at: number; probe: Uint8Array }[] {
+function insertionsFor(body: Uint8Array, probes: Probes): Insertion[] {
   const reader = new Reader(body);
   // Each declaration of locals is a count and a type.
   reader.skipNumbers(2 * reader.unsigned());
-  const insertions = [{ at: reader.at, probe: probes.takeStep }];
+  const insertions = [{ at: reader.at, code: probes.takeStep }];
   while (reader.at < body.length) {
     const start = reader.at++;
     const opcode = body[start]!;
@@ -180,10 +200,10 @@ function insertionsFor(body: Uint8Array, probes: Probes): { at: number; probe: U
     skipOperands(reader, opcode);
     const { at } = reader;
     if (opcode === CALL || opcode === CALL_INDIRECT)
-      insertions.push({ at: start, probe: probes.enterCall }, { at, probe: probes.leaveCall });
-    else if (opcode === LOOP) insertions.push({ at, probe: probes.takeStep });
+      insertions.push({ at: start, code: probes.enterCall }, { at, code: probes.leaveCall });
+    else if (opcode === LOOP) insertions.push({ at, code: probes.takeStep });
     else if (opcode === GLOBAL_SET && body[start + 1] === STACK_POINTER)
-      insertions.push({ at, probe: probes.trackStack });
+      insertions.push({ at, code: probes.trackStack });
   }
   return insertions;
 }
