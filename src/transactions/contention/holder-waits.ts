@@ -1,21 +1,23 @@
 /**
  * The waits of requests for a transaction that holds or has claimed their keys. A wait is ordinary at first, and counts against
- * the request's deadline. If it lasts, it becomes *long*: it is charged to the memory budget, ends when its client leaves, and has
- * no deadline unless the client set one. The holder's own deadline bounds it then.
+ * the request's deadline. If it lasts, it becomes *long*: it ends when its client leaves, and has no deadline unless the client set
+ * one or too many requests wait. The holder's own deadline bounds it then.
  */
 import { heldError, stoppingError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import { isPatient, type Requester } from '../../scheduling/memory/account.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import { droppedError } from '../../scheduling/presence.js';
+import { droppedError, type Presence } from '../../scheduling/presence.js';
 import type { Deadline } from '../deadline.js';
 
 /** Below the time after which the library suspects a silent node, and a forwarding node its target. */
 const LONG_MS = 250;
 const LONG_ROUND_TRIPS = 8;
-/** The estimated memory of a waiting request. A large one also counts as running. */
+/** The measured memory that a wait adds to its request. A large request also counts as running. */
 export const WAIT_BYTES = 3072;
+/** The typical memory of a request with its wait: a GET has 8 KB, and a script on 14 keys has 19 KB. */
+export const WAITING_REQUEST_BYTES = 12 * 1024;
 
 export interface HolderWaitsOptions {
   readonly clock: Clock;
@@ -33,6 +35,8 @@ export class HolderWaits {
   /** A promise cannot forget a callback, and may outlast any number of requests. */
   readonly #byPending = new WeakMap<Promise<unknown>, Set<Wait>>();
   readonly #long = new Set<Wait>();
+  /** The connections that have an uncharged wait. */
+  readonly #exempt = new Set<Presence>();
   #chargedBytes = 0;
   #isClosed = false;
 
@@ -111,17 +115,33 @@ export class HolderWaits {
 
   /** @returns what to undo when the wait ends. */
   #lengthen(wait: Wait, deadline: Deadline, requester: Requester): (() => unknown)[] {
-    const { clock, memory } = this.#options;
+    const { clock } = this.#options;
     this.#long.add(wait);
     const undo: (() => unknown)[] = [() => this.#long.delete(wait)];
-    // Blocked commands share this part of the budget, and keep as much room as these waits take.
-    if (isPatient(requester) && memory.ledger.mayBlock(this.#chargedBytes + 2 * WAIT_BYTES)) {
-      this.#charge(WAIT_BYTES);
-      undo.push(deadline.suspend(), () => this.#charge(-WAIT_BYTES));
-    } else undo.push(deadline.whenPassed(() => clock.defer(() => wait.reject(heldError()))));
     const presence = requester.account?.presence;
+    const release = isPatient(requester) ? this.#reserve(presence) : undefined;
+    if (release !== undefined) undo.push(deadline.suspend(), release);
+    else undo.push(deadline.whenPassed(() => clock.defer(() => wait.reject(heldError()))));
     if (presence !== undefined) undo.push(presence.continueWait(clock, this.longMs, wait.reject));
     return undo;
+  }
+
+  /**
+   * One wait of each connection is exempt from the budget, like any small request. A timeout would free little, because a worker
+   * sends its request again, and a charge would stall the requests for other keys. The budget's size still limits their number.
+   * @returns a function that releases the room, or undefined if there is none.
+   */
+  #reserve(presence: Presence | undefined): (() => unknown) | undefined {
+    const { ledger } = this.#options.memory;
+    const mayExempt = this.#exempt.size < ledger.limitBytes / WAITING_REQUEST_BYTES;
+    if (mayExempt && presence !== undefined && !this.#exempt.has(presence)) {
+      this.#exempt.add(presence);
+      return () => this.#exempt.delete(presence);
+    }
+    // Blocked commands share this part of the budget, and keep as much room as these waits take.
+    if (!ledger.mayBlock(this.#chargedBytes + 2 * WAIT_BYTES)) return undefined;
+    this.#charge(WAIT_BYTES);
+    return () => this.#charge(-WAIT_BYTES);
   }
 
   #charge(bytes: number): void {

@@ -1,7 +1,12 @@
 /** Requests for keys that a transaction holds for longer than any timeout. */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { ContendedKeys } from '../../../src/replication/coordinator/contended-keys.js';
-import { WAIT_BYTES } from '../../../src/transactions/contention/holder-waits.js';
+import { clientMemoryLimit } from '../../../src/scheduling/memory/ledger.js';
+import {
+  HolderWaits,
+  WAIT_BYTES,
+  WAITING_REQUEST_BYTES,
+} from '../../../src/transactions/contention/holder-waits.js';
 import { connected, outcome } from '../../client/on-cluster.js';
 import { show } from '../../clients/resp-reply.js';
 import { type Asked, answerOf, HttpRig } from '../../gateway/http/rig.js';
@@ -23,6 +28,20 @@ async function send(cluster: Cluster, node: string, ...commands: string[][]): Pr
   const client = await RespClient.connect(cluster, node);
   client.send(Buffer.concat(commands.map((words) => encodeCommand(words))));
   return client;
+}
+
+/** Counts the waits that begin from now on, until they end. */
+function countWaits(t: Test): () => number {
+  const { behind } = HolderWaits.prototype;
+  let count = 0;
+  const undo = patch(HolderWaits.prototype, {
+    behind(...args) {
+      count++;
+      return behind.apply(this, args).finally(() => count--);
+    },
+  });
+  t.teardown(undo);
+  return () => count;
 }
 
 const words = (...lines: string[]) => lines.map((line) => line.split(' '));
@@ -128,6 +147,7 @@ for (const close of ['close', 'end'] as const)
   t.test(`after a client's ${close}, its waiting requests are dropped, and the others run`, async (t) => {
     const cluster = await formed();
     const resume = await leavePending(cluster, HELD);
+    const waits = countWaits(t);
     const script = ['EVAL', TOUCH, '2', 'k1', 'k2', 'k2'];
     const clients = [
       await send(cluster, 'b', ...words('INCR before', 'INCR k0', 'INCR after')),
@@ -137,9 +157,10 @@ for (const close of ['close', 'end'] as const)
     // The socket is paused at this, because an earlier request waits in the parser.
     clients[1]!.send(encodeCommand(['INCR', 'k5']));
     await cluster.run(3000);
-    t.ok(blockedBytesOn(cluster, 'b') >= 2 * WAIT_BYTES);
+    t.ok(waits() >= 2);
     for (const client of clients) client[close]();
     await cluster.run(500);
+    t.equal(waits(), 0);
     t.equal(blockedBytesOn(cluster, 'b'), 0);
     resume();
     await cluster.run(1000);
@@ -162,25 +183,56 @@ t.test('a client that has only closed its side gets the reply to a request that 
   t.strictSame(client.replies, [':11']);
 });
 
+/** A budget with room for this many charged waits. */
+const CHARGED = 20;
+const BUDGET_BYTES = 8 * CHARGED * WAIT_BYTES;
+const isTimeout = (reply: string | undefined) => /has locked the key/.test(reply ?? '');
+
 longTest(
-  'waits take an eighth of the memory budget at most, and further ones keep their timeout',
+  'waits beyond the exempt ones take an eighth of the budget, and further ones time out',
   async (t) => {
-    const [room, count] = [20, 30];
-    const cluster = await formed({ clientMemoryBytes: 8 * room * WAIT_BYTES });
-    const resume = await leavePending(cluster, HELD);
-    const clients: RespClient[] = [];
-    for (let i = 0; i < count; i++) clients.push(await send(cluster, 'b', ['GET', 'k0']));
-    await cluster.run(5000);
-    t.equal(blockedBytesOn(cluster, 'b'), room * WAIT_BYTES);
-    t.equal(
-      clients.filter(({ replies }) => /has locked the key/.test(replies[0] ?? '')).length,
-      count - room,
-    );
-    t.matchStrict(await (await RespClient.connect(cluster, 'b')).run('BLPOP', 'empty', '0.1'), /^\*-1$/);
-    resume();
-    await cluster.eventually(() => clients.every(({ replies }) => replies.length === 1));
+    const room = BUDGET_BYTES / WAITING_REQUEST_BYTES + CHARGED;
+    const cluster = await formed({ clientMemoryBytes: BUDGET_BYTES });
+    for (const round of ['at first', 'after the room was released']) {
+      const resume = await leavePending(cluster, HELD);
+      const clients: RespClient[] = [];
+      for (let i = 0; i < room + 10; i++) clients.push(await send(cluster, 'b', ['GET', 'k0']));
+      await cluster.run(5000);
+      t.equal(blockedBytesOn(cluster, 'b'), CHARGED * WAIT_BYTES);
+      t.equal(clients.filter(({ replies }) => isTimeout(replies[0])).length, 10, round);
+      t.matchStrict(await (await RespClient.connect(cluster, 'b')).run('BLPOP', 'empty', '0.1'), /^\*-1$/);
+      resume();
+      await cluster.eventually(() => clients.every(({ replies }) => replies.length === 1));
+      await cluster.eventually(() => provisionalOn(cluster) === 0);
+    }
   },
 );
+
+longTest("one connection's many waits leave room for those of other connections", async (t) => {
+  const cluster = await formed({ clientMemoryBytes: BUDGET_BYTES });
+  const resume = await leavePending(cluster, HELD);
+  const keys = Object.keys(HELD);
+  const pipeline = await send(cluster, 'b', ...keys.map((key) => ['INCR', key]));
+  await cluster.run(1000);
+  const other = await send(cluster, 'b', ['GET', 'k0']);
+  await cluster.run(HOLD_MS);
+  resume();
+  await cluster.eventually(() => pipeline.replies.length === keys.length && other.replies.length === 1);
+  t.equal(pipeline.replies.filter(isTimeout).length, keys.length - 1 - CHARGED);
+  t.matchStrict(other.replies[0], /1[01]/);
+});
+
+longTest('the scripts of 5,000 workers outlast the holder on a node of 512 MiB', async (t) => {
+  const cluster = await formed({ clientMemoryBytes: clientMemoryLimit(512 * 2 ** 20) });
+  const resume = await leavePending(cluster, HELD);
+  const clients: RespClient[] = [];
+  for (let i = 0; i < 5000; i++)
+    clients.push(await send(cluster, 'b', ['EVAL', TOUCH, '2', 'k0', 'k1', 'k1']));
+  await cluster.run(HOLD_MS);
+  resume();
+  await cluster.eventually(() => clients.every(({ replies }) => replies.length === 1));
+  t.matchStrict(await clients[0]!.run('GET', 'k0'), /5010/);
+});
 
 longTest('writes that were forwarded for a contended key wait too', async (t) => {
   const cluster = await formed();
