@@ -5,6 +5,7 @@ import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type CommandResult, READ_COLLECTION } from '../../src/ops/collections/operations.js';
 import type { FoundKey } from '../../src/ops/key-view.js';
 import { inLong } from '../support/long.js';
+import { longTest } from '../support/long-test.js';
 import { CommandRunner } from './command-runner.js';
 import { loading } from './page-shelf.js';
 
@@ -83,7 +84,7 @@ t.test('the pieces of a reply add up to the buffered reply, and to that of a fla
   const random = new SeededRandom(72);
   const streamed = new Set<string>();
   const wrong: string[] = [];
-  for (let round = 0; round < inLong(24, 6); round++)
+  for (let round = 0; round < inLong(24, 2); round++)
     for (const line of randomReads(random, size)) {
       const [protocol, pieceBytes] = [random.below(2) === 0 ? 2 : 3, [1, 60, 500, 3000][round % 4]!] as const;
       const pieces = piecesOf(paged, line, protocol, pieceBytes);
@@ -108,7 +109,7 @@ t.test('a buffered reply of several pieces is loaded together, not piece by piec
   t.equal(voidRuns, 3);
 });
 
-t.test(
+longTest(
   'a piece reads a bounded number of pages, and ten times the size takes ten times the pages',
   async (t) => {
     const costsOf = (size: number, line: string) => {

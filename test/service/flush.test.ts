@@ -12,6 +12,7 @@ import { Steps } from '../../src/transactions/steps.js';
 import { listerOn, numberedKeys } from '../replication/listing/rig.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import { encodeCommand, RespClient } from '../support/resp-client.js';
 import { leaveCommitted } from '../transactions/readers/rig.js';
 import { add, bytes, get, sessionOn, transfer } from '../transactions/rig.js';
@@ -168,7 +169,7 @@ t.test(
   },
 );
 
-t.test('counters that every node increments throughout are reset exactly once', async (t) => {
+longTest('counters that every node increments throughout are reset exactly once', async (t) => {
   const cluster = await filled();
   // With a TTL, each increment takes a new time, and passes the reported ones before the last report arrives.
   await listerOn(cluster).write(OLD, '1000', Math.floor(cluster.clock.wallMs()) + 60_000);
@@ -190,7 +191,7 @@ t.test('counters that every node increments throughout are reset exactly once', 
   t.strictSame(await cluster.until(Promise.all(counting)), [[1], [1], [1]]);
 });
 
-t.test('a flush outlasts the tombstone grace period, and its tombstones are collected', async (t) => {
+longTest('a flush outlasts the tombstone grace period, and its tombstones are collected', async (t) => {
   const cluster = await filled({ options: { tombstoneGraceMs: 30_000 } });
   await listerOn(cluster).write(numberedKeys('dead', 2000), null);
   const finish = await stalledFlush(cluster);
@@ -201,7 +202,7 @@ t.test('a flush outlasts the tombstone grace period, and its tombstones are coll
   t.strictSame(await keysOn(cluster), LATER);
 });
 
-t.test('FLUSHALL reads each leaf of the ordered index only a few times', async (t) => {
+longTest('FLUSHALL reads each leaf of the ordered index only a few times', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });
   const keys = numberedKeys('key', 2000).map((key) => key.padEnd(4000, 'k'));
   await listerOn(cluster).write(keys);
@@ -223,7 +224,7 @@ t.test('FLUSHALL reads each leaf of the ordered index only a few times', async (
   t.strictSame(await keysOn(cluster), []);
 });
 
-t.test('tombstone GC leaves the slots alone while a flush adds tombstones to them', async (t) => {
+longTest('tombstone GC leaves the slots alone while a flush adds tombstones to them', async (t) => {
   const cluster = await filled({ nodes: ['a'], options: { tombstoneGraceMs: 15_000 } });
   const { listVersions } = ClusterReads.prototype;
   t.teardown(
@@ -243,7 +244,7 @@ t.test('tombstone GC leaves the slots alone while a flush adds tombstones to the
   t.matchStrict((await cluster.status('a')).tombstones, { waiting: 0, collected: OLD.length });
 });
 
-t.test('a flush continues while nodes join and restart', async (t) => {
+longTest('a flush continues while nodes join and restart', async (t) => {
   const cluster = await filled();
   const finish = await stalledFlush(cluster);
   await cluster.restart('c');

@@ -1,5 +1,6 @@
 /** What people are shown of a run that failed: what is wrong, the operations it is about, and how to see it again. */
 import t from 'tap';
+import { longTest } from '../support/long-test.js';
 import { commandOf, parseCommandLine } from './command-line.js';
 import { FAULT_NAMES } from './faults.js';
 import type { GivenOptions } from './options.js';
@@ -19,7 +20,7 @@ async function firstFailure(): Promise<SimulationResult> {
   throw new Error(`the planted bug shows in none of ${SEEDS_MAX} seeds`);
 }
 
-t.test('a run that fails says what is wrong, and its command repeats it', async (t) => {
+longTest('a run that fails says what is wrong, and its command repeats it', async (t) => {
   t.teardown(readsAskOne.plant());
   const result = await firstFailure();
   t.notOk(result.ok, 'a planted bug is found');

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { sampleOf } from '../support/long.js';
+import { inLong } from '../support/long.js';
 import { projectRoot } from '../support/project-root.js';
 import { play } from './scenario.js';
 import { runScenario, SCENARIOS } from './scenarios/index.js';
@@ -28,7 +28,11 @@ t.test('a failed expectation fails the scenario, with the reason', async (t) => 
   t.equal(await runScenario('no-such-scenario'), undefined);
 });
 
-for (const { name, story } of sampleOf([...SCENARIOS.values()], 24)) {
+/** By name, because the costs differ widely, and each new scenario would shift a sample by position. */
+const SAMPLE = ['kill-9-of-all-nodes', 'promises-after-a-blackout'];
+
+for (const name of inLong([...SCENARIOS.keys()], SAMPLE)) {
+  const { story } = SCENARIOS.get(name)!;
   t.test(`${name}: ${story}`, async (t) => {
     const outcome = await runScenario(name);
     t.equal(outcome?.failure, undefined, `${outcome?.checks} expectations`);

@@ -6,6 +6,7 @@ import { KeyRef } from '../../src/ring/key-ref.js';
 import { LoggedVersions } from '../../src/storage/logged-versions.js';
 import { encodeRecord, headerBytes, RECORD_CRC_BYTES, type RecordFields } from '../../src/version/record.js';
 import { VERSION_TIME_MAX } from '../../src/version/version.js';
+import { longTest } from '../support/long-test.js';
 
 const FIELDS = { time: 10, node: 2, tombstone: false, expiryMs: 0, value: new Uint8Array(0) };
 
@@ -115,20 +116,23 @@ t.test('a load adds nothing that has changed, or was dropped, since it began', a
   }
 });
 
-t.test('the tables take under 55 bytes per key, stop at their limit, and return their memory', async (t) => {
-  const versions = newVersions();
-  const [key, record] = [keyOf('k'), recordOf()];
-  const fill = (count: number) => {
-    for (let i = 1; i <= count; i++) {
-      key.set(key.bytes, 2, 1, (i % 4096) * 2 ** 20, i);
-      versions.set(key, record, 0);
-    }
-  };
-  fill(300_000);
-  t.ok(versions.bytes / 300_000 < 55, `${versions.bytes / 300_000} bytes per key`);
-  versions.clear();
-  t.strictSame([versions.bytes, versions.find(key)], [0, false]);
-  versions.limitBytes = 2 ** 21;
-  fill(100_000);
-  t.equal(versions.bytes, 2 ** 21);
-});
+longTest(
+  'the tables take under 55 bytes per key, stop at their limit, and return their memory',
+  async (t) => {
+    const versions = newVersions();
+    const [key, record] = [keyOf('k'), recordOf()];
+    const fill = (count: number) => {
+      for (let i = 1; i <= count; i++) {
+        key.set(key.bytes, 2, 1, (i % 4096) * 2 ** 20, i);
+        versions.set(key, record, 0);
+      }
+    };
+    fill(300_000);
+    t.ok(versions.bytes / 300_000 < 55, `${versions.bytes / 300_000} bytes per key`);
+    versions.clear();
+    t.strictSame([versions.bytes, versions.find(key)], [0, false]);
+    versions.limitBytes = 2 ** 21;
+    fill(100_000);
+    t.equal(versions.bytes, 2 ** 21);
+  },
+);

@@ -12,6 +12,7 @@ import { Steps } from '../../src/transactions/steps.js';
 import type { TransactionView } from '../../src/transactions/view.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
+import { longTest } from '../support/long-test.js';
 import { add, bytes, countersOn, get, type Session, sessionOn, snapshot, transfer } from './rig.js';
 
 const MIB = 1024 * 1024;
@@ -217,7 +218,7 @@ for (const [count, admissions] of [
   [10, 0],
   [40, 1],
 ] as const)
-  t.test(`retries on ${count} keys are not progress`, async (t) => {
+  longTest(`retries on ${count} keys are not progress`, async (t) => {
     const { cluster, session, admitted } = await start({ transactionLimits: { ...LIMITS, totalMs: 60_000 } });
     t.teardown(patch(Steps.prototype, { commit: async () => false }));
     t.matchStrict(

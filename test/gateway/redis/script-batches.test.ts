@@ -5,6 +5,7 @@ import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
 import { Service } from '../../../src/service/service.js';
 import { ServiceSession } from '../../../src/service/session.js';
 import type { TransactionRequest } from '../../../src/transactions/request.js';
+import { longTest } from '../../support/long-test.js';
 import { hostPrograms } from '../../support/programs.js';
 import { encodeCommand, type RespClient } from '../../support/resp-client.js';
 import { holdKey } from '../../transactions/held-key.js';
@@ -149,7 +150,7 @@ t.test('each script has its own error and statistics', async (t) => {
   t.equal(statistics.errorReplies, 4);
 });
 
-t.test('each script has its own limits', async (t) => {
+longTest('each script has its own limits', async (t) => {
   const loop = (count: number) => script(`for i = 1, ${count} do end`);
   t.matchStrict(await run([loop(1e6), loop(5e6), script(), loop(1e9), script()]), [
     ...upTo(3),
@@ -217,7 +218,7 @@ for (const line of ['ACL SETUSER app -eval', 'CLIENT KILL USER app'])
     t.equal(await admin.run('GET', 'n'), '"1"');
   });
 
-t.test('a batch is one program, which ends early rather than outgrow its result', async (t) => {
+longTest('a batch is one program, which ends early rather than outgrow its result', async (t) => {
   const { programs, refusals } = await hostPrograms(t, cluster, await rig.user('root', '~* +@all', 'b'));
   const subscriber = await rig.user('listener', '&* +@all');
   await subscriber.run('SUBSCRIBE', 'c');

@@ -1,4 +1,4 @@
 /** The planted bugs that explorations catch. */
 import { testPlantedBugs } from './planted-tests.js';
 
-await testPlantedBugs('explorer', 8);
+await testPlantedBugs('explorer', 32);

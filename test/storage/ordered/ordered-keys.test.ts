@@ -4,6 +4,8 @@ import { latin1 } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { descriptorKey, journalKey, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.js';
 import { type KeyState, LIVE, REMOVED, TOMBSTONE } from '../../../src/storage/ordered/changes.js';
+import { inLong } from '../../support/long.js';
+import { longTest } from '../../support/long-test.js';
 import { FUZZ_SEED } from '../../support/seeds.js';
 import {
   assertIndexed,
@@ -17,7 +19,7 @@ import {
   TINY,
 } from './rig.js';
 
-const { SEED, SEEDS = 2 } = process.env;
+const { SEED, SEEDS = inLong(2, 1) } = process.env;
 const FIRST_SEED = Number(SEED ?? FUZZ_SEED);
 
 /** Many of these are prefixes of each other. */
@@ -227,7 +229,7 @@ t.test("a queue's deleted head is read only once, and its leaves go with its tom
   t.ok(rig.disk.content.size < 15, `${rig.disk.content.size} entries`);
 });
 
-t.test('long keys that are removed in any order share the rewrites of their leaves', async (t) => {
+longTest('long keys that are removed in any order share the rewrites of their leaves', async (t) => {
   const [count, keyBytes] = [3000, 900];
   const positionAt = (i: number) => numbered(i).padEnd(keyBytes, 'k');
   // The default for a large store.

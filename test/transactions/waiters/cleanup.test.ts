@@ -6,7 +6,7 @@ import { Registers } from '../../../src/transactions/registers.js';
 import { Steps } from '../../../src/transactions/steps.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import type { Cluster } from '../../support/cluster.js';
-import { inLong } from '../../support/long.js';
+import { inLong, sampleOf } from '../../support/long.js';
 import { longTest } from '../../support/long-test.js';
 import { leaveCommitted, leavePending, numbered, provisionalOn, transact } from '../readers/rig.js';
 import { countersOn, get, sessionOn } from '../rig.js';
@@ -43,7 +43,7 @@ async function msToRead(cluster: Cluster, node: string, key: string): Promise<[s
 const resolvedOn = (cluster: Cluster, names: string[]) =>
   names.reduce((sum, name) => sum + countersOn(cluster, name).resolved, 0);
 
-for (const count of [N, 10 * N]) {
+for (const count of inLong([N, 10 * N], [N])) {
   for (const [state, leave, stepsPerKey] of [
     ['pending', leavePending, 2],
     ['committed', leaveCommitted, 1],
@@ -71,7 +71,7 @@ for (const count of [N, 10 * N]) {
   });
 }
 
-for (const fault of ['crash', 'pause', 'isolate'] as const)
+for (const fault of sampleOf(['crash', 'pause', 'isolate'] as const, 3))
   t.test(`after a ${fault} of the coordinator, a requested key is free within two seconds`, async (t) => {
     const cluster = await formed();
     await leavePending(cluster, numbered('k', N, 'new'));
@@ -86,7 +86,7 @@ for (const [stallMs, isRequested] of [
   [1200, true],
   [2500, false],
 ] as const)
-  t.test(`a coordinator that stalls for ${stallMs} ms keeps its transaction`, async (t) => {
+  longTest(`a coordinator that stalls for ${stallMs} ms keeps its transaction`, async (t) => {
     const cluster = await formed();
     const resume = await leavePending(cluster, numbered('k', N, 'new'));
     await cluster.run(3000);
@@ -101,7 +101,7 @@ for (const [stallMs, isRequested] of [
     t.equal(aborts().length, 0);
   });
 
-t.test(
+longTest(
   'during a slow cleanup, a request frees its own key at once, and nobody releases the others',
   async (t) => {
     const cluster = await formed();

@@ -78,7 +78,7 @@ for (const node of IS_LONG ? ['a', 'b'] : ['b'])
     t.equal(blockedBytesOn(cluster, node), 0);
   });
 
-t.test('the library waits with its default timeout, and keeps a given one', async (t) => {
+longTest('the library waits with its default timeout, and keeps a given one', async (t) => {
   const cluster = await formed();
   const [kv, hasty] = [await connected(cluster), await connected(cluster, 'hasty', { timeoutMs: 3000 })];
   const resume = await leavePending(cluster, HELD);

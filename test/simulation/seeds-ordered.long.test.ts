@@ -1,4 +1,4 @@
-/** Runs of the simulator with listings, with the seeds of `ordered.txt`; the short form has only the first. */
+/** Runs of the simulator with listings, with the seeds of `ordered.txt`. */
 import t from 'tap';
 import { sampledSeeds } from '../support/seeds.js';
 import { FAULT_NAMES } from './faults.js';

@@ -1,4 +1,4 @@
-/** Runs of the simulator with watchers, with the seeds of `watch.txt`; the short form has only the first. */
+/** Runs of the simulator with watchers, with the seeds of `watch.txt`. */
 import t from 'tap';
 import { sampledSeeds } from '../support/seeds.js';
 import { runAll } from './seed-runs.js';

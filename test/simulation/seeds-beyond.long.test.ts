@@ -1,4 +1,4 @@
-/** Runs beyond the tolerated faults, with the seeds of `beyond.txt`; the short form has only the first. */
+/** Runs beyond the tolerated faults, with the seeds of `beyond.txt`. */
 import t from 'tap';
 import { coveringSeeds } from '../support/covering-seeds.js';
 import { IS_LONG } from '../support/long.js';
