@@ -131,9 +131,11 @@ export class Steps {
   /** Large writes are uploaded first. @returns false if the record is no longer pending. */
   commit(id: TransactionId, writes: Writes, round?: number, options?: CommitOptions): Promise<boolean> {
     if (!this.trees.needsTree(writes)) return this.storeCommit(id, writes, round, options?.timeoutMs);
-    return this.trees.withRecord(recordKeyOf(id), writes, options?.onProgress ?? ignore, (root) =>
-      this.storeCommit(id, root, round, options?.timeoutMs),
-    );
+    return this.trees.withRecord(recordKeyOf(id), writes, {
+      onProgress: options?.onProgress ?? ignore,
+      commit: (root) => this.storeCommit(id, root, round, options?.timeoutMs),
+      release: (key) => this.release(key, id, writes),
+    });
   }
 
   /** The atomic step of {@link commit}. */

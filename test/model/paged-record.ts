@@ -67,8 +67,9 @@ export function pagedRecordModel(broken?: keyof typeof PAGED_RECORD_RULES): Mode
     const isChecked = broken !== 'the commit checks its pages, because the lease may have expired';
     if (record === 'pending' && (isChecked ? leaves : sent) === ALL_LEAVES)
       yield ['commit', { record: 'committed', hasCommitted: true, ...(!holdsPages && { hasPage: true }) }];
-    if (!hasCommitted) return;
+    // Before the commit, this is optional. A release may rely on any earlier upload, however old.
     if (holdsPages) yield ['upload the new page', { hasUploaded: true, hasPage: true }];
+    if (!hasCommitted) return;
     for (const key of KEYS) {
       const released = release(state, key, 'new');
       if (released !== undefined && (key !== COLLECTION || hasUploaded || !holdsPages))

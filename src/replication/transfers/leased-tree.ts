@@ -74,6 +74,33 @@ export class LeasedTree {
     while (!(await this.complete(root))) onWait();
   }
 
+  /** Whether a majority has the whole tree, or gets it from the other replicas. It retries no failure, and waits for no further replica. */
+  tryComplete(root: Uint8Array, onWait: () => void): Promise<boolean> {
+    const owners = this.#context.coordinator.placement.owners(this.#slot);
+    const request: LeaseRequest = { step: 'complete', ...this.#subject, ...this.#room, root };
+    const needed = majority(owners.length);
+    let [completed, possible] = [0, owners.length];
+    const isOpen = () => completed < needed && possible >= needed;
+    const completes = async ({ name, isLive }: ReplicaPeer): Promise<boolean> => {
+      while (isLive && isOpen()) {
+        this.members.add(name);
+        const reply = await this.#call(name, request);
+        if (reply !== false) return reply === true;
+        onWait();
+      }
+      return false;
+    };
+    return new Promise((resolve, reject) => {
+      for (const owner of owners)
+        completes(owner).then((isComplete) => {
+          if (isComplete) completed++;
+          else possible--;
+          if (!isOpen()) resolve(completed >= needed);
+        }, reject);
+      if (!isOpen()) resolve(false);
+    });
+  }
+
   renew(): void {
     if (!this.#isReleased) this.#notify(this.#renewal);
   }

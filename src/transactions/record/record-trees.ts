@@ -1,9 +1,11 @@
 /**
  * Moves what is too large for one step of a transaction to and from the replicas: the writes of a paged record, and the new pages
- * of a released collection (`src/docs/large-transactions.md`).
+ * of a written collection (`src/docs/large-transactions.md`).
  */
 
 import { latin1, latin1Bytes } from '../../base/bytes.js';
+import { requireKvError } from '../../base/errors.js';
+import { forEachKey } from '../../base/key-window.js';
 import { TRANSACTION_BYTES_MAX } from '../../base/limits.js';
 import { Semaphore } from '../../base/semaphore.js';
 import { Collection, isCollection, isPaged, type Value } from '../../collections/collection.js';
@@ -15,6 +17,7 @@ import { randomId } from '../../ports/random-id.js';
 import { noMajorityRoomError } from '../../replication/coordinator/room.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import { type LeaseContext, LeasedTree } from '../../replication/transfers/leased-tree.js';
+import { TRANSFER_LEASE_MS } from '../../wire/requests/parts.js';
 import type { TransactionId } from '../intent.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import { slicesOf } from '../slices.js';
@@ -33,6 +36,20 @@ export interface RecordTreesOptions extends LeaseContext {
 /** Called after each slice. */
 export type OnProgress = () => void;
 
+export interface RecordUpload {
+  readonly onProgress: OnProgress;
+  /** @returns whether the transaction has committed. */
+  commit(root: Uint8Array): Promise<boolean>;
+  release(key: Uint8Array): Promise<unknown>;
+}
+
+/** The lease on the new pages of a written collection. */
+interface EarlyUpload {
+  readonly key: Uint8Array;
+  readonly value: Collection;
+  readonly tree: LeasedTree;
+}
+
 export interface PageUpload {
   readonly id: TransactionId;
   /** Whether the key still holds the intent. Another node may be releasing it too. */
@@ -47,6 +64,8 @@ const KEY_WEIGHT = 64;
 const CARRIED_RECORDS = 4;
 /** Each holds one slice in memory. */
 const RELEASES_MAX = 8;
+/** Most of a lease is left at the commit, for the nodes that may have to finish the transaction. */
+const RENEWAL_MS = TRANSFER_LEASE_MS / 6;
 
 export class RecordTrees {
   readonly #options: RecordTreesOptions;
@@ -75,34 +94,45 @@ export class RecordTrees {
 
   /** Whether a value is a collection with more new bytes than a release should carry. */
   isOversized(value: Value | undefined): value is Collection {
-    return (
-      isCollection(value) &&
-      value.freshBytes > CARRIED_RECORDS * this.#options.flatBytesMax &&
-      this.#mayPage()
-    );
-  }
-
-  /** Uploads the writes under the record's key, and keeps them there until `commit` ends. @throws KvError, definite unless from `commit`. */
-  async withRecord<T>(
-    key: Uint8Array,
-    writes: Writes,
-    onProgress: OnProgress,
-    commit: (root: Uint8Array) => Promise<T>,
-  ): Promise<T> {
-    const needsRoom = (await this.#valueBytesOf(writes)) > TRANSACTION_BYTES_MAX;
-    return this.#leased(key, !needsRoom, async (tree) => {
-      const put = (pages: readonly NamedPage[]) => tree.put(pages).then(onProgress);
-      const root = await this.#options.coordinator.pages.using((scope) =>
-        writeTree(writes, { source: scope.source(key), put, clock: this.#options.clock }),
-      );
-      await tree.completeAll(root, onProgress);
-      if (needsRoom) await this.#requireRoom(writes);
-      return commit(root);
-    });
+    return isCollection(value) && value.freshBytes > this.#carriedBytesMax() && this.#mayPage();
   }
 
   /**
-   * Uploads the new pages of a paged collection under its key, even to full replicas, and keeps them there until `release` ends.
+   * Uploads the writes under the record's key and the oversized collections under their own, and commits. It then starts to release
+   * those collections, because their leases are no longer renewed.
+   * @returns the result of `commit`. @throws KvError, definite unless from `commit`.
+   */
+  async withRecord(key: Uint8Array, writes: Writes, upload: RecordUpload): Promise<boolean> {
+    const { valueBytes, early } = await this.#survey(writes);
+    const needsRoom = valueBytes > TRANSACTION_BYTES_MAX;
+    const record = this.#leaseOn(key, !needsRoom);
+    const onProgress = this.#renewing([record, ...early.map(({ tree }) => tree)], upload.onProgress);
+    let isCommitted = false;
+    try {
+      const root = await this.#uploadRecord(record, key, writes, onProgress);
+      if (needsRoom) await this.#requireRoom(writes);
+      await this.uploadEarly(early, onProgress).catch(requireKvError);
+      isCommitted = await upload.commit(root);
+      return isCommitted;
+    } finally {
+      record.release();
+      // The attempt's cleanup releases these keys too, and notices any failure.
+      const release = ({ key, tree }: EarlyUpload) => upload.release(key).finally(() => tree.release());
+      if (isCommitted) void forEachKey(early, release, RELEASES_MAX, false);
+      else for (const { tree } of early) tree.release();
+    }
+  }
+
+  /** Only saves time after the commit: a release uploads the pages that it does not find. @throws KvError */
+  async uploadEarly(uploads: readonly EarlyUpload[], onProgress: OnProgress): Promise<void> {
+    for (const { value, tree } of uploads) {
+      for (const pages of freshSlicesOf(value)) await tree.put(pages).then(onProgress);
+      await tree.completeAll(value.recordValue(), onProgress);
+    }
+  }
+
+  /**
+   * Keeps the new pages of a paged collection under its key until `release` ends. It uploads them if they are missing, even to full replicas.
    * Concurrent calls for one intent share the work.
    * @param release gets the state without those pages.
    * @returns its result; false if this call has not released the key. @throws KvError
@@ -116,18 +146,24 @@ export class RecordTrees {
     const name = latin1(id) + latin1(key);
     const shared = this.#uploads.get(name);
     if (shared !== undefined) return shared.then(() => false);
-    const upload = async (tree: LeasedTree): Promise<boolean> => {
+    const root = (value as Collection).recordValue();
+    const tree = this.#leaseOn(key, true);
+    const upload = async (): Promise<boolean> => {
       let slices = 0;
       for await (const pages of newPages?.slices() ?? freshSlicesOf(value as Collection)) {
         if (slices++ % SLICES_PER_CHECK === 0 && !(await isWanted())) return false;
         await tree.put(pages);
         onProgress();
       }
-      const root = (value as Collection).recordValue();
       await tree.completeAll(root, onProgress);
-      return release({ value: Collection.decode(root), expiryMs });
+      return true;
     };
-    const uploading = this.#releases.run(1, () => this.#leased(key, true, upload));
+    const run = async (): Promise<boolean> => {
+      if (!(await isWanted())) return false;
+      const hasPages = (await tree.tryComplete(root, onProgress)) || (await this.#releases.run(1, upload));
+      return hasPages && release({ value: Collection.decode(root), expiryMs });
+    };
+    const uploading = run().finally(() => tree.release());
     this.#uploads.set(name, uploading);
     return uploading.finally(() => this.#uploads.delete(name));
   }
@@ -146,22 +182,54 @@ export class RecordTrees {
     return this.#options.coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL;
   }
 
-  async #leased<T>(key: Uint8Array, isAdmitted: boolean, use: (tree: LeasedTree) => Promise<T>): Promise<T> {
-    const { coordinator, random } = this.#options;
-    const tree = new LeasedTree(this.#options, randomId(random), coordinator.pages.keyRef(key), isAdmitted);
-    try {
-      return await use(tree);
-    } finally {
-      tree.release();
-    }
+  #carriedBytesMax(): number {
+    return CARRIED_RECORDS * this.#options.flatBytesMax;
   }
 
-  async #valueBytesOf(writes: Writes): Promise<number> {
-    let bytes = 0;
-    await this.#forEach(writes, (_name, { value }) => {
-      bytes += heldBytesOf(value);
+  /** The replicas grant the lease at its first step. */
+  #leaseOn(key: Uint8Array, isAdmitted: boolean): LeasedTree {
+    const { coordinator, random } = this.#options;
+    return new LeasedTree(this.#options, randomId(random), coordinator.pages.keyRef(key), isAdmitted);
+  }
+
+  /** @returns a callback that also keeps the leases from expiring. */
+  #renewing(trees: readonly LeasedTree[], onProgress: OnProgress): OnProgress {
+    const { clock } = this.#options;
+    let renewedMs = clock.monotonicMs();
+    return () => {
+      onProgress();
+      if (clock.monotonicMs() - renewedMs < RENEWAL_MS) return;
+      renewedMs = clock.monotonicMs();
+      for (const tree of trees) tree.renew();
+    };
+  }
+
+  /** @returns the root. */
+  async #uploadRecord(
+    tree: LeasedTree,
+    key: Uint8Array,
+    writes: Writes,
+    onProgress: OnProgress,
+  ): Promise<Uint8Array> {
+    const { clock, coordinator } = this.#options;
+    const put = (pages: readonly NamedPage[]) => tree.put(pages).then(onProgress);
+    const root = await coordinator.pages.using((scope) =>
+      writeTree(writes, { source: scope.source(key), put, clock }, this.#carriedBytesMax()),
+    );
+    await tree.completeAll(root, onProgress);
+    return root;
+  }
+
+  async #survey(writes: Writes): Promise<{ valueBytes: number; early: EarlyUpload[] }> {
+    let valueBytes = 0;
+    const early: EarlyUpload[] = [];
+    await this.#forEach(writes, (name, state) => {
+      valueBytes += heldBytesOf(state.value);
+      if (!this.needsUpload(state)) return;
+      const key = latin1Bytes(name);
+      early.push({ key, value: state.value as Collection, tree: this.#leaseOn(key, true) });
     });
-    return bytes;
+    return { valueBytes, early };
   }
 
   /** Releases always pass, and the locks may have checked for room minutes ago. @throws KvError `NO_SPACE` */

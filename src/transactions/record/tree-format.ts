@@ -39,24 +39,33 @@ export interface Head {
   readonly value: Uint8Array | number | undefined;
 }
 
+export interface EntrySizes {
+  /** A larger value is not in its key's entry. */
+  readonly chunkBytes: number;
+  /** A collection with more new bytes is not packed with its pages. */
+  readonly packedBytesMax: number;
+}
+
 /**
  * Gives all entries to `add`, in order. Their pieces are mostly views of the values.
- * @param chunkBytes a larger value is not in its key's entry.
  * @param add returns a promise to pause.
  */
 export async function listEntries(
   writes: Writes,
-  chunkBytes: number,
+  { chunkBytes, packedBytesMax }: EntrySizes,
   add: (entry: TreeEntry) => Promise<void> | undefined,
   clock: Pick<Clock, 'defer'>,
 ): Promise<void> {
-  const hasPages = (value: Value | undefined) => isPaged(value) && value.freshBytes > chunkBytes;
+  const hasPages = (value: Value | undefined) => isPaged(value) && value.freshBytes > packedBytesMax;
+  const bytesOf = (value: Value) =>
+    isPaged(value) && !hasPages(value) ? value.pack() : recordBytesOf(value);
   const paged: [number, Collection][] = [];
-  const chunked: [number, Uint8Array][] = [];
+  // These are packed again later, so that their copies are not in memory together.
+  const chunked: [number, Value][] = [];
   let number = 0;
   for (const name of await sortInSlices(writes.keys(), clock)) {
     const { value, expiryMs } = writes.get(name)!;
-    const bytes = isPaged(value) && !hasPages(value) ? value.pack() : value && recordBytesOf(value);
+    const bytes = value && bytesOf(value);
     const isChunked = bytes !== undefined && bytes.length > chunkBytes;
     const head = new Uint8Array(isChunked ? VALUE_AT + 4 : VALUE_AT);
     head[0] =
@@ -69,7 +78,7 @@ export async function listEntries(
     if (hasPages(value)) paged.push([number, value as Collection]);
     if (isChunked) {
       setU32At(head, VALUE_AT, bytes.length);
-      chunked.push([number, bytes]);
+      chunked.push([number, value!]);
     }
     number++;
     await add(bytes === undefined || isChunked ? [KEY_FIELD + name, head] : [KEY_FIELD + name, head, bytes]);
@@ -79,12 +88,14 @@ export async function listEntries(
     const prefix = fieldOf(PAGE_FIELD, number);
     for (const name of await sortInSlices(pages.keys(), clock)) await add([prefix + name, pages.get(name)!]);
   }
-  for (const [number, bytes] of chunked)
+  for (const [number, value] of chunked) {
+    const bytes = bytesOf(value);
     for (let at = 0; at < bytes.length; at += chunkBytes)
       await add([
         fieldOf(fieldOf(CHUNK_FIELD, number), at / chunkBytes),
         bytes.subarray(at, at + chunkBytes),
       ]);
+  }
 }
 
 /** The result refers to `bytes`. @throws KvError `STORAGE_FAILED` */

@@ -21,8 +21,12 @@ export interface TreeSink {
   readonly clock: Pick<Clock, 'defer'>;
 }
 
-/** It keeps only one slice of the encoding in memory. @returns the root. @throws what the sink throws. */
-export async function writeTree(writes: Writes, sink: TreeSink): Promise<Uint8Array> {
+/**
+ * It keeps only one slice of the encoding, and one packed collection, in memory.
+ * @param packedBytesMax a collection with more new bytes gets an entry for each new page.
+ * @returns the root. @throws what the sink throws.
+ */
+export async function writeTree(writes: Writes, sink: TreeSink, packedBytesMax: number): Promise<Uint8Array> {
   const { pageBytes } = sink.source;
   const pages: NamedPage[] = [];
   const appender = new Appender(shapesOf('hash')[0]!, sink.source, (page) => pages.push(page));
@@ -40,7 +44,7 @@ export async function writeTree(writes: Writes, sink: TreeSink): Promise<Uint8Ar
     append();
     return sink.put(pages.splice(0));
   };
-  await listEntries(writes, PAGES_PER_CHUNK * pageBytes, add, sink.clock);
+  await listEntries(writes, { chunkBytes: PAGES_PER_CHUNK * pageBytes, packedBytesMax }, add, sink.clock);
   append();
   const root = encodeRoot(VALUE_TYPES.indexOf('hash'), [appender.finish()]);
   await sink.put(pages);

@@ -14,7 +14,14 @@ import { Steps } from '../../../src/transactions/steps.js';
 import { NO_WRITES } from '../../../src/transactions/transaction-record.js';
 import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.js';
 import { BackupClient } from '../../support/backup-client.js';
-import { AFTER, contentOfBackup, recordRig, SWEPT_MS, stall } from '../../transactions/record/rig.js';
+import {
+  AFTER,
+  contentOfBackup,
+  recordRig,
+  SWEPT_MS,
+  stall,
+  withoutEarlyUploads,
+} from '../../transactions/record/rig.js';
 import { type Finder, finder } from './finders.js';
 import { type Interleaving, interleaved } from './interleaving.js';
 import { type PlantedBug, patch, undoAll } from './planted-bug.js';
@@ -76,7 +83,7 @@ const backupAfterSweep = scripted(async (rig) => {
 });
 
 const resolvedOnFullDisks = scripted(async (rig) => {
-  await rig.reach(stall(Steps.prototype, 'release'));
+  await withoutEarlyUploads(() => rig.reach(stall(Steps.prototype, 'release')));
   const releases = stall(Steps.prototype, 'release');
   rig.exhaustDisks();
   await rig.cluster.run(1000).finally(releases.stop);
@@ -138,7 +145,7 @@ export const PAGED_RECORD_BUGS: readonly PlantedBug[] = [
     name: 'a backup does not look for the new pages of a collection in the record',
     run: finder('script', async (seed) => {
       const rig = await recordRig({}, seed);
-      await rig.reach(stall(Steps.prototype, 'release'));
+      await withoutEarlyUploads(() => rig.reach(stall(Steps.prototype, 'release')));
       const releases = stall(Steps.prototype, 'release');
       const backup = await new BackupClient(rig.cluster, 'b').begin();
       return backup

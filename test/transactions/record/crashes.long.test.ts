@@ -3,21 +3,37 @@ import t from 'tap';
 import { LeasedTree } from '../../../src/replication/transfers/leased-tree.js';
 import { Steps } from '../../../src/transactions/steps.js';
 import { BackupClient } from '../../support/backup-client.js';
-import { AFTER, BEFORE, contentOfBackup, problemsAtRest, recordRig, SWEPT_MS, stall } from './rig.js';
+import {
+  AFTER,
+  BEFORE,
+  contentOfBackup,
+  problemsAtRest,
+  recordRig,
+  SWEPT_MS,
+  stall,
+  withoutEarlyUploads,
+} from './rig.js';
 
 const PHASES = {
   'during the upload': [() => stall(LeasedTree.prototype, 'put', 1), BEFORE],
   'before the commit': [() => stall(Steps.prototype, 'storeCommit'), BEFORE],
   'before the releases': [() => stall(Steps.prototype, 'release'), AFTER],
   'among the releases': [() => stall(Steps.prototype, 'storeRelease', 5), AFTER],
-  'during the upload of a collection': [() => stall(LeasedTree.prototype, 'completeAll', 1), AFTER],
+  'during the early upload of a collection': [() => stall(LeasedTree.prototype, 'completeAll', 1), BEFORE],
+  'before any upload of a collection': [() => stall(Steps.prototype, 'release'), AFTER, withoutEarlyUploads],
+  'during the late upload of a collection': [
+    () => stall(LeasedTree.prototype, 'completeAll', 1),
+    AFTER,
+    withoutEarlyUploads,
+  ],
 } as const;
 
-for (const [phase, [stalling, content]] of Object.entries(PHASES))
+for (const [phase, [stalling, content, around]] of Object.entries(PHASES))
   t.test(`the coordinator dies ${phase}, just after the cut of a backup`, async (t) => {
     const rig = await recordRig();
     const { cluster } = rig;
-    await rig.reach(stalling());
+    const reach = () => rig.reach(stalling());
+    await (around?.(reach) ?? reach());
     const backup = await new BackupClient(cluster, 'b').begin();
     cluster.crash('a');
     t.strictSame(await rig.read(), content);

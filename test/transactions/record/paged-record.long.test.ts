@@ -10,7 +10,7 @@ import { show } from '../../clients/resp-reply.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { RespClient } from '../../support/resp-client.js';
 import { bytes, sessionOn } from '../rig.js';
-import { AFTER, BEFORE, problemsAtRest, recordRig, SWEPT_MS, stall } from './rig.js';
+import { AFTER, BEFORE, problemsAtRest, recordRig, SWEPT_MS, stall, withoutEarlyUploads } from './rig.js';
 
 t.test('a commit whose lease has expired does not happen', async (t) => {
   const rig = await recordRig({ cacheBytes: 0 });
@@ -45,7 +45,7 @@ t.test('a resolver that looks a key up after the pages are freed disturbs nothin
 t.test('a request on the coordinator shares the upload of the key that it needs', async (t) => {
   const rig = await recordRig();
   const uploads = stall(LeasedTree.prototype, 'completeAll', 1);
-  await rig.cluster.until(rig.transact());
+  await withoutEarlyUploads(() => rig.cluster.until(rig.transact()));
   const reading = rig.run('a', ['LLEN', 'target']);
   rig.cluster.clock.setTimer(1500, uploads.resume);
   t.equal(await reading.finally(uploads.stop), ':200');

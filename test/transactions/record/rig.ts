@@ -1,9 +1,11 @@
 /** A transaction with every kind of write, on a cluster in which all records are paged. Node `a` coordinates it. */
 
 import { latin1Bytes } from '../../../src/base/bytes.js';
+import { definite } from '../../../src/base/errors.js';
 import { Collection } from '../../../src/collections/collection.js';
 import type { NodeOptions } from '../../../src/node/options.js';
 import { keyOfEngineKey } from '../../../src/storage/keyspace.js';
+import { RecordTrees } from '../../../src/transactions/record/record-trees.js';
 import { isRecordKey } from '../../../src/transactions/transaction-record.js';
 import { holdsRoot } from '../../../src/version/record.js';
 import { show } from '../../clients/resp-reply.js';
@@ -68,6 +70,7 @@ export async function recordRig(options: Partial<NodeOptions> = {}, seed = 1, no
   return {
     cluster,
     problems,
+    send,
     run,
     /** Resolves with the reply to EXEC. */
     transact: () =>
@@ -150,6 +153,14 @@ export function stall<Name extends string>(
     },
   } as never);
   return { isReached: () => calls > passing, stop, resume, held };
+}
+
+/** The new pages of collections that commit meanwhile are only in the record. */
+export function withoutEarlyUploads<T>(act: () => Promise<T>): Promise<T> {
+  const restore = patch(RecordTrees.prototype, {
+    uploadEarly: () => Promise.reject(definite('QUORUM_UNAVAILABLE', 'the replicas are slow')),
+  });
+  return act().finally(restore);
 }
 
 /** Waits for the cleanup and the sweep. @returns a sentence for each root that was incomplete, and for each key with other pages. */

@@ -14,6 +14,7 @@ import type { Writes, WrittenState } from '../../../src/transactions/transaction
 import { fc } from '../../support/fast-check.js';
 
 const PAGE_BYTES = 32;
+const PACKED_BYTES_MAX = 100 * PAGE_BYTES;
 const clock = { defer: (then: () => void) => then() };
 
 function sourceOf(pages: ReadonlyMap<string, Uint8Array>): PageSource {
@@ -37,7 +38,9 @@ async function stored(writes: Writes) {
     sliceBytes.push(slice.reduce((sum, { bytes }) => sum + bytes.length, 0));
     for (const { name, bytes } of slice) pages.set(name, bytes);
   };
-  const tree = Collection.decode(await writeTree(writes, { source, put, clock })).bind(source);
+  const tree = Collection.decode(await writeTree(writes, { source, put, clock }, PACKED_BYTES_MAX)).bind(
+    source,
+  );
   return { pages, sliceBytes, reader: new TreeReader(async (read) => read(tree), PAGE_BYTES) };
 }
 
