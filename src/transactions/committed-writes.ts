@@ -13,8 +13,8 @@ export interface CommittedWrites {
   readonly size?: number;
   /** The write of this key, if it has one. @throws KvError */
   lookUp(key: Uint8Array): Promise<Writes>;
-  /** All writes, in parts of a bounded size. @throws KvError */
-  batches(): AsyncIterable<Writes>;
+  /** All writes but the first `skipped`, always in the same order, in parts of a bounded size. @throws KvError */
+  batches(skipped?: number): AsyncIterable<Writes>;
 }
 
 const BATCH_KEYS_MAX = 1024;
@@ -37,9 +37,10 @@ export class FlatWrites implements CommittedWrites {
     return state === undefined ? NO_WRITES : new Map([[name, state]]);
   }
 
-  async *batches(): AsyncIterable<Writes> {
+  async *batches(skipped = 0): AsyncIterable<Writes> {
     const all = [...this.#writes];
-    for (let at = 0; at < all.length; at += BATCH_KEYS_MAX) yield new Map(all.slice(at, at + BATCH_KEYS_MAX));
+    for (let at = skipped; at < all.length; at += BATCH_KEYS_MAX)
+      yield new Map(all.slice(at, at + BATCH_KEYS_MAX));
   }
 }
 
@@ -67,9 +68,9 @@ export class PagedWrites implements CommittedWrites {
     }
   }
 
-  async *batches(): AsyncIterable<Writes> {
+  async *batches(skipped = 0): AsyncIterable<Writes> {
     try {
-      yield* this.#tree.batches();
+      yield* this.#tree.batches(skipped);
     } catch (error) {
       await this.requireFinished(error);
     }

@@ -4,19 +4,26 @@
  */
 
 import { copyOfRange, latin1, latin1Bytes } from '../base/bytes.js';
-import { allOf } from '../base/key-window.js';
+import { allOf, PARALLEL } from '../base/key-window.js';
+import { RecencyMap } from '../base/recency-map.js';
 import { provisionalBytes } from '../ops/key-view.js';
 import type { CommittedWrites } from './committed-writes.js';
 import type { Running } from './contention/running.js';
 import { ID_BYTES, type TransactionId } from './intent.js';
-import { type Holder, holderOf, type Steps } from './steps.js';
+import { heldBytesOf } from './pages/sizes.js';
+import { type Holder, holderOf, SLOW_BYTES, type Steps } from './steps.js';
 import { isRecordKey, type Writes } from './transaction-record.js';
+import { ValueWindow } from './value-window.js';
 
 /** An outcome is kept until it has been unused for this long. */
 const OUTCOME_MS = 1000;
 
 /** A request's node finishes a transaction with no more writes than this. Several nodes may do so at once. */
 const FEW_WRITES_MAX = 16;
+
+/** The large values in the steps for which no request waits. */
+const WINDOW_BYTES = 4 * 1024 * 1024;
+const UNFINISHED_MAX = 256;
 
 interface Outcome {
   readonly writes: Promise<CommittedWrites>;
@@ -32,6 +39,11 @@ export class Resolver {
   readonly #clearing = new Map<string, Promise<void>>();
   /** By transaction. An outcome is final, and a record can be large, so it is read once for all keys. */
   readonly #outcomes = new Map<string, Outcome>();
+  /** By transaction, how many of its first writes an unfinished cleanup has released. The next one continues there. */
+  readonly #unfinished = new RecencyMap<string, number>();
+  /** Dropped when it is idle, because it remembers the keys of its steps. */
+  #window: ValueWindow | undefined;
+  #windowSteps = 0;
 
   /** @param onResolved called for each intent that this node removes for another transaction. */
   constructor(steps: Steps, running: Running, onResolved: () => void) {
@@ -64,17 +76,20 @@ export class Resolver {
    */
   async sweep(key: Uint8Array): Promise<'busy' | undefined> {
     const isRecord = isRecordKey(key);
-    const id = await this.steps.registers.read(key, (found) =>
-      isRecord ? found.value && copyOfRange(provisionalBytes(found), 0, ID_BYTES) : holderOf(found)?.id,
+    const id = await this.#inWindow(latin1(key), () =>
+      this.steps.registers.read(key, (found) =>
+        isRecord ? found.value && copyOfRange(provisionalBytes(found), 0, ID_BYTES) : holderOf(found)?.id,
+      ),
     );
     if (id === undefined) return undefined;
     if (await this.#running.isRunningAnywhere(id)) return 'busy';
     if (isRecord) await this.#finish(id);
-    else await this.#resolve(key, id);
+    else await this.#releaseInWindow(latin1(key), id, await this.#writeOf(key, id));
     return undefined;
   }
 
   onTick(nowMs: number): void {
+    if (this.#windowSteps === 0) this.#window = undefined;
     for (const [name, outcome] of this.#outcomes) {
       outcome.idleSinceMs ??= nowMs;
       if (nowMs - outcome.idleSinceMs >= OUTCOME_MS) this.#outcomes.delete(name);
@@ -89,9 +104,16 @@ export class Resolver {
 
   /** Releases the keys that a transaction has written, and then deletes its record. */
   async cleanUp(id: TransactionId, writes: CommittedWrites): Promise<void> {
-    for await (const batch of writes.batches())
-      await allOf([...batch.keys()], (name) => this.#release(latin1Bytes(name), id, batch));
+    const unfinished = this.#unfinished;
+    let released = unfinished.get(latin1(id)) ?? 0;
+    for await (const batch of writes.batches(released)) {
+      await allOf([...batch.keys()], (name) => this.#releaseInWindow(name, id, batch));
+      released += batch.size;
+      unfinished.set(latin1(id), released);
+      if (unfinished.size > UNFINISHED_MAX) unfinished.delete(unfinished.oldest!.key);
+    }
     await this.steps.deleteRecord(id);
+    unfinished.delete(latin1(id));
   }
 
   async #clear(key: Uint8Array, holder: Holder): Promise<void> {
@@ -107,12 +129,11 @@ export class Resolver {
       // If this fails, the sweeper tries again.
       if (size <= FEW_WRITES_MAX) this.#finish(id).catch(() => {});
     }
-    await this.#resolve(key, id);
+    await this.#release(key, id, await this.#writeOf(key, id));
   }
 
-  async #resolve(key: Uint8Array, id: TransactionId): Promise<void> {
-    const writes = await this.#sharedOutcomeOf(id);
-    await this.#release(key, id, await writes.lookUp(key));
+  async #writeOf(key: Uint8Array, id: TransactionId): Promise<Writes> {
+    return (await this.#sharedOutcomeOf(id)).lookUp(key);
   }
 
   /** Other sweepers leave the transaction to this node meanwhile. */
@@ -136,6 +157,22 @@ export class Resolver {
   }
 
   async #release(key: Uint8Array, id: TransactionId, writes: Writes): Promise<void> {
-    if (await this.steps.release(key, id, writes)) this.#onResolved();
+    const isSlow = (this.steps.registers.storedBytesOf(key) ?? 0) > SLOW_BYTES;
+    if (await this.steps.release(key, id, writes, isSlow)) this.#onResolved();
+  }
+
+  #releaseInWindow(name: string, id: TransactionId, writes: Writes): Promise<void> {
+    const release = () => this.#release(latin1Bytes(name), id, writes);
+    return this.#inWindow(name, release, heldBytesOf(writes.get(name)?.value));
+  }
+
+  async #inWindow<T>(name: string, step: () => Promise<T>, writtenBytes = 0): Promise<T> {
+    this.#window ??= new ValueWindow(this.steps.registers, WINDOW_BYTES, PARALLEL);
+    this.#windowSteps++;
+    try {
+      return await this.#window.run(name, step, writtenBytes);
+    } finally {
+      this.#windowSteps--;
+    }
   }
 }

@@ -36,8 +36,8 @@ export class TreeReader implements CommittedWrites {
     return head === undefined ? NO_WRITES : new Map([[name, await this.#stateOf(decodeHead(bytesOf(head)))]]);
   }
 
-  async *batches(): AsyncIterable<Writes> {
-    for await (const strings of this.#slices(KEY_FIELD, PAGE_FIELD)) {
+  async *batches(skipped = 0): AsyncIterable<Writes> {
+    for await (const strings of this.#slices(KEY_FIELD, PAGE_FIELD, skipped)) {
       let batch = new Map<string, WrittenState>();
       for (let at = 0, chunkedBytes = 0; at < strings.length; at += 2) {
         const head = decodeHead(bytesOf(strings[at + 1]!));
@@ -78,12 +78,12 @@ export class TreeReader implements CommittedWrites {
     };
   }
 
-  /** The strings of the entries with fields in [from, to). */
-  async *#slices(from: string, to: string): AsyncIterable<string[]> {
+  /** The strings of the entries with fields in [from, to), except the first `skipped`. */
+  async *#slices(from: string, to: string, skipped = 0): AsyncIterable<string[]> {
     const [start, end] = await this.#read(
       (entries) => [entries.countBelow(from), entries.countBelow(to)] as const,
     );
-    for (let rank = start; rank < end; ) {
+    for (let rank = start + skipped; rank < end; ) {
       const strings = await this.#read((entries) =>
         entries.slice(
           rank,

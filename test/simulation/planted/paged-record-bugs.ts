@@ -111,9 +111,9 @@ export const PAGED_RECORD_BUGS: readonly PlantedBug[] = [
     violation: NOT_SERIALIZABLE,
     plant: () =>
       patch(PagedWrites.prototype, {
-        async *batches() {
+        async *batches(skipped) {
           try {
-            yield* batches.call(this);
+            yield* batches.call(this, skipped);
           } catch {}
         },
       }),
