@@ -21,7 +21,7 @@ import type { LegacyId } from '../replication/legacy-hooks.js';
 import { bytesOfPages } from '../replication/pages/batches.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { KeyRef } from '../ring/key-ref.js';
-import type { Payer, Requester } from '../scheduling/memory/account.js';
+import { isPatient, type Payer, type Requester } from '../scheduling/memory/account.js';
 import { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { GiveUp } from '../scheduling/work-budget.js';
 import type { Version } from '../version/version.js';
@@ -220,6 +220,8 @@ const BLOCKED = definite('BUSY', 'an earlier write to the key is waiting for mem
 
 /** An operation that may give up does so instead of loading more pages within its timeout. */
 const MISSED_BYTES_MAX: Readonly<Record<GiveUp, number>> = { early: 8 * 1024 * 1024, late: 32 * 1024 * 1024 };
+/** On a busy node, loading more than this can take longer than a client bears silence, or than the whole timeout. */
+const MUCH_BYTES = 512 * 1024;
 
 interface StepCallbacks {
   readonly meter: RequestMeter;
@@ -240,10 +242,11 @@ class AtomicStep implements AtomicOperation {
   readonly legacyId: LegacyId | undefined;
   readonly #operation: Operation;
   readonly #execution: Execution;
-  readonly #callbacks: StepCallbacks;
+  #callbacks: StepCallbacks;
   readonly #startMs: number;
   #result: Body | undefined;
   #missedBytes = 0;
+  #isLoadingMuch = false;
 
   constructor(operation: Operation, execution: Execution, callbacks: StepCallbacks) {
     this.wantsVersion = execution.wantsVersion === true;
@@ -284,6 +287,19 @@ class AtomicStep implements AtomicOperation {
     this.#missedBytes += bytesOfPages(refs);
     const isSlow = this.#callbacks.meter.nowMs() - this.#startMs > this.#execution.timeoutMs / 2;
     if (this.#missedBytes > MISSED_BYTES_MAX[isSlow ? 'early' : this.givesUp]) throw GAVE_UP;
+    if (this.#missedBytes > MUCH_BYTES && !this.#isLoadingMuch && isPatient(this.requester))
+      this.#onLoadingMuch();
+  }
+
+  /** Its client gets notices until the end. A retry on another node would only compete for the key, and load the same pages. */
+  #onLoadingMuch(): void {
+    this.#isLoadingMuch = true;
+    const endWait = this.requester.account?.presence.beginWait(() => {});
+    const { resolve, reject } = this.#callbacks;
+    const ended = new Promise<Executed>((resolve, reject) => {
+      this.#callbacks = { ...this.#callbacks, resolve, reject };
+    });
+    ended.finally(endWait).then(resolve, reject);
   }
 
   replyBytes(): Uint8Array | undefined {
@@ -314,6 +330,9 @@ class AtomicStep implements AtomicOperation {
 
   onError(code: ErrorCode, message: string, isDefinite: boolean): void {
     if (message === BLOCKED.message) return this.#callbacks.resolve(this.#callbacks.ordering!.startLater());
+    // A retry that times out has left no receipt.
+    if (this.#isLoadingMuch && code === 'QUORUM_TIMEOUT' && isDefinite && this.request?.isRetry !== true)
+      return this.#callbacks.reject(GAVE_UP);
     const error = new KvError(code, message, { definite: isDefinite });
     if (message !== GAVE_UP.message) this.#count(error);
     this.#callbacks.reject(error);

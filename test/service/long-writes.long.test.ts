@@ -1,11 +1,15 @@
 /** A long write to one key reaches the worker on every route: from the library, in a pipeline, and forwarded. */
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
+import { pause } from '../../src/ports/pause.js';
+import { BatchPages } from '../../src/replication/atomic/batch-pages.js';
+import { bytesOfPages } from '../../src/replication/pages/batches.js';
 import { LongQueue } from '../../src/transactions/long/queue.js';
 import { CHANGE } from '../../src/wire/message-type.js';
 import { clientOf } from '../cli/restore/rig.js';
 import { kvcli } from '../cli/virtual-kvcli.js';
 import { times } from '../pages/request-rig.js';
+import { patch } from '../simulation/planted/planted-bug.js';
 import { codeOf } from '../support/code-of.js';
 import { RespClient } from '../support/resp-client.js';
 import { countersOn } from '../transactions/rig.js';
@@ -64,6 +68,29 @@ t.test('with a timeout of its own, a write keeps its request id up to the limit'
     t.equal(await cluster.until(kv.command('LREM', 'list', 1, JOB)), 1);
     t.equal(longRuns(), length === LONG ? 0 : 1);
   }
+});
+
+t.test('a write whose pages load too slowly for its timeout continues on the worker', async (t) => {
+  const { cluster } = await Rig.start({ nodes: NODES, options: { cacheBytes: 0 } });
+  cluster.network.pieceBytesMax = 0;
+  const kv = await clientOf(cluster);
+  await cluster.until(kv.command('RPUSH', 'list', ...times(1000, () => OTHER), JOB, JOB, JOB));
+  const { load } = BatchPages.prototype;
+  t.teardown(
+    patch(BatchPages.prototype, {
+      async load(run, base) {
+        if (bytesOfPages(run.missing[0]!.refs) > 512 * 1024) await pause(cluster.clock, 5000);
+        return load.call(this, run, base);
+      },
+    }),
+  );
+  t.equal(await cluster.until(kv.command('LREM', 'list', 1, JOB)), 1);
+  t.equal(await (await RespClient.connect(cluster, 'a')).run('LREM', 'list', '1', JOB), ':1');
+  t.equal(await cluster.until(kv.command('LLEN', 'list')), 1001);
+  t.equal(
+    NODES.reduce((sum, name) => sum + countersOn(cluster, name).longRuns, 0),
+    2,
+  );
 });
 
 t.test('a released client still gets the error', async (t) => {
