@@ -24,7 +24,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   tls: `compare tls ${TURNS}`,
   collections: 'collections --nodes 5 --duration 0.5 --sustain 30',
   queue: 'queue',
-  backlog: 'backlog --nodes 0,3 --no-ratio',
+  backlog: 'backlog',
   watch: 'watch',
   heavy: 'heavy',
   full: 'full',
