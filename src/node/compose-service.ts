@@ -24,6 +24,8 @@ import { Forwarding } from '../service/forwarding.js';
 import { ReplyStreams } from '../service/reads/reply-streams.js';
 import { ReceiptForwarder } from '../service/receipt-forwarder.js';
 import { Service } from '../service/service.js';
+import { ClusterSettings } from '../service/system/cluster-settings.js';
+import { RecordSync } from '../service/system/record-sync.js';
 import { TransferTable } from '../service/transfers/transfer-table.js';
 import { Watches } from '../service/watch/watches.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
@@ -60,6 +62,11 @@ export function composeService(context: ServiceContext) {
     new ReceiptForwarder(executor, random, transactions.inquiries),
     parts.legacy.forwarder(executor, random),
   );
+  const recordSync = new RecordSync({
+    links: () => parts.peers.links(),
+    isStored: (key) => parts.store.readRemains(executor.keyRef(key).hashHi, key, 0, key.length) !== undefined,
+  });
+  const settings = new ClusterSettings(executor, recordSync);
   const repairs = new Repairs(parts, background.antiEntropy, name, clock);
   const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
   const backups = new Backups(parts, ports, reads);
@@ -113,6 +120,7 @@ export function composeService(context: ServiceContext) {
     keyCounts: counts,
     hotKeys: coordinator.hotKeys,
     pubsub: background.pubsub,
+    settings,
     routing: routingOf(context),
     readiness: () => readinessOf(parts, credentials.passwords.length > 0),
     advanceClocks: (time) => advanceClocks(parts, time),
@@ -127,6 +135,7 @@ export function composeService(context: ServiceContext) {
     watches.onTick();
     blocking.onTick(nowMs);
     service.authenticator.onTick();
+    recordSync.onTick(nowMs);
   };
   return {
     service,
@@ -138,6 +147,7 @@ export function composeService(context: ServiceContext) {
     reads,
     flushes,
     forwarding,
+    recordSync,
     startedMs,
     onTick,
   };

@@ -9,6 +9,7 @@ import type { Flushes } from '../service/flush/flushes.js';
 import type { Forwarding } from '../service/forwarding.js';
 import { pagePrefetchHandler } from '../service/reads/prefetch.js';
 import type { SharedScripts } from '../service/scripts/shared-scripts.js';
+import type { RecordSync } from '../service/system/record-sync.js';
 import type { RpcHandler } from '../wire/peer-rpc.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
 import type { NodeParts } from './node-parts.js';
@@ -30,6 +31,7 @@ export interface PeerRpcTargets
     BackgroundTasks {
   readonly counts: KeyCounts;
   readonly reads: ClusterReads;
+  readonly recordSync: RecordSync;
   readonly scan: ReplicaScan;
   readonly flushes: Flushes;
   readonly forwarding: Forwarding;
@@ -57,6 +59,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.pageTasks.server,
     targets.pubsub,
     targets.reads,
+    targets.recordSync,
     targets.recovery,
     targets.scan,
     targets.scripts,

@@ -25,11 +25,13 @@ import { RuntimeConfig } from './runtime-config.js';
 import { PageValues } from './scan/page-values.js';
 import { type Backend, ServiceSession } from './session.js';
 import { SlowLog } from './slow-log.js';
+import type { ClusterSettings } from './system/cluster-settings.js';
 
 export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pages' | 'programNode'> {
   readonly readiness: () => readonly ReadyCheck[];
   readonly pubsub: PubSub;
   readonly routing: ClientRouting;
+  readonly settings: ClusterSettings;
 }
 
 export class Service {
@@ -44,6 +46,7 @@ export class Service {
   readonly memory: MemoryBudget;
   readonly pubsub: PubSub;
   readonly routing: ClientRouting;
+  readonly settings: ClusterSettings;
   readonly reservations: Reservations;
   readonly work: WorkBudget;
   readonly reads: Reads;
@@ -62,6 +65,7 @@ export class Service {
     this.collections = options.collections;
     this.pubsub = options.pubsub;
     this.routing = options.routing;
+    this.settings = options.settings;
     this.readiness = options.readiness;
     const { executor } = options;
     this.work = executor.coordinator.work;

@@ -51,6 +51,7 @@ import { CHANGES } from '../../src/service/forwarded-batch.js';
 import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
 import { PAGES_PREFETCH } from '../../src/service/reads/prefetch.js';
 import { SCRIPTS } from '../../src/service/scripts/shared-scripts.js';
+import { RELOAD } from '../../src/service/system/record-sync.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
 import { CONTEND } from '../../src/transactions/contention/rpcs.js';
 import { FORWARD, INQUIRE, OFFER, OPEN_SESSION } from '../../src/transactions/forwarding/rpcs.js';
@@ -290,6 +291,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   OFFER: map(OFFER.type, { call: '7', id: Buffer.alloc(20), round: 1, result: Buffer.of(1) }),
   OPEN_SESSION: map(OPEN_SESSION.type, {}),
   INQUIRE: map(INQUIRE.type, { sender: 'b', target: 'a', session: '7', number: 1 }),
+  RELOAD: map(RELOAD.type, { record: 'settings' }),
   WATCH_TARGETS: map(WATCH_TARGETS.type, {
     subscription: 1,
     isFirst: true,

@@ -214,6 +214,7 @@ export class Rig {
   #service(): Service {
     const executor = new Executor(this.clock, hasher, this.#coordinator());
     return new Service({
+      settings: { get: () => '' } as never,
       executor,
       collections: new Collections({
         bytesMax: COLLECTION_BYTES_MAX_DEFAULT,

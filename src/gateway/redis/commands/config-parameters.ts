@@ -1,6 +1,6 @@
 /**
  * The parameters of CONFIG: the node's settings under the Redis names that clients and tools query. {@link
- * RuntimeConfig} and the log level can change at runtime. The others are constants or come from `kvd` options.
+ * RuntimeConfig}, the log level and the cluster's settings can change at runtime. The others are constants or come from `kvd` options.
  */
 import { DATABASE_COUNT } from '../../../base/databases.js';
 import type { LogLevel } from '../../../ports/log.js';
@@ -20,8 +20,10 @@ export interface Parameter {
   readonly change?: {
     /** Returns why the value is invalid, or undefined if it is valid. */
     readonly problem: (value: Uint8Array) => string | undefined;
-    /** Call only with a valid value. */
-    readonly apply: (host: RedisHost, value: Uint8Array) => void;
+    /** Applies a valid value to this node. */
+    readonly apply?: (host: RedisHost, value: Uint8Array) => void;
+    /** For a setting of the cluster: converts a valid value into the text to store under the parameter's name. */
+    readonly stored?: (value: Uint8Array) => string;
   };
 }
 

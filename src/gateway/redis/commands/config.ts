@@ -34,7 +34,8 @@ export const CONFIG_COMMANDS: readonly Command[] = [
       {
         name: 'set',
         syntax: '<data: parameter value ...>',
-        summary: 'Sets parameters atomically, until the node restarts.',
+        summary: "Sets parameters atomically: the cluster's durably, and the node's until it restarts.",
+        order: 'alone',
         complexity: 'O(N) where N is the number of parameters',
         begin: set,
       },
@@ -56,7 +57,7 @@ export const CONFIG_COMMANDS: readonly Command[] = [
       },
       helpCommand('config', '5.0.0', [
         ['GET <pattern> [<pattern> ...]', 'Return matching parameters and their values.'],
-        ['SET <name> <value> [<name> <value> ...]', 'Set parameters atomically, until the node restarts.'],
+        ['SET <name> <value> [<name> <value> ...]', 'Set parameters atomically.'],
         ['RESETSTAT', 'Reset the statistics of INFO.'],
         ['REWRITE', 'Not supported.'],
       ]),
@@ -98,8 +99,16 @@ function set(context: CommandContext, args: RequestArguments): void {
   if (typeof changes === 'string') return context.fail(changes);
   // Logged first, because a change may raise the log level.
   context.audit({ parameters: changes.map(({ parameter, value }) => `${parameter.name}=${latin1(value)}`) });
-  for (const { parameter, value } of changes) parameter.change?.apply(context.host, value);
-  context.reply(OK);
+  const { host } = context;
+  const applyHere = () => {
+    for (const { parameter, value } of changes) parameter.change?.apply?.(host, value);
+    return OK;
+  };
+  const settings = new Map<string, string>();
+  for (const { parameter, value } of changes)
+    if (parameter.change?.stored !== undefined) settings.set(parameter.name, parameter.change.stored(value));
+  if (settings.size === 0) context.reply(applyHere());
+  else context.replyWith(host.service.settings.set(settings).then(applyHere));
 }
 
 interface Change {

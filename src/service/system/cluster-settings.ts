@@ -1,0 +1,71 @@
+/** The parameters that CONFIG SET stores for the whole cluster. A value is Latin-1 text, and is empty by default. */
+import { definite } from '../../base/errors.js';
+import { SETTINGS_KEY } from '../../base/system-keys.js';
+import { SETTINGS_LEVEL } from '../../membership/config/feature-level.js';
+import { decodeBody, encodeBody } from '../../wire/body.js';
+import * as s from '../../wire/schema.js';
+import type { Executor } from '../executor.js';
+import type { RecordSync } from './record-sync.js';
+import { type RecordType, SystemRecord } from './system-record.js';
+
+/** It keeps the names that only a later release knows. */
+export type Settings = ReadonlyMap<string, string>;
+
+const RECORD_BYTES_MAX = 64 * 1024;
+const SCHEMA = s.map({ settings: s.array(s.tuple(s.string, s.string)) });
+
+const SETTINGS: RecordType<Settings> = {
+  name: 'settings',
+  key: SETTINGS_KEY,
+  level: SETTINGS_LEVEL,
+  initial: new Map(),
+  decode: (bytes) => new Map(s.parse(SCHEMA, decodeBody(bytes))?.settings),
+  encode(settings) {
+    const bytes = encodeBody({ settings: [...settings] });
+    if (bytes.length <= RECORD_BYTES_MAX) return bytes;
+    throw definite('TOO_LARGE', `the cluster's settings may have at most ${RECORD_BYTES_MAX} bytes together`);
+  },
+};
+
+export class ClusterSettings {
+  readonly #record: SystemRecord<Settings>;
+  readonly #sync: RecordSync;
+  readonly #listeners: (() => void)[] = [];
+
+  constructor(executor: Executor, sync: RecordSync) {
+    this.#record = new SystemRecord(SETTINGS, executor, () => {
+      for (const listener of this.#listeners) listener();
+    });
+    this.#sync = sync;
+    sync.follow(this.#record);
+  }
+
+  /** The newest value that this node has seen. */
+  get(name: string): string {
+    return this.#record.value.get(name) ?? '';
+  }
+
+  /** Calls `listener` with each new value of the setting. */
+  observe(name: string, listener: (value: string) => void): void {
+    let value = this.get(name);
+    this.#listeners.push(() => {
+      if (this.get(name) === value) return;
+      value = this.get(name);
+      listener(value);
+    });
+  }
+
+  /** Resolves when {@link get} has every change that was acknowledged before the call. @throws KvError */
+  load(): Promise<void> {
+    return this.#record.load();
+  }
+
+  /** Stores the changes atomically, and waits for the live members to apply them. @throws KvError, which may be indeterminate. */
+  async set(changes: Settings): Promise<void> {
+    await this.#record.update((settings) => {
+      const isSame = [...changes].every(([name, value]) => (settings.get(name) ?? '') === value);
+      return isSame ? settings : new Map([...settings, ...changes]);
+    });
+    await this.#sync.announce(this.#record);
+  }
+}

@@ -1,0 +1,97 @@
+/**
+ * Keeps system records current on every node, and sends nothing for a record that has never been written.
+ *
+ * A node that knows of a record reads it periodically, and asks each peer to read it once per version and connection. A node learns that a
+ * record exists from such a request or from its own replica, so a change spreads even if its writer dies or all nodes restart. The value
+ * itself always comes from a majority read.
+ */
+import { SETTINGS_LEVEL } from '../../membership/config/feature-level.js';
+import { NO_VERSION, type Version } from '../../version/version.js';
+import { handle, peerRpc, type RpcPeer } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
+import type { SystemRecord } from './system-record.js';
+
+export const RELOAD = peerRpc('RELOAD', 0xa0, {
+  level: SETTINGS_LEVEL,
+  mayWait: true,
+  request: s.map({ record: s.string }),
+  reply: s.empty,
+});
+
+export const POLL_INTERVAL_MS = 5000;
+const RELOAD_TIMEOUT_MS = 2000;
+
+interface Link extends RpcPeer {
+  readonly isLive: boolean;
+  /** Changes with each connection. */
+  readonly generation: number;
+}
+
+export interface RecordSyncOptions {
+  readonly links: () => Iterable<Link>;
+  /** Whether this node's replica has a record of the key, committed or not. */
+  readonly isStored: (key: Uint8Array) => boolean;
+}
+
+interface Announcement {
+  readonly version: Version;
+  readonly generation: number;
+  readonly ended: Promise<unknown>;
+}
+
+interface Followed {
+  readonly record: SystemRecord<unknown>;
+  readonly announced: WeakMap<Link, Announcement>;
+  pollAtMs: number;
+}
+
+export class RecordSync {
+  readonly handlers = [
+    handle(RELOAD, async ({ record }) => {
+      await this.#followed.get(record)?.record.load();
+      return {};
+    }),
+  ];
+  readonly #options: RecordSyncOptions;
+  readonly #followed = new Map<string, Followed>();
+
+  constructor(options: RecordSyncOptions) {
+    this.#options = options;
+  }
+
+  follow(record: SystemRecord<unknown>): void {
+    this.#followed.set(record.type.name, { record, announced: new WeakMap(), pollAtMs: 0 });
+  }
+
+  /** Resolves when every live peer has this node's version of a followed record, or has failed to load it. It never rejects. */
+  async announce({ type, version }: SystemRecord<unknown>): Promise<void> {
+    if (version === NO_VERSION) return;
+    const { announced } = this.#followed.get(type.name)!;
+    const links = [...this.#options.links()].filter(({ isLive }) => isLive);
+    for (const link of links) {
+      const { generation } = link;
+      const last = announced.get(link);
+      if (last?.version === version && last.generation === generation) continue;
+      const ended = link
+        .call(RELOAD, { record: type.name }, RELOAD_TIMEOUT_MS)
+        .catch(() => announced.delete(link));
+      announced.set(link, { version, generation, ended });
+    }
+    await Promise.all(links.map((link) => announced.get(link)?.ended));
+  }
+
+  onTick(nowMs: number): void {
+    for (const followed of this.#followed.values()) {
+      const { record } = followed;
+      if (!record.isAvailable) continue;
+      const isKnown = record.version !== NO_VERSION;
+      if (isKnown) void this.announce(record);
+      if (nowMs < followed.pollAtMs) continue;
+      followed.pollAtMs = nowMs + POLL_INTERVAL_MS;
+      if (!isKnown && !this.#options.isStored(record.type.key)) continue;
+      record.load().catch(() => {
+        followed.pollAtMs = 0;
+      });
+    }
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * This node's view of one record in the system keyspace. A change is one compare-and-set, and a node learns of changes by reading the
+ * record.
+ */
+import { definite } from '../../base/errors.js';
+import { FROM_NODE } from '../../base/origin.js';
+import { requireMembership } from '../../membership/availability.js';
+import { majority } from '../../membership/config/cluster-config.js';
+import { type Condition, pairOf } from '../../ops/keys.js';
+import { slotOf } from '../../ring/slot.js';
+import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
+import type { Executor } from '../executor.js';
+
+const ATTEMPTS_MAX = 32;
+const EXECUTION = { origin: FROM_NODE, timeoutMs: 0 };
+
+export interface RecordType<T> {
+  /** A plural noun, for error messages. Peers identify the record by it, so it never changes. */
+  readonly name: string;
+  /** One of `SYSTEM_KEYS`. */
+  readonly key: Uint8Array;
+  /** The feature level from which the record may exist. */
+  readonly level: number;
+  /** The value while there is no record. */
+  readonly initial: T;
+  /** @throws KvError if the value exceeds a limit. */
+  encode(value: T): Uint8Array;
+  decode(bytes: Uint8Array): T;
+}
+
+export class SystemRecord<T> {
+  readonly type: RecordType<T>;
+  /** The newest value that this node has seen. */
+  value: T;
+  version: Version = NO_VERSION;
+  /** When the last successful load began, in monotonic ms. {@link value} has every change acknowledged before then. */
+  loadedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #executor: Executor;
+  readonly #onChange: () => void;
+  #loading: Promise<void> | undefined;
+  #nextLoad: Promise<void> | undefined;
+  /** Serializes this node's changes, so that they do not conflict with each other. */
+  #changing: Promise<unknown> = Promise.resolve();
+
+  /** @param onChange called after {@link value} has changed. */
+  constructor(type: RecordType<T>, executor: Executor, onChange: () => void) {
+    this.type = type;
+    this.value = type.initial;
+    this.#executor = executor;
+    this.#onChange = onChange;
+  }
+
+  get isAvailable(): boolean {
+    return this.#executor.coordinator.placement.featureLevel >= this.type.level;
+  }
+
+  /**
+   * Resolves when {@link value} has every change that was acknowledged before the call. Concurrent calls share a read.
+   * @throws KvError if a majority of the record's replicas cannot be read.
+   */
+  load(): Promise<void> {
+    if (this.#loading === undefined) {
+      this.#loading = this.#read().finally(() => {
+        this.#loading = undefined;
+      });
+      return this.#loading;
+    }
+    // The read in flight began before this call, and may miss a change.
+    const startNext = (): Promise<void> => {
+      this.#nextLoad = undefined;
+      return this.load();
+    };
+    this.#nextLoad ??= this.#loading.then(startNext, startNext);
+    return this.#nextLoad;
+  }
+
+  /**
+   * Replaces the value with the result of `change`, which runs again if another node changes it first. To write nothing, `change` returns
+   * its argument.
+   * @throws KvError as `change` does, or an error of the store, which may be indeterminate.
+   */
+  update(change: (value: T) => T | Promise<T>): Promise<void> {
+    const done = this.#changing.then(() => this.#update(change));
+    this.#changing = done.catch(() => undefined);
+    return done;
+  }
+
+  async #update(change: (value: T) => T | Promise<T>): Promise<void> {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      await this.load();
+      const before = this.value;
+      const condition: Condition = this.version === NO_VERSION ? 'absent' : pairOf(this.version);
+      const value = await change(before);
+      if (value === before) return;
+      const operation = { op: 'set', value: this.#encode(value), if: condition } as const;
+      const execution = { ...EXECUTION, wantsVersion: true };
+      const { result, version } = await this.#executor.write(this.type.key, operation, execution);
+      if (result.done) return this.#adopt(version, () => value);
+    }
+    throw definite('BUSY', `other changes to the ${this.type.name} keep taking precedence; try again`);
+  }
+
+  #encode(value: T): Uint8Array {
+    if (this.isAvailable) return this.type.encode(value);
+    const cause = `${this.type.name} need cluster feature level ${this.type.level}`;
+    throw definite('BAD_REQUEST', `${cause}; kvcli status shows which nodes hold it back`);
+  }
+
+  async #read(): Promise<void> {
+    const executor = this.#executor;
+    const { placement } = executor.coordinator;
+    const { key } = this.type;
+    const startMs = executor.clock.monotonicMs();
+    requireMembership(placement);
+    if (this.isAvailable) {
+      // A majority intersects the quorum of every atomic write, whatever the cluster's default R is.
+      const r = majority(placement.owners(slotOf(executor.keyRef(key).hashHi)).length);
+      const { result, version } = await executor.read(key, { op: 'get' }, r, EXECUTION);
+      const { entry } = result;
+      if (entry !== null) this.#adopt(version, () => this.type.decode(entry.value));
+    }
+    this.loadedAtMs = startMs;
+  }
+
+  #adopt(version: Version, value: () => T): void {
+    if (compareVersions(version.time, version.node, this.version.time, this.version.node) <= 0) return;
+    this.value = value();
+    this.version = version;
+    this.#onChange();
+  }
+}
