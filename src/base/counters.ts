@@ -83,6 +83,11 @@ export type TransactionCounters = Record<keyof typeof TRANSACTION_COUNTERS, numb
 
 export const PUBSUB_COUNTERS = {
   published: counter('pubsub_published_total', "Messages that this node's clients have published."),
+  events: counter('keyspace_events_total', 'Keyspace notifications that this node has published.'),
+  eventsDropped: counter(
+    'keyspace_events_dropped_total',
+    'Notifications and reports of expired keys that this node could not send.',
+  ),
   delivered: counter(
     'pubsub_delivered_total',
     "Messages passed to this node's subscribers, once per receiver.",

@@ -18,6 +18,8 @@ import { readinessOf } from '../service/cluster/readiness.js';
 import { Repairs } from '../service/cluster/repairs.js';
 import { ReplicaScan } from '../service/cluster/replica-scan.js';
 import { Collections } from '../service/collections.js';
+import { eventSinkOf } from '../service/events/event-sink.js';
+import { NOTIFY_SETTING } from '../service/events/flags.js';
 import { Executor } from '../service/executor.js';
 import { Flushes } from '../service/flush/flushes.js';
 import { Forwarding } from '../service/forwarding.js';
@@ -67,6 +69,9 @@ export function composeService(context: ServiceContext) {
     isStored: (key) => parts.store.readRemains(executor.keyRef(key).hashHi, key, 0, key.length) !== undefined,
   });
   const settings = new ClusterSettings(executor, recordSync);
+  settings.observe(NOTIFY_SETTING, (flags) => {
+    coordinator.events = eventSinkOf(flags, background.pubsub);
+  });
   const repairs = new Repairs(parts, background.antiEntropy, name, clock);
   const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
   const backups = new Backups(parts, ports, reads);

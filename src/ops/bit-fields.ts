@@ -1,8 +1,9 @@
 /** Integers of arbitrary width at any bit offset of a value, as in Redis's BITFIELD. */
+
 import { definite } from '../base/errors.js';
 import { spend } from '../base/work-meter.js';
 import { arrayField, type Body } from '../wire/body.js';
-import { writeBit } from './bits.js';
+import { bitEvents, writeBit } from './bits.js';
 import { requireInt64, requireInteger } from './fields.js';
 import type { Exists, StringOperation } from './operation-type.js';
 import { EMPTY, grownCopy } from './strings.js';
@@ -48,6 +49,7 @@ export const GET_FIELDS: StringOperation<Fields, Exists & FieldNumbers> = {
 /** Applies the field operations in order. The value is first extended to cover every field that may be written. */
 export const CHANGE_FIELDS: StringOperation<Fields, FieldNumbers> = {
   access: 'write',
+  events: bitEvents,
   featureLevel: 2,
   parse: parseFields,
   apply({ fields }, found) {

@@ -2,6 +2,8 @@
 
 import { spend } from '../base/work-meter.js';
 import { requireInteger } from './fields.js';
+import type { KeyEvent } from './key-events.js';
+import type { KeyState } from './key-view.js';
 import type { Exists, StringOperation } from './operation-type.js';
 import { EMPTY, GET_RANGE, grownCopy, type Range, rangeWithin } from './strings.js';
 
@@ -15,6 +17,7 @@ const CHUNK_BITS = 8192;
 /** The result is the previous bit. */
 export const SET_BIT: StringOperation<{ readonly offset: number } & Bit, Bit> = {
   access: 'write',
+  events: bitEvents,
   featureLevel: 2,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0), bit: requireInteger(body, 'bit', 0, 1) }),
   apply({ offset, bit }, found) {
@@ -116,3 +119,10 @@ const BITS_IN_BYTE = Uint8Array.from({ length: 256 }, (_, byte) => {
   for (let rest = byte; rest > 0; rest >>>= 1) count += rest & 1;
   return count;
 });
+
+/** As in Redis, a write that changes no bit has no event. */
+export function bitEvents(_args: unknown, { value }: KeyState, next: KeyState): readonly KeyEvent[] {
+  return value instanceof Uint8Array && Buffer.compare(value, next.value as Uint8Array) === 0
+    ? []
+    : ['setbit'];
+}

@@ -25,8 +25,9 @@ export function evaluate<O extends Operation>(
   found: FoundKey,
   nowMs: number,
   budget?: ResultBudget,
+  listsEvents = false,
 ): Outcome<ResultOf<O>> {
-  const outcome = applyOperation(operation, found, nowMs);
+  const outcome = applyOperation(operation, found, nowMs, listsEvents);
   // The results of a sequence are all encoded before the first is freed.
   budget?.cover(encodedBytesMax(outcome.result) * (operation.op === 'sequence' ? 2 : 1));
   return outcome;

@@ -15,6 +15,7 @@ export const EXPIRE: OperationType<
   Done
 > = {
   access: 'write',
+  events: () => ['expire'],
   featureLevel: 2,
   parse(body, nowMs) {
     const conditions: unknown[] =
@@ -35,6 +36,7 @@ export const EXPIRE: OperationType<
 /** Removes the expiry. `done` is true only if there was one. */
 export const PERSIST: OperationType<NoArgs, Done> = {
   access: 'write',
+  events: () => ['persist'],
   featureLevel: 2,
   parse: () => ({}),
   apply(_args, { value, expiryMs }) {

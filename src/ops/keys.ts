@@ -15,6 +15,7 @@ import { sliceOf } from '../collections/slice.js';
 import type { Version } from '../version/version.js';
 import { type Body, integerField } from '../wire/body.js';
 import { expiryField, valueField } from './fields.js';
+import { withExpiry } from './key-events.js';
 import { ABSENT, type FoundKey } from './key-view.js';
 import type { Done, Exists, NoArgs, OperationType, Outcome } from './operation-type.js';
 
@@ -90,6 +91,7 @@ export const DESCRIBE: OperationType<
 
 export const SET: OperationType<SetArgs, Done> = {
   access: 'write',
+  events: ({ expiry }) => withExpiry('set', Boolean(expiry)),
   featureLevel: 2,
   parse(body, nowMs) {
     const [value, keepExpiry] = [valueField(body), body.keepExpiry === true];
@@ -112,6 +114,7 @@ export function setValue(value: Value, args: SetArgs, found: FoundKey, nowMs: nu
 /** Deleting an absent key writes no tombstone. */
 export const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done> = {
   access: 'write',
+  events: () => [],
   featureLevel: 2,
   parse: (body) => ({ if: conditionField(body) }),
   apply({ if: condition }, found) {

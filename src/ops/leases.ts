@@ -12,6 +12,7 @@ import type { Done, Exists, OperationType } from './operation-type.js';
 /** A `set` whose version outlasts rewrites of the record. */
 export const SET_LEASED: OperationType<SetArgs, Done> = {
   access: 'write',
+  events: () => ['set', 'expire'],
   featureLevel: 7,
   parse: (body, nowMs) => ({
     value: valueField(body),
@@ -27,6 +28,7 @@ export const SET_LEASED: OperationType<SetArgs, Done> = {
 /** Postpones the expiry of one version, and keeps that version. A renewal that arrives late never undoes a newer one. */
 export const RENEW: OperationType<{ readonly if: VersionPair; readonly expiry: number }, Done & Exists> = {
   access: 'write',
+  events: () => ['expire'],
   featureLevel: 7,
   parse(body, nowMs) {
     if (!isVersionPair(body.if)) throw definite('BAD_REQUEST', 'renew needs a version as its "if" condition');

@@ -1,8 +1,10 @@
 /** Several operations on one key as a single atomic operation: a Redis transaction, a pipeline's batch, or forwarded writes. */
+
 import { definite, KvError } from '../base/errors.js';
 import { currentMeter } from '../base/work-meter.js';
 import { PagesMissing } from '../collections/tree/page-source.js';
 import { arrayField, type Body, integerField } from '../wire/body.js';
+import type { KeyEvent } from './key-events.js';
 import { copiedBytesOf, type FoundKey, fillsProposal, KeyView } from './key-view.js';
 import { hasVersion, isVersionPair, type VersionPair } from './keys.js';
 import type { OperationType, Outcome } from './operation-type.js';
@@ -36,11 +38,17 @@ export type SequenceResult = { readonly answers: readonly Body[] | null };
 
 /** @param run validates and applies one operation of the table. */
 export function sequenceOf(
-  run: (body: Body, found: FoundKey, nowMs: number) => Outcome<Body>,
+  run: (body: Body, found: FoundKey, nowMs: number, listsEvents: boolean) => Outcome<Body>,
 ): OperationType<SequenceArgs, SequenceResult> {
-  const attempt = (body: Body, found: FoundKey, nowMs: number, missing: PagesMissing[]): Outcome<Body> => {
+  const attempt = (
+    body: Body,
+    found: FoundKey,
+    nowMs: number,
+    missing: PagesMissing[],
+    listsEvents: boolean,
+  ): Outcome<Body> => {
     try {
-      return run(body, found, nowMs);
+      return run(body, found, nowMs, listsEvents);
     } catch (error) {
       if (error instanceof KvError) return { result: { code: error.code, message: error.message } };
       if (!(error instanceof PagesMissing)) throw error;
@@ -64,19 +72,25 @@ export function sequenceOf(
         stopsAtLimit: body.stopsAtLimit === true || undefined,
       };
     },
-    apply({ operations, if: version, absentSince, answerBytesMax, stopsAtLimit }, found, nowMs) {
+    apply(
+      { operations, if: version, absentSince, answerBytesMax, stopsAtLimit },
+      found,
+      nowMs,
+      listsEvents = false,
+    ) {
       if (version !== undefined && !isUnchanged(found, { if: version, absentSince }))
         return { result: { answers: null } };
       const view = new KeyView(found);
       const answers: Body[] = [];
       const missing: PagesMissing[] = [];
+      const allEvents: KeyEvent[] | undefined = listsEvents ? [] : undefined;
       let [answerBytes, copiedBytes] = [0, 0];
       const meter = currentMeter();
       let stepsBeforeMiss = 0;
       for (const operation of operations) {
         // A transaction repeats this work after every load, so it must find many pages however late it lacks the first.
         if (answerBytesMax === undefined && missing.length === 0) stepsBeforeMiss = meter?.steps ?? 0;
-        const { next, result } = attempt(operation, view.found, nowMs, missing);
+        const { next, result, events } = attempt(operation, view.found, nowMs, missing, listsEvents);
         const mayEndEarly = answerBytesMax !== undefined || missing.length > 0;
         if (meter?.isExhausted === true) {
           if (!mayEndEarly || meter.allowance.kind !== 'whole') meter.exhaust();
@@ -97,12 +111,13 @@ export function sequenceOf(
         if (isTooMuch) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
         view.write(next);
         answers.push(result);
+        if (events !== undefined) for (const event of events) allEvents!.push(event);
         if (answerBytesMax !== undefined && fillsProposal(next)) break;
         if (mayEndEarly && meter !== undefined && meter.steps - stepsBeforeMiss >= meter.allowance.batchSteps)
           break;
       }
       if (missing.length > 0) throw PagesMissing.merge(missing);
-      return { next: view.changed, result: { answers } };
+      return { next: view.changed, result: { answers }, events: allEvents };
     },
   };
 }

@@ -32,6 +32,7 @@ const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
 /** Adds to a 64-bit integer. */
 export const INCREMENT: StringOperation<Addend, Sum> = {
   access: 'write',
+  events: () => ['incrby'],
   featureLevel: 1,
   parse: (body) => ({ by: requireInt64(stringField(body, 'by') ?? '1') }),
   apply({ by }, found) {
@@ -49,6 +50,7 @@ export const INCREMENT: StringOperation<Addend, Sum> = {
 /** Adds to a decimal number. */
 export const ADD: StringOperation<Addend, Sum> = {
   access: 'write',
+  events: () => ['incrbyfloat'],
   featureLevel: 1,
   parse: (body) => ({ by: stringField(body, 'by') ?? '' }),
   apply({ by }, found) {
@@ -63,6 +65,7 @@ export const ADD: StringOperation<Addend, Sum> = {
 
 export const APPEND: StringOperation<{ readonly value: Uint8Array }, Length> = {
   access: 'write',
+  events: () => ['append'],
   featureLevel: 1,
   parse: (body) => ({ value: valueField(body) }),
   apply: ({ value }, found) => writeAt(found.value?.length ?? 0, value, found),
@@ -71,6 +74,7 @@ export const APPEND: StringOperation<{ readonly value: Uint8Array }, Length> = {
 /** Overwrites bytes from an offset on, after padding a shorter value with zeros. */
 export const OVERWRITE: StringOperation<{ readonly offset: number; readonly value: Uint8Array }, Length> = {
   access: 'write',
+  events: () => ['setrange'],
   featureLevel: 1,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0, VALUE_BYTES_MAX), value: valueField(body) }),
   apply: ({ offset, value }, found) =>

@@ -11,6 +11,7 @@ import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.js';
 import { COUNT_BITS, FIND_BIT, GET_BIT, SET_BIT } from './bits.js';
 import { CHANGE_COLLECTION, READ_COLLECTION, SET_COLLECTION } from './collections/operations.js';
 import { EXPIRE, PERSIST } from './expiry.js';
+import { eventsOfChange } from './key-events.js';
 import { type FoundKey, requireString } from './key-view.js';
 import { type AnyType, DELETE, DESCRIBE, type Entry, entryOf, GET, SET } from './keys.js';
 import { RENEW, SET_LEASED } from './leases.js';
@@ -18,8 +19,8 @@ import type { OperationType, Outcome, StringOperation } from './operation-type.j
 import { type SequenceArgs, type SequenceResult, sequenceOf } from './sequence.js';
 import { ADD, APPEND, GET_RANGE, INCREMENT, OVERWRITE } from './strings.js';
 
-const SEQUENCE: OperationType<SequenceArgs, SequenceResult> = sequenceOf((body, found, nowMs) =>
-  applyOperation(parseOperation(body, nowMs), found, nowMs),
+const SEQUENCE: OperationType<SequenceArgs, SequenceResult> = sequenceOf((body, found, nowMs, listsEvents) =>
+  applyOperation(parseOperation(body, nowMs), found, nowMs, listsEvents),
 );
 
 /** The names are part of the wire format. */
@@ -95,9 +96,16 @@ export function applyOperation<O extends Operation>(
   operation: O,
   found: FoundKey,
   nowMs: number,
+  listsEvents = false,
 ): Outcome<ResultOf<O>> {
   spend(OPERATION_STEPS);
-  const outcome = TYPES.get(operation.op)!.apply(operation, found, nowMs);
+  const type = TYPES.get(operation.op)!;
+  let outcome = type.apply(operation, found, nowMs, listsEvents);
+  if (listsEvents && type.events !== undefined && outcome.next !== undefined)
+    outcome = {
+      ...outcome,
+      events: eventsOfChange(found, outcome.next, type.events(operation, found, outcome.next)),
+    };
   if (operation.get !== true) return outcome as Outcome<ResultOf<O>>;
   return {
     ...outcome,

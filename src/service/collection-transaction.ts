@@ -78,11 +78,12 @@ export function collectionTransaction(
           if (access === undefined) throw definite('BAD_REQUEST', 'syntax error');
           return (access & READ) === 0 ? view.readForWrite(latin1Bytes(name)) : view.read(latin1Bytes(name));
         };
-        const keys = new Workspace(load, settings, view.nowMs);
+        const keys = new Workspace(load, settings, view.nowMs, view.listsEvents);
         const { reply, changes } = runCommand(command, words, keys, settings);
         view.charge(reply.length);
         view.keepResult(reply.length);
         for (const [name, state] of changes) view.write(latin1Bytes(name), state);
+        for (const [name, event] of keys.events(command.name) ?? []) view.notify(latin1Bytes(name), event);
         return reply;
       }),
   };

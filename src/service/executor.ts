@@ -3,13 +3,14 @@
  * writes as atomic operations.
  */
 
-import { copyBytes } from '../base/bytes.js';
+import { copyBytes, latin1 } from '../base/bytes.js';
 import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
 import { PagesMissing } from '../collections/tree/page-source.js';
 import { LARGE_TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import { evaluate } from '../ops/evaluate.js';
+import { type KeyEvent, onKey } from '../ops/key-events.js';
 import type { FoundKey, KeyState } from '../ops/key-view.js';
 import type { Operation, ResultOf } from '../ops/table.js';
 import type { ClusterClock } from '../ports/clock.js';
@@ -171,6 +172,7 @@ export class Executor {
       const step = new AtomicStep(operation, execution, {
         meter: this.coordinator.meter,
         log: this.#log,
+        notify: this.coordinator.events && this.#notifierOf(latin1(key)),
         reroute,
         memory,
         ordering,
@@ -181,6 +183,10 @@ export class Executor {
         step.givesUp = execution.givesUp;
       this.coordinator.executeAtomic(this.keyRef(key), step, (memory ?? execution).timeoutMs);
     }) as Promise<Executed<ResultOf<O>>>;
+  }
+
+  #notifierOf(key: string): StepCallbacks['notify'] {
+    return (events) => this.coordinator.events?.publish(onKey(key, events));
   }
 
   /** The `clock` field of a reply; empty while the node accepts no request ids. */
@@ -226,6 +232,7 @@ const MUCH_BYTES = 512 * 1024;
 interface StepCallbacks {
   readonly meter: RequestMeter;
   readonly log: Log | undefined;
+  readonly notify: ((events: readonly KeyEvent[]) => void) | undefined;
   readonly reroute: Reroute | undefined;
   readonly memory: ResultMemory | undefined;
   readonly ordering: Ordering | undefined;
@@ -245,6 +252,7 @@ class AtomicStep implements AtomicOperation {
   #callbacks: StepCallbacks;
   readonly #startMs: number;
   #result: Body | undefined;
+  #events: readonly KeyEvent[] | undefined;
   #missedBytes = 0;
   #isLoadingMuch = false;
 
@@ -263,11 +271,12 @@ class AtomicStep implements AtomicOperation {
   }
 
   apply(found: FoundKey, nowMs: number): KeyState | undefined {
-    const { memory, ordering } = this.#callbacks;
+    const { memory, ordering, notify } = this.#callbacks;
     try {
       if (ordering?.place.isBlocked) throw BLOCKED;
       ordering?.place.leaveLine();
-      const { next, result } = evaluate(this.#operation, found, nowMs, memory);
+      const { next, result, events } = evaluate(this.#operation, found, nowMs, memory, notify !== undefined);
+      this.#events = events;
       this.#result = result;
       return next;
     } catch (error) {
@@ -315,10 +324,12 @@ class AtomicStep implements AtomicOperation {
 
   onDone(version: Version, isFast: boolean): void {
     this.#count();
+    if (this.#events !== undefined) this.#callbacks.notify!(this.#events);
     this.#callbacks.resolve({ result: this.#result!, version, isFast });
   }
 
   onDuplicate(answer: Uint8Array, version: Version): void {
+    this.#events = undefined;
     this.#result = decodeBody(answer) ?? {};
     this.onDone(version, false);
   }

@@ -146,6 +146,7 @@ export class Transactions {
       work: coordinator.work,
       roundTrips,
       limits: this.limits.small,
+      enabledEvents: () => coordinator.events?.enabled,
       ceilingOf: (request) => admission.ceilingOf(request),
     };
     this.#clock = clock;
@@ -187,6 +188,7 @@ export class Transactions {
       job.runner.end();
     }
     meter.onAtomic(origin, startMs, undefined);
+    if (run.events !== undefined) this.#coordinator.events?.publish(run.events);
     return run.outcome();
   }
 

@@ -10,6 +10,7 @@ import { type Collection, isCollection, isPaged, type Value } from '../collectio
 import { type PageSource, PagesMissing } from '../collections/tree/page-source.js';
 import { evaluate } from '../ops/evaluate.js';
 import { requireValueSize } from '../ops/fields.js';
+import { type EventOnKey, eventBytes, type KeyEvent } from '../ops/key-events.js';
 import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
 import type { Outcome } from '../ops/operation-type.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
@@ -60,6 +61,8 @@ export interface ViewOptions {
   readonly onKept?: (bytes: number) => void;
   /** For the short values of a run that writes very many keys. */
   readonly arena?: ByteArena;
+  /** The events to list; undefined while notifications are off. */
+  readonly enabledEvents?: readonly KeyEvent[] | undefined;
 }
 
 const KEY_STEPS = 30;
@@ -85,6 +88,10 @@ export class TransactionView {
   database = 0;
   /** Fails the whole transaction, even if the run catches it. */
   limitError: KvError | undefined;
+  /** With stored keys. Undefined while notifications are off. */
+  readonly events: EventOnKey[] | undefined;
+  /** For each open savepoint: the number of events before it. */
+  readonly #eventCounts: number[] | undefined;
   readonly #options: ViewOptions;
   readonly #written = new Map<string, FoundKey>();
   /** For each open savepoint: the states that the writes since then have replaced. Later states need no entry, and can be freed. */
@@ -103,6 +110,8 @@ export class TransactionView {
   constructor(options: ViewOptions) {
     this.#options = options;
     this.nowMs = options.nowMs;
+    this.events = options.enabledEvents && [];
+    this.#eventCounts = options.enabledEvents && [];
   }
 
   /** The run does not count, usually because it touched a key or a page that the view lacks, and the key read as absent. */
@@ -123,6 +132,10 @@ export class TransactionView {
     return this.limitError !== undefined || currentMeter()?.isExhausted === true;
   }
 
+  get listsEvents(): boolean {
+    return this.events !== undefined;
+  }
+
   get writes(): ViewWrites {
     return this.#written;
   }
@@ -132,7 +145,9 @@ export class TransactionView {
     const stored = storedKey(this.database, key);
     this.#options.access.requireOperation(stored, operation);
     if (accessOf(operation) === 'write') this.#requireWritable();
-    return this.#apply(latin1(stored), (found) => evaluate(operation, found, this.nowMs, this.#results));
+    return this.#apply(latin1(stored), (found) =>
+      evaluate(operation, found, this.nowMs, this.#results, this.listsEvents),
+    );
   }
 
   /** {@link execute} for a function. As with {@link readForWrite}, the caller decides what a write may reveal. */
@@ -148,8 +163,9 @@ export class TransactionView {
 
   #apply<R>(name: string, apply: (found: FoundKey) => Outcome<R>): R {
     return this.command(() => {
-      const { next, result } = apply(this.#stateOf(name));
+      const { next, result, events } = apply(this.#stateOf(name));
       if (next !== undefined) this.#write(name, next);
+      if (events !== undefined) for (const event of events) this.#notify(name, event);
       return result;
     });
   }
@@ -206,6 +222,18 @@ export class TransactionView {
     this.#write(name, isPaged(value) ? { value: this.#adopted(name, value), expiryMs } : state);
   }
 
+  /** Lists the events of a {@link write}, which has none of its own. @throws KvError */
+  notify(key: Uint8Array, ...events: readonly KeyEvent[]): void {
+    if (this.listsEvents)
+      for (const event of events) this.#notify(latin1(storedKey(this.database, key)), event);
+  }
+
+  #notify(name: string, event: KeyEvent): void {
+    if (!this.#options.enabledEvents!.includes(event)) return;
+    this.keep(eventBytes(name));
+    this.events!.push([name, event]);
+  }
+
   /** A copy for {@link write}. */
   copyOf(value: Uint8Array): Uint8Array {
     const { arena } = this.#options;
@@ -256,11 +284,13 @@ export class TransactionView {
   }
 
   savepoint(): number {
+    if (this.events !== undefined) this.#eventCounts![this.#undo.length] = this.events.length;
     return this.#undo.push(new Map()) - 1;
   }
 
   /** Undoes the writes since the savepoint, and closes it. */
   rollBack(savepoint: number): void {
+    if (savepoint < this.#undo.length) this.events?.splice(this.#eventCounts![savepoint]!);
     for (const replaced of this.#undo.splice(savepoint).reverse())
       for (const [name, before] of replaced) {
         if (before === undefined) this.#written.delete(name);

@@ -46,6 +46,7 @@ import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
+import { EXPIRED_KEYS } from '../../src/service/events/expiries.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
 import { CHANGES } from '../../src/service/forwarded-batch.js';
 import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
@@ -291,6 +292,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   OFFER: map(OFFER.type, { call: '7', id: Buffer.alloc(20), round: 1, result: Buffer.of(1) }),
   OPEN_SESSION: map(OPEN_SESSION.type, {}),
   INQUIRE: map(INQUIRE.type, { sender: 'b', target: 'a', session: '7', number: 1 }),
+  EXPIRED_KEYS: map(EXPIRED_KEYS.type, { keys: [[Buffer.from('k'), 5, 9, 1]] }),
   RELOAD: map(RELOAD.type, { record: 'settings' }),
   WATCH_TARGETS: map(WATCH_TARGETS.type, {
     subscription: 1,

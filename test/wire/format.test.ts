@@ -112,6 +112,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   OPEN_SESSION: 0x98,
   INQUIRE: 0x99,
   RELOAD: 0xa0,
+  EXPIRED_KEYS: 0xa1,
   SCRIPTS: 0x76,
   WATCH_TARGETS: 0x77,
   WATCH_POLL: 0x78,

@@ -70,11 +70,12 @@ export class GroupEditor {
     return decodeAll(this.#consumers.slice(...ranksOf(this.#consumers, this.#prefix)), decodeConsumer);
   }
 
-  /** Creates the consumer if necessary. */
-  touchConsumer(name: string, seenMs: number): void {
+  /** Creates the consumer if necessary. @returns whether it is new. */
+  touchConsumer(name: string, seenMs: number): boolean {
     const pendingCount = this.consumer(name)?.pendingCount ?? 0;
-    if (this.#consumers.put(encodeConsumer({ group: this.name, name, seenMs, pendingCount })))
-      this.#update({ consumerCount: this.#state.consumerCount + 1 });
+    const isNew = this.#consumers.put(encodeConsumer({ group: this.name, name, seenMs, pendingCount }));
+    if (isNew) this.#update({ consumerCount: this.#state.consumerCount + 1 });
+    return isNew;
   }
 
   /** @returns the number of its pending entries, which are deleted too. */

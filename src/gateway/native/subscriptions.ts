@@ -132,6 +132,7 @@ export class NativeSubscriptions {
 
   #deliver({ id, topics, isActive }: Subscription, message: Message, matched: string | undefined): boolean {
     this.#checkAccess();
+    if (message.event !== undefined && !this.#store.access.maySee(message.event.key)) return false;
     if (!isActive || !this.#open.has(id) || !this.#memory.account.admitEvent()) return false;
     if (this.#outbox.pendingBytes + sizeOf(message) > SUBSCRIBER_BYTES_MAX) {
       const reason = 'it is not reading its messages fast enough';

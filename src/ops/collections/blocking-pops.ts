@@ -18,6 +18,9 @@ interface Pop extends ReturnType<typeof parseMultiPop> {
 }
 
 const WRITE = { featureLevel: 7, access: 'write' } as const;
+/** Of a pop from the first and from the last end. */
+const POP_EVENTS = { list: ['lpop', 'rpop'], zset: ['zpopmin', 'zpopmax'] } as const;
+
 const SINGLE_SYNTAX = 'key [key ...] timeout';
 
 export const BLOCKING_POP_COMMANDS = [
@@ -164,6 +167,7 @@ function popFirst(type: PopType, pop: Pop, keys: Workspace): Reply {
     type === 'list'
       ? popElements(keys.open(key, type), pop.isFromLast ? 'RIGHT' : 'LEFT', pop.count)
       : popMembers(keys.open(key, type), pop.isFromLast, pop.count).map(scoredPair);
+  keys.notify(key, POP_EVENTS[type][pop.isFromLast ? 1 : 0]);
   return pop.isMulti ? [key, popped] : [key, ...popped.flat()];
 }
 
@@ -173,7 +177,7 @@ function undoOf(type: PopType, pop: Pop, keys: Workspace): Undo | undefined {
   if (type === 'list') {
     const end = pop.isFromLast ? 'RIGHT' : 'LEFT';
     const elements = elementsAt(keys.open(key, type), end, pop.count).reverse();
-    return { key, apply: (later) => push(later.open(key, type), end, elements) };
+    return { key, apply: (later) => push(later, key, end, elements) };
   }
   const members = membersAt(keys.open(key, type), pop.isFromLast, pop.count);
   return {
@@ -182,6 +186,7 @@ function undoOf(type: PopType, pop: Pop, keys: Workspace): Undo | undefined {
       const set = later.open(key, type);
       // A member that was added again keeps its newer score.
       for (const [member, value] of members) if (!set.has(member)) set.set(member, value);
+      if (set.isChanged) later.notify(key, 'zadd');
     },
   };
 }

@@ -62,7 +62,9 @@ export const HASH_COMMANDS = inGroup('hash', [
     summary: 'Sets a field only if it is missing. Returns 1 if it was set.',
     run: ([key, field, value], keys) => {
       const hash = keys.open(key!, 'hash');
-      return Number(hash.get(field!) === undefined && hash.set(field!, value!));
+      if (hash.get(field!) !== undefined) return 0;
+      keys.notify(key!, 'hset');
+      return Number(hash.set(field!, value!));
     },
   },
   {
@@ -213,6 +215,7 @@ function setFields(name: string, args: readonly string[], keys: Workspace): numb
   if (args.length > 3 && hash.isPaged) hash.prefetch(args.filter((_, i) => i % 2 === 1));
   let added = 0;
   for (let i = 1; i < args.length; i += 2) if (hash.set(args[i]!, args[i + 1]!)) added++;
+  keys.notify(args[0]!, 'hset');
   return added;
 }
 
@@ -225,6 +228,7 @@ function incrementField([key, field, increment]: readonly string[], keys: Worksp
   const sum = current + addend;
   if (!isInt64(sum)) throw badArgument('increment or decrement would overflow');
   hash.set(field!, String(sum));
+  keys.notify(key!, 'hincrby');
   return sum;
 }
 
@@ -233,6 +237,7 @@ function addToField([key, field, increment]: readonly string[], keys: Workspace)
   if (addend === undefined) throw badArgument('value is not a valid float');
   if (addend === 'infinite') throw badArgument('value is NaN or Infinity');
   const hash = keys.open(key!, 'hash');
+  keys.notify(key!, 'hincrbyfloat');
   const text = hash.get(field!) ?? '0';
   const current = parseDecimal(text);
   if (current === undefined) throw badArgument('hash value is not a float');

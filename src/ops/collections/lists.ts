@@ -38,7 +38,7 @@ export const LIST_COMMANDS = inGroup('list', [
     grows: true,
     since: '1.0.0',
     summary: 'Adds elements at the head of a list. Returns its length.',
-    run: ([key, ...elements], keys) => push(keys.open(key!, 'list'), 'LEFT', elements),
+    run: ([key, ...elements], keys) => push(keys, key!, 'LEFT', elements),
   },
   {
     name: 'lpushx',
@@ -49,10 +49,8 @@ export const LIST_COMMANDS = inGroup('list', [
     grows: true,
     since: '2.2.0',
     summary: 'Adds elements at the head, only if the list exists.',
-    run: ([key, ...elements], keys) => {
-      const list = keys.open(key!, 'list');
-      return list.size === 0 ? 0 : push(list, 'LEFT', elements);
-    },
+    run: ([key, ...elements], keys) =>
+      keys.open(key!, 'list').size === 0 ? 0 : push(keys, key!, 'LEFT', elements),
   },
   {
     name: 'lpop',
@@ -73,7 +71,7 @@ export const LIST_COMMANDS = inGroup('list', [
     grows: true,
     since: '1.0.0',
     summary: 'Adds elements at the tail of a list. Returns its length.',
-    run: ([key, ...elements], keys) => push(keys.open(key!, 'list'), 'RIGHT', elements),
+    run: ([key, ...elements], keys) => push(keys, key!, 'RIGHT', elements),
   },
   {
     name: 'rpushx',
@@ -84,10 +82,8 @@ export const LIST_COMMANDS = inGroup('list', [
     grows: true,
     since: '2.2.0',
     summary: 'Adds elements at the tail, only if the list exists.',
-    run: ([key, ...elements], keys) => {
-      const list = keys.open(key!, 'list');
-      return list.size === 0 ? 0 : push(list, 'RIGHT', elements);
-    },
+    run: ([key, ...elements], keys) =>
+      keys.open(key!, 'list').size === 0 ? 0 : push(keys, key!, 'RIGHT', elements),
   },
   {
     name: 'rpop',
@@ -229,7 +225,9 @@ function indexIn({ size }: ListEditor, text: string): number | undefined {
   return index < -size || index >= size ? undefined : (index + size) % size;
 }
 
-export function push(list: ListEditor, end: End, elements: readonly string[]): number {
+export function push(keys: Workspace, key: string, end: End, elements: readonly string[]): number {
+  const list = keys.open(key, 'list');
+  keys.notify(key, end === 'LEFT' ? 'lpush' : 'rpush');
   for (const element of elements) list.insert(end === 'LEFT' ? 0 : list.size, element);
   return list.size;
 }
@@ -259,6 +257,7 @@ function popMany(keys: Workspace, key: string, isReversed: boolean, count: numbe
   const ranks = ranksAtEnd(isReversed, count, list.size);
   const reply = poppedReply(keys, key, ELEMENTS, { ranks, isReversed });
   list.removeRange(...ranks);
+  if (count > 0) keys.notify(key, isReversed ? 'rpop' : 'lpop');
   return reply;
 }
 
@@ -274,7 +273,9 @@ export function move(
   keys: Workspace,
 ): Reply {
   const elements = popElements(keys.open(source, 'list'), from, 1);
-  if (elements.length > 0) push(keys.open(destination, 'list'), to, elements);
+  if (elements.length === 0) return undefined;
+  push(keys, destination, to, elements);
+  keys.notify(source, from === 'LEFT' ? 'lpop' : 'rpop');
   return elements[0];
 }
 
@@ -284,6 +285,7 @@ function replace([key, index, element]: readonly string[], keys: Workspace): Rep
   const at = indexIn(list, index!);
   if (at === undefined) throw badArgument('index out of range');
   list.replace(at, element!);
+  keys.notify(key!, 'lset');
   return OK;
 }
 
@@ -315,7 +317,7 @@ function remove([key, countText, element]: readonly string[], keys: Workspace): 
     for (const at of indexes) removed[at] = 1;
     const kept = list.elements().filter((_, at) => removed[at] === 0);
     list.removeRange(0, list.size);
-    push(list, 'RIGHT', kept);
+    for (const each of kept) list.insert(list.size, each);
   }
   return indexes.length;
 }
@@ -336,6 +338,7 @@ function trim([key, start, stop]: readonly string[], keys: Workspace): Reply {
   const [from, to] = ranksWithin(first, last, list.size);
   list.removeRange(to, list.size);
   list.removeRange(0, from);
+  keys.notify(key!, 'ltrim');
   return OK;
 }
 

@@ -64,6 +64,7 @@ export const CHANGE_COLLECTION = commandOperation('write');
 /** Like `set`, with an encoded collection as the value. */
 export const SET_COLLECTION: OperationType<SetArgs, Done> = {
   access: 'write',
+  events: () => ['restore'],
   featureLevel: 6,
   parse: SET.parse,
   apply: (args, found, nowMs) => setValue(Collection.decode(args.value), args, found, nowMs),
@@ -146,8 +147,8 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         expiry: expiryField(body, nowMs),
       };
     },
-    apply(operation, found, nowMs) {
-      const keys = new Workspace(() => found, operation, nowMs);
+    apply(operation, found, nowMs, listsEvents) {
+      const keys = new Workspace(() => found, operation, nowMs, listsEvents);
       if (access === 'read' && isPaged(found.value)) keys.pieceBytes = operation.pieceBytes;
       const { reply, changes } = runCommand(
         COLLECTION_COMMANDS.get(operation.command)!,
@@ -162,7 +163,9 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
       const changed = changes[0]?.[1];
       const expiring =
         expiry === undefined ? undefined : EXPIRE.apply({ expiry }, { ...found, ...changed }, nowMs).next;
-      return { next: expiring ?? changed, result: { reply } };
+      const events = keys.events(operation.command)?.map(([, event]) => event);
+      if (expiring !== undefined) events?.push(expiring.value === undefined ? 'del' : 'expire');
+      return { next: expiring ?? changed, result: { reply }, events };
     },
   };
 }

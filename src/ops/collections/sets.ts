@@ -245,7 +245,8 @@ function move([source, destination, member]: readonly string[], keys: Workspace)
   const to = keys.open(destination!, 'set');
   if (from === to) return Number(from.has(member!));
   if (!from.delete(member!)) return 0;
-  to.add(member!);
+  keys.notify(source!, 'srem');
+  if (to.add(member!)) keys.notify(destination!, 'sadd');
   return 1;
 }
 

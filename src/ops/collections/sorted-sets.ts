@@ -193,6 +193,7 @@ function add(args: readonly string[], implied: readonly string[], keys: Workspac
     set.set(member, next);
     stored = next;
   }
+  if (set.isChanged) keys.notify(args[0]!, options.has('INCR') ? 'zincr' : 'zadd');
   return options.has('INCR') ? doubleReply(stored) : counted;
 }
 
@@ -251,9 +252,9 @@ function popFromKey(isFromMax: boolean, [key, countText, extra]: readonly string
 function popFromFirst(args: readonly string[], keys: Workspace): Reply {
   const { names, isFromLast, count } = parseMultiPop(args, ['MIN', 'MAX']);
   const name = names.find((each) => keys.open(each, 'zset').size > 0);
-  return name === undefined
-    ? NIL_ARRAY
-    : [name, popMembers(keys.open(name, 'zset'), isFromLast, count).map(scoredPair)];
+  if (name === undefined) return NIL_ARRAY;
+  keys.notify(name, isFromLast ? 'zpopmax' : 'zpopmin');
+  return [name, popMembers(keys.open(name, 'zset'), isFromLast, count).map(scoredPair)];
 }
 
 function randomMembers([key, ...args]: readonly string[], keys: Workspace): Reply {

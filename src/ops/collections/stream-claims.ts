@@ -72,7 +72,7 @@ function claim(args: readonly string[], keys: Workspace): Reply {
       replies.push(options.isIdOnly ? idReply(id) : entryReply(entry));
     }
   }
-  store(group, [...claimed.values()], deleted, keys.nowMs);
+  store(group, [...claimed.values()], deleted, keys, args[0]!);
   return replies;
 }
 
@@ -93,7 +93,7 @@ function autoClaim(args: readonly string[], keys: Workspace): Reply {
     else if (idleMs(keys, pending.deliveredMs) >= options.idleMsMin)
       claimed.push(afterClaim(pending, options));
   }
-  store(group, claimed, deleted, keys.nowMs);
+  store(group, claimed, deleted, keys, args[0]!);
   const replies = claimed.map(({ id }) => (options.isIdOnly ? idReply(id) : entryReply(stream.get(id)!)));
   return [idReply(candidates[at]?.id ?? ID_MIN), replies, deleted.map(idReply)];
 }
@@ -115,9 +115,11 @@ function store(
   group: GroupEditor,
   claimed: readonly Pending[],
   deleted: readonly StreamId[],
-  nowMs: number,
+  keys: Workspace,
+  key: string,
 ): void {
-  if (claimed.length > 0) group.touchConsumer(claimed[0]!.consumer, nowMs);
+  if (claimed.length > 0 && group.touchConsumer(claimed[0]!.consumer, keys.nowMs))
+    keys.notify(key, 'xgroup-createconsumer');
   group.putPending(claimed);
   group.deletePending(deleted);
 }

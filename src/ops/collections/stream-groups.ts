@@ -44,6 +44,7 @@ export const STREAM_GROUP_COMMANDS = inGroup('stream', [
       if (options.length > 2) throw subcommandSyntaxError('XGROUP', 'setid');
       const lastId = id === '$' ? keys.open(key!, 'stream').state.lastId : idOrExtreme(id!);
       group.moveTo({ lastId, entriesRead });
+      keys.notify(key!, 'xgroup-setid');
       return OK;
     },
   },

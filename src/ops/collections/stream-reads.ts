@@ -162,19 +162,23 @@ function cursorsOf({ keys: names, ids, reader }: StreamRead, keys: Workspace): C
 
 function readStreams(read: StreamRead, keys: Workspace): Reply {
   const pairs = cursorsOf(read, keys)
-    .map((cursor): Pair => [cursor.key, readFrom(read, cursor, keys.nowMs)])
+    .map((cursor): Pair => [cursor.key, readFrom(read, cursor, keys)])
     .filter(([, entries]) => entries !== undefined);
   return pairs.length === 0 ? NIL_ARRAY : keyedReply(pairs);
 }
 
 /** Undefined leaves the stream out of the reply. */
-function readFrom(read: StreamRead, { stream, after }: Cursor, nowMs: number): Reply {
+function readFrom(read: StreamRead, { key, stream, after }: Cursor, keys: Workspace): Reply {
   if (read.reader === undefined) {
     const from = stream.countBelow(justAfter(after!));
     return from === stream.size ? undefined : stream.range(from, from + read.count).map(entryReply);
   }
-  const delivery = { stream, group: stream.group(read.reader.group)!, consumer: read.reader.consumer, nowMs };
-  return after === undefined ? deliverNew(delivery, read) : deliverAgain(delivery, after, read.count);
+  const group = stream.group(read.reader.group)!;
+  const { consumerCount } = group.state;
+  const delivery = { stream, group, consumer: read.reader.consumer, nowMs: keys.nowMs };
+  const reply = after === undefined ? deliverNew(delivery, read) : deliverAgain(delivery, after, read.count);
+  if (group.state.consumerCount > consumerCount) keys.notify(key, 'xgroup-createconsumer');
+  return reply;
 }
 
 interface Delivery {

@@ -123,7 +123,8 @@ function add(args: readonly string[], keys: Workspace): Reply {
   if (!stream.exists && !mayCreate) return undefined;
   const id = chooseId(choice, stream.state.lastId);
   stream.append({ id, fields });
-  trimming.apply(stream);
+  keys.notify(args[0]!, 'xadd');
+  if (trimming.apply(stream) > 0) keys.notify(args[0]!, 'xtrim');
   return idReply(id);
 }
 
@@ -169,6 +170,7 @@ function setId(args: readonly string[], keys: Workspace): Reply {
   if (entriesAdded < stream.size)
     throw badArgument('The entries_added specified in XSETID is smaller than the target stream length');
   stream.setState({ lastId, maxDeletedId, entriesAdded });
+  keys.notify(args[0]!, 'xsetid');
   return OK;
 }
 

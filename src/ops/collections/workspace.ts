@@ -1,4 +1,5 @@
 /** The keys of one run of a command. The command edits their collections, and the caller stores the changes if it succeeds. */
+
 import { definite, wrongType } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { SeededRandom } from '../../base/seeded-random.js';
@@ -11,6 +12,7 @@ import {
 } from '../../collections/collection.js';
 import type { Editor } from '../../collections/editor.js';
 import { EDITORS, type EditorOf } from '../../collections/editors.js';
+import { type EventOnKey, isKeyEvent, type KeyEvent } from '../key-events.js';
 import { ABSENT, type KeyState } from '../key-view.js';
 import { NOTHING, type Reply } from './reply.js';
 
@@ -45,9 +47,11 @@ export class Workspace {
   /** Most commands have one key, and need no map. */
   #others: Map<string, OpenKey> | undefined;
   #random: SeededRandom | undefined;
+  readonly #notified: EventOnKey[] | undefined;
 
   /** @param load called with keys in Latin-1. */
-  constructor(load: (key: string) => KeyState, settings: RunSettings, nowMs: number) {
+  constructor(load: (key: string) => KeyState, settings: RunSettings, nowMs: number, listsEvents = false) {
+    this.#notified = listsEvents ? [] : undefined;
     this.nowMs = Math.floor(nowMs);
     this.#load = load;
     this.#settings = settings;
@@ -72,7 +76,7 @@ export class Workspace {
 
   /** An absent key is an empty collection. @throws KvError `WRONG_TYPE` */
   open<Type extends CollectionType>(key: string, type: Type): EditorOf<Type> {
-    let open = key === this.#first?.key ? this.#first : this.#others?.get(key);
+    let open = this.#opened(key);
     if (open === undefined) {
       const before = this.#load(key);
       const { value } = before;
@@ -102,6 +106,36 @@ export class Workspace {
     return changes;
   }
 
+  /** Names an event of an open key. A command needs this only if the default of {@link events} is not what Redis does. */
+  notify(key: string, event: KeyEvent): void {
+    this.#notified?.push([key, event]);
+  }
+
+  /**
+   * The events of this run; undefined unless the caller has asked for them. If the command has named none, each changed key has the event with
+   * the command's name, if there is one. `new` precedes a key's first event, and `del` follows its last.
+   */
+  events(command: string): EventOnKey[] | undefined {
+    let own = this.#notified;
+    if (own === undefined) return undefined;
+    const name = command.replace('|', '-');
+    if (own.length === 0 && this.#first !== undefined && isKeyEvent(name))
+      own = [this.#first, ...(this.#others?.values() ?? [])].filter(isChanged).map(({ key }) => [key, name]);
+    const events: EventOnKey[] = [];
+    for (const [i, [key, event]] of own.entries()) {
+      const { before, editor, isReplaced } = this.#opened(key)!;
+      const [existed, { exists }] = [before.value !== undefined, editor];
+      if (!existed && exists && own[i - 1]?.[0] !== key) events.push([key, 'new']);
+      if (exists || (existed && !isReplaced)) events.push([key, event]);
+      if (existed && !exists && own[i + 1]?.[0] !== key) events.push([key, 'del']);
+    }
+    return events;
+  }
+
+  #opened(key: string): OpenKey | undefined {
+    return key === this.#first?.key ? this.#first : this.#others?.get(key);
+  }
+
   #keep(open: OpenKey): void {
     if (this.#first === undefined || this.#first.key === open.key) this.#first = open;
     else {
@@ -110,14 +144,19 @@ export class Workspace {
     }
   }
 
-  #addChange({ key, before, editor, isReplaced }: OpenKey, changes: [string, KeyState][]): void {
-    if (!editor.isChanged && !(isReplaced && (editor.exists || before.value !== undefined))) return;
+  #addChange(open: OpenKey, changes: [string, KeyState][]): void {
+    if (!isChanged(open)) return;
+    const { key, before, editor, isReplaced } = open;
     const value = editor.seal();
     // A collection above a lowered limit can still shrink.
     if (value !== undefined && (isReplaced || value.length > (before.value?.length ?? 0)))
       requireCollectionSize(value.length, Math.floor(this.#settings.bytesMax * (1 - editor.reservedShare)));
     changes.push([key, value === undefined ? ABSENT : { value, expiryMs: isReplaced ? 0 : before.expiryMs }]);
   }
+}
+
+function isChanged({ before, editor, isReplaced }: OpenKey): boolean {
+  return editor.isChanged || (isReplaced && (editor.exists || before.value !== undefined));
 }
 
 /** For a collection that one request stores whole. @throws KvError `TOO_LARGE` */

@@ -12,6 +12,7 @@ import { FLOAT_ZERO } from '../../base/float-zero.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { majority } from '../../membership/config/cluster-config.js';
+import type { EventSink } from '../../ops/key-events.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -59,6 +60,7 @@ export interface RequestContext {
   /** Reused for every message that is sent. */
   readonly prefix: ReplicaPrefix;
   placement: Placement;
+  events: EventSink | undefined;
   /** How long the requests that start now have already waited. */
   waitedMs: number;
   /** Assigns a new request id, so that late replies to an earlier round are dropped. */

@@ -3,11 +3,13 @@
  *
  * When a replica is down or stalled, or the key is contended, the write has two phases: it first queries a majority for their versions.
  */
+import { latin1 } from '../../base/bytes.js';
 import { assert, type ErrorCode, type KvError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { majority, quorumOf } from '../../membership/config/cluster-config.js';
+import { type EventSink, eventsOfWrite, onKey, withExpiry } from '../../ops/key-events.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import { isTombstone } from '../../version/record.js';
+import { hasExpiry, isTombstone } from '../../version/record.js';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../wire/message-type.js';
 import { writeReplicaRead } from '../../wire/replica-messages.js';
 import { hasSelf, type Responder } from '../peer.js';
@@ -250,6 +252,7 @@ export class WriteRequest extends Request {
     switch (decision) {
       case DONE:
         this.countSuccess(false);
+        if (this.context.events !== undefined) this.#notify(this.context.events);
         this.responder!.onWritten(this.token, this.#time, this.#node, accept.replaced.existed);
         return this.finish();
       case RESEND:
@@ -261,6 +264,13 @@ export class WriteRequest extends Request {
       case WAIT:
         return;
     }
+  }
+
+  #notify(sink: EventSink): void {
+    const { bytes, start } = this.#accept.record;
+    const own = withExpiry('set', hasExpiry(bytes, start));
+    const events = eventsOfWrite(this.#accept.replaced.existed, !isTombstone(bytes, start), own);
+    sink.publish(onKey(latin1(this.key.key()), events));
   }
 
   #retryWithNewVersion(): void {

@@ -137,8 +137,15 @@ export class LocalRecords {
     else {
       if (isStateNew) this.#parts.orderedKeys.onChange(key, isDeleted ? TOMBSTONE : LIVE);
       this.listener?.onStored(key, recordTimeIn(view, start), recordNodeIn(view, start));
+      if (isDeleted && isStateNew && heldStart >= 0) this.#onDeleted(key, record, seq);
     }
     return seq;
+  }
+
+  #onDeleted(key: KeyRef, { view, start }: RecordRef, seq: number): void {
+    const node = recordNodeIn(view, start);
+    if ((node & EXPIRED_BIT) !== 0 && this.canVote(key))
+      this.#parts.onExpired?.(key, recordTimeIn(view, start), node, seq);
   }
 
   /** Queues the removal of the record just found. The caller updates the trees. @returns the same as {@link put}. */

@@ -136,7 +136,7 @@ export class BlockedCommand {
   #run(view: TransactionView, attempt: Attempt): Supplies {
     const { command, args, wait, settings } = this.#invocation;
     const states = this.#statesIn(view, attempt);
-    const keys = new Workspace((key) => states.get(key) ?? ABSENT, settings, view.nowMs);
+    const keys = new Workspace((key) => states.get(key) ?? ABSENT, settings, view.nowMs, view.listsEvents);
     const undo = wait.undo?.(keys);
     const found = command.run(args, keys);
     // The command may have stopped before a key of another type.
@@ -149,6 +149,7 @@ export class BlockedCommand {
     const reply = encodeReply(found, settings.protocol, settings.replyBytesMax);
     view.keepResult(reply.length * (undo === undefined ? 1 : 2));
     for (const [key, state] of keys.changes()) view.write(latin1Bytes(key), state);
+    for (const [key, event] of keys.events(command.name) ?? []) view.notify(latin1Bytes(key), event);
     const taken = undo && {
       key: this.#stored(undo.key),
       undo,

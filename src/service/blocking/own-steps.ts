@@ -1,4 +1,5 @@
 /** The steps on one stored key that the node takes for no single client, and so without access checks. */
+
 import { COLLECTION_BYTES_MAX } from '../../base/limits.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { Semaphore } from '../../base/semaphore.js';
@@ -9,7 +10,7 @@ import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import { resultOf, type TransactionRequest } from '../../transactions/request.js';
 import type { Transactions } from '../../transactions/transactions.js';
-import type { ViewAccess } from '../../transactions/view.js';
+import type { TransactionView, ViewAccess } from '../../transactions/view.js';
 import type { Version } from '../../version/version.js';
 
 const ANY_ACCESS: ViewAccess = { requireRead() {}, requireWrite() {}, requireOperation() {} };
@@ -34,7 +35,7 @@ export class OwnSteps {
         isReadOnly: true,
         run(view) {
           const found = view.read(key);
-          return { supply: source.supply(workspaceOf(found, view.nowMs)), version: found.version };
+          return { supply: source.supply(workspaceOf(found, view)), version: found.version };
         },
       }),
     );
@@ -47,9 +48,10 @@ export class OwnSteps {
       settles: true,
       run(view) {
         const found = view.read(key);
-        const keys = workspaceOf(found.value === undefined ? { ...found, expiryMs } : found, view.nowMs);
+        const keys = workspaceOf(found.value === undefined ? { ...found, expiryMs } : found, view);
         undo.apply(keys);
         for (const [, state] of keys.changes()) view.write(key, state);
+        for (const [, event] of keys.events('') ?? []) view.notify(key, event);
       },
     });
   }
@@ -62,6 +64,6 @@ export class OwnSteps {
 }
 
 /** Elements go back even if pushes have filled their collection since. */
-function workspaceOf(found: FoundKey, nowMs: number): Workspace {
-  return new Workspace(() => found, { bytesMax: COLLECTION_BYTES_MAX, seed: 0 }, nowMs);
+function workspaceOf(found: FoundKey, { nowMs, listsEvents }: TransactionView): Workspace {
+  return new Workspace(() => found, { bytesMax: COLLECTION_BYTES_MAX, seed: 0 }, nowMs, listsEvents);
 }

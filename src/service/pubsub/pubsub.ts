@@ -140,6 +140,15 @@ export class PubSub {
     return this.#deliveries.add(sizeOf(message), this.#deliverAndForward(message));
   }
 
+  /**
+   * {@link publish} for keyspace notifications, which a full queue drops, because their changes are committed.
+   * @param messages made one by one, within the work budget. Until then they take `bytes`.
+   */
+  publishEvents(messages: Iterable<Message>, count: number, bytes: number): void {
+    if (this.#deliveries.isFull) this.counters.eventsDropped += count;
+    else void this.#deliveries.add(bytes, this.#deliverEvents(messages));
+  }
+
   /** The number of receivers that {@link publish} would have now. @throws KvError if the current work meter is exhausted. */
   expectedReceivers(message: Message): number {
     const own = withoutPause(this.#local.sum(message, ({ size }) => size));
@@ -206,6 +215,15 @@ export class PubSub {
   /** A closed link goes down only when its peer closes the connection too. */
   onClusterChange(): void {
     for (const link of this.#remote.keys()) if (link.isClosed) this.onLinkDown(link);
+  }
+
+  *#deliverEvents(messages: Iterable<Message>): Generator<void, number> {
+    for (const message of messages) {
+      this.counters.events++;
+      void (yield* this.#deliverAndForward(message));
+      yield;
+    }
+    return 0;
   }
 
   *#deliverAndForward(message: Message): Generator<void, number | Promise<number>> {

@@ -3,7 +3,14 @@ import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
-import { type Message, NAME_BYTES_MAX, TOPIC_KINDS, type TopicKind } from './topics.js';
+import {
+  EVENT_FORMS,
+  type Message,
+  messageOfEvent,
+  NAME_BYTES_MAX,
+  TOPIC_KINDS,
+  type TopicKind,
+} from './topics.js';
 
 /** The number of a node's subscribers to a channel or pattern. */
 export interface Interest {
@@ -18,21 +25,28 @@ const topicKind = s.convert(
   (kind) => TOPIC_KINDS.indexOf(kind),
 );
 
-/** A topic's kind and name, and a value. */
-function topicWith<T>(value: s.Schema<T>): s.Schema<readonly [TopicKind, Uint8Array, T]> {
-  return s.where(s.tuple(topicKind, s.bytes, value), ([kind, name]) => name.length <= NAME_BYTES_MAX[kind]);
-}
-
 const interest = s.convert(
-  topicWith(s.count),
+  s.where(s.tuple(topicKind, s.bytes, s.count), ([kind, name]) => name.length <= NAME_BYTES_MAX[kind]),
   ([kind, name, count]): Interest => ({ kind, name: latin1(name), count }),
   ({ kind, name, count }) => [kind, latin1Bytes(name), count] as const,
 );
+/** The forms of an event continue the numbers of the kinds. */
+const MESSAGE_KINDS = [...TOPIC_KINDS, ...EVENT_FORMS];
+
 const message = s.convert(
-  topicWith(s.bytes),
-  ([kind, name, payload]): Message | undefined =>
-    kind === 'pattern' ? undefined : { kind, channel: latin1(name), payload },
-  ({ kind, channel, payload }) => [kind, latin1Bytes(channel), payload] as const,
+  s.tuple(s.count, s.bytes, s.bytes),
+  ([index, name, payload]): Message | undefined => {
+    const kind = MESSAGE_KINDS[index];
+    if (kind === undefined || kind === 'pattern' || name.length > NAME_BYTES_MAX.channel) return undefined;
+    if (kind === 'channel' || kind === 'shard') return { kind, channel: latin1(name), payload };
+    return messageOfEvent({ form: kind, name: latin1(name), key: payload });
+  },
+  ({ kind, channel, payload, event }) =>
+    [
+      MESSAGE_KINDS.indexOf(event?.form ?? kind),
+      latin1Bytes(event?.name ?? channel),
+      event?.key ?? payload,
+    ] as const,
 );
 
 export const INTEREST = peerRpc('INTEREST', 0x7b, {

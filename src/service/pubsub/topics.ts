@@ -1,5 +1,7 @@
 /** What a client can subscribe to, and a table that finds the subscriptions that a message matches. */
-import { latin1Bytes } from '../../base/bytes.js';
+
+import { latin1, latin1Bytes } from '../../base/bytes.js';
+import { databaseOf, userKey } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';
 import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../base/limits.js';
@@ -24,6 +26,25 @@ export interface Message {
   /** One character per byte, like every name of a channel or pattern in this folder. */
   readonly channel: string;
   readonly payload: Uint8Array;
+  /** Set in a keyspace notification, which reaches only the subscribers that may read its key. */
+  readonly event?: MessageEvent;
+}
+
+export const EVENT_FORMS = ['keyspace', 'keyevent'] as const;
+export type EventForm = (typeof EVENT_FORMS)[number];
+
+export interface MessageEvent {
+  readonly form: EventForm;
+  readonly name: string;
+  /** A stored key. */
+  readonly key: Uint8Array;
+}
+
+export function messageOfEvent(event: MessageEvent): Message {
+  const { form, name, key } = event;
+  const [topic, payload] =
+    form === 'keyspace' ? [latin1(userKey(key)), latin1Bytes(name)] : [name, userKey(key)];
+  return { kind: 'channel', channel: `__${form}@${databaseOf(key)}__:${topic}`, payload, event };
 }
 
 /** Stands for a message's framing and bookkeeping, so that a limit in bytes also bounds the number of messages. */

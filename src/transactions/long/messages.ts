@@ -1,4 +1,5 @@
 /** What the event loop and the worker exchange during a long run. All of it is plain data (`ports/worker.ts`). */
+
 import { definite, type ErrorCode, type KvError } from '../../base/errors.js';
 import {
   Collection,
@@ -8,6 +9,7 @@ import {
   recordBytesOf,
 } from '../../collections/collection.js';
 import type { NamedPage, PageRef } from '../../collections/tree/page-source.js';
+import type { EventOnKey, KeyEvent } from '../../ops/key-events.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { LimitError, type SizeLimits } from '../limits.js';
 
@@ -32,6 +34,7 @@ export interface RunTask {
   readonly mayPeek: boolean;
   /** Otherwise it may guess that they are absent. */
   readonly mayGuess: boolean;
+  readonly enabledEvents?: readonly KeyEvent[] | undefined;
   readonly paging: {
     readonly pageBytes: number;
     readonly mayPage: boolean;
@@ -61,6 +64,7 @@ export interface RunReport {
   readonly writes: readonly PlainWrite[];
   /** The writes count these after the lent buffers. */
   readonly buffers?: readonly Uint8Array[];
+  readonly events?: readonly EventOnKey[] | undefined;
   readonly result?: unknown;
   readonly error?: PlainError;
 }

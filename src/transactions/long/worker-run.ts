@@ -54,9 +54,19 @@ function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunR
     reservedBytes = bytes + Math.min(bytes, KEPT_STEP_BYTES);
     questions.keep(reservedBytes);
   };
-  const { nowMs, isReadOnly, limits } = task;
+  const { nowMs, isReadOnly, limits, enabledEvents } = task;
   const arena = new ByteArena();
-  const view = new TransactionView({ states, pages, access, onKept, arena, nowMs, isReadOnly, limits });
+  const view = new TransactionView({
+    states,
+    pages,
+    access,
+    onKept,
+    arena,
+    nowMs,
+    isReadOnly,
+    limits,
+    enabledEvents,
+  });
   const meter = new WorkMeter(allowance);
   let result: unknown;
   let error: unknown;
@@ -77,5 +87,5 @@ function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunR
     const value = isPaged(state.value) ? state.value.store(pages.sourceOf(name)) : state.value;
     return encode(name, value === state.value ? state : { ...state, value });
   });
-  return { writes, buffers: lent.slice(task.lent.length), guessed, result };
+  return { writes, buffers: lent.slice(task.lent.length), guessed, result, events: view.events };
 }

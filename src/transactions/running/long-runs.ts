@@ -1,8 +1,10 @@
 /** The event loop's side of a transaction's long runs: builds each task, answers the worker, and turns its report into a run. */
+
 import { latin1Bytes } from '../../base/bytes.js';
 import type { KvError } from '../../base/errors.js';
 import { spend } from '../../base/work-meter.js';
 import { type PageRef, PagesMissing } from '../../collections/tree/page-source.js';
+import type { KeyEvent } from '../../ops/key-events.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import type { Random } from '../../ports/random.js';
 import type { PageLoader } from '../../replication/pages/page-loader.js';
@@ -27,6 +29,7 @@ export interface LongRunParts {
   readonly random: Random;
   readonly registers: Registers;
   readonly local: LocalStates;
+  readonly enabledEvents: () => readonly KeyEvent[] | undefined;
   readonly counters: { longRuns: number };
 }
 
@@ -77,6 +80,7 @@ export class LongRuns<R> implements LongJob {
       hasPredictions: input.states.hasPredictions === true,
       missingMin: input.states.missingMin,
       mayPeek,
+      enabledEvents: this.#parts.enabledEvents(),
       mayGuess: input.states.assumeAbsent !== undefined,
       paging: { pageBytes: pages.pageBytes, mayPage: pages.mayPage, serial: [random.u32(), random.u32()] },
     };
@@ -155,7 +159,7 @@ export class LongRuns<R> implements LongJob {
     });
   }
 
-  async #runOf({ missing, error, writes: written, buffers, result }: RunReport): Promise<Run<R>> {
+  async #runOf({ missing, error, writes: written, buffers, result, events }: RunReport): Promise<Run<R>> {
     if (error === undefined) this.#parts.queue.onProgress();
     if (missing !== undefined) {
       await this.#forEach(missing, (name) => this.owner.addKeys([name]));
@@ -167,7 +171,7 @@ export class LongRuns<R> implements LongJob {
     const writes = new Map<string, FoundKey>();
     const lent = [...(this.#program.lent ?? []), ...(buffers ?? [])];
     await this.#forEach(written, (write) => writes.set(write[0], writtenState(write, lent)));
-    return { writes, outcome: () => ({ isCommitted: true, result: this.#program.resultOf(result) }) };
+    return { writes, events, outcome: () => ({ isCommitted: true, result: this.#program.resultOf(result) }) };
   }
 
   #forEach<T>(items: Iterable<T>, visit: (item: T) => void): Promise<void> {

@@ -1,4 +1,5 @@
 /** What one run of a transaction's function starts from, and what it leaves. */
+import type { EventOnKey } from '../../ops/key-events.js';
 import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { Deadline } from '../deadline.js';
 import type { JobKeys } from '../job-keys.js';
@@ -27,6 +28,7 @@ export interface RunInput {
 /** A run counts if it is not void, and the states that it saw held at one instant. */
 export interface Run<R> {
   readonly writes: ViewWrites;
+  readonly events?: readonly EventOnKey[] | undefined;
   /** It missed keys, which the job now includes. */
   readonly isVoid?: boolean;
   /** The limit at which it has failed. */

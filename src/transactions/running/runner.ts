@@ -235,6 +235,7 @@ export class Runner<R> {
       isReadOnly: this.#job.isReadOnly,
       limits: this.#job.limits,
       onKept,
+      enabledEvents: this.#parts.enabledEvents(),
     });
     let run: Run<R> | typeof TOO_LONG | undefined;
     try {
@@ -244,7 +245,7 @@ export class Runner<R> {
         : this.#work.attempt(ticket, evaluate);
       if (result === TOO_LONG) run = TOO_LONG;
       else if (result !== POSTPONED)
-        run = { writes: view.writes, outcome: () => ({ isCommitted: true, result }) };
+        run = { writes: view.writes, events: view.events, outcome: () => ({ isCommitted: true, result }) };
     } catch (error) {
       if (error instanceof PagesMissing) this.pages.onMissing(error);
       run = failedRun(error);

@@ -175,6 +175,7 @@ export class Subscriptions implements Subscriber {
   #deliver(message: Message, pattern: string | undefined): boolean {
     // In RESP3 a subscriber can log in as another user.
     if (!this.checkAccess()) return false;
+    if (message.event !== undefined && !this.#session.store.access.maySee(message.event.key)) return false;
     if (!this.#session.memory.account.admitEvent()) return false;
     if (this.#session.unreadBytes + this.#heldBytes + sizeOf(message) > SUBSCRIBER_BYTES_MAX) {
       this.#session.host.service.pubsub.counters.slowSubscribers++;

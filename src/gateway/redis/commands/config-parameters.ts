@@ -2,8 +2,11 @@
  * The parameters of CONFIG: the node's settings under the Redis names that clients and tools query. {@link
  * RuntimeConfig}, the log level and the cluster's settings can change at runtime. The others are constants or come from `kvd` options.
  */
+
+import { latin1 } from '../../../base/bytes.js';
 import { DATABASE_COUNT } from '../../../base/databases.js';
 import type { LogLevel } from '../../../ports/log.js';
+import { canonicalFlags, flagsProblem, NOTIFY_SETTING } from '../../../service/events/flags.js';
 import type { RuntimeConfig } from '../../../service/runtime-config.js';
 import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
 import { parseInteger } from '../arguments.js';
@@ -41,7 +44,14 @@ export const PARAMETERS: readonly Parameter[] = [
   fixed('proto-max-bulk-len', () => String(REQUEST_LIMITS.bulkBytesMax)),
   fixed('max-collection-size', ({ service }) => String(service.collections.bytesMax)),
   fixed('requirepass', ({ service }) => (service.authenticator.hasPassword ? '(redacted)' : '')),
-  fixed('notify-keyspace-events', () => ''),
+  {
+    name: NOTIFY_SETTING,
+    read: ({ service }) => service.settings.get(NOTIFY_SETTING),
+    change: {
+      problem: (value) => flagsProblem(latin1(value)),
+      stored: (value) => canonicalFlags(latin1(value)),
+    },
+  },
   fixed('cluster-enabled', () => 'no'),
   number('slowlog-log-slower-than', -1, 'slowLogSlowerThanUs'),
   number('slowlog-max-len', 0, 'slowLogEntriesMax'),

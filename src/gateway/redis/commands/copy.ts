@@ -2,6 +2,7 @@
 
 import { spendOnCopy } from '../../../base/work-meter.js';
 import { copyValue, isCollection } from '../../../collections/collection.js';
+import { ABSENT } from '../../../ops/key-view.js';
 import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -72,7 +73,11 @@ function rename(context: CommandContext, args: RequestArguments, replaces: boole
     run(view) {
       if (view.read(source).value === undefined) throw new ReplyError('ERR no such key');
       const done = !isSame && copyKey(view, source, { key: destination, database: view.database, replaces });
-      if (done) view.execute(source, { op: 'delete' });
+      if (done) {
+        view.write(source, ABSENT);
+        view.notify(source, 'rename_from');
+        view.notify(destination, 'rename_to');
+      }
       return replaces ? OK : (reply) => replyDone(reply, { done });
     },
   });
@@ -98,6 +103,7 @@ function copy(context: CommandContext, args: RequestArguments): void {
     keys: isLocal ? [source, key] : [source],
     run(view) {
       const done = copyKey(view, source, { key, database, replaces });
+      if (done) view.inDatabase(database, () => view.notify(key, 'copy_to'));
       return (reply) => replyDone(reply, { done });
     },
   });
@@ -112,7 +118,11 @@ function move(context: CommandContext, args: RequestArguments): void {
     keys: [key],
     run(view) {
       const done = copyKey(view, key, { key, database, replaces: false });
-      if (done) view.execute(key, { op: 'delete' });
+      if (done) {
+        view.write(key, ABSENT);
+        view.notify(key, 'move_from');
+        view.inDatabase(database, () => view.notify(key, 'move_to'));
+      }
       return (reply) => replyDone(reply, { done });
     },
   });
@@ -136,6 +146,8 @@ function copyKey(
     return view.inDatabase(database, () => {
       if (!replaces && view.readForWrite(key).value !== undefined) return false;
       view.write(key, { value: copyValue(value), expiryMs });
+      // Redis deletes the destination first.
+      view.notify(key, 'new');
       if (isCollection(value)) {
         spendOnCopy(value.length);
         view.charge(value.length);

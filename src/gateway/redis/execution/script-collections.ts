@@ -48,9 +48,14 @@ export function runOnCollection(
     const settings = host.service.collections.settingsFor(definition);
     const words = wordsOf(args, positions!.first, definition);
     const value = view.update(args.view(positions!.first), isRead, (found) => {
-      const keys = new Workspace(() => found, settings, view.nowMs);
+      const keys = new Workspace(() => found, settings, view.nowMs, view.listsEvents);
       const result = scriptValueOf(definition.run(words, keys), protocol, view);
-      if (!isRead) return { next: keys.changes()[0]?.[1], result };
+      if (!isRead)
+        return {
+          next: keys.changes()[0]?.[1],
+          result,
+          events: keys.events(fullName)?.map(([, event]) => event),
+        };
       runStatistics?.onLookUp(found.value === undefined);
       return { next: undefined, result };
     });

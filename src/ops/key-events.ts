@@ -1,0 +1,92 @@
+/**
+ * The events of keyspace notifications, with Redis's names (`src/docs/events.md`). An evaluation only lists its events, and only if its
+ * caller asks. The caller passes them to the node's sink once the result is committed.
+ */
+import type { KeyState } from './key-view.js';
+
+/** By the letter of their class in `notify-keyspace-events`. */
+export const EVENTS_BY_CLASS = {
+  g: ['del', 'expire', 'persist', 'rename_from', 'rename_to', 'move_from', 'move_to', 'copy_to', 'restore'],
+  $: ['set', 'setrange', 'incrby', 'incrbyfloat', 'append', 'setbit', 'pfadd'],
+  l: ['lpush', 'rpush', 'lpop', 'rpop', 'linsert', 'lset', 'lrem', 'ltrim', 'sortstore'],
+  s: ['sadd', 'srem', 'spop', 'sinterstore', 'sunionstore', 'sdiffstore'],
+  h: ['hset', 'hincrby', 'hincrbyfloat', 'hdel'],
+  z: [
+    'zadd',
+    'zincr',
+    'zrem',
+    'zpopmin',
+    'zpopmax',
+    'zremrangebyrank',
+    'zremrangebyscore',
+    'zremrangebylex',
+    'zrangestore',
+    'zunionstore',
+    'zinterstore',
+    'zdiffstore',
+    'georadiusstore',
+    'geosearchstore',
+  ],
+  x: ['expired'],
+  e: ['evicted'],
+  t: [
+    'xadd',
+    'xtrim',
+    'xdel',
+    'xsetid',
+    'xgroup-create',
+    'xgroup-setid',
+    'xgroup-destroy',
+    'xgroup-createconsumer',
+    'xgroup-delconsumer',
+  ],
+  n: ['new'],
+} as const;
+
+export type KeyEvent = (typeof EVENTS_BY_CLASS)[keyof typeof EVENTS_BY_CLASS][number];
+/** The key is in Latin-1. */
+export type EventOnKey = readonly [key: string, event: KeyEvent];
+
+/** A node has one only while notifications are on. */
+export interface EventSink {
+  readonly enabled: readonly KeyEvent[];
+  /** @param events of committed changes, with stored keys. */
+  publish(events: readonly EventOnKey[]): void;
+}
+
+const EVENTS: ReadonlySet<string> = new Set(Object.values(EVENTS_BY_CLASS).flat());
+
+export function isKeyEvent(name: string): name is KeyEvent {
+  return EVENTS.has(name);
+}
+
+/** The events of a write that replaces or removes a key's whole state. `own` are those of a write that leaves a value. */
+export function eventsOfWrite(
+  existed: boolean,
+  exists: boolean,
+  own: readonly KeyEvent[],
+): readonly KeyEvent[] {
+  if (!exists) return existed ? ['del'] : [];
+  return existed ? own : ['new', ...own];
+}
+
+export function eventsOfChange(
+  before: KeyState,
+  after: KeyState,
+  own: readonly KeyEvent[],
+): readonly KeyEvent[] {
+  return eventsOfWrite(before.value !== undefined, after.value !== undefined, own);
+}
+
+export function withExpiry(event: KeyEvent, setsExpiry: boolean): readonly KeyEvent[] {
+  return setsExpiry ? [event, 'expire'] : [event];
+}
+
+export function onKey(key: string, events: readonly KeyEvent[]): EventOnKey[] {
+  return events.map((event) => [key, event]);
+}
+
+/** About the memory of an {@link EventOnKey}. */
+export function eventBytes(key: string): number {
+  return 80 + key.length;
+}
