@@ -83,7 +83,8 @@ export function collectionTransaction(
         view.charge(reply.length);
         view.keepResult(reply.length);
         for (const [name, state] of changes) view.write(latin1Bytes(name), state);
-        for (const [name, event] of keys.events(command.name) ?? []) view.notify(latin1Bytes(name), event);
+        for (const [name, event] of keys.events(command.name, changes) ?? [])
+          view.notify(latin1Bytes(name), event);
         return reply;
       }),
   };

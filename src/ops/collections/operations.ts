@@ -163,7 +163,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
       const changed = changes[0]?.[1];
       const expiring =
         expiry === undefined ? undefined : EXPIRE.apply({ expiry }, { ...found, ...changed }, nowMs).next;
-      const events = keys.events(operation.command)?.map(([, event]) => event);
+      const events = keys.events(operation.command, changes)?.map(([, event]) => event);
       if (expiring !== undefined) events?.push(expiring.value === undefined ? 'del' : 'expire');
       return { next: expiring ?? changed, result: { reply }, events };
     },

@@ -115,12 +115,11 @@ export class Workspace {
    * The events of this run; undefined unless the caller has asked for them. If the command has named none, each changed key has the event with
    * the command's name, if there is one. `new` precedes a key's first event, and `del` follows its last.
    */
-  events(command: string): EventOnKey[] | undefined {
+  events(command: string, changes: readonly [key: string, state: KeyState][]): EventOnKey[] | undefined {
     let own = this.#notified;
     if (own === undefined) return undefined;
     const name = command.replace('|', '-');
-    if (own.length === 0 && this.#first !== undefined && isKeyEvent(name))
-      own = [this.#first, ...(this.#others?.values() ?? [])].filter(isChanged).map(({ key }) => [key, name]);
+    if (own.length === 0 && isKeyEvent(name)) own = changes.map(([key]) => [key, name]);
     const events: EventOnKey[] = [];
     for (const [i, [key, event]] of own.entries()) {
       const { before, editor, isReplaced } = this.#opened(key)!;
@@ -144,19 +143,14 @@ export class Workspace {
     }
   }
 
-  #addChange(open: OpenKey, changes: [string, KeyState][]): void {
-    if (!isChanged(open)) return;
-    const { key, before, editor, isReplaced } = open;
+  #addChange({ key, before, editor, isReplaced }: OpenKey, changes: [string, KeyState][]): void {
+    if (!editor.isChanged && !(isReplaced && (editor.exists || before.value !== undefined))) return;
     const value = editor.seal();
     // A collection above a lowered limit can still shrink.
     if (value !== undefined && (isReplaced || value.length > (before.value?.length ?? 0)))
       requireCollectionSize(value.length, Math.floor(this.#settings.bytesMax * (1 - editor.reservedShare)));
     changes.push([key, value === undefined ? ABSENT : { value, expiryMs: isReplaced ? 0 : before.expiryMs }]);
   }
-}
-
-function isChanged({ before, editor, isReplaced }: OpenKey): boolean {
-  return editor.isChanged || (isReplaced && (editor.exists || before.value !== undefined));
 }
 
 /** For a collection that one request stores whole. @throws KvError `TOO_LARGE` */

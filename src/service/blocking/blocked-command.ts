@@ -148,8 +148,9 @@ export class BlockedCommand {
     if (found === undefined || found === NIL_ARRAY) return supplies;
     const reply = encodeReply(found, settings.protocol, settings.replyBytesMax);
     view.keepResult(reply.length * (undo === undefined ? 1 : 2));
-    for (const [key, state] of keys.changes()) view.write(latin1Bytes(key), state);
-    for (const [key, event] of keys.events(command.name) ?? []) view.notify(latin1Bytes(key), event);
+    const changes = keys.changes();
+    for (const [key, state] of changes) view.write(latin1Bytes(key), state);
+    for (const [key, event] of keys.events(command.name, changes) ?? []) view.notify(latin1Bytes(key), event);
     const taken = undo && {
       key: this.#stored(undo.key),
       undo,

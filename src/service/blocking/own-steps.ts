@@ -50,8 +50,9 @@ export class OwnSteps {
         const found = view.read(key);
         const keys = workspaceOf(found.value === undefined ? { ...found, expiryMs } : found, view);
         undo.apply(keys);
-        for (const [, state] of keys.changes()) view.write(key, state);
-        for (const [, event] of keys.events('') ?? []) view.notify(key, event);
+        const changes = keys.changes();
+        for (const [, state] of changes) view.write(key, state);
+        for (const [, event] of keys.events('', changes) ?? []) view.notify(key, event);
       },
     });
   }

@@ -50,12 +50,14 @@ export function runOnCollection(
     const value = view.update(args.view(positions!.first), isRead, (found) => {
       const keys = new Workspace(() => found, settings, view.nowMs, view.listsEvents);
       const result = scriptValueOf(definition.run(words, keys), protocol, view);
-      if (!isRead)
+      if (!isRead) {
+        const changes = keys.changes();
         return {
-          next: keys.changes()[0]?.[1],
+          next: changes[0]?.[1],
           result,
-          events: keys.events(fullName)?.map(([, event]) => event),
+          events: keys.events(fullName, changes)?.map(([, event]) => event),
         };
+      }
       runStatistics?.onLookUp(found.value === undefined);
       return { next: undefined, result };
     });
