@@ -28,6 +28,7 @@ import { ReceiptForwarder } from '../service/receipt-forwarder.js';
 import { Service } from '../service/service.js';
 import { ClusterSettings } from '../service/system/cluster-settings.js';
 import { RecordSync } from '../service/system/record-sync.js';
+import { Tracking } from '../service/tracking/tracking.js';
 import { TransferTable } from '../service/transfers/transfer-table.js';
 import { Watches } from '../service/watch/watches.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
@@ -75,7 +76,7 @@ export function composeService(context: ServiceContext) {
   const repairs = new Repairs(parts, background.antiEntropy, name, clock);
   const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
   const backups = new Backups(parts, ports, reads);
-  const flushes = new Flushes(parts, ports, reads);
+  const flushes = new Flushes(parts, ports, reads, () => tracking.onFlushed());
   const transfers = new TransferTable(leasing);
   const { subscriptions } = background.watchLinks;
   const watches = new Watches({
@@ -106,6 +107,7 @@ export function composeService(context: ServiceContext) {
   const bytesMax = options.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
   const collections = new Collections({ bytesMax, random, placement });
   const { memory } = coordinator;
+  const tracking = new Tracking({ clock, memory, transactions, subscriptions, placement });
   const blocking = new Blocking({ clock, log, memory, transactions, subscriptions, collections, placement });
   const service = new Service({
     executor,
@@ -115,6 +117,7 @@ export function composeService(context: ServiceContext) {
     backups,
     flushes,
     transfers,
+    tracking,
     watches,
     monitor,
     authenticator: new Authenticator({ executor, crypto, log, credentials, isOptional }),
@@ -138,6 +141,7 @@ export function composeService(context: ServiceContext) {
     streams.onTick(nowMs);
     monitor.overviews.onTick();
     watches.onTick();
+    tracking.onTick(nowMs);
     blocking.onTick(nowMs);
     service.authenticator.onTick();
     recordSync.onTick(nowMs);

@@ -22,6 +22,8 @@ export class ReplyTimes {
   readonly times = new Histogram();
   /** The latest of {@link times}; 0 if there is none since the link was lost. */
   latestMs = FLOAT_ZERO;
+  /** Set by each reply to a request on a key. The member's watch channel clears it when it starts. */
+  hasReplied = false;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #roundTrips: RoundTrips;
   /** The id of the timed request; 0 for none. */
@@ -90,6 +92,7 @@ export class ReplyTimes {
   }
 
   onReply(id: number): void {
+    this.hasReplied = true;
     this.onAnswer();
     if (id !== this.#id || id === 0) return;
     this.#id = 0;

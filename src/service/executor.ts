@@ -63,6 +63,8 @@ export interface Execution extends Partial<Payer> {
   readonly givesUp?: GiveUp | undefined;
   /** For a write that waits on behalf of a client, but reserves nothing from its account. */
   readonly requester?: Requester;
+  /** Called once the write has committed, unless another node or an earlier attempt has run it. */
+  readonly onApplied?: ((hasChanged: boolean) => void) | undefined;
 }
 
 /** Takes over a write on a contended key before it has had any effect. Undefined leaves it with this node. */
@@ -253,6 +255,7 @@ class AtomicStep implements AtomicOperation {
   readonly #startMs: number;
   #result: Body | undefined;
   #events: readonly KeyEvent[] | undefined;
+  #hasChanged: boolean | undefined;
   #missedBytes = 0;
   #isLoadingMuch = false;
 
@@ -278,6 +281,7 @@ class AtomicStep implements AtomicOperation {
       const { next, result, events } = evaluate(this.#operation, found, nowMs, memory, notify !== undefined);
       this.#events = events;
       this.#result = result;
+      this.#hasChanged = next !== undefined;
       return next;
     } catch (error) {
       if (error === BLOCKED || memory?.mayRetry(error)) ordering?.place.joinLine();
@@ -325,12 +329,14 @@ class AtomicStep implements AtomicOperation {
   onDone(version: Version, isFast: boolean): void {
     this.#count();
     if (this.#events !== undefined) this.#callbacks.notify!(this.#events);
+    if (this.#hasChanged !== undefined) this.#execution.onApplied?.(this.#hasChanged);
     this.#callbacks.resolve({ result: this.#result!, version, isFast });
   }
 
   onDuplicate(answer: Uint8Array, version: Version): void {
     this.#events = undefined;
     this.#result = decodeBody(answer) ?? {};
+    this.#hasChanged = undefined;
     this.onDone(version, false);
   }
 

@@ -26,9 +26,11 @@ import { PageValues } from './scan/page-values.js';
 import { type Backend, ServiceSession } from './session.js';
 import { SlowLog } from './slow-log.js';
 import type { ClusterSettings } from './system/cluster-settings.js';
+import type { Tracking } from './tracking/tracking.js';
 
 export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pages' | 'programNode'> {
   readonly readiness: () => readonly ReadyCheck[];
+  readonly tracking: Tracking;
   readonly pubsub: PubSub;
   readonly routing: ClientRouting;
   readonly settings: ClusterSettings;
@@ -48,6 +50,7 @@ export class Service {
   readonly routing: ClientRouting;
   readonly settings: ClusterSettings;
   readonly reservations: Reservations;
+  readonly tracking: Tracking;
   readonly work: WorkBudget;
   readonly reads: Reads;
   readonly #backend: Backend;
@@ -62,6 +65,7 @@ export class Service {
     };
     this.authenticator = options.authenticator;
     this.blocking = options.blocking;
+    this.tracking = options.tracking;
     this.collections = options.collections;
     this.pubsub = options.pubsub;
     this.routing = options.routing;

@@ -6,7 +6,7 @@
  * promises.
  */
 
-import { copyBytes, latin1Bytes } from '../base/bytes.js';
+import { copyBytes, latin1, latin1Bytes } from '../base/bytes.js';
 import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js';
 import { assert, type KvError } from '../base/errors.js';
 import { FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
@@ -48,7 +48,7 @@ import type { BackupSteps } from './cluster/backups.js';
 import type { ClusterReads } from './cluster/cluster-reads.js';
 import type { DatabaseKeyCounts, KeyCount, KeyCounts } from './cluster/key-counts.js';
 import type { Monitor } from './cluster/monitor.js';
-import type { Executed, RetryIdentity } from './executor.js';
+import type { Executed, Execution, RetryIdentity } from './executor.js';
 import { FaultBoundary } from './fault-boundary.js';
 import type { Flushes, FlushRequest } from './flush/flushes.js';
 import type { Forwarding } from './forwarding.js';
@@ -69,6 +69,13 @@ import { type Page, type ScanOptions, scanPages } from './scan/pages.js';
 import type { ScanRequest } from './scan/scan-order.js';
 import { scanVisible, withUserKeys } from './scan/visible-scan.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
+import {
+  atLeastMajority,
+  type KeyObserver,
+  observedOperation,
+  observedResponder,
+  observedTransaction,
+} from './tracking/observed.js';
 import { type TransferBackend, TransferSteps } from './transfers/transfer-steps.js';
 import type { Watch, WatchOptions, WatchSink, WatchTarget } from './watch/events.js';
 import type { Watches } from './watch/watches.js';
@@ -139,6 +146,8 @@ export class ServiceSession {
   isPatient: boolean | undefined;
   /** For a caller that has several writes to a key in flight. */
   writeOrder: WriteOrder | undefined;
+  /** For a caller that caches keys. Its reads and writes then use at least a majority. */
+  observer: KeyObserver | undefined;
   readonly #backend: Backend;
   readonly #coordinator: Coordinator;
   readonly #claims: Claims;
@@ -188,8 +197,20 @@ export class ServiceSession {
     responder.isPatient = this.isPatient;
     const key = this.#storedRef(given);
     const problem = this.#checks.problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
-    if (problem === undefined) this.#coordinator.get(key, r, timeoutMs, responder, token);
-    else responder.onError(token, problem.code, problem.message, true);
+    if (problem !== undefined) return responder.onError(token, problem.code, problem.message, true);
+    const quorum = this.observer === undefined ? r : this.#observe(responder, key, r, 'readQuorum');
+    this.#coordinator.get(key, quorum, timeoutMs, responder, token);
+  }
+
+  /** Lets the observer see the result of a plain read or write. @returns the quorum to use. */
+  #observe(
+    guard: { responder: Responder | undefined },
+    key: KeyRef,
+    quorum: number,
+    kind: 'readQuorum' | 'writeQuorum',
+  ): number {
+    guard.responder = observedResponder(this.observer!, key, guard.responder!);
+    return atLeastMajority(quorum, kind, this.#coordinator.placement);
   }
 
   /**
@@ -202,13 +223,14 @@ export class ServiceSession {
     start: number,
     length: number,
     expiryMs: number,
-    w: number,
+    givenW: number,
     timeoutMs: number,
     unguarded: Responder,
     token: number,
   ): void {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
     const key = this.#storedRef(given);
+    const w = this.observer === undefined ? givenW : this.#observe(responder, key, givenW, 'writeQuorum');
     const permission = value === undefined ? permissions.DEL : permissions.SET;
     const problem = this.#checks.problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
@@ -262,7 +284,7 @@ export class ServiceSession {
     responder: Responder,
     token: number,
   ): void {
-    const wantsVersion = this.#wantsVersions;
+    const wantsVersion = this.#wantsVersions || this.observer?.wantsOwnVersions === true;
     // An atomic delete of an absent key writes nothing, and so would have no version of its own.
     if (w !== 0 || value === undefined || !this.#coordinator.prefersAtomicWrite(key, wantsVersion))
       return this.#coordinator.put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
@@ -299,6 +321,27 @@ export class ServiceSession {
     const key = storedKey(this.database, given);
     const problem = this.#checks.operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
+    return this.observer === undefined
+      ? this.#execute(key, operation, options)
+      : this.#executeObserved(key, operation, options);
+  }
+
+  #executeObserved<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    options: ExecuteOptions,
+  ): Promise<Executed<ResultOf<O>>> {
+    const r = atLeastMajority(options.r ?? this.r, 'readQuorum', this.#coordinator.placement);
+    return observedOperation(this.observer!, latin1(key), operation, (more) =>
+      this.#execute(key, operation, { ...options, ...more, r }),
+    );
+  }
+
+  #execute<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    options: Omit<ExecuteOptions, 'wantsVersion'> & Pick<Execution, 'wantsVersion' | 'onApplied'>,
+  ): Promise<Executed<ResultOf<O>>> {
     const { origin, account, replyIndex, isPatient, writeOrder: order } = this;
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity, givesUp } = options;
     const execution = {
@@ -311,6 +354,7 @@ export class ServiceSession {
       identity,
       givesUp,
       order,
+      onApplied: options.onApplied,
     };
     const { executor, forwarding } = this.#backend;
     if (accessOf(operation) === 'read') return executor.read(key, operation, r, execution);
@@ -351,12 +395,13 @@ export class ServiceSession {
     if (request.keyNames !== undefined)
       await work.forEachOfMany([...request.keyNames], (name) => check(latin1Bytes(name)));
     const run: typeof request.run = (view) => view.inDatabase(database, () => request.run(view));
-    return result.run((memory) =>
-      this.#backend.transactions.run(
-        { ...request, keys, run, timeoutMs: memory.timeoutMs },
-        { origin: this.origin, access: this.#checks, memory },
-      ),
-    );
+    return result.run((memory) => {
+      const { transactions } = this.#backend;
+      const stored = { ...request, keys, run, timeoutMs: memory.timeoutMs };
+      const caller = { origin: this.origin, access: this.#checks, memory };
+      if (this.observer === undefined) return transactions.run(stored, caller);
+      return observedTransaction(this.observer, stored, (observed) => transactions.run(observed, caller));
+    });
   }
 
   /**
@@ -392,7 +437,11 @@ export class ServiceSession {
     this.#require(permissions.GET);
     const keys = given.map((key) => storedKey(this.database, key));
     for (const key of keys) this.#checks.requireKey(READ, key);
-    return this.#backend.transactions.readTogether(keys, seenMarks, this.timeoutMs, memory);
+    const reading = this.#backend.transactions.readTogether(keys, seenMarks, this.timeoutMs, memory);
+    if (this.observer !== undefined)
+      for (const [i, { version }] of (await reading).entries())
+        this.observer?.onRead(latin1(keys[i]!), version);
+    return reading;
   }
 
   /** One page of the keys that the caller may read. With `inAnyDatabase` it has the stored keys of all databases. */

@@ -14,7 +14,7 @@ import { type EventOnKey, eventBytes, type KeyEvent } from '../ops/key-events.js
 import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
 import type { Outcome } from '../ops/operation-type.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
-import { NO_VERSION } from '../version/version.js';
+import { NO_VERSION, type Version } from '../version/version.js';
 import { LimitError, type SizeLimits } from './limits.js';
 import { heldBytesOf } from './pages/sizes.js';
 
@@ -88,6 +88,8 @@ export class TransactionView {
   database = 0;
   /** Fails the whole transaction, even if the run catches it. */
   limitError: KvError | undefined;
+  /** If set, it receives the version of each key that a read-only command finds. */
+  readVersions: Map<string, Version> | undefined;
   /** With stored keys. Undefined while notifications are off. */
   readonly events: EventOnKey[] | undefined;
   /** For each open savepoint: the number of events before it. */
@@ -144,8 +146,9 @@ export class TransactionView {
   execute<O extends Operation>(key: Uint8Array, operation: O): ResultOf<O> {
     const stored = storedKey(this.database, key);
     this.#options.access.requireOperation(stored, operation);
-    if (accessOf(operation) === 'write') this.#requireWritable();
-    return this.#apply(latin1(stored), (found) =>
+    const isRead = accessOf(operation) === 'read';
+    if (!isRead) this.#requireWritable();
+    return this.#apply(latin1(stored), isRead, (found) =>
       evaluate(operation, found, this.nowMs, this.#results, this.listsEvents),
     );
   }
@@ -158,12 +161,12 @@ export class TransactionView {
       this.#options.access.requireWrite(stored);
       this.#requireWritable();
     }
-    return this.#apply(latin1(stored), apply);
+    return this.#apply(latin1(stored), isRead, apply);
   }
 
-  #apply<R>(name: string, apply: (found: FoundKey) => Outcome<R>): R {
+  #apply<R>(name: string, isRead: boolean, apply: (found: FoundKey) => Outcome<R>): R {
     return this.command(() => {
-      const { next, result, events } = apply(this.#stateOf(name));
+      const { next, result, events } = apply(isRead ? this.#read(name) : this.#stateOf(name));
       if (next !== undefined) this.#write(name, next);
       if (events !== undefined) for (const event of events) this.#notify(name, event);
       return result;
@@ -197,7 +200,7 @@ export class TransactionView {
   read(key: Uint8Array): FoundKey {
     const stored = storedKey(this.database, key);
     this.#options.access.requireRead(stored);
-    const found = this.#stateOf(latin1(stored));
+    const found = this.#read(latin1(stored));
     spendOnCopy(copiedBytesOf(found));
     return found;
   }
@@ -317,6 +320,12 @@ export class TransactionView {
       this.#isDryRun = false;
       this.rollBack(savepoint);
     }
+  }
+
+  #read(name: string): FoundKey {
+    const found = this.#stateOf(name);
+    this.readVersions?.set(name, found.version);
+    return found;
   }
 
   #stateOf(name: string): FoundKey {

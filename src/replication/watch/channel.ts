@@ -19,6 +19,7 @@ import type { Target } from './target-index.js';
 export interface WatchMember extends AskedMember {
   readonly name: string;
   readonly isLive: boolean;
+  readonly replyTimes: AskedMember['replyTimes'] & { hasReplied?: boolean };
   /** Rejects on a refusal, a timeout or the loss of the connection. */
   call<Q, R>(rpc: PeerRpc<Q, R>, request: NoInfer<Q>): Promise<R>;
 }
@@ -48,6 +49,12 @@ export class Channel {
     this.#member = member;
     this.#id = id;
     this.#owner = owner;
+    member.replyTimes.hasReplied = false;
+  }
+
+  /** The member has confirmed nothing, and no read of a key has depended on it since the channel started. */
+  get isSilent(): boolean {
+    return !this.#isOpen && !this.#member.replyTimes.hasReplied;
   }
 
   /** Whether the member can be expected to confirm the target soon. */

@@ -18,6 +18,8 @@ import type { Notification } from './rpcs.js';
 import { type Target, TargetIndex } from './target-index.js';
 
 export interface TargetListener {
+  /** It relies on no listing, so the end of a silent channel is no gap for it. */
+  readonly readsOnlyKeys?: boolean;
   /** A replica has stored this version of a covered key, given as one character per byte. */
   onStored(key: string, version: Version): void;
   /** A replica may have stored records without a notification. */
@@ -121,7 +123,7 @@ export class Subscriptions implements ChannelOwner {
       if (!hasMoved && !channel.isStopped && members.includes(member)) continue;
       channel.stop();
       this.#channels.delete(member);
-      for (const target of channel.targets) gaps.add(target);
+      for (const target of channel.targets) if (this.#dependsOn(channel, target)) gaps.add(target);
     }
     for (const member of members) if (!this.#channels.has(member)) this.#open(member);
     for (const target of gaps) this.reportGap(target);
@@ -133,6 +135,10 @@ export class Subscriptions implements ChannelOwner {
     this.#placement = undefined;
     if (this.#gapTimer !== undefined) this.#options.clock.clearTimer(this.#gapTimer);
     this.#gapTimer = undefined;
+  }
+
+  #dependsOn(channel: Channel, target: Target): boolean {
+    return !channel.isSilent || this.#gaps.has(target) || this.#listeners.get(target)?.readsOnlyKeys !== true;
   }
 
   #deferGap(target: Target): void {

@@ -85,6 +85,11 @@ export class MemoryBudget implements Arbiter {
     this.onChange(this.nodeAccount);
   }
 
+  addTracked(bytes: number): void {
+    this.ledger.tracked += bytes;
+    this.onChange(this.nodeAccount);
+  }
+
   status() {
     const { usedBytes, limitBytes } = this.ledger;
     return { usedBytes, limitBytes, ...this.counters };

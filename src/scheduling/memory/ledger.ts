@@ -34,6 +34,8 @@ export class Ledger {
   running = 0;
   /** Blocking commands that wait, which they may do for ever. */
   blocked = 0;
+  /** The keys and prefixes that clients cache. */
+  tracked = 0;
   /** The records that the coordinator's requests hold without a reservation, mostly for writes. */
   records = 0;
   /** Reserved for large reads. */
@@ -58,7 +60,7 @@ export class Ledger {
   }
 
   get usedBytes(): number {
-    const requests = this.receiving + this.running + this.blocked;
+    const requests = this.receiving + this.running + this.blocked + this.tracked;
     return requests + this.records + this.kept + this.reordered + this.#drainingBytes();
   }
 

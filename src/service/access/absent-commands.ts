@@ -5,8 +5,8 @@
 
 const NAMES = `
   arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring
-  arscan arseek arset bgrewriteaof bgsave client|caching
-  client|capa client|getredir client|import-source client|pause client|tracking client|trackinginfo
+  arscan arseek arset bgrewriteaof bgsave
+  client|capa client|import-source client|pause
   client|unpause clusterscan cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|cancelslotmigrations
   cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslot
   cluster|flushslots cluster|forget cluster|getslotmigrations cluster|meet cluster|migrateslots cluster|migration

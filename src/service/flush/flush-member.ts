@@ -34,8 +34,12 @@ export class FlushMember {
   ];
   readonly #parts: ClusterParts;
   readonly #hasher: KeyHasher;
+  readonly #onEnded: () => void;
+  /** Every peer relays the end of a flush. */
+  #lastEnded: FenceStep['id'] | undefined;
 
-  constructor(parts: ClusterParts, hasher: KeyHasher) {
+  constructor(parts: ClusterParts, hasher: KeyHasher, onEnded: () => void) {
+    this.#onEnded = onEnded;
     this.#parts = parts;
     this.#hasher = hasher;
   }
@@ -54,8 +58,14 @@ export class FlushMember {
   async #onFence(request: FenceStep): Promise<void> {
     if (request.step === 'begin') return this.#begin(request);
     if (request.step === 'set') this.#set(request);
-    else this.#parts.coordinator.flushFences.end(request.id);
+    else this.#end(request.id);
     if (request.relays) await this.#relay({ ...request, relays: false });
+  }
+
+  #end(id: FenceStep['id']): void {
+    this.#parts.coordinator.flushFences.end(id);
+    if (id !== this.#lastEnded) this.#onEnded();
+    this.#lastEnded = id;
   }
 
   #set(fence: FlushScope & { readonly time: number }): void {

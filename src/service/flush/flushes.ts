@@ -30,8 +30,14 @@ export class Flushes {
   readonly #reads: FlushedKeysOptions['reads'];
   readonly #rounds: QuorumRounds;
 
-  constructor(parts: ClusterParts, ports: ClusterPorts, reads: FlushedKeysOptions['reads']) {
-    this.handlers = new FlushMember(parts, ports.hasher).handlers;
+  /** @param onEnded called when any node's fenced flush has ended. */
+  constructor(
+    parts: ClusterParts,
+    ports: ClusterPorts,
+    reads: FlushedKeysOptions['reads'],
+    onEnded: () => void,
+  ) {
+    this.handlers = new FlushMember(parts, ports.hasher, onEnded).handlers;
     this.#parts = parts;
     this.#ports = ports;
     this.#reads = reads;

@@ -1,13 +1,20 @@
 /** Reports watched keys when their expiry passes, because no replica stores anything at that moment. A binary heap with one timer. */
 import type { Clock, Timer } from '../../ports/clock.js';
-import type { Entry } from './state-log.js';
 
 /** The wall clock may jump, so the timer checks it at least this often. */
 const TIMER_MS_MAX = 500;
 
+export interface Expiring {
+  readonly key: string;
+  /** 0 for none. */
+  readonly expiryMs: number;
+  /** −1 while it is not in the heap. */
+  heapIndex: number;
+}
+
 interface Expiry {
   readonly atMs: number;
-  readonly entry: Entry;
+  readonly entry: Expiring;
   readonly onExpired: (key: string) => void;
 }
 
@@ -21,14 +28,14 @@ export class Expiries {
   }
 
   /** Replaces the entry's previous expiry. */
-  set(entry: Entry, onExpired: (key: string) => void): void {
+  set(entry: Expiring, onExpired: (key: string) => void): void {
     this.delete(entry);
     if (entry.expiryMs === 0) return;
     this.#settle({ atMs: entry.expiryMs, entry, onExpired }, this.#heap.length);
     if (entry.heapIndex === 0) this.#arm();
   }
 
-  delete(entry: Entry): void {
+  delete(entry: Expiring): void {
     const index = entry.heapIndex;
     if (index < 0) return;
     entry.heapIndex = -1;

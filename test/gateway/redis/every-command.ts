@@ -17,6 +17,7 @@ export const HARMLESS = examples(`
   scan 0, keys *, randomkey, dbsize, watch k, multi, exec, discard, unwatch
   ping, echo x, select 0, readonly, readwrite, asking, info, time, wait 0 0, bitfield_ro k get u8 0
   client id, client getname, client setname x, client setinfo lib-name x, client info, client reply on
+  client tracking on optin, client caching yes, client getredir, client trackinginfo,
   client no-touch on, client help, latency help, slowlog help, config help
   acl cat, acl whoami, acl genpass, acl help
   command, command count, command info get, command docs get, command list, command getkeys get k, command help

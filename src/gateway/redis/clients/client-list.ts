@@ -40,7 +40,7 @@ export function clientLine(client: Client, { nowMs, localAddress }: ClientContex
     ['events', 'r'],
     ['cmd', client.lastCommand],
     ['user', client.store.access.principal.name],
-    ['redir', -1],
+    ['redir', redirectIdOf(client)],
     ['resp', client.protocol],
     ['lib-name', client.libraryName],
     ['lib-ver', client.libraryVersion],
@@ -48,9 +48,19 @@ export function clientLine(client: Client, { nowMs, localAddress }: ClientContex
   return `${fields.map(([name, value]) => `${name}=${value}`).join(' ')}\n`;
 }
 
-function flagsOf({ isNoEvict, isNoTouch, transaction, subscriptions, waiting }: Client): string {
-  const flags = `${subscriptions?.isActive === true ? 'P' : ''}${transaction.isOpen ? 'x' : ''}${waiting ? 'b' : ''}${isNoEvict ? 'e' : ''}${isNoTouch ? 'T' : ''}`;
+function flagsOf({ isNoEvict, isNoTouch, transaction, subscriptions, waiting, tracker }: Client): string {
+  const flags = `${subscriptions?.isActive === true ? 'P' : ''}${transaction.isOpen ? 'x' : ''}${waiting ? 'b' : ''}${trackingFlagsOf(tracker)}${isNoEvict ? 'e' : ''}${isNoTouch ? 'T' : ''}`;
   return flags === '' ? 'N' : flags;
+}
+
+function trackingFlagsOf(tracker: Client['tracker']): string {
+  if (tracker === undefined) return '';
+  return `t${tracker.isRedirectBroken ? 'R' : ''}${tracker.settings.mode === 'bcast' ? 'B' : ''}`;
+}
+
+/** −1 without tracking, and 0 without a redirection. */
+export function redirectIdOf({ tracker }: Client): number {
+  return tracker === undefined ? -1 : (tracker.settings.redirect?.id ?? 0);
 }
 
 function wholeSeconds(ms: number): number {

@@ -8,6 +8,8 @@ import type { ServiceSession } from '../../../service/session.js';
 import { type Flusher, Outbox } from '../../../wire/outbox.js';
 import { ConnectionMemory, type ConnectionMemoryOptions } from '../../connection-memory.js';
 import type { GatewayHost } from '../../host.js';
+import type { Invalidations } from '../tracking/invalidations.js';
+import type { Tracker } from '../tracking/tracker.js';
 import type { Subscriptions } from './subscriptions.js';
 import type { Transaction } from './transaction.js';
 
@@ -56,6 +58,12 @@ export abstract class Client {
   hasRequestedShutdown = false;
   /** Undefined until the connection first subscribes. */
   subscriptions: Subscriptions | undefined;
+  /** Set while CLIENT TRACKING is on. */
+  tracker: Tracker | undefined;
+  /** Undefined until the connection first receives one. */
+  invalidations: Invalidations | undefined;
+  /** Part of a reply may have been written, so no message can be. */
+  isStreaming = false;
   /** Set while a blocking command runs. */
   waiting: Waiting | undefined;
   /** Why its commands may not wait, if so. */

@@ -68,6 +68,10 @@ export class Transaction<Context = never> {
     return this.#isOpen;
   }
 
+  get commands(): readonly QueuedCommand<Context>[] {
+    return this.#commands;
+  }
+
   /** The number of queued commands. */
   get count(): number {
     return this.#commands.length;

@@ -16,6 +16,7 @@ import { CLIENT_NAME_ERROR, fieldTextError, isFieldText } from '../clients/clien
 import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { OK, type Reply } from '../replies.js';
+import { TRACKING_HELP, TRACKING_SUBCOMMANDS } from './client-tracking.js';
 import { containerCommand, helpCommand } from './container.js';
 
 const PLAIN: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
@@ -118,6 +119,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
         since: '7.2.0',
         begin: (context, args) => onOff(context, args, (session, isOn) => (session.isNoTouch = isOn)),
       },
+      ...TRACKING_SUBCOMMANDS,
       helpCommand('client', '5.0.0', [
         ['ID', 'Return the id of this connection.'],
         ['GETNAME', 'Return the name of this connection.'],
@@ -134,6 +136,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
         ['REPLY (ON|OFF|SKIP)', 'Turn replies on or off, or skip the next reply.'],
         ['NO-EVICT (ON|OFF)', 'Set a flag in CLIENT LIST. It has no other effect.'],
         ['NO-TOUCH (ON|OFF)', 'Set a flag in CLIENT LIST. It has no other effect.'],
+        ...TRACKING_HELP,
       ]),
     ],
   }),

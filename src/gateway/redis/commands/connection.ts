@@ -119,6 +119,7 @@ function reset(session: Session): void {
   session.isNoTouch = false;
   session.transaction.end();
   session.subscriptions?.clear();
+  session.tracker?.close();
 }
 
 function ping(context: CommandContext, args: RequestArguments): void {

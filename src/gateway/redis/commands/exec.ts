@@ -115,7 +115,8 @@ async function executeInto(
   if (commands.some(({ command }) => command.order === 'publish')) requireRoomForMessages(session);
 
   if (scans.length > 0) await readEachAlone(session, scans, replies);
-  const key = onlyKey(onKeys, watched);
+  // A sequence does not report the version that it has read.
+  const key = session.tracker?.wantsReads === true ? undefined : onlyKey(onKeys, watched);
   const onView = () => runTransaction(session, onKeys, watched, replies, { ...input, scripts });
   const committed = await (key === undefined
     ? onView()

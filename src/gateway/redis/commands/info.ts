@@ -106,7 +106,7 @@ function clientFields({ host, status }: InfoInput): Field[] {
     ['connected_clients', host.clients.count],
     ['maxclients', host.connectionLimit.max],
     ['blocked_clients', host.clients.all().filter(({ waiting }) => waiting !== undefined).length],
-    ['tracking_clients', 0],
+    ['tracking_clients', host.service.tracking.clients],
     ...flatten('connections', status.connections),
   ];
 }
@@ -182,6 +182,9 @@ function statsFields({ host, monitor, status }: InfoInput): Field[] {
     ['evicted_scripts', host.scripts.shared.cache.evictions],
     ['pubsub_channels', host.service.pubsub.localCounts('channel').topics],
     ['pubsub_patterns', host.service.pubsub.localCounts('pattern').topics],
+    ['tracking_total_keys', host.service.tracking.keys.size],
+    ['tracking_total_items', host.service.tracking.keys.items],
+    ['tracking_total_prefixes', host.service.tracking.broadcasts.size],
     ['pubsubshard_channels', host.service.pubsub.localCounts('shard').topics],
     ['total_error_replies', statistics.errorReplies],
     ...flatten('requests', requests),

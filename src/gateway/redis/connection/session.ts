@@ -116,6 +116,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     this.outbox.close();
     this.memory.close();
     this.#pipeline.streamed.wake();
+    this.faults.run(() => this.tracker?.close());
     this.host.clients.remove(this.id);
     this.onEnded();
   }
@@ -226,6 +227,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     const context = this.#pipeline.startWithoutCommand();
     if (name !== '') this.host.statistics.onCommand(name, 0, 'rejected');
     context.fail(this.transaction.onRefused(text, name));
+    this.tracker?.onRefused();
     return true;
   }
 

@@ -56,6 +56,8 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   readonly #reply = new ReplyWriter();
   readonly #pool: PipelineEntry[] = [];
   readonly #onDequeued = (entry: PipelineEntry) => {
+    this.#session.tracker?.onReplied(entry.replyIndex, entry.command);
+    this.#session.invalidations?.flush();
     if (entry.unknownOutcome !== undefined) {
       entry.unknownOutcome.untilOffset = this.#input.receivedOffset;
       entry.unknownOutcome = undefined;
@@ -107,6 +109,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     entry.leader = decision === 'share' ? this.order.leader : undefined;
     this.#session.lastCommand = command.fullName;
     this.#enqueue(entry);
+    this.#session.tracker?.onStart(entry.replyIndex, command, args);
     // EXEC takes over the queued commands.
     const requestBytes =
       entry.endOffset - entry.startOffset + args.count * ARGUMENT_BYTES + this.#session.transaction.bytes;

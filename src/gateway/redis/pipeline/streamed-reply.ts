@@ -53,6 +53,7 @@ export class StreamedReply {
           throw error;
         });
         hasBegun ||= piece.length > 0;
+        this.#session.isStreaming = hasBegun;
         if (piece.length > 0) outbox.sendShared(piece);
       }
     } catch (error) {
@@ -65,6 +66,7 @@ export class StreamedReply {
       }
       return entry.endReply(true);
     } finally {
+      this.#session.isStreaming = false;
       this.#input.endBacklog();
       stream.close();
     }

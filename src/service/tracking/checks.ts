@@ -1,0 +1,137 @@
+/**
+ * Reads the keys that may have changed. A check only avoids a needless invalidation, so unlike a watch's read it is never
+ * retried: if it fails or is late, the key counts as changed.
+ */
+import { latin1Bytes } from '../../base/bytes.js';
+import { requireKvError } from '../../base/errors.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Transactions } from '../../transactions/transactions.js';
+import { isAbove, type Version } from '../../version/version.js';
+import { Expiries, type Expiring } from '../watch/expiries.js';
+import { CHECK_MS_MAX, CHECKS_IN_FLIGHT_MAX, KEYS_PER_TURN } from './limits.js';
+
+/** Only a read that starts later satisfies a request for this version. */
+const LATEST: Version = { time: Number.POSITIVE_INFINITY, node: 0 };
+
+export class CheckedKey implements Expiring {
+  /** A stored key in Latin-1. */
+  readonly key: string;
+  version: Version;
+  expiryMs = 0;
+  heapIndex = -1;
+  /** The rest belongs to {@link Checks}. */
+  state: 'idle' | 'queued' | 'reading' | 'dropped' = 'idle';
+  /** The highest version that was requested during the read. */
+  wanted: Version | undefined;
+
+  constructor(key: string, version: Version) {
+    this.key = key;
+    this.version = version;
+  }
+}
+
+export interface CheckOwner<Entry> {
+  onChecked(entry: Entry, version: Version): void;
+  /** The key's state is unknown. The owner must drop the entry. */
+  onUnchecked(entry: Entry): void;
+  onExpired(key: string): void;
+}
+
+export interface CheckParts {
+  readonly clock: Clock;
+  readonly transactions: Pick<Transactions, 'read'>;
+}
+
+interface Check<Entry> {
+  readonly entry: Entry;
+  /** Monotonic. */
+  readonly deadlineMs: number;
+  next: Check<Entry> | undefined;
+}
+
+export class Checks<Entry extends CheckedKey> {
+  readonly #parts: CheckParts;
+  readonly #owner: CheckOwner<Entry>;
+  readonly #expiries: Expiries;
+  readonly #inFlight = new Set<Check<Entry>>();
+  readonly #onExpired = (key: string): void => this.#owner.onExpired(key);
+  #first: Check<Entry> | undefined;
+  #last: Check<Entry> | undefined;
+  #isScheduled = false;
+
+  constructor(parts: CheckParts, owner: CheckOwner<Entry>) {
+    this.#parts = parts;
+    this.#owner = owner;
+    this.#expiries = new Expiries(parts.clock);
+  }
+
+  /** @param version that of a notification. */
+  request(entry: Entry, version = LATEST): void {
+    if (!isAbove(version, entry.wanted ?? entry.version)) return;
+    if (entry.state === 'reading') entry.wanted = version;
+    if (entry.state !== 'idle') return;
+    entry.state = 'queued';
+    const check = { entry, deadlineMs: this.#parts.clock.monotonicMs() + CHECK_MS_MAX, next: undefined };
+    if (this.#last === undefined) this.#first = check;
+    else this.#last.next = check;
+    this.#last = check;
+    this.#schedule();
+  }
+
+  drop(entry: Entry): void {
+    entry.state = 'dropped';
+    this.#expiries.delete(entry);
+  }
+
+  onTick(nowMs: number): void {
+    for (const { entry, deadlineMs } of this.#inFlight) if (deadlineMs <= nowMs) this.#giveUp(entry);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#first === undefined) return;
+    this.#isScheduled = true;
+    this.#parts.clock.defer(() => {
+      this.#isScheduled = false;
+      this.#advance();
+    });
+  }
+
+  #advance(): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    for (let count = 0; count < KEYS_PER_TURN && this.#first !== undefined; count++) {
+      const check = this.#first;
+      const isWanted = check.entry.state === 'queued' && check.deadlineMs > nowMs;
+      if (isWanted && this.#inFlight.size >= CHECKS_IN_FLIGHT_MAX) return;
+      this.#first = check.next;
+      check.next = undefined;
+      if (this.#first === undefined) this.#last = undefined;
+      if (isWanted) void this.#read(check);
+      else this.#giveUp(check.entry);
+    }
+    this.#schedule();
+  }
+
+  async #read(check: Check<Entry>): Promise<void> {
+    const { entry } = check;
+    entry.state = 'reading';
+    this.#inFlight.add(check);
+    const found = await this.#parts.transactions
+      .read(latin1Bytes(entry.key), ({ version, expiryMs }) => ({ version, expiryMs }))
+      .catch(requireKvError);
+    this.#inFlight.delete(check);
+    this.#schedule();
+    if (found instanceof Error || entry.state !== 'reading') return this.#giveUp(entry);
+    const { wanted } = entry;
+    entry.state = 'idle';
+    entry.wanted = undefined;
+    entry.expiryMs = found.expiryMs;
+    this.#expiries.set(entry, this.#onExpired);
+    this.#owner.onChecked(entry, found.version);
+    if (wanted !== undefined) this.request(entry, wanted);
+  }
+
+  #giveUp(entry: Entry): void {
+    if (entry.state !== 'dropped') this.#owner.onUnchecked(entry);
+  }
+}

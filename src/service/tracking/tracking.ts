@@ -1,0 +1,64 @@
+/** The clients of one node that cache keys, and the two ways in which they learn of changes (`src/docs/tracking.md`). */
+import { requireFeature } from '../../membership/availability.js';
+import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import type { Placement } from '../../replication/peer.js';
+import { Broadcasts } from './broadcasts.js';
+import { KeyTable } from './key-table.js';
+import type { Cache, OwnWrite, TrackingParts } from './parts.js';
+
+export interface TrackingOptions extends TrackingParts {
+  readonly placement: () => Pick<Placement, 'epoch' | 'featureLevel'>;
+}
+
+export class Tracking {
+  readonly keys: KeyTable;
+  readonly broadcasts: Broadcasts;
+  readonly #placement: TrackingOptions['placement'];
+  readonly #caches = new Set<Cache>();
+
+  constructor(options: TrackingOptions) {
+    this.keys = new KeyTable(options);
+    this.broadcasts = new Broadcasts(options);
+    this.#placement = options.placement;
+  }
+
+  get clients(): number {
+    return this.#caches.size;
+  }
+
+  /** @throws KvError if members may lack subscriptions. */
+  open(cache: Cache): void {
+    requireFeature('client-side caches', COLLECTIONS_LEVEL, this.#placement());
+    this.#caches.add(cache);
+  }
+
+  close(cache: Cache, prefixes: Iterable<string>): void {
+    if (!this.#caches.delete(cache)) return;
+    this.keys.release(cache);
+    for (const prefix of prefixes) this.broadcasts.delete(cache, prefix);
+  }
+
+  /**
+   * Invalidates the key before the writer gets its reply. The replicas' notifications would come too late for its next read.
+   * @param silent the writer, if it does not want to hear of its own changes.
+   */
+  onOwnWrite(write: OwnWrite, silent: Cache | undefined): void {
+    if (write.effect === 'none') return;
+    this.keys.onOwnWrite(write, silent);
+    this.broadcasts.onOwnWrite(write, silent);
+  }
+
+  /** A flush has ended. A node that misses this still learns of each deleted key. */
+  onFlushed(): void {
+    for (const cache of this.#caches) {
+      this.keys.release(cache);
+      cache.invalidateAll();
+    }
+  }
+
+  onTick(nowMs: number): void {
+    this.keys.onTick(nowMs);
+    this.broadcasts.onTick(nowMs);
+    for (const cache of this.#caches) cache.onTick();
+  }
+}

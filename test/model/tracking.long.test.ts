@@ -1,0 +1,11 @@
+/** The rules of `src/docs/tracking.md` are sufficient in their model, and each one is necessary. */
+import t from 'tap';
+import { search } from './search.js';
+import { TRACKING_RULES, trackingModel } from './tracking.js';
+
+for (const mode of ['keys', 'broadcast'] as const)
+  for (const rule of [undefined, ...TRACKING_RULES[mode]]) {
+    const { states, violation, trace } = search(trackingModel(mode, rule));
+    const name = rule === undefined ? mode : `${mode} without "${rule}"`;
+    t.equal(violation, rule && 'stale', `${name} (${states} states)`, { trace });
+  }
