@@ -22,7 +22,7 @@ export class ResponderGuards {
   }
 }
 
-class Guard implements Responder {
+export class Guard implements Responder {
   origin: Origin = FROM_NODE;
   account: Responder['account'];
   replyIndex = 0;

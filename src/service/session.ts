@@ -61,7 +61,7 @@ import {
 } from './listing/request.js';
 import { listPage, listPages, mayReadRange } from './listing/session-listing.js';
 import type { ProgramNode } from './program-node.js';
-import type { ResponderGuards } from './responder-guards.js';
+import type { Guard, ResponderGuards } from './responder-guards.js';
 import { RestoreSteps } from './restore/restore-steps.js';
 import { repeatWhileHeld } from './scan/held-pages.js';
 import type { PageValues } from './scan/page-values.js';
@@ -203,12 +203,7 @@ export class ServiceSession {
   }
 
   /** Lets the observer see the result of a plain read or write. @returns the quorum to use. */
-  #observe(
-    guard: { responder: Responder | undefined },
-    key: KeyRef,
-    quorum: number,
-    kind: 'readQuorum' | 'writeQuorum',
-  ): number {
+  #observe(guard: Guard, key: KeyRef, quorum: number, kind: 'readQuorum' | 'writeQuorum'): number {
     guard.responder = observedResponder(this.observer!, key, guard.responder!);
     return atLeastMajority(quorum, kind, this.#coordinator.placement);
   }
@@ -326,11 +321,7 @@ export class ServiceSession {
       : this.#executeObserved(key, operation, options);
   }
 
-  #executeObserved<O extends Operation>(
-    key: Uint8Array,
-    operation: O,
-    options: ExecuteOptions,
-  ): Promise<Executed<ResultOf<O>>> {
+  #executeObserved<O extends Operation>(key: Uint8Array, operation: O, options: ExecuteOptions) {
     const r = atLeastMajority(options.r ?? this.r, 'readQuorum', this.#coordinator.placement);
     return observedOperation(this.observer!, latin1(key), operation, (more) =>
       this.#execute(key, operation, { ...options, ...more, r }),

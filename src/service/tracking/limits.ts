@@ -2,7 +2,7 @@
 
 /** A key that has waited this long for its check counts as changed. */
 export const CHECK_MS_MAX = 1000;
-export const CHECKS_IN_FLIGHT_MAX = 256;
+export const CHECKS_IN_FLIGHT_MAX = 1024;
 /** Work on many keys continues in the next event-loop turn after this many. */
 export const KEYS_PER_TURN = 2048;
 

@@ -8,9 +8,9 @@ import type { ServiceSession } from '../../../service/session.js';
 import { type Flusher, Outbox } from '../../../wire/outbox.js';
 import { ConnectionMemory, type ConnectionMemoryOptions } from '../../connection-memory.js';
 import type { GatewayHost } from '../../host.js';
-import type { Invalidations } from '../tracking/invalidations.js';
-import type { Tracker } from '../tracking/tracker.js';
+import type { Invalidations } from './invalidations.js';
 import type { Subscriptions } from './subscriptions.js';
+import type { Tracker } from './tracker.js';
 import type { Transaction } from './transaction.js';
 
 /**

@@ -4,10 +4,10 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
 import type { Client } from '../clients/client.js';
 import { redirectIdOf } from '../clients/client-list.js';
+import { CACHING_WORDS, Tracker } from '../clients/tracker.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import type { CommandContext } from '../execution/command-context.js';
 import { OK } from '../replies.js';
-import { CACHING_WORDS, Tracker } from '../tracking/tracker.js';
 
 /** For one connection. Each is compared with all others. */
 const PREFIXES_MAX = 1024;

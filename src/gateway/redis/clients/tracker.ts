@@ -11,10 +11,10 @@ import { isSameVersion, type Version } from '../../../version/version.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
 import type { KnownCommand } from '../catalog/command.js';
-import type { Transaction } from '../clients/transaction.js';
 import { databaseAt } from '../databases.js';
 import { Invalidations, type Receiver } from './invalidations.js';
 import { PendingRead } from './pending-read.js';
+import type { Transaction } from './transaction.js';
 
 export type TrackingMode = 'default' | 'optin' | 'optout' | 'bcast';
 
@@ -170,8 +170,10 @@ export class Tracker implements Cache, KeyObserver {
   #checkGrants(): void {
     const { grants } = this.#client.store.access.principal;
     if (grants === this.#grants) return;
+    // A change to any user renews the grants of all.
+    const hasChanged = JSON.stringify(grants?.rules) !== JSON.stringify(this.#grants?.rules);
     this.#grants = grants;
-    this.invalidateAll();
+    if (hasChanged) this.invalidateAll();
   }
 
   /** @param key undefined for all keys. */

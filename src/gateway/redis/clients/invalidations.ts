@@ -3,7 +3,7 @@
  * behind. If too many wait, they become one message that invalidates everything, so a slow client needs no disconnection.
  */
 import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { SubscribingClient, Subscriptions } from '../clients/subscriptions.js';
+import type { SubscribingClient, Subscriptions } from './subscriptions.js';
 
 const CHANNEL = '__redis__:invalidate';
 /** The part of a connection's limit on unread replies from which invalidations wait. */
