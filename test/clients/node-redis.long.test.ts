@@ -3,7 +3,7 @@
  * without an acknowledged write lost, when the node that it talks to dies.
  */
 
-import { createClient, RESP_TYPES } from 'redis';
+import { BasicClientSideCache, createClient, RESP_TYPES } from 'redis';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { until } from '../process/program.js';
@@ -30,6 +30,28 @@ t.test('node-redis', async (t) => {
     await client.flushAll();
     return client;
   };
+
+  await t.test(
+    'the client-side cache serves hits, and follows own writes and those through another node',
+    async (t) => {
+      const writer = await open(t, 3);
+      const cache = new BasicClientSideCache();
+      const client = createClient({
+        socket: hostAndPort(addresses.at(-1)!),
+        RESP: 3,
+        clientSideCache: cache,
+      });
+      await client.connect();
+      t.teardown(() => client.destroy());
+      await until('a cache hit', async () => (await client.get('k')) === null && cache.stats().hitCount > 0);
+      for (let i = 1; i < 20; i += 2) {
+        await client.incr('k');
+        t.equal(await client.get('k'), `${i}`);
+        await writer.incr('k');
+        await until('the invalidation', async () => (await client.get('k')) === `${i + 1}`);
+      }
+    },
+  );
 
   for (const resp of [2, 3] as const) {
     await t.test(`RESP${resp}`, async (t) => {

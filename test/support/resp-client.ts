@@ -10,6 +10,8 @@ export class RespClient {
   /** Every reply so far, as `show` says it; without those that {@link ask} has returned. */
   readonly replies: string[] = [];
   isClosed = false;
+  /** If set, it takes every reply and push at the moment of its arrival. */
+  onReply: ((reply: Reply) => void) | undefined;
   readonly #cluster: Cluster;
   readonly #connection: Connection;
   #received = Buffer.alloc(0);
@@ -106,7 +108,7 @@ export class RespClient {
     const { replies, rest } = parseReplies(Buffer.concat([this.#received, bytes]));
     this.#received = Buffer.from(rest);
     for (const reply of replies) {
-      const resolve = this.#waiting.shift();
+      const resolve = this.onReply ?? this.#waiting.shift();
       if (resolve === undefined) this.replies.push(show(reply));
       else resolve(reply);
     }

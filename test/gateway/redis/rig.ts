@@ -242,6 +242,7 @@ export class Rig {
         limits: transactionLimits(),
         recentVersionTime: () => 0,
       }),
+      tracking: { clients: 0, keys: { size: 0, items: 0 }, broadcasts: { size: 0 } } as never,
       backups: {} as never,
       flushes: { run: async () => {} },
       transfers: {} as never,
