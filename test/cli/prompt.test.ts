@@ -111,7 +111,7 @@ test('completion knows the commands of Redis, in any case', async (t) => {
     ['redis mge', ['MGET '], 'mge'],
     ['redis CLU', ['CLUSTER '], 'CLU'],
     ['redis cl', ['CLIENT', 'CLUSTER'], 'cl'],
-    ['redis CLIENT ', /^GETNAME,HELP,ID,.*KILL,.*SETNAME,UNBLOCK$/, ''],
+    ['redis CLIENT ', /^CACHING,GETNAME,.*KILL,.*SETNAME,.*UNBLOCK$/, ''],
     ['redis client no', ['NO-EVICT', 'NO-TOUCH'], 'no'],
     ['redis --resp3 --json Client kI', ['KILL '], 'kI'],
     ['redis CLIENT KILL ', [], ''],
