@@ -316,9 +316,8 @@ export class ServiceSession {
     const key = storedKey(this.database, given);
     const problem = this.#checks.operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
-    return this.observer === undefined
-      ? this.#execute(key, operation, options)
-      : this.#executeObserved(key, operation, options);
+    if (this.observer !== undefined) return this.#executeObserved(key, operation, options);
+    return this.#execute(key, operation, options);
   }
 
   #executeObserved<O extends Operation>(key: Uint8Array, operation: O, options: ExecuteOptions) {
