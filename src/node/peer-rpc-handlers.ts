@@ -49,7 +49,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.collector,
     targets.counts,
     targets.detection.detector,
-    targets.expiries,
+    targets.expiryReports,
     targets.flushes,
     targets.forwarding,
     targets.hintReceiver,

@@ -46,7 +46,7 @@ import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
-import { EXPIRED_KEYS } from '../../src/service/events/expiries.js';
+import { EXPIRED_KEYS } from '../../src/service/events/expiry-reports.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
 import { CHANGES } from '../../src/service/forwarded-batch.js';
 import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';

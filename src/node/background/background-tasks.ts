@@ -17,7 +17,7 @@ import { VersionAudit } from '../../replication/recovery/version-audit.js';
 import { fetchRange } from '../../replication/remote-range.js';
 import { TombstoneCollector } from '../../replication/tombstones/tombstone-collector.js';
 import { hashedKey } from '../../ring/key-ref.js';
-import { Expiries } from '../../service/events/expiries.js';
+import { ExpiryReports } from '../../service/events/expiry-reports.js';
 import { PubSub } from '../../service/pubsub/pubsub.js';
 import { keyOfEngineKey } from '../../storage/keyspace.js';
 import { IndexTask } from '../../storage/ordered/index-task.js';
@@ -57,7 +57,7 @@ export interface BackgroundTasks {
   readonly moving: SlotMoves;
   readonly levelUpgrade: LevelUpgrade;
   readonly pubsub: PubSub;
-  readonly expiries: Expiries;
+  readonly expiryReports: ExpiryReports;
   readonly sweeper: TransactionSweeper;
   readonly watchLinks: WatchLinks;
   /** Must receive each new placement before it takes effect. */
@@ -138,7 +138,7 @@ export function createBackgroundTasks(
     links: () => peers.links(),
     placement: () => parts.coordinator.placement,
   });
-  const expiries = new Expiries({ ...parts, name, counters: pubsub.counters });
+  const expiryReports = new ExpiryReports({ ...parts, name, counters: pubsub.counters });
   const moving = new SlotMoves(parts, ports, name, verifier);
   const levelUpgrade = new LevelUpgrade({
     ...parts,
@@ -161,7 +161,7 @@ export function createBackgroundTasks(
     collector,
     hintReceiver: handoff.receiver,
     pubsub,
-    expiries,
+    expiryReports,
     moving,
     levelUpgrade,
     sweeper,
@@ -186,7 +186,7 @@ export function createBackgroundTasks(
       moving,
       levelUpgrade,
       pubsub,
-      expiries,
+      expiryReports,
       parts.diskWatch,
       parts.backupViews,
       abandonedPromises(parts),

@@ -40,7 +40,7 @@ export const EXPIRED_KEYS = peerRpc('EXPIRED_KEYS', 0xa1, {
   reply: s.empty,
 });
 
-export interface ExpiriesOptions {
+export interface ExpiryReportsOptions {
   readonly name: string;
   readonly clock: Clock;
   readonly coordinator: Pick<Coordinator, 'placement' | 'events'>;
@@ -54,14 +54,14 @@ interface Batch {
   readonly untilMs: number;
 }
 
-export class Expiries {
+export class ExpiryReports {
   readonly handlers = [
     handle(EXPIRED_KEYS, ({ keys }, { name }) => {
       this.#count(name, keys);
       return {};
     }),
   ];
-  readonly #options: ExpiriesOptions;
+  readonly #options: ExpiryReportsOptions;
   /** The reports that wait for the newest batch of the log. */
   #queued: (Batch & { readonly seq: number }) | undefined;
   readonly #failed: Batch[] = [];
@@ -69,7 +69,7 @@ export class Expiries {
   readonly #tallies = new RecencyMap<string, { readonly replicas: string[]; readonly untilMs: number }>();
   #tallyBytes = 0;
 
-  constructor(options: ExpiriesOptions) {
+  constructor(options: ExpiryReportsOptions) {
     this.#options = options;
   }
 
