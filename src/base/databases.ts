@@ -60,6 +60,11 @@ export function storedLengthProblem(database: number, length: number): KvError |
   return definite(own === 0 ? 'BAD_REQUEST' : 'TOO_LARGE', message);
 }
 
+/** Whether a user key of this length is valid in every database. */
+export function fitsAllDatabases(length: number): boolean {
+  return length > 0 && length <= KEY_BYTES_MAX - DATABASE_PREFIX_BYTES;
+}
+
 /** Formats a stored key for a message, such as `"user:7" in database 1`. @param show formats the user key. */
 export function showStoredKey(stored: Uint8Array, show: (key: Uint8Array) => string): string {
   const database = databaseOf(stored);

@@ -48,7 +48,7 @@ t.test('an error is definite only if nothing was written, and its text never cau
     await outcome(cluster, kv.eval(INCREMENT, { keys: ['e'], readOnly: true })),
     /^SCRIPT_FAILED: .*read-only/,
   );
-  for (const options of [['e'], { keys: 'e' }, { keys: [''] }, { args: [null] }, { readonly: true }])
+  for (const options of [['e'], { keys: 'e' }, { keys: [null] }, { args: [null] }, { readonly: true }])
     t.matchStrict(await outcome(cluster, kv.eval('return 1', options as never)), /^BAD_REQUEST: /);
 });
 

@@ -1,5 +1,7 @@
 /** A Lua script. Its first run sends the source, and learns the SHA-1 from the node. Later runs send only that. */
+
 import { type BytesLike, copyBytes } from '../../base/bytes.js';
+import { fitsAllDatabases } from '../../base/databases.js';
 import { definite, KvError, messageOf } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
@@ -12,7 +14,7 @@ import { checkNames } from '../options/option-names.js';
 import { flagOf } from '../options/options.js';
 import { bufferReply, type CommandBufferReply, textReply } from '../requests/command-reply.js';
 import { argumentBytes, requestSizeOf } from '../requests/command-request.js';
-import { bodyRequest, keyBytes } from '../requests/operations.js';
+import { bodyRequest } from '../requests/operations.js';
 import type { Request } from '../transport/request.js';
 import { boundedBytes, listOf } from './arguments.js';
 
@@ -75,13 +77,16 @@ export class Script<T = ScriptReply> {
   }
 
   #request(call: EvalOptions, sha: string | undefined): Request {
-    const [keys, args] = [call.keys!.map(keyBytes), call.args!.map(argumentBytes)];
+    // A declared key must be valid only if the script uses it.
+    const keys = call.keys!.map((key) => boundedBytes(key, 'a key', VALUE_BYTES_MAX));
+    const key = keys.find(({ length }) => fitsAllDatabases(length));
+    const args = call.args!.map(argumentBytes);
     const readOnly = flagOf(call.readOnly, 'readOnly') ?? this.#isReadOnly;
     const body = { ...(sha === undefined ? { source: this.#source } : { sha }), keys, args, readOnly };
     const result = (reply: ReplyOf<typeof EVAL_RPC>): Evaluated | 'missing' | undefined =>
       sha !== undefined && reply.missing ? 'missing' : reply.reply && { reply: reply.reply, sha: reply.sha };
     const { requestMs } = this.#ports.dispatcher.timeouts;
-    const request = bodyRequest({ rpc: EVAL_RPC, key: keys[0], body, result }, call, requestMs);
+    const request = bodyRequest({ rpc: EVAL_RPC, key, body, result }, call, requestMs);
     request.isReadOnly = readOnly;
     request.bodyBytes = requestSizeOf([this.#source, ...keys, ...args]);
     return request;

@@ -7,7 +7,7 @@
 import { latin1Bytes } from '../../base/bytes.js';
 import { storedKey } from '../../base/databases.js';
 import { definite, KvError } from '../../base/errors.js';
-import { requireKey, VALUE_BYTES_MAX } from '../../base/limits.js';
+import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_REDIS } from '../../base/origin.js';
 import { READ, READ_WRITE } from '../../service/access/key-access.js';
 import type { ServiceSession } from '../../service/session.js';
@@ -118,7 +118,7 @@ function authorize(
 ): void {
   let denial = access.commandProblem(command.permission);
   for (const key of keys)
-    denial ??= access.keyProblem(readOnly ? READ : READ_WRITE, storedKey(database, requireKey(key)));
+    denial ??= access.keyProblem(readOnly ? READ : READ_WRITE, storedKey(database, key));
   if (denial !== undefined) throw denial;
 }
 

@@ -14,7 +14,13 @@ import { NAME_BYTES_MAX } from '../../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorText } from '../errors.js';
 import { isSentinelTopic, SENTINEL_TOPIC_BYTES_MAX } from '../sentinel-topics.js';
-import { changesSubscriptions, firstKeyIndex, type KnownCommand, lastKeyIndex } from './command.js';
+import {
+  changesSubscriptions,
+  firstKeyIndex,
+  ignoresKey,
+  type KnownCommand,
+  lastKeyIndex,
+} from './command.js';
 
 /** What a user may not do. `index` is that of the first denied channel or key in the arguments. */
 export type Denied =
@@ -130,8 +136,8 @@ function refuse(
       : `NOPERM this user has no permissions to ${ACCESS_CHANNELS}`;
   }
   const key = args.view(denied.index);
-  const { code, message } =
-    keyLengthProblem(key.length) ?? access.denyKey(denied.why, denied.access, storedKey(database, key));
+  const invalid = ignoresKey(command, key.length) ? undefined : keyLengthProblem(key.length);
+  const { code, message } = invalid ?? access.denyKey(denied.why, denied.access, storedKey(database, key));
   if (code !== 'PERMISSION_DENIED' || denied.why === 'database') return errorText(code, message, true);
   if (wasQueued) return `${RULES_CHANGED} touch the specified keys`;
   return 'NOPERM this user has no permissions to access one of the keys used as arguments';

@@ -3,6 +3,7 @@
  * completion in `kvcli` are all derived from these definitions.
  */
 
+import { fitsAllDatabases } from '../../../base/databases.js';
 import { streamKeyRange } from '../../../collections/key-positions.js';
 import type { CollectionGroup } from '../../../ops/collections/command.js';
 import type { ArgumentDoc, KeyPositions } from '../../../ops/syntax.js';
@@ -171,6 +172,14 @@ export interface KnownCommand<Context = never>
 /** SUBSCRIBE, UNSUBSCRIBE and their variants. They reply once per channel, which neither EXEC nor HTTP can represent. */
 export function changesSubscriptions({ group, order }: Pick<Definition, 'group' | 'order'>): boolean {
   return group === 'pubsub' && order === 'alone';
+}
+
+/**
+ * Whether a key of the request counts as an ordinary argument. A script need not use its declared keys, so one that may be invalid is
+ * treated as undeclared, and checked only if a call names it.
+ */
+export function ignoresKey({ group }: Pick<Definition, 'group'>, length: number): boolean {
+  return group === 'scripting' && !fitsAllDatabases(length);
 }
 
 /** Whether `count` arguments, including the name, satisfy the command's arity. */

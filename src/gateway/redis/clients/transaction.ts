@@ -8,7 +8,7 @@ import type { InputSize } from '../../../transactions/request.js';
 import { ArgumentArena } from '../../../wire/resp/argument-arena.js';
 import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { type KnownCommand, keyIndexes } from '../catalog/command.js';
+import { ignoresKey, type KnownCommand, keyIndexes } from '../catalog/command.js';
 import { ReplyError } from '../errors.js';
 
 export interface QueuedCommand<Context> {
@@ -101,6 +101,7 @@ export class Transaction<Context = never> {
     if (command.isForbiddenInMulti) return NOT_ALLOWED;
     const keys = new Set<string>();
     for (const index of keyIndexes(command, args)) {
+      if (ignoresKey(command, args.length(index))) continue;
       const problem = keyLengthProblem(args.length(index));
       if (problem !== undefined) return `ERR ${problem.message}`;
       keys.add(args.text(index));

@@ -1,5 +1,6 @@
 /** One call of a script, as the function of a transaction. It may run several times, each time with the same random seed. */
 
+import { fitsAllDatabases } from '../../../base/databases.js';
 import { definite } from '../../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import { encodedBytesMax } from '../../../ops/sequence.js';
@@ -79,12 +80,17 @@ export function scriptRequest(
 
   // A script may wait behind long scripts, and for other nodes that contend for its keys.
   return {
-    keys,
+    keys: keys.every(isDeclarable) ? keys : keys.filter(isDeclarable),
     isReadOnly,
     timeoutMs: REQUEST_TIMEOUT_MS_MAX,
     run,
     script: { source: script.source, keys, argv, isReadOnly },
   };
+}
+
+/** See `ignoresKey`. */
+function isDeclarable(key: Uint8Array): boolean {
+  return fitsAllDatabases(key.length);
 }
 
 /** Checks the size of a script's reply before the commit. An error is exempt, because its sender truncates it. */

@@ -5,7 +5,7 @@
 
 import type { PipelineMode } from '../../../options/redis-modes.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { hasOneKey, type KnownCommand } from '../catalog/command.js';
+import { hasOneKey, ignoresKey, type KnownCommand } from '../catalog/command.js';
 
 /**
  * How one request is ordered.
@@ -26,7 +26,7 @@ export function roleOf(command: KnownCommand, args: RequestArguments): Role {
   const { order, fence } = command;
   if (order === 'publish' && args.length(2) > PIPELINED_MESSAGE_BYTES_MAX) return 'alone';
   if (order !== 'keys') return order;
-  if (!hasOneKey(command, args)) return 'alone';
+  if (!hasOneKey(command, args) || ignoresKey(command, args.length(command.keys!.first))) return 'alone';
   if (command.isPlainRead) return 'read';
   return (typeof fence === 'function' ? fence(args) : fence) ?? 'keyed';
 }
