@@ -1,10 +1,10 @@
-/** The index of the first of the sorted texts that is not below `text`. */
-export function lowerBound(texts: readonly string[], text: string): number {
+/** The index of the first of the sorted items that is not below `item`. */
+export function lowerBound<T extends string | number>(items: readonly T[], item: T): number {
   let low = 0;
-  let high = texts.length;
+  let high = items.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (texts[middle]! < text) low = middle + 1;
+    if (items[middle]! < item) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -64,6 +64,7 @@ import type { ProgramNode } from './program-node.js';
 import type { Guard, ResponderGuards } from './responder-guards.js';
 import { RestoreSteps } from './restore/restore-steps.js';
 import { repeatWhileHeld } from './scan/held-pages.js';
+import { KeyLister } from './scan/key-lister.js';
 import type { PageValues } from './scan/page-values.js';
 import { type Page, type ScanOptions, scanPages } from './scan/pages.js';
 import type { ScanRequest } from './scan/scan-order.js';
@@ -159,6 +160,9 @@ export class ServiceSession {
   readonly #checksCommands: boolean;
   /** The reply to a plain write has its version and whether the key existed, except in the Redis protocol. */
   readonly #wantsVersions: boolean;
+
+  readonly #lister = (): KeyLister =>
+    new KeyLister({ ...this.#backend, access: this.access, scan: (request) => this.scan(request, 0) });
 
   constructor(backend: Backend, caller: Caller, faults = new FaultBoundary(backend.log, caller.address)) {
     this.faults = faults;
@@ -388,7 +392,7 @@ export class ServiceSession {
     return result.run((memory) => {
       const { transactions } = this.#backend;
       const stored = { ...request, keys, run, timeoutMs: memory.timeoutMs };
-      const caller = { origin: this.origin, access: this.#checks, memory };
+      const caller = { origin: this.origin, access: this.#checks, memory, lister: this.#lister };
       if (this.observer === undefined) return transactions.run(stored, caller);
       return observedTransaction(this.observer, stored, (observed) => transactions.run(observed, caller));
     });
@@ -435,9 +439,9 @@ export class ServiceSession {
   }
 
   /** One page of the keys that the caller may read. With `inAnyDatabase` it has the stored keys of all databases. */
-  async scan(request: ScanRequest): Promise<ScanPage> {
+  async scan(request: ScanRequest, selected = this.database): Promise<ScanPage> {
     this.#require(permissions.SCAN);
-    const database = request.inAnyDatabase === true ? 0 : this.database;
+    const database = request.inAnyDatabase === true ? 0 : selected;
     const prefix = storedKey(database, request.prefix);
     this.requireDatabase(databaseOf(prefix));
     const scanPage = () => scanVisible({ ...request, prefix }, this.#backend, this.access);

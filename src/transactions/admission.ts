@@ -107,6 +107,7 @@ export class Admission {
   #wait(job: Job<unknown>, ahead: Promise<unknown>): Promise<unknown> {
     // The transaction ahead often does the same work, and leaves none of it.
     job.dropUndeclaredKeys();
+    job.listings?.clear();
     const waiting = job.isPatient
       ? ahead
       : job.deadline.wait(ahead).catch(() => Promise.reject(definite('QUORUM_TIMEOUT', NOT_ADMITTED)));

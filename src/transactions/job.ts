@@ -7,6 +7,8 @@ import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import type { Deadline } from './deadline.js';
 import { type JobKeys, NamedKeys } from './job-keys.js';
 import type { SizeLimits, TransactionLimits } from './limits.js';
+import { JobListings } from './listings/job-listings.js';
+import type { Lister } from './listings/listing.js';
 import type { InputSize, Program, Sender, TransactionRequest } from './request.js';
 import { Runner, type RunnerParts } from './running/runner.js';
 import type { ViewAccess, ViewStates } from './view.js';
@@ -26,6 +28,8 @@ export interface JobParts extends RunnerParts {
 
 export interface JobCaller {
   readonly access: ViewAccess;
+  /** Required if a run lists keys. */
+  readonly lister?: () => Lister;
   /** Covers the values that the transaction reads and writes, and its result. */
   readonly memory?: ResultMemory | undefined;
 }
@@ -71,13 +75,17 @@ export class Job<R> {
   smallCleanUp: Promise<unknown> | undefined;
   /** Until then its last attempt may still be running it, even if it has left. */
   lastDecision: Promise<unknown> | undefined;
+  /** Set once a run has asked for a listing. */
+  listings: JobListings | undefined;
+  readonly #lister: JobCaller['lister'];
+  readonly #parts: JobParts;
   #ceiling: SizeLimits | undefined;
   #hasDroppedKeys = false;
 
   constructor(
     number: number,
     request: TransactionRequest<R>,
-    { access, memory }: JobCaller,
+    { access, memory, lister }: JobCaller,
     deadline: Deadline,
     parts: JobParts,
   ) {
@@ -85,6 +93,8 @@ export class Job<R> {
     this.sender = request.sender;
     this.program = request.sender === undefined ? request.program : undefined;
     this.memory = memory;
+    this.#lister = lister;
+    this.#parts = parts;
     this.limits = parts.limits;
     this.runner = new Runner(this, request, access, parts);
     this.deadline = deadline;
@@ -122,8 +132,19 @@ export class Job<R> {
     return this.keys.size > this.declaredCount;
   }
 
+  get listedBytes(): number {
+    return this.listings?.bytes ?? 0;
+  }
+
+  listingSource(): JobListings {
+    this.listings ??= new JobListings(this, this.#lister!(), this.#parts.random);
+    return this.listings;
+  }
+
   /** Not after a restart, because it would predict the same root, whose pages are gone. */
   get mayPredict(): boolean {
+    // A listing is corrected only by the keys that the job has when the run begins.
+    if (this.listings !== undefined) return false;
     return this.mispredictions < MISPREDICTIONS_MAX && this.runner.restarts === 0 && !this.#hasDroppedKeys;
   }
 

@@ -38,6 +38,7 @@ import { KeyWait } from './key-wait.js';
 import { Lanes } from './lanes.js';
 import type { LargeLockParts } from './large/large-locks.js';
 import { LimitError, type TransactionLimits } from './limits.js';
+import type { ListingQuery } from './listings/listing.js';
 import { type LocalRecords, LocalStates } from './local-states.js';
 import { LongQueue } from './long/queue.js';
 import { heldBytesOf } from './pages/sizes.js';
@@ -271,9 +272,30 @@ export class Transactions {
     for (;;) {
       const run = await this.#runOnce(job);
       if (run?.exceeded !== undefined) throw new LimitError(run.exceeded, job.limits);
-      if (run !== undefined) return run;
-      await job.runner.beforeRerun();
+      if (run === undefined) await job.runner.beforeRerun();
+      else if (run.wanted === undefined) return run;
+      else await definitely(this.#loadListings(job, run.wanted));
     }
+  }
+
+  /** The job holds no key meanwhile. Unless its client has chosen a timeout, only the limit on a large transaction's time applies. */
+  async #loadListings(job: Job<unknown>, wanted: readonly ListingQuery[]): Promise<void> {
+    if (job.sender !== undefined)
+      throw definite('TOO_LARGE', 'only its sender may list keys for a transaction');
+    // In a shared attempt it could use the keys of others, which would not correct its listings.
+    job.isAlone = true;
+    const { deadline } = job;
+    const listings = job.listingSource();
+    const checkTime = (): void => {
+      if (deadline.remainingMs <= 0 || deadline.elapsedMs > this.limits.totalMs) throw deadline.error;
+    };
+    const resume = job.isPatient ? deadline.suspend() : undefined;
+    // Its own intents would each cost a read, and would count as keys.
+    const released = Promise.allSettled([job.smallCleanUp, ...job.cleanUps]);
+    await deadline.wait(released.then(() => listings.load(wanted, checkTime))).finally(resume);
+    // It will probably use these keys, so a small attempt would lock thousands in vain.
+    if (!job.isReadOnly && listings.keyCount > job.limits.keysMax && job.mayExceed('keysMax'))
+      throw new LimitError('keysMax', job.limits);
   }
 
   /** @returns undefined if the run was void. */

@@ -16,6 +16,8 @@ import type { Outcome } from '../ops/operation-type.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import { NO_VERSION, type Version } from '../version/version.js';
 import { LimitError, type SizeLimits } from './limits.js';
+import type { ListingQuery, ListingSource } from './listings/listing.js';
+import { ViewKeyspace } from './listings/view-keyspace.js';
 import { heldBytesOf } from './pages/sizes.js';
 
 /** The caller's access. Each method takes a stored key, and throws a KvError if the key is invalid or the access is denied. */
@@ -53,6 +55,8 @@ export interface ViewPages {
 export interface ViewOptions {
   readonly states: ViewStates;
   readonly pages: ViewPages;
+  /** Without it, a run cannot list keys. */
+  readonly listings?: { listingSource(): ListingSource };
   readonly nowMs: number;
   readonly access: ViewAccess;
   readonly isReadOnly: boolean;
@@ -100,6 +104,7 @@ export class TransactionView {
   readonly #undo: Map<string, FoundKey | undefined>[] = [];
   readonly #results = { cover: (bytes: number) => this.charge(bytes) };
   readonly #onScratch = (bytes: number) => this.#holdScratch(bytes);
+  #keyspace: ViewKeyspace | undefined;
   #isDryRun = false;
   #hidesPaged = false;
   #missingMin = MISSING_MIN;
@@ -125,9 +130,27 @@ export class TransactionView {
     return this.#options.pages.missingCount > 0;
   }
 
-  /** The number of keys and pages that the run has added for the next one. */
+  /** The number of keys, pages and listings that the run has added for the next one. */
   get discovered(): number {
-    return this.missing.size + this.#options.pages.missingCount;
+    return this.missing.size + this.#options.pages.missingCount + (this.#keyspace?.wanted.size ?? 0);
+  }
+
+  get keyspace(): ViewKeyspace {
+    this.#keyspace ??= new ViewKeyspace({
+      source: this.#options.listings!.listingSource(),
+      states: this.#options.states,
+      written: this.#written,
+      onMiss: () => {
+        this.misses++;
+        return this.missing.size === 0 && !this.lacksPages && this.limitError === undefined;
+      },
+    });
+    return this.#keyspace;
+  }
+
+  /** The listings that the run has lacked, if any. Whatever else it has missed came after a made-up result. */
+  get wantedListings(): readonly ListingQuery[] | undefined {
+    return this.#keyspace?.wanted.size ? [...this.#keyspace.wanted.values()] : undefined;
   }
 
   get hasExceededLimit(): boolean {
@@ -339,7 +362,8 @@ export class TransactionView {
     const room = isReadOnly ? Number.POSITIVE_INFINITY : limits.keysMax - states.size;
     if (room <= 0) this.#exceed('keysMax');
     // Only the first missing key is certainly needed: the run may touch the others because that one read as absent.
-    const most = Math.max(this.#missingMin, states.size, states.missingMin ?? 0);
+    const most =
+      Math.max(this.#missingMin, states.size, states.missingMin ?? 0) + (this.#keyspace?.listedCount ?? 0);
     if (this.missing.size < Math.min(room, most)) this.missing.add(name);
     else if (!this.missing.has(name)) states.onOverflow?.();
     return UNREAD;

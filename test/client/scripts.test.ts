@@ -88,3 +88,10 @@ t.test("the user's rules cover the command, the database, and declared and undec
   t.matchStrict(await outcome(rig.cluster, user.eval("return redis.call('INCR', 'other')")), /can't access/);
   t.matchStrict(await outcome(rig.cluster, user.eval("return redis.call('DEL', 'own')")), /can't run/);
 });
+
+t.test('an invalid declared key matters only if the script uses it', async (t) => {
+  for (const key of ['', 'x'.repeat(100_000)]) {
+    t.equal(await outcome(cluster, kv.eval('return #KEYS[1]', { keys: [key, 'k'] })), key.length);
+    t.matchStrict(await outcome(cluster, kv.eval(INCREMENT, { keys: [key] })), /^SCRIPT_FAILED.*key/);
+  }
+});

@@ -4,7 +4,7 @@ import { installPythonLibrary } from './python.js';
 import { startServers } from './servers.js';
 import { runTool, testWith } from './tools.js';
 
-const PACKAGES = ['arq==0.28.0', 'limits==5.8.0', 'redis==5.3.1'];
+const PACKAGES = ['arq==0.28.0', 'limits==5.8.0', 'python-redis-lock==4.0.0', 'redis==5.3.1'];
 const RUN_MS_MAX = 120_000;
 
 /** Prints one line for each use. */
@@ -17,6 +17,12 @@ import limits
 item = limits.parse("3/day")
 limiters = [limits.strategies.MovingWindowRateLimiter(limits.storage.storage_from_string(url)) for url in (first, second)]
 print("moving window", [limiters[i % 2].hit(item, "user") for i in range(4)], limiters[0].get_window_stats(item, "user").remaining)
+print("reset", limiters[0].storage.reset(), limiters[1].hit(item, "user"))
+
+import redis, redis_lock
+clients = [redis.Redis.from_url(url) for url in (first, second)]
+acquire = lambda: [redis_lock.Lock(clients[0], name).acquire(blocking=False) for name in "ab"]
+print("reset_all", acquire(), acquire(), redis_lock.reset_all(clients[1]), acquire())
 
 import arq, asyncio
 from arq.connections import RedisSettings
@@ -37,7 +43,7 @@ async def run_jobs():
 asyncio.run(run_jobs())
 `;
 
-testWith(t, ['python3'], 'arq, and the moving window of limits', async (t) => {
+testWith(t, ['python3'], 'arq, limits and python-redis-lock', async (t) => {
   const packages = await installPythonLibrary(t, ...PACKAGES);
   if (packages === undefined) return;
   const { addresses } = await startServers(t);
@@ -46,6 +52,8 @@ testWith(t, ['python3'], 'arq, and the moving window of limits', async (t) => {
   t.equal(stderr, '');
   t.strictSame(stdout.trim().split('\n'), [
     'moving window [True, True, True, False] 0',
+    'reset 1 True',
+    'reset_all [True, True] [False, False] None [True, True]',
     'arq None [0, 2, 4, 6, 8] 5 []',
   ]);
 });

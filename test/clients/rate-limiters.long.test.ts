@@ -59,6 +59,8 @@ t.test('rate limiters', async (t) => {
       }
       t.strictSame(outcomes, ['true 2', 'true 1', 'true 0', 'false 0']);
       t.equal((await limits[1]!.getRemaining(algorithm)).remaining, 0);
+      await limits[0]!.resetUsedTokens(algorithm);
+      t.equal((await limits[1]!.getRemaining(algorithm)).remaining, LIMIT);
     });
   }
 

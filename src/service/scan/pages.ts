@@ -43,3 +43,9 @@ export async function* scanPages(
     yield { ...page, nextSlot: slots && slotOfEngineKey(slots) };
   } while (cursor !== undefined && left > 0);
 }
+
+/** Includes keys whose records are corrupt on every replica, so that a client can find and delete them. */
+export function keysOf({ entries, unreadable }: Page, type?: string): Uint8Array[] {
+  const keys = entries.filter((entry) => type === undefined || entry.type === type).map(({ key }) => key);
+  return type === undefined ? [...keys, ...unreadable] : keys;
+}

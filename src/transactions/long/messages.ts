@@ -12,6 +12,7 @@ import type { NamedPage, PageRef } from '../../collections/tree/page-source.js';
 import type { EventOnKey, KeyEvent } from '../../ops/key-events.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { LimitError, type SizeLimits } from '../limits.js';
+import type { ListingQuery, ListingSource } from '../listings/listing.js';
 
 export interface RunTask {
   readonly program: unknown;
@@ -53,6 +54,9 @@ export interface Questions {
   hash(key: string): number;
   /** Reserves memory for this total of what the run keeps. */
   keep(bytes: number): void;
+  listing: ListingSource['find'];
+  positions: ListingSource['positionsOf'];
+  randomPosition: ListingSource['randomPosition'];
   program(question: unknown): unknown;
 }
 
@@ -61,6 +65,8 @@ export interface RunReport {
   readonly missing?: readonly string[];
   /** Of any other run: the keys to add. It counts only if they are absent. */
   readonly guessed?: readonly string[];
+  /** The listings that it lacked. */
+  readonly wanted?: readonly ListingQuery[];
   readonly writes: readonly PlainWrite[];
   /** The writes count these after the lent buffers. */
   readonly buffers?: readonly Uint8Array[];

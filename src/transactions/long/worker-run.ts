@@ -1,9 +1,11 @@
 /** One long run, on the worker: evaluates a program on a view whose states and pages come from the event loop. */
+
 import { ByteArena } from '../../base/byte-arena.js';
 import { requireKvError } from '../../base/errors.js';
 import { WorkMeter } from '../../base/work-meter.js';
 import { isPaged } from '../../collections/collection.js';
 import type { Ask, WorkerMain } from '../../ports/worker.js';
+import type { ListingSource } from '../listings/listing.js';
 import { TransactionView, type ViewAccess } from '../view.js';
 import { GrowingAllowance } from './allowance.js';
 import { BlockingPages } from './blocking-pages.js';
@@ -38,7 +40,24 @@ function questionsOf(ask: Ask): Questions {
     pages: asking('pages'),
     hash: asking('hash'),
     keep: asking('keep'),
+    listing: asking('listing'),
+    positions: asking('positions'),
+    randomPosition: asking('randomPosition'),
     program: asking('program'),
+  };
+}
+
+function listingSourceOf(task: RunTask, questions: Questions, allowance: GrowingAllowance): ListingSource {
+  const names = task.blocks.flat();
+  return {
+    find(query) {
+      const listing = questions.listing(query);
+      allowance.onInput(listing?.positions);
+      return listing;
+    },
+    keys: () => names,
+    positionsOf: questions.positions,
+    randomPosition: questions.randomPosition,
   };
 }
 
@@ -56,9 +75,11 @@ function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunR
   };
   const { nowMs, isReadOnly, limits, enabledEvents } = task;
   const arena = new ByteArena();
+  const listings = { listingSource: () => listingSourceOf(task, questions, allowance) };
   const view = new TransactionView({
     states,
     pages,
+    listings,
     access,
     onKept,
     arena,
@@ -76,6 +97,8 @@ function runTask(task: RunTask, questions: Questions, load: ProgramLoader): RunR
     error = requireKvError(thrown);
   }
   const guessed = [...states.guessed];
+  const wanted = view.wantedListings;
+  if (wanted !== undefined && states.peeked.size === 0) return { writes: [], guessed, wanted };
   const isCertain = view.limitError !== undefined && states.peeked.size === 0;
   if (!isCertain && (view.isVoid || states.peeked.size > 0))
     return { writes: [], missing: [...guessed, ...states.peeked.keys(), ...view.missing] };

@@ -141,7 +141,16 @@ export class LongRuns<R> implements LongJob {
       },
       pages: (name, refs) => this.#pagesOf(latin1Bytes(name), refs),
       hash: (name) => pages.keyRef(latin1Bytes(name)).hashLo,
-      keep: (bytes) => this.owner.memory?.cover(stateBytes + bytes),
+      keep: (bytes) => this.owner.memory?.cover(stateBytes + this.owner.listedBytes + bytes),
+      listing: (query) => this.owner.listingSource().find(query),
+      positions: async (names) => {
+        const positions: (number | undefined)[] = [];
+        await this.#forEach(names, (name) =>
+          positions.push(...this.owner.listingSource().positionsOf([name])),
+        );
+        return positions;
+      },
+      randomPosition: () => this.owner.listingSource().randomPosition(),
       program: (question) => this.#program.answer(question),
     };
   }
@@ -159,13 +168,22 @@ export class LongRuns<R> implements LongJob {
     });
   }
 
-  async #runOf({ missing, error, writes: written, buffers, result, events }: RunReport): Promise<Run<R>> {
+  async #runOf({
+    missing,
+    wanted,
+    error,
+    writes: written,
+    buffers,
+    result,
+    events,
+  }: RunReport): Promise<Run<R>> {
     if (error === undefined) this.#parts.queue.onProgress();
     if (missing !== undefined) {
       await this.#forEach(missing, (name) => this.owner.addKeys([name]));
       return { ...failedRun(undefined), isVoid: true };
     }
     if (this.stoppedBy !== undefined) throw this.stoppedBy;
+    if (wanted !== undefined) return { ...failedRun(undefined), wanted };
     this.end();
     if (error !== undefined) return failedRun(errorOf(error, this.owner.limits));
     const writes = new Map<string, FoundKey>();

@@ -4,6 +4,7 @@ import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { Deadline } from '../deadline.js';
 import type { JobKeys } from '../job-keys.js';
 import { LimitError, type SizeLimits } from '../limits.js';
+import type { ListingQuery, ListingSource } from '../listings/listing.js';
 import type { TransactionOutcome } from '../request.js';
 import type { ViewStates, ViewWrites } from '../view.js';
 
@@ -15,6 +16,9 @@ export interface RunOwner {
   readonly limits: SizeLimits;
   readonly deadline: Deadline;
   readonly memory: ResultMemory | undefined;
+  /** The memory that its listings take. */
+  readonly listedBytes: number;
+  listingSource(): ListingSource;
   addKeys(names: Iterable<string>): void;
 }
 
@@ -31,6 +35,8 @@ export interface Run<R> {
   readonly events?: readonly EventOnKey[] | undefined;
   /** It missed keys, which the job now includes. */
   readonly isVoid?: boolean;
+  /** It lacked these listings, and has no outcome. Its attempt ends like one that writes nothing. */
+  readonly wanted?: readonly ListingQuery[];
   /** The limit at which it has failed. */
   readonly exceeded?: keyof SizeLimits | undefined;
   /** @throws what the function threw. */

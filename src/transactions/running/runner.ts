@@ -129,6 +129,12 @@ export class Runner<R> {
     if (this.isLong) return this.#leave();
     const keyCount = this.#job.keys.size;
     const { view, run } = this.#evaluate(this.#ticket, input);
+    const wanted = view.wantedListings;
+    if (wanted !== undefined) {
+      this.lacksPages = this.#isPostponed = false;
+      this.#ticket = new Ticket('transaction');
+      return { ...failedRun(undefined), wanted };
+    }
     // Each byte will cost about a step, so loading more would be in vain.
     if (run === TOO_LONG || (this.#mayLeave && this.pages.lackedBytes > this.#work.limits.loopSteps)) {
       this.isLong = true;
@@ -226,11 +232,12 @@ export class Runner<R> {
     { states, nowMs, stateBytes }: RunInput,
   ): { view: TransactionView; run: Run<R> | typeof TOO_LONG | undefined } {
     this.pages.onRun();
-    const onKept = (bytes: number) => this.#job.memory?.cover(stateBytes + bytes);
+    const onKept = (bytes: number) => this.#job.memory?.cover(stateBytes + this.#job.listedBytes + bytes);
     const view = new TransactionView({
       states,
       nowMs,
       pages: this.pages,
+      listings: this.#job,
       access: this.#access,
       isReadOnly: this.#job.isReadOnly,
       limits: this.#job.limits,

@@ -32,6 +32,10 @@ const RETURNED = lines(String.raw`
   redis.call('set', 's:new', 1e15)
   redis.call('get', 's:new')
   redis.call('incrby', 's:number', 0)
+  redis.call('keys', 's:t?xt')
+  redis.call('scan', 0, 'match', 's:t*', 'count', 1000, 'type', 'STRING')
+  redis.call('scan', 0, 'count', 0)
+  {redis.call('select', 9), redis.call('randomkey'), redis.call('incr', 'k'), redis.call('randomkey'), redis.call('dbsize'), redis.call('del', 'k'), redis.call('keys', '*')}
   redis.call('ping')
   redis.call('echo', 0.1)
   redis.call('select', 0)
@@ -82,6 +86,7 @@ export const SCRIPT_CASES: readonly (readonly string[])[] = [
       's:text',
     ]),
   ),
+  ['EVAL', 'return KEYS', '2', '', 's:text'],
   ['SCRIPT', 'LOAD', 'return 1'],
   ...lines(`
     EVAL return

@@ -63,13 +63,7 @@ t.test('commands get responses in the Upstash format', async (t) => {
       400,
       { error: /^EXECABORT Transaction discarded because of: wrong number of arguments for 'incr'/ },
     ],
-    [
-      'POST /redis/multi-exec',
-      '[["DEL","t"],["DBSIZE"]]',
-      {},
-      400,
-      { error: /^EXECABORT .*DBSIZE cannot be part of a transaction that writes/ },
-    ],
+    ['POST /redis/multi-exec', '[["DEL","u"],["KEYS","t"]]', {}, 200, [{ result: 0 }, { result: ['t'] }]],
     [
       'POST /redis/multi-exec',
       '[["COPY","t","u"],["GETDEL","u"]]',

@@ -100,7 +100,7 @@ t.test('MGET pays for every mention of a key, and its reply must fit into the me
 });
 
 t.test('commands that cannot run on a view are refused', async (t) => {
-  for (const call of ["'keys', '*'", "'scan', 0", "'dbsize'", "'flushall'", "'info'", "'quoral', 'status'"])
+  for (const call of ["'flushall'", "'info'", "'quoral', 'status'"])
     t.matchStrict(
       await a.run('EVAL', `return redis.pcall(${call})`, '0'),
       /^-ERR This Redis command is not allowed from script/,

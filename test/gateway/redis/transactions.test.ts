@@ -115,11 +115,8 @@ const TABLES: Readonly<Record<string, readonly (readonly [command: string, reply
     ['MULTI', '+OK'],
     ['SET a 3', '+QUEUED'],
     ['KEYS a', '+QUEUED'],
-    [
-      'EXEC',
-      '-EXECABORT Transaction discarded because of: KEYS cannot be part of a transaction that writes; send it before MULTI or after EXEC',
-    ],
-    ['GET a', '"1"'],
+    ['EXEC', '[+OK, ["a"]]'],
+    ['GET a', '"3"'],
     ['MULTI', '+OK'],
     ['SET a x EX 100', '+QUEUED'],
     ['INCR a', '+QUEUED'],

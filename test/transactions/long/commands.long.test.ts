@@ -7,7 +7,7 @@ import { longRig, type Words } from './rig.js';
 
 type Rig = Awaited<ReturnType<typeof longRig>>;
 
-const RANDOM = /^(hrandfield|[sz]randmember|time)/;
+const RANDOM = /^(hrandfield|[sz]randmember|randomkey|time)/;
 const CALL = "redis.call('set', 'mark', 1) return redis.pcall(unpack(ARGV))";
 const READS = {
   hash: 'HGETALL k',

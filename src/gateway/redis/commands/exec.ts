@@ -3,7 +3,7 @@
  * forwarded while the key is contended. Otherwise, or if the sequence reaches a limit, they run on the view of a transaction.
  *
  * The other commands run once, outside the transaction. Those that read the whole keyspace, such as KEYS, run before
- * it, and only if it does not write. The rest run after the commit. Beside a script, PUBLISH runs on the view too, so
+ * it, or on its view if it writes. The rest run after the commit. Beside a script, PUBLISH runs on the view too, so
  * that its message keeps its place among the script's (`execution/run-messages.ts`).
  *
  * A limit of the whole transaction discards it before the commit. After the commit, no limit keeps a command from running.
@@ -104,12 +104,14 @@ async function executeInto(
     if (preparing.pause !== undefined) await preparing.pause;
   }
   const scripts = commands.filter(({ command }) => command.group === 'scripting' && command.needsView).length;
+  const writes = commands.some((queued) => queued.command.keys !== undefined && !isRead(queued));
   const onKeys = commands.filter(
-    ({ command }) => command.keys !== undefined || (scripts > 0 && command.order === 'publish'),
+    (queued) =>
+      queued.command.keys !== undefined ||
+      (scripts > 0 && queued.command.order === 'publish') ||
+      (writes && readsAllKeys(queued)),
   );
-  const scans = commands.filter(readsAllKeys);
-  if (scans.length > 0 && !onKeys.every(isRead))
-    throw new ReplyError(discardedBecause(cannotScan(scans[0]!)));
+  const scans = writes ? [] : commands.filter(readsAllKeys);
   // A watched key that could not be read counts as changed.
   if (!areAllRead(watched)) return CHANGED;
   if (commands.some(({ command }) => command.order === 'publish')) requireRoomForMessages(session);
@@ -264,10 +266,6 @@ function isRead({ command }: PlacedCommand): boolean {
 /** Such as KEYS and SCAN. */
 function readsAllKeys(queued: PlacedCommand): boolean {
   return queued.command.keys === undefined && isRead(queued);
-}
-
-function cannotScan({ name }: PlacedCommand): string {
-  return `ERR ${name.toUpperCase()} cannot be part of a transaction that writes; send it before MULTI or after EXEC`;
 }
 
 function areAllRead(watched: WatchedKeys): watched is Watches {

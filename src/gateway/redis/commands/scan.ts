@@ -6,18 +6,22 @@
  * A numeric cursor cannot hold a key, so SCAN uses key order only for a prefix whose keys fit in one reply.
  */
 
+import { latin1 } from '../../../base/bytes.js';
 import { storedKey } from '../../../base/databases.js';
 import { Glob } from '../../../base/glob.js';
 import { KEY_BYTES_MAX } from '../../../base/limits.js';
+import { spendOnScan } from '../../../base/work-meter.js';
+import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from '../../../ring/scan-position.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
 import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
-import type { Page, ScanOptions } from '../../../service/scan/pages.js';
+import { keysOf, type Page, type ScanOptions } from '../../../service/scan/pages.js';
+import type { KeyFilter } from '../../../transactions/listings/listing.js';
+import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
 import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import type { Reply } from '../replies.js';
-import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from './scan-position.js';
 
 const COUNT_DEFAULT = 10;
 /** A slot is split by key hash only above this many keys, or above COUNT if that is larger. */
@@ -48,6 +52,7 @@ export const SCAN_COMMANDS: readonly Command[] = [
     since: '2.8.0',
     complexity: 'O(1) for each call, O(N) for all keys',
     order: 'alone',
+    runsInScripts: true,
     begin: beginScan,
   },
   {
@@ -60,7 +65,12 @@ export const SCAN_COMMANDS: readonly Command[] = [
     since: '1.0.0',
     complexity: 'O(N) where N is the number of keys',
     order: 'alone',
-    begin: (context, args) => context.replyWith(keys(context, args.copy(1))),
+    runsInScripts: true,
+    begin(context, args) {
+      const { view } = context;
+      if (view === undefined) context.replyWith(keys(context, args.copy(1)));
+      else context.reply(replyNames(view, view.keyspace.all(filterOf(view, args.view(1)))));
+    },
   },
   {
     name: 'randomkey',
@@ -69,7 +79,12 @@ export const SCAN_COMMANDS: readonly Command[] = [
     summary: 'Returns a random key of the database.',
     since: '1.0.0',
     order: 'alone',
-    begin: (context) => context.replyWith(randomKey(context)),
+    runsInScripts: true,
+    begin(context) {
+      if (context.view === undefined) return context.replyWith(randomKey(context));
+      const key = context.view.keyspace.randomKey(context.database);
+      context.reply((reply) => (key === undefined ? reply.nil() : reply.latin1(key)));
+    },
   },
 ];
 
@@ -85,7 +100,34 @@ interface ScanRequest {
 function beginScan(context: CommandContext, args: RequestArguments): void {
   const request = parseScan(args);
   if (typeof request === 'string') return context.fail(request);
-  context.replyWith(scan(context, request));
+  if (context.view === undefined) context.replyWith(scan(context, request));
+  else context.reply(scanOnView(context.view, request));
+}
+
+function scanOnView(view: TransactionView, { from, count, pattern, type }: ScanRequest): Reply {
+  const filter = { ...filterOf(view, pattern), type };
+  // Each transaction lists a prefix anew, so small pages would waste most of that. Lua can still unpack a page of this size.
+  const pageKeys = filter.prefix === '' && view.database === 0 ? count : Math.max(count, PAGE_KEYS);
+  const { keys, next } = isPastEnd(from) ? { keys: [], next: 0 } : view.keyspace.page(filter, from, pageKeys);
+  return replyPage(next, replyNames(view, keys));
+}
+
+function filterOf({ database }: TransactionView, pattern: Uint8Array | undefined): KeyFilter {
+  return {
+    database,
+    pattern: pattern === undefined ? '*' : latin1(pattern),
+    prefix: latin1(prefixOf(pattern)),
+  };
+}
+
+function replyNames(view: TransactionView, names: readonly string[]): Reply {
+  const bytes = names.reduce((sum, name) => sum + name.length + KEY_OVERHEAD_BYTES, 0);
+  spendOnScan(bytes);
+  view.keepResult(bytes);
+  return (reply) => {
+    reply.array(names.length);
+    for (const name of names) reply.latin1(name);
+  };
 }
 
 /** Returns the parsed request, or an error text. */
@@ -121,10 +163,14 @@ async function scan(context: CommandContext, request: ScanRequest): Promise<Repl
     glob === undefined
       ? part.keys
       : await context.host.service.work.filter(part.keys, (key) => glob.matches(key));
+  return replyPage(part.next, replyKeys(keys));
+}
+
+function replyPage(next: number, writeKeys: Reply): Reply {
   return (reply) => {
     reply.array(2);
-    reply.text(String(part.next));
-    replyKeys(keys)(reply);
+    reply.text(String(next));
+    writeKeys(reply);
   };
 }
 
@@ -227,12 +273,6 @@ async function collectKeys(
     memory.cover(bytes + matching.length * KEY_OVERHEAD_BYTES);
   }
   return replyKeys(matching);
-}
-
-/** Includes keys whose records are corrupt on every replica, so that a client can find and delete them. */
-function keysOf({ entries, unreadable }: Page, type?: string): Uint8Array[] {
-  const keys = entries.filter((entry) => type === undefined || entry.type === type).map(({ key }) => key);
-  return type === undefined ? [...keys, ...unreadable] : keys;
 }
 
 function keyPages(

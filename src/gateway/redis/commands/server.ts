@@ -49,7 +49,12 @@ export const SERVER_COMMANDS: readonly Command[] = [
     since: '1.0.0',
     complexity: 'O(N) where N is the number of nodes',
     order: 'alone',
-    begin: (context) => context.replyWith(databaseSize(context)),
+    runsInScripts: true,
+    begin(context) {
+      const size = context.view?.keyspace.size(context.database);
+      if (size === undefined) context.replyWith(databaseSize(context));
+      else context.reply((reply) => reply.integer(size));
+    },
   },
   {
     name: 'debug',

@@ -105,6 +105,8 @@ export interface CommandContext extends KeyActions {
   /** The RESP version of the reply. */
   readonly protocol: 2 | 3;
   readonly database: number;
+  /** Of the enclosing transaction, if any. Only a command on the whole keyspace needs it, and must then reply at once. */
+  readonly view: TransactionView | undefined;
   /** Set if the reply may be streamed. */
   readonly pieceBytes: number | undefined;
   /** The account that pays for the reply, and the reply's position on the connection. */

@@ -95,6 +95,10 @@ export class Invocation implements CommandContext {
     return this.#runner.scope.database;
   }
 
+  get view(): CommandContext['view'] {
+    return this.#runner.view;
+  }
+
   /** Starts the command. @param runner replaces the usual one for this call. */
   begin(args: RequestArguments, runner = this.#usualRunner): void {
     this.#runner = runner;

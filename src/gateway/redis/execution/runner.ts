@@ -21,6 +21,7 @@ export interface Runner {
   readonly counters: Counters;
   /** Holds the selected database. */
   readonly scope: { database: number };
+  readonly view?: CommandContext['view'];
   get(context: CommandContext, r: number): void;
   /** The parameters are positional, so that SET allocates nothing. */
   put(

@@ -18,7 +18,7 @@ import { runOnView } from './view-runner.js';
 
 const WRONG_ARGUMENTS = 'ERR Wrong number of args calling Redis command from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
-const NEEDS_KEYS = `${NOT_ALLOWED}, because it is not a command on named keys; send it outside the script`;
+const NEEDS_KEYS = `${NOT_ALLOWED}, because it is not a command on keys; send it outside the script`;
 const READ_ONLY = 'ERR Write commands are not allowed from read-only scripts.';
 const COMMAND_DENIED = "ERR The user executing the script can't run this command or subcommand";
 const KEY_DENIED =

@@ -74,6 +74,10 @@ class ViewRunner implements Runner {
     this.#options = options;
   }
 
+  get view(): TransactionView {
+    return this.#view;
+  }
+
   get nowMs(): number {
     return this.#view.nowMs;
   }
