@@ -2,10 +2,9 @@
  * Loads the listings that a transaction's runs lack, and keeps them for its later runs. A listing waits for locked keys, so the transaction
  * must hold none meanwhile.
  */
-import { definite } from '../../base/errors.js';
-import type { Random } from '../../ports/random.js';
-import { keyPosition } from '../../ring/scan-position.js';
-import type { RunOwner } from '../running/run.js';
+import { definite } from '../base/errors.js';
+import type { Random } from '../ports/random.js';
+import { keyPosition } from '../ring/scan-position.js';
 import {
   covering,
   type Lister,
@@ -13,7 +12,8 @@ import {
   type ListingQuery,
   type ListingSource,
   subjectOf,
-} from './listing.js';
+} from './listings/listing.js';
+import type { RunOwner } from './running/run.js';
 
 /** Ends a script that invents ever new patterns. */
 const LISTINGS_MAX = 10_000;
