@@ -15,7 +15,7 @@ import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type Progress, startProgress } from '../output/progress.js';
 import { BackupSource } from '../restore/backup-source.js';
-import { RestoreRun } from '../restore/restore-run.js';
+import { RestoreRun, SYSTEM_PARTS } from '../restore/restore-run.js';
 import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
 import { decodeArgument } from '../text/byte-encoding.js';
 import { levelError } from '../transfer/cluster-keys.js';
@@ -27,6 +27,8 @@ export interface RestoreOptions {
   readonly keyFile?: string;
   readonly overwrite?: true;
   readonly users: boolean;
+  readonly functions: boolean;
+  readonly settings: boolean;
   readonly minToken?: number;
   readonly resetTokens?: true;
   readonly concurrency: number;
@@ -66,6 +68,7 @@ export async function restoreBackup(
       run: randomUUID(),
       overwrite: options.overwrite === true,
       withUsers: options.users,
+      omitted: SYSTEM_PARTS.filter((part) => !options[part]),
       versionTime: Math.max(options.resetTokens ? 0 : header.versionTime, options.minToken ?? 0),
       concurrency: options.concurrency,
       retryForMs: options.retryFor,
@@ -190,6 +193,7 @@ function report({ output, settings }: Session, run: RestoreRun, outcome: Outcome
       alreadyRestored,
       resent,
       users,
+      ...run.parts,
       addedUsers: addedUsers ?? null,
       stopped: stopped ?? null,
     });
@@ -205,6 +209,12 @@ function report({ output, settings }: Session, run: RestoreRun, outcome: Outcome
   if (users.skipped.length > 0) {
     const cause = 'because the nodes run without --cluster-secret-file';
     output.note(`kvcli: these users were not restored, ${cause}: ${users.skipped.join(', ')}`);
+  }
+  for (const [part, { restored, skipped }] of Object.entries(run.parts)) {
+    const these = `kvcli: these ${part === 'functions' ? 'function libraries' : part} were`;
+    if (restored.length > 0) output.note(`${these} restored: ${restored.join(', ')}`);
+    if (skipped.length > 0)
+      output.note(`${these} not restored, because they conflict with the cluster's: ${skipped.join(', ')}`);
   }
   if (stopped !== undefined) output.note(`kvcli: the restore is unfinished: ${stopped}`);
   const withUsers = users.restored.length > 0 ? ` and ${plural(users.restored.length, 'user')}` : '';

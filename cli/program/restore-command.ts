@@ -11,9 +11,11 @@ export function addRestoreCommand(program: Command, action: ActionMaker): void {
     .command('restore <file>')
     .description('restore a backup into the cluster; - reads standard input')
     .option('--key-file <file>', 'the key of an encrypted backup')
-    .option('--prefix <prefix>', 'restore only the keys with this prefix, and no users')
+    .option('--prefix <prefix>', 'restore only the keys with this prefix, and nothing else')
     .option('--overwrite', 'restore into a cluster that is not empty, replacing the keys that the backup has')
     .option('--no-users', 'do not restore users')
+    .option('--no-functions', 'do not restore function libraries')
+    .option('--no-settings', 'do not restore the settings of CONFIG SET')
     .option(
       '--min-token <n>',
       'also keep new fencing tokens above this one',

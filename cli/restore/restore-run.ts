@@ -9,7 +9,8 @@
 import { setMaxListeners } from 'node:events';
 import { copyBytes, equalBytes } from '../../src/base/bytes.js';
 import { isUnderPrefix } from '../../src/base/databases.js';
-import { isSystemKey, USERS_KEY } from '../../src/base/system-keys.js';
+import { definite, KvError } from '../../src/base/errors.js';
+import { FUNCTIONS_KEY, isSystemKey, SETTINGS_KEY, USERS_KEY } from '../../src/base/system-keys.js';
 import { encodeValue } from '../../src/collections/collection.js';
 import { type BackupRecord, packRecords } from '../../src/wire/backup-records.js';
 import { RESTORE_SETTLE_MS } from '../../src/wire/restore-timing.js';
@@ -19,8 +20,15 @@ import { type Begun, beginRestore, type RestorePlan } from './begin.js';
 import { BlockCursor, type Blocks } from './block-cursor.js';
 import { malformedReply, type SenderOptions, StepSender } from './step-sender.js';
 
+/** The system records besides the users. The settings come last, because they may start eviction or notifications. */
+export const SYSTEM_PARTS = ['functions', 'settings'] as const;
+type SystemPart = (typeof SYSTEM_PARTS)[number];
+const PART_KEYS = { functions: FUNCTIONS_KEY, settings: SETTINGS_KEY };
+
 export interface RunOptions extends SenderOptions, RestorePlan {
   readonly withUsers: boolean;
+  /** By default none. */
+  readonly omitted?: readonly SystemPart[];
   /** The maximum number of requests in flight. */
   readonly concurrency: number;
   /** Called when the counts have changed. */
@@ -43,6 +51,9 @@ export class RestoreRun {
   users: UserOutcomes = { restored: [], kept: [], skipped: [] };
   /** Those of the restored users that did not exist. Undefined if that is unknown. */
   addedUsers: readonly string[] | undefined = [];
+  /** The names of the backup's libraries and settings, by what became of them. */
+  readonly parts: Partial<Record<SystemPart, Omit<UserOutcomes, 'kept'>>> = {};
+  readonly #partRecords = new Map<SystemPart, Uint8Array>();
   readonly #options: RunOptions;
   readonly #sender: StepSender;
   readonly #inFlight: InFlight;
@@ -83,7 +94,7 @@ export class RestoreRun {
     return begun;
   }
 
-  /** Restores the records and then the users, and deletes the marker. After an error, another run can resume. */
+  /** Restores the records and then the system records, and deletes the marker. After an error, another run can resume. */
   async restore(blocks: Blocks): Promise<void> {
     const { clock, run } = this.#options;
     // A late write from another backup must not replace a record of this one.
@@ -95,7 +106,22 @@ export class RestoreRun {
     await this.#sender.send({ step: 'progress', run, blocks: this.#startedBlocks });
     await this.#waitUntil(this.#sender.hasDoubt ? clock.monotonicMs() + RESTORE_SETTLE_MS : this.#quietAtMs);
     if (this.#usersRecord !== undefined) await this.#restoreUsers(this.#usersRecord);
+    for (const part of SYSTEM_PARTS) await this.#restorePart(part);
     await this.#sender.send({ step: 'finish', run });
+  }
+
+  async #restorePart(step: SystemPart): Promise<void> {
+    const { run, overwrite, omitted } = this.#options;
+    const record = this.#partRecords.get(step);
+    if (record === undefined || omitted?.includes(step)) return;
+    try {
+      this.parts[step] = await this.#sender.send({ step, run, record, overwrite });
+    } catch (error) {
+      if (!(error instanceof KvError && ['BAD_REQUEST', 'TOO_LARGE'].includes(error.code))) throw error;
+      // An older node calls the step malformed.
+      const advice = `upgrade any older nodes, or add --no-${step}, and run the command again`;
+      throw definite('BAD_REQUEST', `the ${step} were refused: ${error.message}; ${advice}`, error);
+    }
   }
 
   async #restoreUsers(record: Uint8Array): Promise<void> {
@@ -139,7 +165,7 @@ export class RestoreRun {
     this.#saveIfAdvanced();
   }
 
-  /** Sets the users aside. Other system keys, such as a restore marker, describe the old cluster and are dropped. */
+  /** Sets the users, functions and settings aside. Other system keys, such as a restore marker, describe the old cluster and are dropped. */
   #select(records: readonly BackupRecord[]): BackupRecord[] {
     const { prefix, withUsers } = this.#options;
     return records.filter(({ key, value, part }) => {
@@ -148,6 +174,9 @@ export class RestoreRun {
       if (!isSystemKey(key)) return prefix.length === 0 || isUnderPrefix(key, prefix);
       if (withUsers && prefix.length === 0 && equalBytes(key, USERS_KEY))
         this.#usersRecord = copyBytes(encodeValue(value));
+      for (const name of SYSTEM_PARTS)
+        if (prefix.length === 0 && equalBytes(key, PART_KEYS[name]))
+          this.#partRecords.set(name, copyBytes(encodeValue(value)));
       return false;
     });
   }

@@ -15,6 +15,9 @@ export const USERS_KEY = systemKey('users');
 /** The record with the cluster's settings (`service/system/cluster-settings.ts`). */
 export const SETTINGS_KEY = systemKey('settings');
 
+/** The record with all function libraries (`service/scripts/library-record.ts`). */
+export const FUNCTIONS_KEY = systemKey('functions');
+
 /** The marker of an unfinished restore (`service/restore/marker.ts`). */
 export const RESTORE_KEY = systemKey('restore');
 
@@ -22,7 +25,7 @@ export const RESTORE_KEY = systemKey('restore');
 export const TRANSACTION_KEY_PREFIX = systemKey('txn:');
 
 /** All system keys with a fixed name, so that key counts can leave them out. */
-export const SYSTEM_KEYS: readonly Uint8Array[] = [USERS_KEY, SETTINGS_KEY, RESTORE_KEY];
+export const SYSTEM_KEYS: readonly Uint8Array[] = [USERS_KEY, SETTINGS_KEY, FUNCTIONS_KEY, RESTORE_KEY];
 
 /** Whether `bytes[start, start + length)` is in the system keyspace. */
 export function isSystemKey(bytes: Uint8Array, start = 0, length = bytes.length): boolean {

@@ -25,6 +25,7 @@ import { Flushes } from '../service/flush/flushes.js';
 import { Forwarding } from '../service/forwarding.js';
 import { ReplyStreams } from '../service/reads/reply-streams.js';
 import { ReceiptForwarder } from '../service/receipt-forwarder.js';
+import { FunctionLibraries } from '../service/scripts/function-libraries.js';
 import { Service } from '../service/service.js';
 import { ClusterSettings } from '../service/system/cluster-settings.js';
 import { RecordSync } from '../service/system/record-sync.js';
@@ -125,6 +126,7 @@ export function composeService(context: ServiceContext) {
     blocking,
     administration: new Admin({ name, log, hasher, storedBytes, parts, repairs, onStopRequested }),
     clusterReads: reads,
+    functions: new FunctionLibraries(executor, recordSync),
     keyCounts: counts,
     hotKeys: coordinator.hotKeys,
     pubsub: background.pubsub,

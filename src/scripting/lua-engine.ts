@@ -2,7 +2,7 @@
 import { copyBytes } from '../base/bytes.js';
 import type { Crypto } from '../ports/crypto.js';
 import type { LuaBinary } from '../ports/lua-binary.js';
-import type { CompileBudget, RunRequest, RunResult, Script } from './script.js';
+import type { CompileBudget, RegisteredFunction, RunRequest, RunResult, Script } from './script.js';
 import { ScriptRunner } from './script-runner.js';
 import { parseShebang } from './shebang.js';
 
@@ -31,6 +31,11 @@ export class LuaEngine {
     const script = { sha: this.shaOf(source), source: copyBytes(source), flags: parseShebang(source).flags };
     this.#runner().check(script, budget);
     return script;
+  }
+
+  /** The functions that a library registers. @throws CompileError */
+  register(source: Uint8Array, budget: CompileBudget): RegisteredFunction[] {
+    return this.#runner().register(source, budget);
   }
 
   /** @throws whatever `request.call` throws. */

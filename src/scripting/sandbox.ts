@@ -1,4 +1,5 @@
 /** A Lua state with everything that a script may use and nothing else, to which the interpreter returns before each compilation. */
+
 import { GC, GLOBALS } from './interpreter/c-api.js';
 import { LuaStack, SCRATCH_BYTES } from './interpreter/lua-stack.js';
 import type { Image, Machine } from './interpreter/machine.js';
@@ -14,6 +15,7 @@ import {
   type Wrapper,
 } from './libraries/library.js';
 import { REDIS } from './libraries/redis.js';
+import { REDIS_WHILE_LOADING } from './libraries/registration.js';
 import { BASE, GLOBALS_GUARD, MATH, STRING } from './libraries/standard.js';
 import { STRUCT } from './libraries/struct.js';
 
@@ -41,6 +43,8 @@ export class Sandbox {
   readonly #state: number;
   readonly #scratch: number;
   readonly #empty: Image;
+  /** By the host's function, because the function table never shrinks. */
+  readonly #pointers = new Map<HostFunction, number>();
 
   /** @param errorHandler is left as the only value on the stack. */
   constructor(machine: Machine, errorHandler: HostFunction) {
@@ -64,6 +68,23 @@ export class Sandbox {
   /** Returns to the state in which no script has been loaded. */
   reset(): void {
     this.#machine.restore(this.#empty);
+  }
+
+  /** Gives the top level of a function library its globals: no KEYS and ARGV, and a `redis` that runs no commands. */
+  whileLoading(lua: LuaStack, runTopLevel: () => void): void {
+    for (const name of ['KEYS', 'ARGV']) {
+      lua.pushNil();
+      lua.setField(GLOBALS, name);
+    }
+    lua.pushField(GLOBALS, 'redis');
+    lua.pushTable();
+    this.#fill(lua, REDIS_WHILE_LOADING);
+    lua.pushTable();
+    this.#fill(lua, GLOBALS_GUARD);
+    lua.api.lua_setmetatable(lua.state, -2);
+    lua.setField(GLOBALS, 'redis');
+    runTopLevel();
+    lua.setField(GLOBALS, 'redis');
   }
 
   #openLibraries(lua: LuaStack): void {
@@ -116,10 +137,13 @@ export class Sandbox {
   }
 
   #pushFunction(lua: LuaStack, host: HostFunction): void {
-    const pointer = this.#machine.addFunction((state) => {
-      this.#machine.charge(HOST_CALL_STEPS);
-      return host(new LuaStack(this.#machine, state, this.#scratch), this.run!);
-    });
+    const pointer =
+      this.#pointers.get(host) ??
+      this.#machine.addFunction((state) => {
+        this.#machine.charge(HOST_CALL_STEPS);
+        return host(new LuaStack(this.#machine, state, this.#scratch), this.run!);
+      });
+    this.#pointers.set(host, pointer);
     lua.api.lua_pushcclosure(lua.state, pointer, 0);
   }
 }

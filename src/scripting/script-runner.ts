@@ -1,7 +1,8 @@
 /**
  * Compiles and runs scripts in the sandbox. Each run starts from an image of the interpreter that was taken right after the
- * script was compiled, so nothing survives from one run to the next.
+ * script was compiled, or the top level of its function library has run, so nothing survives from one run to the next.
  */
+
 import { assert } from '../base/errors.js';
 import { RecencyMap } from '../base/recency-map.js';
 import { GLOBALS, STATUS, TYPE } from './interpreter/c-api.js';
@@ -9,11 +10,18 @@ import type { LuaStack } from './interpreter/lua-stack.js';
 import { IMAGE_HEAP_BYTES_MAX, type Image, Machine } from './interpreter/machine.js';
 import type { HostFunction, RunState } from './libraries/library.js';
 import { CallFailure } from './libraries/redis.js';
+import { pushCallback } from './libraries/registration.js';
 import { cString, errorReply, lineAt, popReply, pushArray } from './libraries/replies.js';
 import { LimitError } from './limits.js';
 import { Sandbox } from './sandbox.js';
-import { type CompileBudget, CompileError, type RunResult, type Script } from './script.js';
-import { parseShebang } from './shebang.js';
+import {
+  type CompileBudget,
+  CompileError,
+  type RegisteredFunction,
+  type RunResult,
+  type Script,
+} from './script.js';
+import { parseLibraryShebang, parseShebang } from './shebang.js';
 
 /** Room for about 250 small scripts. Others are compiled again when they next run. */
 const IMAGES_BYTES_MAX = 16 * 1024 * 1024;
@@ -21,6 +29,7 @@ const IMAGES_BYTES_MAX = 16 * 1024 * 1024;
 const FREE_IMAGE_BYTES = 128 * 1024;
 const CHUNK_NAME = '@user_script';
 const COMPILE_FAILED = 'ERR Error compiling script (new function):';
+const REGISTRATION_FAILED = 'ERR Error registering functions:';
 /** The sandbox leaves the error handler at this stack index. */
 const ERROR_HANDLER = 1;
 /** Lua reports its own limits on recursion as ordinary errors, with this message. */
@@ -31,7 +40,7 @@ type Ending = Pick<RunResult, 'outcome' | 'reply'>;
 export class ScriptRunner {
   readonly #machine: Machine;
   readonly #sandbox: Sandbox;
-  /** By the script's SHA-1. */
+  /** By the SHA-1 of the source. Their shebang lines keep scripts and libraries apart. */
   readonly #images = new RecencyMap<string, Image>();
   #imagesBytes = 0;
 
@@ -55,6 +64,19 @@ export class ScriptRunner {
     }
   }
 
+  /** Runs the top level of a function library. @throws CompileError */
+  register(source: Uint8Array, budget: CompileBudget): RegisteredFunction[] {
+    this.#assertIdle();
+    try {
+      return this.#loadLibrary(source, budget.stepsMax);
+    } catch (error) {
+      if (error instanceof CompileError) throw error;
+      throw new CompileError(`${REGISTRATION_FAILED} ERR ${this.#limitOf(error).message}`);
+    } finally {
+      budget.spend(this.#machine.steps);
+    }
+  }
+
   run(script: Script, run: RunState): RunResult {
     this.#assertIdle();
     this.#sandbox.run = run;
@@ -67,8 +89,11 @@ export class ScriptRunner {
       return { outcome, reply, steps: loadSteps + this.#machine.steps };
     } catch (error) {
       if (error instanceof CallFailure) throw error.cause;
+      // A library from a backup has not been loaded before.
+      if (error instanceof CompileError)
+        return { outcome: 'stopped', reply: errorReply(error.message), steps: this.#machine.steps };
       const { limit, message } = this.#limitOf(error);
-      const reply = errorReply(`ERR ${message}. script: ${script.sha}`);
+      const reply = errorReply(`ERR ${message}. script: ${script.functionName ?? script.sha}`);
       const steps = loadSteps + this.#machine.steps;
       return { outcome: 'stopped', isOutOfSteps: limit === 'steps', reply, steps };
     } finally {
@@ -87,7 +112,7 @@ export class ScriptRunner {
     return limit;
   }
 
-  /** Leaves the script's function on the stack. */
+  /** Leaves a script's function on the stack, or a library's callbacks in the registry. */
   #load(script: Script): void {
     const image = this.#images.get(script.sha);
     if (image === undefined) this.#compile(script);
@@ -98,13 +123,37 @@ export class ScriptRunner {
     }
   }
 
-  #compile({ sha, source }: Script, stepsMax?: number): void {
+  #compile({ sha, source, functionName }: Script, stepsMax?: number): void {
+    if (functionName === undefined) this.#loadScript(source, stepsMax);
+    else this.#loadLibrary(source, stepsMax);
+    if (this.#machine.heapBytes <= IMAGE_HEAP_BYTES_MAX) this.#keep(sha, this.#machine.takeImage());
+  }
+
+  #loadScript(source: Uint8Array, stepsMax: number | undefined): void {
     this.#sandbox.reset();
     this.#machine.resetSteps(stepsMax);
     const lua = this.#sandbox.stack();
     if (lua.load(parseShebang(source).code, CHUNK_NAME) !== STATUS.ok)
       throw new CompileError(errorReply(`${COMPILE_FAILED} ${cString(lineAt(lua, -1))}`).text);
-    if (this.#machine.heapBytes <= IMAGE_HEAP_BYTES_MAX) this.#keep(sha, this.#machine.takeImage());
+  }
+
+  /** The result depends only on the source, so every node and every reload gets the same functions. */
+  #loadLibrary(source: Uint8Array, stepsMax: number | undefined): RegisteredFunction[] {
+    const sandbox = this.#sandbox;
+    const { run } = sandbox;
+    const registered = new Map<string, RegisteredFunction>();
+    sandbox.reset();
+    this.#machine.resetSteps(stepsMax);
+    const lua = sandbox.stack();
+    const request = { keys: [], argv: [], seed: 0, call: unavailable };
+    sandbox.run = { request, sha1Hex: unavailable, protocol: 2, random: undefined, registered };
+    try {
+      sandbox.whileLoading(lua, () => runTopLevel(lua, parseLibraryShebang(source).code));
+    } finally {
+      sandbox.run = run;
+    }
+    if (registered.size === 0) throw new CompileError('ERR No functions registered');
+    return [...registered.values()];
   }
 
   #keep(sha: string, image: Image): void {
@@ -122,17 +171,47 @@ function bytesOf({ staticData, heap }: Image): number {
   return staticData.length + heap.length;
 }
 
-function execute(lua: LuaStack, script: Script, run: RunState): Ending {
-  setGlobalArray(lua, 'KEYS', run.request.keys);
-  setGlobalArray(lua, 'ARGV', run.request.argv);
-  const status = lua.api.lua_pcall(lua.state, 0, 1, ERROR_HANDLER);
-  if (status === STATUS.ok) return { outcome: 'returned', reply: popReply(lua, run.protocol) };
+function unavailable(): never {
+  throw new LimitError('crash', 'a library has reached the full redis table while it was loading');
+}
+
+function runTopLevel(lua: LuaStack, code: Uint8Array): void {
+  const failure = (cause: string) =>
+    new CompileError(errorReply(`${cause} ${cString(lineAt(lua, -1))}`).text);
+  if (lua.load(code, '@user_function') !== STATUS.ok) throw failure('ERR Error compiling function:');
+  if (callProtected(lua, 0)) return lua.pop();
+  lua.pushItem(-1, 1);
+  throw failure(REGISTRATION_FAILED);
+}
+
+/** Leaves the function's result, or that of {@link describeError}. @returns whether the function has returned. */
+function callProtected(lua: LuaStack, argumentCount: number): boolean {
+  const status = lua.api.lua_pcall(lua.state, argumentCount, 1, ERROR_HANDLER);
   if (status === STATUS.outOfMemory) throw new LimitError('memory');
   if (status === STATUS.errorInHandler) throw new LimitError('stack');
+  return status === STATUS.ok;
+}
+
+/** @returns the number of arguments on the stack. */
+function prepareCall(lua: LuaStack, { functionName }: Script, { request }: RunState): number {
+  if (functionName === undefined) {
+    setGlobalArray(lua, 'KEYS', request.keys);
+    setGlobalArray(lua, 'ARGV', request.argv);
+    return 0;
+  }
+  pushCallback(lua, functionName);
+  pushArray(lua, request.keys, 2);
+  pushArray(lua, request.argv, 2);
+  return 2;
+}
+
+function execute(lua: LuaStack, script: Script, run: RunState): Ending {
+  if (callProtected(lua, prepareCall(lua, script, run)))
+    return { outcome: 'returned', reply: popReply(lua, run.protocol) };
   lua.pushItem(-1, 1);
   lua.pushItem(-2, 2);
   const message = cString(lineAt(lua, -2));
-  const reply = errorReply(`${message} script: ${script.sha}, on ${lineAt(lua, -1)}.`);
+  const reply = errorReply(`${message} script: ${script.functionName ?? script.sha}, on ${lineAt(lua, -1)}.`);
   lua.pushItem(-3, 3);
   return { outcome: lua.boolean(-1) ? 'stopped' : 'raised', reply };
 }

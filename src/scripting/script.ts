@@ -1,15 +1,16 @@
 /** What callers of the Lua engine exchange with it: scripts, the values that pass in and out, and the outcome of a run. */
 import type { RequestArguments } from '../wire/resp/request-arguments.js';
 
-/** `allow-key-locking` is Upstash's; the others are Redis's. */
-export const SCRIPT_FLAGS = [
+export const FUNCTION_FLAGS = [
   'no-writes',
   'allow-oom',
   'allow-stale',
   'no-cluster',
   'allow-cross-slot-keys',
-  'allow-key-locking',
 ] as const;
+
+/** The last one is Upstash's. */
+export const SCRIPT_FLAGS = [...FUNCTION_FLAGS, 'allow-key-locking'] as const;
 
 export type ScriptFlag = (typeof SCRIPT_FLAGS)[number];
 
@@ -21,6 +22,16 @@ export interface Script {
   readonly source: Uint8Array;
   /** Undefined if the script has no shebang line. */
   readonly flags: ReadonlySet<ScriptFlag> | undefined;
+  /** If set, `source` is a function library, a run calls this function of it, and the flags are the function's. */
+  readonly functionName?: string | undefined;
+}
+
+/** What a library has passed to `redis.register_function`, without the callback. */
+export interface RegisteredFunction {
+  readonly name: string;
+  /** In Latin-1. */
+  readonly description?: string | undefined;
+  readonly flags: readonly (typeof FUNCTION_FLAGS)[number][];
 }
 
 /** The script does not compile. The message is Redis's error reply, `ERR` included, in Latin-1 and on one line. */

@@ -1,5 +1,8 @@
 /** Parses a script's first line, such as `#!lua flags=no-writes,allow-stale`. */
+
 import { latin1 } from '../base/bytes.js';
+import { splitInlineArguments } from '../wire/resp/inline-arguments.js';
+import { RequestArguments } from '../wire/resp/request-arguments.js';
 import { CompileError, SCRIPT_FLAGS, type ScriptFlag } from './script.js';
 
 const HASH = 0x23;
@@ -33,4 +36,35 @@ function flagsOf(option: string): ScriptFlag[] {
     if (flag === undefined) throw new CompileError(`ERR Unexpected flag in script shebang: ${name}`);
     return flag;
   });
+}
+
+export const INVALID_NAME =
+  'Library names can only contain letters, numbers, or underscores(_) and must be at least one character long';
+
+/** For a library or a function. */
+export function isValidName(name: string): boolean {
+  return /^\w+$/.test(name);
+}
+
+/** Parses a library's first line, such as `#!lua name=shop`. @throws CompileError */
+export function parseLibraryShebang(source: Uint8Array): { name: string; code: Uint8Array } {
+  if (source[0] !== HASH || source[1] !== BANG) throw new CompileError('ERR Missing library metadata');
+  const end = source.subarray(0, LINE_BYTES_MAX).indexOf(LINE_FEED);
+  const words = new RequestArguments();
+  const line = end < 0 ? undefined : splitInlineArguments(source.subarray(0, end), words);
+  if (line === undefined) throw new CompileError('ERR Invalid library metadata');
+  words.setBuffer(line, 0);
+  let name: string | undefined;
+  for (let i = 1; i < words.count; i++) {
+    const given = /^name=(.*)/is.exec(words.text(i))?.[1];
+    if (given === undefined) throw new CompileError(`ERR Invalid metadata value given: ${words.text(i)}`);
+    if (name !== undefined)
+      throw new CompileError('ERR Invalid metadata value, name argument was given multiple times');
+    name = given;
+  }
+  if (name === undefined) throw new CompileError('ERR Library name was not given');
+  if (!isValidName(name)) throw new CompileError(`ERR ${INVALID_NAME}`);
+  const engine = words.text(0).slice(2);
+  if (engine.toLowerCase() !== 'lua') throw new CompileError(`ERR Engine '${engine}' not found`);
+  return { name, code: source.subarray(end) };
 }

@@ -7,6 +7,7 @@ import { LEASES_LEVEL, RECEIPTS_LEVEL } from '../membership/config/feature-level
 import type { MemoryBudget } from '../scheduling/memory/budget.js';
 import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { TransactionLimits } from '../transactions/limits.js';
+import type { LongQueue } from '../transactions/long/queue.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
 import type { Caller } from './access/principal.js';
@@ -45,6 +46,7 @@ export class Service {
   readonly authenticator: Authenticator;
   readonly blocking: Pick<Blocking, 'counts' | 'isStopping'>;
   readonly collections: Collections;
+  readonly functions: Backend['functions'];
   readonly memory: MemoryBudget;
   readonly pubsub: PubSub;
   readonly routing: ClientRouting;
@@ -67,6 +69,7 @@ export class Service {
     this.blocking = options.blocking;
     this.tracking = options.tracking;
     this.collections = options.collections;
+    this.functions = options.functions;
     this.pubsub = options.pubsub;
     this.routing = options.routing;
     this.settings = options.settings;
@@ -107,8 +110,12 @@ export class Service {
   }
 
   /** Ends a long script of this node, which then has no effect. @returns whether there was one. */
-  killScript(): boolean {
-    return this.#backend.transactions.longQueue.killScript();
+  killScript(onlyFunction = false): boolean {
+    return this.#backend.transactions.longQueue.killScript(onlyFunction);
+  }
+
+  get runningFunction(): LongQueue['runningFunction'] {
+    return this.#backend.transactions.longQueue.runningFunction;
   }
 
   get featureLevel(): number {

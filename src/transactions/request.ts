@@ -76,6 +76,8 @@ export interface WorkerProgram<R> {
   readonly lent?: readonly Uint8Array[];
   /** SCRIPT KILL may end it. */
   readonly isScript: boolean;
+  /** The first stored function that it calls. */
+  readonly functionName?: string | undefined;
   /** Serves a question that the program asks of its node. */
   answer(question: unknown): unknown;
   /** @throws what the function would have thrown. */

@@ -46,6 +46,11 @@ async function seed(group: string): Promise<void> {
     await admin.run('MSET', ...times(20, (i) => [`${i}${'a'.repeat(4000)}`, '']).flat());
     await admin.run('SETBIT', 'zeros', String(8 * VALUE.length), '0');
   }
+  if (group === 'scripting') {
+    const library = `#!lua name=lib\nredis.register_function{function_name = 'f', flags = {'no-writes'},
+      callback = function() return '${VALUE}' end}`;
+    await admin.run('FUNCTION', 'LOAD', 'REPLACE', library);
+  }
   const source = `seed:${group in SEEDS ? group : 'string'}`;
   const copies = [admin.ask('COPY', source, 'k', 'REPLACE'), admin.ask('COPY', source, 'other', 'REPLACE')];
   await cluster.until(Promise.all([...copies, admin.ask('DEL', 'new')]));

@@ -75,6 +75,16 @@ const EXCHANGES: Readonly<Record<string, readonly Exchange[]>> = {
       { restored: ['u'], kept: [], skipped: [], added: ['u'] },
       'users',
     ],
+    [
+      { step: 'functions', run: 'r', record: v, overwrite: true },
+      { restored: ['a'], skipped: ['b'] },
+      'functions',
+    ],
+    [
+      { step: 'settings', run: 'r', record: v, overwrite: true },
+      { restored: ['a'], skipped: ['b'] },
+      'settings',
+    ],
     [{ step: 'finish', run: 'r' }, {}, 'finish'],
   ],
   PARTS_RPC: [

@@ -161,7 +161,7 @@ function functionWarnings(list: Reply | undefined, info: string): string[] {
   if (count === 0) return [];
   const libraries = plural(count, 'function library', 'function libraries');
   return [
-    `the source has ${libraries} (FUNCTION LIST); functions are not copied, so rewrite them as scripts for EVAL`,
+    `the source has ${libraries} (FUNCTION LIST); functions are not copied, so load them with FUNCTION LOAD`,
   ];
 }
 

@@ -35,6 +35,8 @@ export const SETTINGS_LEVEL = 8;
 export const WITNESS_LEVEL = 8;
 /** Members discard a forwarded MULTI whose scripts exceed their common limit. An older release would commit a part of it. */
 export const WHOLE_LIMITS_LEVEL = 8;
+/** The system keyspace may hold function libraries, and members run forwarded calls of them. */
+export const FUNCTIONS_LEVEL = 8;
 /** The sender of a forwarded request can ask for its outcome through a third member. */
 export const INQUIRIES_LEVEL = 8;
 /** Replicas report their GC watermark to a read, so a transaction need not lock a key that it only reads. */

@@ -73,10 +73,14 @@ export const TYPE = {
   number: 3,
   string: 4,
   table: 5,
+  function: 6,
 } as const;
 
 /** The stack index of the table of globals. */
 export const GLOBALS = -10002;
+
+/** The stack index of a table that only the host can reach. */
+export const REGISTRY = -10000;
 
 /** Statuses of `lua_pcall` and `luaL_loadbuffer`. */
 export const STATUS = { ok: 0, outOfMemory: 4, errorInHandler: 5 } as const;

@@ -1,7 +1,7 @@
 /** The form of the Lua libraries that are written in TypeScript. */
 import type { SeededRandom } from '../../base/seeded-random.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
-import type { RunRequest } from '../script.js';
+import type { RegisteredFunction, RunRequest } from '../script.js';
 
 /** The only state that library functions may keep. Each run gets a new one. */
 export interface RunState {
@@ -11,6 +11,8 @@ export interface RunState {
   protocol: 2 | 3;
   /** Created on first use. */
   random: SeededRandom | undefined;
+  /** Set while the top level of a function library runs: its functions so far, by name in lower case. */
+  readonly registered?: Map<string, RegisteredFunction>;
 }
 
 /**

@@ -164,7 +164,7 @@ function returnValue(lua: LuaStack, value: ScriptValue): number {
   return 1;
 }
 
-function fail(lua: LuaStack, message: string): never {
+export function fail(lua: LuaStack, message: string): never {
   pushReply(lua, error(`ERR ${message}`), 2);
   lua.raiseValue();
 }

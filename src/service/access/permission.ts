@@ -57,6 +57,7 @@ export const STATUS = permission('quoral|status', 'read', 'slow');
 export const SLOW_LOG = permission('slowlog|get', 'admin', 'slow', 'dangerous');
 export const GET_CONFIG = permission('config|get', 'admin', 'slow', 'dangerous');
 export const SET_CONFIG = permission('config|set', 'admin', 'slow', 'dangerous');
+export const LOAD_FUNCTION = permission('function|load', 'write', 'slow', 'scripting');
 export const SET_USER = permission('acl|setuser', 'admin', 'slow', 'dangerous');
 export const RESTORE = permission('quoral|restore', 'admin', 'slow', 'dangerous');
 export const SHUTDOWN = permission('shutdown', 'admin', 'slow', 'dangerous');

@@ -20,12 +20,14 @@ import type { RestorePosition } from '../../wire/requests/parts.js';
 import { RESTORE_LEASE_MS, RESTORE_WRITE_MS } from '../../wire/restore-timing.js';
 import type { Authenticator } from '../access/authenticator.js';
 import type { CallerAccess } from '../access/caller-access.js';
-import { WRITE } from '../access/key-access.js';
-import { RESTORE, SET_USER } from '../access/permission.js';
+import { READ, WRITE } from '../access/key-access.js';
+import { LOAD_FUNCTION, RESTORE, SET_CONFIG, SET_USER } from '../access/permission.js';
 import { UserAdmin } from '../access/user-admin.js';
 import type { Collections } from '../collections.js';
 import { isCursor } from '../scan/cursor.js';
 import { type ScanBackend, scanInAnyOrder } from '../scan/scan-order.js';
+import type { FunctionLibraries } from '../scripts/function-libraries.js';
+import type { ClusterSettings } from '../system/cluster-settings.js';
 import { type FoundMarker, readMarker, replaceMarker } from './marker.js';
 import { writeRecords } from './record-writer.js';
 
@@ -33,6 +35,8 @@ export interface RestoreBackend extends ScanBackend {
   readonly collections: Collections;
   readonly advanceClocks: (time: number) => Promise<string[]>;
   readonly authenticator: Authenticator;
+  readonly functions: FunctionLibraries;
+  readonly settings: ClusterSettings;
 }
 
 type Step<Name> = Extract<RequestOf<typeof RESTORE_RPC>, { step: Name }>;
@@ -54,6 +58,9 @@ export class RestoreSteps {
     let problem = this.accessProblem() ?? this.#levelProblem();
     // Otherwise a forged backup could give its sender any permission.
     if (body.step === 'users') problem ??= this.#access.commandProblem(SET_USER);
+    if (body.step === 'functions')
+      problem ??= this.#access.commandProblem(LOAD_FUNCTION) ?? this.#access.allKeysProblem(READ);
+    if (body.step === 'settings') problem ??= this.#access.commandProblem(SET_CONFIG);
     if (problem !== undefined) throw problem;
     const request = readClientRequest(RESTORE_RPC, body);
     switch (request.step) {
@@ -71,6 +78,9 @@ export class RestoreSteps {
         return this.#progress(request);
       case 'users':
         return this.#users(request);
+      case 'functions':
+      case 'settings':
+        return this.#systemRecord(request);
       case 'finish':
         return this.#finish(request);
     }
@@ -181,6 +191,17 @@ export class RestoreSteps {
     const { marker } = await this.#ownMarker(run);
     this.#audit('users', { backup: marker.backup });
     return new UserAdmin(this.#backend.authenticator, this.#access.address).restore(record);
+  }
+
+  async #systemRecord({
+    step,
+    run,
+    record,
+    overwrite,
+  }: Step<'functions' | 'settings'>): Promise<Reply<'functions'>> {
+    const { marker } = await this.#ownMarker(run);
+    this.#audit(step, { backup: marker.backup });
+    return this.#backend[step].restore(record, overwrite === true);
   }
 
   async #finish({ run }: Step<'finish'>): Promise<Reply<'finish'>> {

@@ -60,6 +60,19 @@ export class ClusterSettings {
     return this.#record.load();
   }
 
+  /** Adds the settings of a backup's record. One that is not empty here stays, unless `overwrite` is set. @throws KvError */
+  async restore(record: Uint8Array, overwrite: boolean): Promise<Record<'restored' | 'skipped', string[]>> {
+    const saved = s.parse(SCHEMA, decodeBody(record))?.settings;
+    if (saved === undefined) throw definite('BAD_REQUEST', 'the record of the settings is malformed');
+    await this.load();
+    const taken = new Map(saved.filter(([name, value]) => overwrite || ['', value].includes(this.get(name))));
+    await this.set(taken);
+    return {
+      restored: [...taken.keys()],
+      skipped: saved.map(([name]) => name).filter((name) => !taken.has(name)),
+    };
+  }
+
   /** Stores the changes atomically, and waits for the live members to apply them. @throws KvError, which may be indeterminate. */
   async set(changes: Settings): Promise<void> {
     await this.#record.update((settings) => {

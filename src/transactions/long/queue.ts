@@ -12,6 +12,7 @@ import { STATE_CACHE_BYTES } from './blocking-states.js';
 /** A transaction from its first long run until a run counts or it ends. */
 export interface LongJob {
   readonly isScript: boolean;
+  readonly functionName?: string | undefined;
   readonly owner: {
     readonly deadline: Deadline;
     readonly isLarge: boolean;
@@ -84,12 +85,24 @@ export class LongQueue {
   }
 
   /** Ends the script that has the worker, or else the oldest that needs it. @returns whether there was one. */
-  killScript(): boolean {
-    const job = [this.#entries[0]?.job, ...this.#jobs].find((each) => each?.isScript && !each.stoppedBy);
+  killScript(onlyFunction = false): boolean {
+    const job = this.#firstScript(onlyFunction);
     if (job === undefined) return false;
     job.stoppedBy = killedError();
     this.#interrupt(job, job.stoppedBy);
     return true;
+  }
+
+  /** The call that FUNCTION KILL would end. */
+  get runningFunction(): { readonly name: string; readonly elapsedMs: number } | undefined {
+    const job = this.#firstScript(true);
+    return job && { name: job.functionName!, elapsedMs: job.owner.deadline.elapsedMs };
+  }
+
+  #firstScript(onlyFunction: boolean): LongJob | undefined {
+    return [this.#entries[0]?.job, ...this.#jobs].find(
+      (job) => job?.isScript && !job.stoppedBy && (!onlyFunction || job.functionName !== undefined),
+    );
   }
 
   close(): void {

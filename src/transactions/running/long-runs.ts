@@ -48,6 +48,7 @@ const KEY_STEPS = 100;
 export class LongRuns<R> implements LongJob {
   readonly owner: RunOwner;
   readonly isScript: boolean;
+  readonly functionName: string | undefined;
   stoppedBy: KvError | undefined;
   readonly #program: WorkerProgram<R>;
   readonly #parts: LongRunParts;
@@ -55,6 +56,7 @@ export class LongRuns<R> implements LongJob {
 
   constructor(job: RunOwner, program: WorkerProgram<R>, parts: LongRunParts) {
     this.isScript = program.isScript;
+    this.functionName = program.functionName;
     this.owner = job;
     this.#program = program;
     this.#parts = parts;

@@ -73,6 +73,8 @@ export const RESTORE_RPC = {
     write: { run, block: s.count, records: s.bytes },
     progress: { run, blocks: s.count },
     users: { run, record: s.bytes },
+    functions: { run, record: s.bytes, overwrite: s.flag },
+    settings: { run, record: s.bytes, overwrite: s.flag },
     finish: { run },
   }),
   replies: {
@@ -84,6 +86,8 @@ export const RESTORE_RPC = {
     progress: s.empty,
     /** Nodes before 0.4.0 do not send `added`. */
     users: s.map({ restored: names, kept: names, skipped: names, added: s.lenient(s.array(s.string)) }),
+    functions: s.map({ restored: names, skipped: names }),
+    settings: s.map({ restored: names, skipped: names }),
     finish: s.empty,
   },
 };

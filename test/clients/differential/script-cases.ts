@@ -2,6 +2,7 @@
  * Script commands whose replies must match Redis's: conversions on the wire, and the errors of the commands and of
  * `redis.call`. They expect the keys `s:text` and `s:number`. `test/scripting/` compares the language and its libraries.
  */
+import { FUNCTION_CASES } from './function-cases.js';
 
 const lines = (text: string): string[] => text.trim().split(/\s*\n\s*/);
 
@@ -87,6 +88,7 @@ export const SCRIPT_CASES: readonly (readonly string[])[] = [
     ]),
   ),
   ['EVAL', 'return KEYS', '2', '', 's:text'],
+  ...FUNCTION_CASES,
   ['SCRIPT', 'LOAD', 'return 1'],
   ...lines(`
     EVAL return

@@ -25,6 +25,7 @@ export const HARMLESS = examples(`
   cluster countkeysinslot 0, cluster getkeysinslot 0 1, cluster help
   eval return 0, evalsha x 0, eval_ro return 0, evalsha_ro x 0
   script load return, script exists x, script flush, script kill, script help
+  fcall f 0, fcall_ro f 0, function list, function stats, function kill, function help
   publish c m, spublish c m, unsubscribe c, punsubscribe c, sunsubscribe c
   pubsub channels, pubsub numsub c, pubsub numpat, pubsub shardchannels, pubsub shardnumsub c, pubsub help
   role, sentinel get-master-addr-by-name mymaster, sentinel master mymaster, sentinel masters, sentinel help
@@ -35,13 +36,16 @@ export const HARMLESS = examples(`
 /** Harmless too, but a RESP2 connection can run little else afterwards. */
 export const SUBSCRIBING = examples('subscribe c, psubscribe c, ssubscribe c');
 
+const LIBRARY = "#!lua\tname=lib\nredis.register_function('f',function()end)";
+
 export const WRITES = examples(`
   set k 2, setnx new 2, setex k 9 2, psetex k 9000 2, getset k 2, mset k 2, incr k, decr k, incrby k 2, decrby k 2
   incrbyfloat k 2, append k 2, setrange k 0 2, getdel k, getex k persist, setbit k 0 1, bitfield k set u8 0 1
   del k, unlink k, expire k 9, pexpire k 9, expireat k 9, pexpireat k 9, persist k, flushall, flushdb
-  move k 1, swapdb 0 1
+  move k 1, swapdb 0 1, function delete lib, function flush
   msetnx new 2, rename k new, renamenx k new, copy k new, bitop not new k, quoral set k 2 W 1`).concat(
   onCollections(false),
+  `function load replace ${LIBRARY}`,
 );
 
 export const ADMINISTRATIVE = examples(`

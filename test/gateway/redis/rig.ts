@@ -221,6 +221,7 @@ export class Rig {
         random: new SeededRandom(1),
         placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),
       }),
+      functions: {} as never,
       forwarding: {} as Forwarding,
       transactions: new Transactions({
         name: 'n1',

@@ -138,6 +138,9 @@ export interface Rest<Context> {
 
 /** All that a run of a script needs. Unlike the command's arguments, it does not depend on the script cache. */
 export interface ScriptCall {
+  readonly sha: string;
+  /** Set if the source is a function library. */
+  readonly functionName?: string | undefined;
   readonly source: Uint8Array;
   readonly keys: readonly Uint8Array[];
   readonly argv: readonly Uint8Array[];

@@ -12,6 +12,7 @@ import { CONFIG_COMMANDS } from './config.js';
 import { CONNECTION_COMMANDS } from './connection.js';
 import { COPY_COMMANDS } from './copy.js';
 import { EXPIRE_COMMANDS } from './expire.js';
+import { FUNCTION_COMMANDS } from './functions.js';
 import { INTROSPECTION_COMMAND } from './introspection.js';
 import { KEY_COMMANDS } from './keys.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
@@ -42,6 +43,7 @@ export const COMMANDS = compileCommands([
   ...PUBSUB_COMMANDS,
   ...TRANSACTION_COMMANDS,
   ...SCRIPT_COMMANDS,
+  ...FUNCTION_COMMANDS,
   ...CONNECTION_COMMANDS,
   ...CLIENT_COMMANDS,
   ...SERVER_COMMANDS,

@@ -58,7 +58,7 @@ export const SCRIPT_COMMANDS: readonly Command[] = [
         name: 'kill',
         flags: ['noscript', 'allow_busy'],
         summary: 'Stops the long script that runs on this node. It then has no effect.',
-        ...preparing(kill),
+        ...preparing((session) => kill(session, false)),
       },
       helpCommand('script', '5.0.0', [
         ['LOAD <script>', 'Add a script to the cache of every live node, and return its SHA-1.'],
@@ -73,20 +73,30 @@ export const SCRIPT_COMMANDS: readonly Command[] = [
 function evalCommand(name: string, summary: string, script: 'script' | 'sha1', isReadOnly: boolean): Command {
   const form = { isSha: script === 'sha1', isReadOnly };
   return {
+    ...scriptCallFields(script, isReadOnly),
     name,
+    summary,
+    since: isReadOnly ? '7.0.0' : '2.6.0',
+    ...preparing((session, args) => prepareEval(session, args, form)),
+  };
+}
+
+/** What all commands that run a script have in common. @param script the name of their first argument. */
+export function scriptCallFields(
+  script: string,
+  isReadOnly: boolean,
+): Omit<Command, 'name' | 'summary' | 'since' | 'begin'> {
+  return {
     syntax: `${script} numkeys [key ...] [arg ...]`,
     flags: [...(isReadOnly ? (['readonly'] as const) : []), 'noscript', 'stale', 'movablekeys'],
     keyAccess: isReadOnly ? READ : READ_WRITE,
     needsView: true,
     group: 'scripting',
-    summary,
-    since: isReadOnly ? '7.0.0' : '2.6.0',
     complexity: 'depends on the script',
     // A script may acquire or release a lock, and may use keys that it has not declared.
     order: 'keys',
     fence: 'both',
     variantAt: SCRIPT_INDEX,
-    ...preparing((session, args) => prepareEval(session, args, form)),
   };
 }
 
@@ -113,9 +123,13 @@ function shaAt(args: RequestArguments, i: number): string {
 }
 
 /** @throws ReplyError */
-function parseArguments(args: RequestArguments, isReadOnly: boolean): ScriptArguments {
+export function parseArguments(
+  args: RequestArguments,
+  isReadOnly: boolean,
+  badCount = NOT_AN_INTEGER,
+): ScriptArguments {
   const count = integerAt(args, COUNT_INDEX);
-  if (count === undefined) throw new ReplyError(NOT_AN_INTEGER);
+  if (count === undefined) throw new ReplyError(badCount);
   if (count < 0) throw new ReplyError("ERR Number of keys can't be negative");
   if (count > args.count - FIRST_KEY_INDEX)
     throw new ReplyError("ERR Number of keys can't be greater than number of args");
@@ -135,7 +149,7 @@ export function preparedScript(session: Session, script: Script, parsed: ScriptA
   });
 }
 
-function replying(reply: Reply): Prepared {
+export function replying(reply: Reply): Prepared {
   return (context) => context.reply(reply);
 }
 
@@ -159,7 +173,8 @@ async function flush({ host: { scripts } }: Session, args: RequestArguments): Pr
 }
 
 /** Unlike Redis, it also ends a script that has written, because no write takes effect before the commit. */
-function kill({ host }: Session): Prepared {
-  if (!host.service.killScript()) throw new ReplyError('NOTBUSY No scripts in execution right now.');
+export function kill({ host }: Session, onlyFunction: boolean): Prepared {
+  if (!host.service.killScript(onlyFunction))
+    throw new ReplyError('NOTBUSY No scripts in execution right now.');
   return replying(OK);
 }

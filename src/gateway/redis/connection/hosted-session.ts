@@ -13,7 +13,7 @@ import { Transaction } from '../clients/transaction.js';
 import { COMMANDS } from '../commands/all.js';
 import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.js';
 import { type ListedCommand, runList } from '../execution/command-list.js';
-import { isForwardable, LIST_PROGRAM } from '../execution/list-program.js';
+import { isForwardable, LIST_PROGRAM, libraryOf } from '../execution/list-program.js';
 import { MessageOrder } from '../execution/run-messages.js';
 import { type RunStatistics, runCounted } from '../execution/run-statistics.js';
 import type { RedisHost } from '../host.js';
@@ -37,13 +37,13 @@ export function listLoader(host: RedisHost): Loader<Caller> {
     const session = new HostedSession(host, flusher, caller);
     session.protocol = input.protocol;
     const commands: ListedCommand[] = [];
-    for (const { words, database, refusal } of input.commands) {
+    for (const { words, database, refusal, library } of input.commands) {
       const args = RequestArguments.of(words);
       let command = COMMANDS.resolve(args, 0);
       if (command === undefined || !isForwardable(command) || !takesArguments(command, args.count))
         throw malformedProgram();
       if (command.prepare !== undefined && refusal === undefined)
-        command = await prepared(session, command, args);
+        command = await prepared(session, command, args, library);
       commands.push({ command, args, database, refusal });
     }
     const list = { commands, isPipelined: input.isPipelined };
@@ -60,9 +60,12 @@ async function prepared(
   session: Session,
   command: RunnableCommand,
   args: RequestArguments,
+  library: string | undefined,
 ): Promise<RunnableCommand> {
   const begin = await command.prepare!({ session }, args);
   if (begin.errorText !== undefined) throw definite('BAD_REQUEST', begin.errorText);
+  if (libraryOf(begin.script) !== library)
+    throw definite('BAD_REQUEST', 'the nodes differ in a function library');
   return { ...command, begin };
 }
 

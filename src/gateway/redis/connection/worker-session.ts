@@ -37,8 +37,10 @@ function* commandsOf(
 ): Iterable<ListedCommand> {
   for (const { args, script, database, refusal } of list) {
     let command = COMMANDS.resolve(args, 0)!;
-    if (script !== undefined)
-      command = { ...command, begin: preparedScript(session, scripts[script.sourceIndex]!, script) };
+    if (script !== undefined) {
+      const called = { ...scripts[script.sourceIndex]!, functionName: script.functionName };
+      command = { ...command, begin: preparedScript(session, called, script) };
+    }
     yield { command, args, database, refusal, lendsArguments: true };
   }
 }
@@ -46,7 +48,8 @@ function* commandsOf(
 function scriptLoader(engine: LuaEngine): Loader<WorkerService> {
   return loaderOf(LONG_SCRIPT_PROGRAM, ({ script, protocol, replyBytesMax }, service: WorkerService) => {
     const session = sessionOf(service, engine, protocol);
-    const { run } = scriptRequest(session, scriptOf(engine, script.source), script);
+    const called = { ...scriptOf(engine, script.source), functionName: script.functionName };
+    const { run } = scriptRequest(session, called, script);
     return (view) =>
       runCounted(session, () => {
         const savepoint = view.savepoint();

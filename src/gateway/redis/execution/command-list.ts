@@ -7,6 +7,7 @@ import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../../ops/sequence.js';
 import { PROGRAM_BYTES_MAX } from '../../../transactions/program.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import type { ScriptCall } from '../catalog/command.js';
 import type { BufferedReply } from './buffered-exchange.js';
 import type { RunnableCommand, Session } from './command-context.js';
 import { runOnView } from './view-runner.js';
@@ -23,6 +24,8 @@ export interface ListedCommand {
   readonly database: number;
   /** An error to reply with instead of running the command. */
   readonly refusal?: string | undefined;
+  /** The script that it calls, if its `begin` does not say so. */
+  readonly script?: ScriptCall | undefined;
   /** The view may keep a value in the buffer of `args` without a copy. */
   readonly lendsArguments?: boolean;
 }

@@ -6,7 +6,7 @@ import { PROGRAM_BYTES_MAX } from '../../../transactions/program.js';
 import type { Program } from '../../../transactions/request.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import * as s from '../../../wire/schema.js';
-import type { ScriptCall } from '../catalog/command.js';
+import type { Rest, ScriptCall } from '../catalog/command.js';
 import type { Reply } from '../replies.js';
 import { type BufferedReply, replyOfBuffered } from './buffered-exchange.js';
 import type { CommandContext, RunnableCommand, Session } from './command-context.js';
@@ -22,6 +22,7 @@ export const LIST_PROGRAM = {
         words: s.where(s.array(s.bytes), ({ length }) => length > 0),
         database: DATABASE,
         refusal: s.optional(s.string),
+        library: s.optional(s.string),
       }),
     ),
     isPipelined: s.boolean,
@@ -60,8 +61,9 @@ type Origin = Pick<CommandContext, 'session' | 'command' | 'database'>;
 export function commandProgram(
   { session, command, database }: Origin,
   args: RequestArguments,
+  script?: ScriptCall,
 ): Program<Counted<Reply>> {
-  const commands = [{ command, args: args.clone(), database }];
+  const commands = [{ command, args: args.clone(), database, script }];
   const { encode, decodeResult, forWorker } = listProgram(session, { commands, isPipelined: true });
   return {
     encode,
@@ -83,7 +85,7 @@ export function scriptProgram(
   const { session, database } = origin;
   const { protocol } = session;
   const mayForward = args !== undefined && !script.isReadOnly && bytesOf(args) <= PROGRAM_BYTES_MAX;
-  const forwarded = mayForward ? commandProgram(origin, args) : undefined;
+  const forwarded = mayForward ? commandProgram(origin, args, script) : undefined;
   return {
     encode: () => forwarded?.encode(),
     decodeResult: (bytes) => forwarded!.decodeResult(bytes),
@@ -104,11 +106,21 @@ function inputOf(
   const sharesSteps = !isPipelined && commands.some(({ command }) => command.group === 'scripting');
   if (sharesSteps && host.service.featureLevel < WHOLE_LIMITS_LEVEL) return undefined;
   return {
-    commands: commands.map(({ args, database, refusal }) => ({ words: wordsOf(args), database, refusal })),
+    commands: commands.map(({ command, args, database, refusal, script }) => ({
+      words: wordsOf(args),
+      database,
+      refusal,
+      library: libraryOf(script ?? (command.begin as Rest<CommandContext>).script),
+    })),
     isPipelined,
     protocol,
     collectionBytesMax: host.service.collections.bytesMax,
   };
+}
+
+/** The SHA-1 of a function's library. The receiver looks the function up by its name, and must find the sender's version. */
+export function libraryOf(script: ScriptCall | undefined): string | undefined {
+  return script?.functionName === undefined ? undefined : script.sha;
 }
 
 function wordsOf(args: RequestArguments): Uint8Array[] {

@@ -84,7 +84,14 @@ export function scriptRequest(
     isReadOnly,
     timeoutMs: REQUEST_TIMEOUT_MS_MAX,
     run,
-    script: { source: script.source, keys, argv, isReadOnly },
+    script: {
+      sha: script.sha,
+      functionName: script.functionName,
+      source: script.source,
+      keys,
+      argv,
+      isReadOnly,
+    },
   };
 }
 

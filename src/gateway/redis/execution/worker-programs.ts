@@ -12,7 +12,12 @@ import type { CommandContext, Session } from './command-context.js';
 import type { CommandList } from './command-list.js';
 import { type Counted, RunStatistics } from './run-statistics.js';
 
-const SCRIPT_ARGUMENTS = { keys: s.array(s.bytes), argv: s.array(s.bytes), isReadOnly: s.boolean };
+const SCRIPT_ARGUMENTS = {
+  functionName: s.optional(s.string),
+  keys: s.array(s.bytes),
+  argv: s.array(s.bytes),
+  isReadOnly: s.boolean,
+};
 const SCRIPT_CALL = s.map({ source: s.bytes, ...SCRIPT_ARGUMENTS });
 const LISTED_CALL = s.map({ sourceIndex: s.count, ...SCRIPT_ARGUMENTS });
 
@@ -100,6 +105,7 @@ export function longList(
     ...program,
     lent: [...buffers.keys()],
     isScript: special.some(({ script }) => script !== undefined),
+    functionName: special.find(({ script }) => script?.functionName !== undefined)?.script?.functionName,
   };
 }
 
@@ -131,6 +137,7 @@ export function longScript(
   return {
     ...program,
     isScript: true,
+    functionName: input.script.functionName,
     resultOf(result) {
       const { value, statistics } = program.resultOf(result);
       const { bytes, errorText, stopped } = value;

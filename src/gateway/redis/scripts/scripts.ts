@@ -1,9 +1,12 @@
 /** A node's scripting services: the engine, and the cache that it shares with its peers. */
+
 import { copyBytes } from '../../../base/bytes.js';
 import { POSTPONED, Ticket, type WorkBudget } from '../../../scheduling/work-budget.js';
 import { SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
 import type { LuaEngine } from '../../../scripting/lua-engine.js';
-import { CompileError, type Script } from '../../../scripting/script.js';
+import { type CompileBudget, CompileError, type Script } from '../../../scripting/script.js';
+import { parseLibraryShebang } from '../../../scripting/shebang.js';
+import type { FunctionLibrary, StoredFunction } from '../../../service/scripts/library-record.js';
 import { type CachedScript, SCRIPT_BYTES_MAX } from '../../../service/scripts/script-cache.js';
 import { SharedScripts, type SharedScriptsOptions } from '../../../service/scripts/shared-scripts.js';
 import { ReplyError } from '../errors.js';
@@ -18,6 +21,7 @@ export class Scripts {
   readonly engine: LuaEngine;
   readonly shared: SharedScripts;
   readonly #work: WorkBudget;
+  readonly #libraryShas = new WeakMap<FunctionLibrary, string>();
 
   constructor(engine: LuaEngine, work: WorkBudget, cluster: Omit<SharedScriptsOptions, 'shaOf'>) {
     this.engine = engine;
@@ -48,26 +52,46 @@ export class Scripts {
     });
   }
 
+  /** Runs a library's top level to find its functions. @param given not used after the call. @throws ReplyError */
+  libraryOf(given: Uint8Array): FunctionLibrary | Promise<FunctionLibrary> {
+    if (given.length > SCRIPT_BYTES_MAX) throw new ReplyError(TOO_LARGE);
+    const source = copyBytes(given);
+    return this.#withinBudget((budget) => ({
+      name: parseLibraryShebang(source).name,
+      source,
+      functions: this.engine.register(source, budget),
+    }));
+  }
+
+  fromFunction({ name, flags, library }: StoredFunction): Script {
+    const sha = this.#libraryShas.get(library) ?? this.engine.shaOf(library.source);
+    this.#libraryShas.set(library, sha);
+    return { sha, source: library.source, flags: new Set(flags), functionName: name };
+  }
+
   #compiled(cached: CachedScript): Script | Promise<Script> {
     if ('flags' in cached) return cached;
     return this.#compile(cached.source, (script) => this.shared.cache.update(script));
   }
 
-  /** A compilation takes turns like a run, because the parser too can take the whole limit. */
   #compile(source: Uint8Array, keep: (script: Script) => void): Script | Promise<Script> {
-    const compile = (): Script => {
+    return this.#withinBudget((budget) => {
+      const script = this.engine.compile(source, budget);
+      keep(script);
+      return script;
+    });
+  }
+
+  /** A compilation takes turns like a run, because the parser too can take the whole limit. */
+  #withinBudget<T>(work: (budget: CompileBudget) => T): T | Promise<T> {
+    const compile = (): T => {
       const lua = new LuaSteps();
       let steps = COMPILE_STEPS;
       const spend = (more: number): void => {
         steps += more;
       };
       try {
-        const script = this.engine.compile(source, {
-          stepsMax: Math.min(SCRIPT_STEPS_MAX, lua.stepsMax),
-          spend,
-        });
-        keep(script);
-        return script;
+        return work({ stepsMax: Math.min(SCRIPT_STEPS_MAX, lua.stepsMax), spend });
       } catch (error) {
         throw error instanceof CompileError ? new ReplyError(error.message) : error;
       } finally {
