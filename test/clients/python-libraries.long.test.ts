@@ -19,7 +19,8 @@ limiters = [limits.strategies.MovingWindowRateLimiter(limits.storage.storage_fro
 print("moving window", [limiters[i % 2].hit(item, "user") for i in range(4)], limiters[0].get_window_stats(item, "user").remaining)
 print("reset", limiters[0].storage.reset(), limiters[1].hit(item, "user"))
 
-import redis, redis_lock
+import logging, redis, redis_lock
+logging.getLogger("redis_lock").setLevel(logging.ERROR)
 clients = [redis.Redis.from_url(url) for url in (first, second)]
 acquire = lambda: [redis_lock.Lock(clients[0], name).acquire(blocking=False) for name in "ab"]
 print("reset_all", acquire(), acquire(), redis_lock.reset_all(clients[1]), acquire())
