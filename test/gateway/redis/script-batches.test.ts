@@ -137,7 +137,7 @@ t.test('each script has its own error and statistics', async (t) => {
       script(),
       script('('),
       readOnly,
-      script('', ['n', '']),
+      script('', ['', 'n']),
       script(),
     ]),
     [':1', /^-ERR .* x /, ':3', /^-NOSCRIPT/, ':4', /^-ERR Error compiling/, '"4"', /^-ERR a key/, ':5'],
@@ -145,9 +145,9 @@ t.test('each script has its own error and statistics', async (t) => {
   t.matchStrict(Object.fromEntries(statistics.commands), {
     eval: { calls: 8, failed: 3 },
     evalsha: { calls: 1, failed: 1 },
-    incr: { calls: 5 },
+    incr: { calls: 6, failed: 1 },
   });
-  t.equal(statistics.errorReplies, 4);
+  t.equal(statistics.errorReplies, 5);
 });
 
 longTest('each script has its own limits', async (t) => {
