@@ -61,9 +61,9 @@ export const FUNCTION_CASES: readonly string[][] = [
   ]),
   ['FUNCTION', 'LOAD', library("register('a', f)")],
   ['FUNCTION', 'LOAD', library("register('ECHO', f)", 'LIB')],
+  ['FUNCTION', 'LOAD', library(CALLED, 'other')],
   ['MULTI'],
   ['FCALL', 'call', '0', 'ping'],
-  ['FUNCTION', 'LOAD', library(CALLED, 'other')],
   ...commands(`
     FCALL call 1 f:n incr f:n
     EXEC

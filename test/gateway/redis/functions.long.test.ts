@@ -145,15 +145,10 @@ for (const loopSteps of [4_000_000, 1])
     const call = ['FCALL', 'f', '1', '', 'undeclared'];
     await pipeline([loading('f', body, 'local n = 10')]);
     t.strictSame(await pipeline([call, call]), ['[:11, :1, :1]', '[:11, :1, :2]']);
-    const replies = await pipeline([
-      ['MULTI'],
-      call,
-      ['EVAL', 'return string.n', '0'],
-      loading('f', 'return 0'),
-      call,
-      ['EXEC'],
-    ]);
-    t.equal(replies.at(-1), '[[:11, :1, :3], $-1, "f", :0]');
+    const replies = await pipeline([['MULTI'], call, ['EVAL', 'return string.n', '0'], call, ['EXEC']]);
+    t.equal(replies.at(-1), '[[:11, :1, :3], $-1, [:11, :1, :4]]');
+    const refused = await pipeline([['MULTI'], ['FUNCTION', 'FLUSH'], ['EXEC'], call]);
+    t.matchStrict(refused, ['+OK', /not allowed/, /^-EXECABORT/, '[:11, :1, :5]']);
   });
 
 t.test('FUNCTION STATS shows a long call, and FUNCTION KILL ends it but spares a script', async (t) => {

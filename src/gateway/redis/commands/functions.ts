@@ -19,6 +19,12 @@ const ENTRY_BYTES = 128;
 const ENTRY_STEPS = 300;
 const SHOWN_BYTES_MAX = 128;
 
+/**
+ * A function runs with its caller's access, so a user who may change one could reach the keys of all others. A transaction that is
+ * discarded could not undo the change.
+ */
+const CHANGE = { needsAllKeys: true, isForbiddenInMulti: true } as const;
+
 export const FUNCTION_COMMANDS: readonly Command[] = [
   callCommand('fcall', 'Runs a stored function atomically.', false),
   callCommand('fcall_ro', 'Runs a stored, read-only function on a snapshot.', true),
@@ -28,13 +34,12 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
     summary: "Manages the cluster's function libraries.",
     since: '7.0.0',
     shared: { order: 'alone' },
-    // A function runs with its caller's access, so a user who may change one could reach the keys of all others.
     subcommands: [
       {
         name: 'load',
         syntax: '[REPLACE] function-code',
         flags: ['write', 'denyoom', 'noscript'],
-        needsAllKeys: true,
+        ...CHANGE,
         summary: 'Stores a library for the whole cluster, and returns its name.',
         complexity: 'O(N) where N is the size of all libraries',
         ...preparing(load),
@@ -51,7 +56,7 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
         name: 'delete',
         syntax: 'library-name',
         flags: ['write', 'noscript'],
-        needsAllKeys: true,
+        ...CHANGE,
         summary: 'Deletes a library and its functions.',
         complexity: 'O(N) where N is the size of all libraries',
         ...preparing(remove),
@@ -60,7 +65,7 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
         name: 'flush',
         syntax: '[mode: ASYNC|SYNC]',
         flags: ['write', 'noscript'],
-        needsAllKeys: true,
+        ...CHANGE,
         summary: 'Deletes all libraries.',
         ...preparing(flush),
       },
