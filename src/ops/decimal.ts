@@ -35,7 +35,9 @@ export function parseDecimal(text: string): Decimal | 'infinite' | undefined {
   return scale >= 0 ? { digits, scale } : { digits: digits * 10n ** BigInt(-scale), scale: 0 };
 }
 
-export function addDecimals(a: Decimal, b: Decimal): Decimal {
+/** Rounds the operands to 17 decimal places, and not the sum, so that subtracting a number always undoes adding it. */
+export function addDecimals(first: Decimal, second: Decimal): Decimal {
+  const [a, b] = [rounded(first), rounded(second)];
   const scale = Math.max(a.scale, b.scale);
   return { digits: scaled(a, scale) + scaled(b, scale), scale };
 }
@@ -44,9 +46,8 @@ function scaled({ digits, scale }: Decimal, to: number): bigint {
   return digits * 10n ** BigInt(to - scale);
 }
 
-/** Formats without an exponent or trailing zeros, rounded to 17 decimal places. */
-export function formatDecimal(decimal: Decimal): string {
-  const { digits, scale } = decimal.scale > SCALE_SHOWN ? rounded(decimal) : decimal;
+/** Formats without an exponent or trailing zeros. */
+export function formatDecimal({ digits, scale }: Decimal): string {
   const isNegative = digits < 0n;
   const text = (isNegative ? -digits : digits).toString().padStart(scale + 1, '0');
   const whole = text.slice(0, text.length - scale);
@@ -56,6 +57,7 @@ export function formatDecimal(decimal: Decimal): string {
 }
 
 function rounded({ digits, scale }: Decimal): Decimal {
+  if (scale <= SCALE_SHOWN) return { digits, scale };
   const unit = 10n ** BigInt(scale - SCALE_SHOWN);
   const half = digits < 0n ? -unit / 2n : unit / 2n;
   return { digits: (digits + half) / unit, scale: SCALE_SHOWN };

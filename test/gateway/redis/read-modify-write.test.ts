@@ -63,6 +63,8 @@ const TABLES: Readonly<Record<string, readonly Case[]>> = {
     ['INCRBYFLOAT f 0.2', '"0.3"'],
     ['INCRBYFLOAT f 5e3', '"5000.3"'],
     ['INCRBYFLOAT f -5000.3', '"0"'],
+    ['INCRBYFLOAT f 0.024390243902439025', '"0.02439024390243903"'],
+    ['INCRBYFLOAT f -0.024390243902439025', '"0"'],
     ['INCRBYFLOAT f x', '-ERR value is not a valid float'],
     ['INCRBYFLOAT f inf', '-ERR increment would produce NaN or Infinity'],
   ],

@@ -1,0 +1,16 @@
+/** The arithmetic of INCRBYFLOAT and HINCRBYFLOAT. */
+import t from 'tap';
+import { addDecimals, type Decimal, formatDecimal, parseDecimal } from '../../src/ops/decimal.js';
+
+const add = (a: string, b: string) =>
+  formatDecimal(addDecimals(parseDecimal(a) as Decimal, parseDecimal(b) as Decimal));
+
+t.test('subtracting a number undoes adding it, in either order', async (t) => {
+  const addends = Array.from({ length: 200 }, (_, i) => 1 / (i + 1)).flatMap((n) => [n, -n]);
+  for (const start of ['0', '1', '-0.00000000000000001', '1000.1'])
+    t.strictSame(
+      addends.filter((n) => add(add(start, `${n}`), `${-n}`) !== start),
+      [],
+      start,
+    );
+});
