@@ -8,7 +8,9 @@ export const TRIM_SYNTAX = 'trim: <strategy: MAXLEN|MINID> [operator: =|~] thres
 
 /** An approximate trim waits for a chunk of either size, so that most appends change only one path of the tree. */
 const CHUNK_ENTRIES = 100;
-const CHUNK_BYTES = 16 * 1024;
+const CHUNK_BYTES = 4 * 1024;
+/** In a short stream, a chunk is half of the entries that are to remain, but at least this many. */
+const SHORT_CHUNK_ENTRIES = 10;
 const LIMIT_DEFAULT = 100 * CHUNK_ENTRIES;
 
 export class Trimming {
@@ -57,7 +59,8 @@ export class Trimming {
   #wholeChunks({ size, bytes }: StreamEditor, excess: number): number {
     const limit = this.#limit === 0 ? size : (this.#limit ?? LIMIT_DEFAULT);
     const count = Math.min(excess, limit);
-    const chunk = Math.min(limit, CHUNK_ENTRIES, Math.ceil((CHUNK_BYTES * size) / bytes));
+    const proportional = Math.max(SHORT_CHUNK_ENTRIES, Math.floor((size - excess) / 2));
+    const chunk = Math.min(limit, proportional, CHUNK_ENTRIES, Math.ceil((CHUNK_BYTES * size) / bytes));
     return count === size ? count : count - (count % chunk);
   }
 }

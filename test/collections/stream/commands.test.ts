@@ -103,16 +103,32 @@ t.test('a command that finds nothing writes nothing', async (t) => {
 
 t.test('an approximate trim removes whole chunks', async (t) => {
   const cases = [
-    [1, 'maxlen ~ 151', 0],
-    [1, 'maxlen ~ 150', 100],
+    [1, 'maxlen ~ 170', 0],
+    [1, 'maxlen ~ 150', 75],
     [1, 'maxlen ~ 0', 250],
-    [1, 'maxlen ~ 0 limit 199', 100],
+    [1, 'maxlen ~ 0 limit 199', 190],
     [200, 'maxlen ~ 10 limit 50', 50],
-    [1, 'minid ~ 240 limit 0', 200],
-    [4096, 'maxlen ~ 240', 8],
+    [1, 'minid ~ 240 limit 0', 230],
+    [1, 'maxlen ~ 21', 220],
+    [1, 'maxlen ~ 60', 180],
+    [1024, 'maxlen ~ 240', 8],
   ] as const;
   for (const [bytes, options, removed] of cases)
     t.equal(start(250, 'v'.repeat(bytes)).run(`xtrim s ${options}`), `:${removed}`, options);
+});
+
+t.test('a capped stream exceeds its cap by less than half, or by less than 100 entries', async (t) => {
+  for (const [cap, longest] of [
+    [20, 29],
+    [300, 399],
+  ] as const) {
+    const { run } = start(cap, 'v');
+    const lengths = Array.from({ length: 120 }, () => {
+      run(`xadd s maxlen ~ ${cap} * f v`);
+      return Number(run('xlen s').slice(1));
+    });
+    t.strictSame([Math.min(...lengths), Math.max(...lengths)], [cap, longest]);
+  }
 });
 
 t.test('a backlog is delivered in portions, and a command touches few of its pages', async (t) => {
