@@ -15,6 +15,8 @@ export type Ticket = s.Infer<typeof ticketSchema>;
 
 export const FORWARD = peerRpc('FORWARD', 0x7e, {
   level: FORWARDED_TRANSACTIONS_LEVEL,
+  // Only a run shows which commands a script calls. An older member would fail the newer ones, and commit the rest.
+  feature: 'commands-8',
   mayWait: true,
   request: s.map({
     call: s.string,
