@@ -74,6 +74,8 @@ const KEY_STEPS = 30;
 const FLAT_BYTES_MAX = 64 * 1024;
 /** Only one command runs at a time, so this much of its temporary memory needs no reservation. */
 const SCRATCH_BYTES_FREE = 1024 * 1024;
+/** Each PFADD of a long MULTI copies its HyperLogLog, and frees the last copy. Only the work limit bounds rewrites of this size. */
+const REWRITE_BYTES_FREE = 16 * 1024;
 const ARENA_AFTER_KEYS = 8192;
 /** A run may add this many keys, or as many as it already has. */
 export const MISSING_MIN = 16;
@@ -309,6 +311,17 @@ export class TransactionView {
     this.#missingMin = this.missing.size + MISSING_MIN;
   }
 
+  /** Runs `work`, which reads up to `count` keys whose names do not depend on each other's values. One run may therefore add them all. */
+  readingIndependently<T>(count: number, work: () => T): T {
+    const before = this.#missingMin;
+    if (!this.isVoid) this.#missingMin += count;
+    try {
+      return work();
+    } finally {
+      this.#missingMin = before;
+    }
+  }
+
   savepoint(): number {
     if (this.events !== undefined) this.#eventCounts![this.#undo.length] = this.events.length;
     return this.#undo.push(new Map()) - 1;
@@ -414,7 +427,8 @@ export class TransactionView {
     const value = this.#pagedIfLarge(name, given.value);
     const state = value === given.value ? given : { value, expiryMs };
     const before = this.#written.get(name);
-    this.charge(copiedBytesOf(state));
+    const copiedBytes = copiedBytesOf(state);
+    if (before === undefined || copiedBytes > REWRITE_BYTES_FREE) this.charge(copiedBytes);
     this.keep(this.#ownBytesOf(name, state) - this.#ownBytesOf(name, before));
     const replaced = this.#undo.at(-1);
     if (replaced?.has(name) === false) replaced.set(name, before);
