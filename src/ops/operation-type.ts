@@ -4,6 +4,9 @@ import type { Body } from '../wire/body.js';
 import type { KeyEvent } from './key-events.js';
 import type { FoundKey, FoundString, KeyState } from './key-view.js';
 
+/** From this feature level on, every member knows HyperLogLogs, the geospatial commands, ZRANK's WITHSCORE and HSCAN's NOVALUES. */
+export const ADDED_COMMANDS_LEVEL = 8;
+
 export interface Outcome<Result> {
   /** The state to store; undefined leaves the key as it is. */
   readonly next?: KeyState | undefined;

@@ -1,0 +1,42 @@
+/** The entries of the operation table for one HyperLogLog. */
+import { definite } from '../../base/errors.js';
+import { arrayField } from '../../wire/body.js';
+import {
+  ADDED_COMMANDS_LEVEL,
+  type Done,
+  type Exists,
+  type NoArgs,
+  type StringOperation,
+} from '../operation-type.js';
+import { Sketch } from './sketch.js';
+
+/** `done` if it has created the key or raised a register. Otherwise it writes nothing. */
+export const ADD_DISTINCT: StringOperation<{ readonly elements: readonly Uint8Array[] }, Done> = {
+  access: 'write',
+  events: () => ['pfadd'],
+  featureLevel: ADDED_COMMANDS_LEVEL,
+  parse(body) {
+    const elements = arrayField(body, 'elements');
+    if (elements?.every((element) => element instanceof Uint8Array)) return { elements };
+    throw definite('BAD_REQUEST', 'elements must be an array of bytes');
+  },
+  apply({ elements }, { value, expiryMs }) {
+    const sketch = new Sketch(value);
+    for (const element of elements) sketch.add(element);
+    const done = sketch.isChanged;
+    return { next: done ? { value: sketch.encode(), expiryMs } : undefined, result: { done } };
+  },
+};
+
+/** The count has up to 63 bits, so it is a decimal string. */
+export const COUNT_DISTINCT: StringOperation<NoArgs, Exists & { readonly count: string }> = {
+  access: 'read',
+  featureLevel: ADDED_COMMANDS_LEVEL,
+  parse: () => ({}),
+  apply: (_, { value }) => ({
+    result: {
+      exists: value !== undefined,
+      count: value === undefined ? '0' : String(new Sketch(value).count()),
+    },
+  }),
+};
