@@ -141,6 +141,11 @@ export class SortedSetEditor extends NamedEditor {
     this.#byScore.prefetch(keys);
   }
 
+  /** {@link prefetch} for the ranks at which these scores begin. */
+  prefetchScores(scores: readonly number[]): void {
+    this.#byScore.prefetch(scores.map(scoreKey));
+  }
+
   rankOf(member: string): number | undefined {
     const key = this.entries.get(member);
     return key === undefined ? undefined : this.#byScore.countBelow(key + member);
@@ -220,6 +225,19 @@ export class SortedSetEditor extends NamedEditor {
   countBelow(score: number, member: string): number {
     return this.#byScore.countBelow(scoreKey(score) + member);
   }
+}
+
+/** A new sorted set. @param fill adds distinct members, in byte order. */
+export function sortedSetOf(fill: (add: (member: string, score: number) => void) => void): Collection {
+  const [byMember, sorter, byScore] = [new EntryRun(2), new Sorter(), new EntryRun(1)];
+  fill((member, score) => {
+    const key = scoreKey(score);
+    byMember.add([member, key]);
+    sorter.add(key + member);
+  });
+  for (const key of sorter) byScore.add([key]);
+  sorter.discard();
+  return Collection.of('zset', [byMember.toSection(), byScore.toSection()]);
 }
 
 /** The entry of a sorted set's first section, for a key of its second. */

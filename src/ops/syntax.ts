@@ -7,6 +7,7 @@
  *   hold alternatives, as in `[EX seconds | KEEPTTL]`.
  * - A group that ends with `...` can be repeated. `x y [x y ...]` means `<x y ...>`.
  * - `numkeys` is the number of keys that follow it.
+ * - `[STORE key]`, after the other keys, is an option that names a key to write.
  */
 import { assert } from '../base/errors.js';
 
@@ -20,6 +21,17 @@ export interface KeyPositions {
   readonly countAt?: number;
   /** The keys are the first half of the arguments after STREAMS, and `first` is only their earliest position. */
   readonly followsStreams?: boolean;
+  /** Set if an option can name one more key, which the command overwrites. */
+  readonly destination?: DestinationOptions;
+}
+
+export interface DestinationOptions {
+  /** The index of the first option. */
+  readonly from: number;
+  /** The options that name the key. The last one given counts. */
+  readonly keywords: readonly string[];
+  /** How many arguments each option has with its keyword, because a value may look like a keyword. */
+  readonly lengths: ReadonlyMap<string | undefined, number>;
 }
 
 /** One argument, for COMMAND DOCS and for hints. */
@@ -138,6 +150,28 @@ function hasKey({ type, arguments: parts = [] }: ArgumentDoc): boolean {
 }
 
 function keysOf(docs: readonly ArgumentDoc[], nameCount: number): KeyPositions | undefined {
+  const naming = docs.filter(
+    ({ type, optional, multiple, token }) => type === 'key' && optional && !multiple && token !== undefined,
+  );
+  const keys = positionalKeysOf(
+    docs.filter((doc) => !naming.includes(doc)),
+    nameCount,
+  );
+  if (naming.length === 0) return keys;
+  const options = docs.slice(docs.findIndex(isVariable));
+  assert(
+    keys !== undefined && keys.last > 0 && options.every(({ optional }) => optional),
+    'an option of a syntax that names a key follows the fixed keys and arguments',
+  );
+  const destination = {
+    from: nameCount + countOfAll(docs),
+    keywords: naming.map(({ token }) => token!),
+    lengths: new Map(options.map((doc) => [doc.token, countOf(doc)])),
+  };
+  return { ...keys, destination };
+}
+
+function positionalKeysOf(docs: readonly ArgumentDoc[], nameCount: number): KeyPositions | undefined {
   const [first, last] = [docs.findIndex(hasKey), docs.findLastIndex(hasKey)];
   if (first < 0) return undefined;
   const count = docs.findIndex(({ name }) => name === 'numkeys');
@@ -159,7 +193,8 @@ function keysOf(docs: readonly ArgumentDoc[], nameCount: number): KeyPositions |
     'the keys of a syntax are consecutive, and follow only single arguments',
   );
   const after = docs.slice(last + 1);
-  const isBounded = count >= 0 || (!doc.optional && (!doc.multiple || !after.some(isVariable)));
+  const isBounded =
+    count >= 0 || (doc.multiple ? (!doc.optional || first < last) && !after.some(isVariable) : !doc.optional);
   assert(
     isBounded && doc.token === undefined && (doc.arguments?.findLastIndex(hasKey) ?? 0) === 0,
     'the last key of a syntax has a known position',

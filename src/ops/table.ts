@@ -11,6 +11,7 @@ import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.js';
 import { COUNT_BITS, FIND_BIT, GET_BIT, SET_BIT } from './bits.js';
 import { CHANGE_COLLECTION, READ_COLLECTION, SET_COLLECTION } from './collections/operations.js';
 import { EXPIRE, PERSIST } from './expiry.js';
+import { ADD_DISTINCT, COUNT_DISTINCT } from './hyperloglog/operations.js';
 import { eventsOfChange } from './key-events.js';
 import { type FoundKey, requireString } from './key-view.js';
 import { type AnyType, DELETE, DESCRIBE, type Entry, entryOf, GET, SET } from './keys.js';
@@ -44,6 +45,8 @@ const TABLE = {
   findBit: onString(FIND_BIT),
   getFields: onString(GET_FIELDS),
   changeFields: onString(CHANGE_FIELDS),
+  addDistinct: onString(ADD_DISTINCT),
+  countDistinct: onString(COUNT_DISTINCT),
   readCollection: READ_COLLECTION,
   changeCollection: CHANGE_COLLECTION,
   setCollection: SET_COLLECTION,

@@ -3,9 +3,12 @@ import { latin1, latin1Bytes } from '../base/bytes.js';
 import { definite } from '../base/errors.js';
 import { COLLECTION_COMMANDS } from '../ops/collections/all.js';
 import type { CollectionCommand } from '../ops/collections/command.js';
-import { requireArity, runCommand } from '../ops/collections/operations.js';
+import { requireArity } from '../ops/collections/operations.js';
+import { encodeReply, type Reply } from '../ops/collections/reply.js';
 import { Workspace } from '../ops/collections/workspace.js';
+import type { KeyState } from '../ops/key-view.js';
 import type { TransactionRequest } from '../transactions/request.js';
+import type { TransactionView } from '../transactions/view.js';
 import * as s from '../wire/schema.js';
 import { accessByKeyOf, type KeyAccess, READ } from './access/key-access.js';
 import { type Permission, permissionOfCommand } from './access/permission.js';
@@ -71,21 +74,36 @@ export function collectionTransaction(
     permission: permissionOfCommand(command),
     input: { command: command.name, args, settings },
     isReadOnly: command.access === 'read',
-    run: (view) =>
-      view.command(() => {
-        const load = (name: string) => {
-          const access = accessOf.get(name);
-          if (access === undefined) throw definite('BAD_REQUEST', 'syntax error');
-          return (access & READ) === 0 ? view.readForWrite(latin1Bytes(name)) : view.read(latin1Bytes(name));
-        };
-        const keys = new Workspace(load, settings, view.nowMs, view.listsEvents);
-        const { reply, changes } = runCommand(command, words, keys, settings);
-        view.charge(reply.length);
-        view.keepResult(reply.length);
-        for (const [name, state] of changes) view.write(latin1Bytes(name), state);
-        for (const [name, event] of keys.events(command.name, changes) ?? [])
-          view.notify(latin1Bytes(name), event);
-        return reply;
-      }),
+    run(view) {
+      const load = (name: string) => {
+        const access = accessOf.get(name);
+        if (access === undefined) throw definite('BAD_REQUEST', 'syntax error');
+        return (access & READ) === 0 ? view.readForWrite(latin1Bytes(name)) : view.read(latin1Bytes(name));
+      };
+      return runInWorkspace(view, load, settings, {
+        name: command.name,
+        run: (keys) => command.run(words, keys),
+      });
+    },
   };
+}
+
+/** Runs one command on keys of the view, and writes its changes. @returns the reply, in RESP. */
+export function runInWorkspace(
+  view: TransactionView,
+  load: (name: string) => KeyState,
+  settings: CollectionInput['settings'],
+  command: { readonly name: string; run(keys: Workspace): Reply },
+): Uint8Array {
+  return view.command(() => {
+    const keys = new Workspace(load, settings, view.nowMs, view.listsEvents);
+    const reply = encodeReply(command.run(keys), settings.protocol, settings.replyBytesMax);
+    const changes = keys.changes();
+    view.charge(reply.length);
+    view.keepResult(reply.length);
+    for (const [name, state] of changes) view.write(latin1Bytes(name), state);
+    for (const [name, event] of keys.events(command.name, changes) ?? [])
+      view.notify(latin1Bytes(name), event);
+    return reply;
+  });
 }

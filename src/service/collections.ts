@@ -48,7 +48,10 @@ export class Collections {
   }
 
   /** For one run of a command. @throws KvError if it writes, and older nodes may still be members. */
-  settingsFor({ access, group }: CollectionCommand): RunSettings {
+  settingsFor({
+    access,
+    group,
+  }: Pick<CollectionCommand, 'access'> & { readonly group: string }): RunSettings {
     if (access !== 'read') this.#requireLevel(group);
     return { bytesMax: this.bytesMax, seed: this.#options.random.u32() };
   }

@@ -14,9 +14,16 @@ const FILL_STREAM = `for i = 1, ${ELEMENTS / 4} do redis.call('xadd', KEYS[1], '
 /** The value that the keys `k` and `other` hold before a command of each group; by default a string. */
 export const SEEDS: Readonly<Record<string, (key: string) => Words>> = {
   string: (key) => ['set', key, VALUE],
+  text: (key) => ['set', key, 'ab'.repeat(ELEMENTS / 2)],
   hash: (key) => ['hset', key, ...members.flatMap((member) => [member, '1'])],
   set: (key) => ['sadd', key, ...members],
   'sorted-set': (key) => ['zadd', key, ...members.flatMap((member) => ['1', member])],
+  geo: (key) => [
+    'geoadd',
+    key,
+    ...['a', ...members].flatMap((member, i) => [`${i / ELEMENTS}`, '0', member]),
+  ],
+  hyperloglog: (key) => ['pfadd', key, ...members],
   list: (key) => ['rpush', key, ...members],
   stream: (key) => ['eval', FILL_STREAM, '1', key, members[0]!],
 };
@@ -33,6 +40,8 @@ const COSTLIEST = `
   spop k 1000, lpop k 1000, rpop k 1000, zpopmin k 1000, zpopmax k 1000, zmpop 2 other k min count 1000, lmpop 2 other k left count 1000
   xinfo stream k full count 0, xpending k g - + 1000, xautoclaim k g d 0 0 count 1000
   zrangestore other k 0 -1, zremrangebyrank k 0 -2, mget k other k, sinterstore new k other
+  pfcount k other, pfmerge new k other, georadius k 0 0 200 km asc withcoord, georadiusbymember k a 200 km storedist new
+  sort seed:list alpha desc store new, sort_ro seed:list alpha get #, lcs seed:text seed:text idx
   bitfield_ro k${' get i64 0'.repeat(REPEATS)}`
   .trim()
   .split(/\s*\n\s*|, /);

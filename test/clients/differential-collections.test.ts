@@ -14,7 +14,12 @@ import {
   TYPE_CASES,
 } from './differential/collections/cases.js';
 import { Pair, wordsOf } from './differential/collections/pair.js';
-import { ALL_KEYS, fillingCommands, randomCommand } from './differential/collections/random-commands.js';
+import {
+  ALL_KEYS,
+  fillingCommands,
+  geoCommands,
+  randomCommand,
+} from './differential/collections/random-commands.js';
 import {
   compareCases,
   dumpOf,
@@ -88,7 +93,11 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
   await t.test('COMMAND INFO and GETKEYS', async (t) => {
     const pair = await open(t, 3);
     const [theirs, ours] = await Promise.all([pair.redis, pair.quoral].map(commandInfo));
-    t.strictSame(ours, theirs);
+    // WITHSCORE came after Redis 7.0.
+    t.strictSame(
+      ours,
+      theirs!.map((info) => info.replace(/^(\W*z(?:rev)?rank\W* :)3/, '$1-3')),
+    );
     const lines = [
       ...EXAMPLE_CASES,
       'zunionstore d 2 a b weights 1 2',
@@ -130,6 +139,9 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
           steps.push(...pair.stepsOf(commands, pick(random, ['plain', 'plain', 'multi', 'multi', 'script'])));
           if (i % 100 === 0) steps.push(dumpOf(ALL_KEYS));
         }
+        const geo = geoCommands(new SeededRandom(seed + protocol));
+        for (const [name] of geo) used.add(name!);
+        steps.push(...pair.stepsOf(geo, 'plain'));
         t.strictSame(
           (await pair.differences(steps)).slice(0, 3),
           [],

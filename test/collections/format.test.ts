@@ -137,7 +137,10 @@ t.test(
           outcomes.accepted++;
           collectionToJson(collection);
           for (const { command, line } of lines) {
-            if (command.group !== collection.type.replace('zset', 'sorted-set')) continue;
+            if (command.group.replace('geo', 'sorted-set') !== collection.type.replace('zset', 'sorted-set'))
+              continue;
+            // A search around a member is an error without that member.
+            if (/frommember|bymember/.test(line)) continue;
             const value = apply(line, collection).next?.value;
             if (value instanceof Collection) parseCollection(value.encode());
           }

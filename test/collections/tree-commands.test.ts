@@ -4,7 +4,11 @@ import t from 'tap';
 import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
-import { fillingCommands, randomCommand } from '../clients/differential/collections/random-commands.js';
+import {
+  fillingCommands,
+  geoCommands,
+  randomCommand,
+} from '../clients/differential/collections/random-commands.js';
 import { longTest } from '../support/long-test.js';
 import { CommandRunner } from './command-runner.js';
 import { loading } from './page-shelf.js';
@@ -28,6 +32,7 @@ longTest('a tree replies like a flat collection', async (t) => {
     const commands = [
       ...fillingCommands(random),
       ...Array.from({ length: 500 }, () => randomCommand(random)),
+      ...geoCommands(new SeededRandom(pageBytes)),
     ];
     for (const words of commands.filter(([name]) => COLLECTION_COMMANDS.has(name))) {
       if (words.some((word) => paged.values.get(word)?.isPaged)) onTrees.add(words[0]!);
@@ -52,6 +57,7 @@ t.test('a command reads and writes few pages, and loads each level in one round'
   runner.run(['sadd', 'few', ...some]);
   runner.run(['zadd', 'z', ...scored(all)]);
   runner.run(['rpush', 'l', ...all]);
+  runner.run(['geoadd', 'g', ...all.flatMap((member, i) => [`${i % 70}`, `${i / 70}`, member])]);
   runner.flush();
   // In units of a path from the root to a leaf.
   const cases: [line: string, rounds: number, read: number, written: number][] = [
@@ -79,6 +85,8 @@ t.test('a command reads and writes few pages, and loads each level in one round'
     ['zinter 2 z few', 1, 20, 0],
     ['zpopmin z 20', 2, 21, 21],
     ['zremrangebyrank z 0 -101', 2, 5, 12],
+    ['geosearch g fromlonlat 30 30 byradius 100 km', 2, 4, 0],
+    ['geosearch g fromlonlat 30 30 byradius 9999 km count 3 any', 2, 4, 0],
     ['lpush l x', 1, 1, 2],
     ['rpop l', 1, 1, 1],
     ['lrange l 2000 2009', 1, 2, 0],

@@ -39,6 +39,8 @@ const CASES = [
   'RENAME k other; SET k 1; RENAME k other; BITOP NOT k other; GET k',
   'SELECT 2; SET k 1; COPY k other; MOVE other 0; DEL k; SELECT 0; GET other',
   'MULTI; SET k x; INCR k; GET other; PING; SELECT 3; INCR k; DEL k; EXEC',
+  'PFADD k a; PFMERGE other k; PFCOUNT other',
+  'RPUSH k 2 1; SORT k BY w:* STORE other; LRANGE other 0 -1',
   'WATCH k; SET k 1; MULTI; INCR k; INCR other; EXEC; GET k',
   'HELLO 3; MULTI; HSET k f 1; HGETALL k; GET other; EXEC',
   `EVAL ${INCR} 1 k; EVALSHA ${shaOf(INCR)} 1 k; SET k x; EVAL ${INCR} 1 k`,

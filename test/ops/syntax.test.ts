@@ -17,6 +17,24 @@ t.test('the arity and the keys follow from the syntax', async (t) => {
     ['key [key ...] timeout', -3, { first: 1, last: -2, step: 1 }],
     ['script numkeys [key ...] [arg ...]', -3, { first: 3, last: -1, step: 1, countAt: 2 }],
     ['destination numkeys key [key ...] MIN|MAX', -5, { first: 1, last: -1, step: 1, countAt: 2 }],
+    ['destination [key ...]', -2, { first: 1, last: -1, step: 1 }],
+    [
+      'key a [BY b c] [STORE key]',
+      -3,
+      {
+        first: 1,
+        last: 1,
+        step: 1,
+        destination: {
+          from: 3,
+          keywords: ['STORE'],
+          lengths: new Map([
+            ['BY', 3],
+            ['STORE', 2],
+          ]),
+        },
+      },
+    ],
   ];
   for (const [syntax, arity, keys] of cases) {
     const parsed = parseSyntax(syntax);
@@ -29,7 +47,8 @@ t.test('a malformed syntax is rejected, and so is one whose keys have no known p
   const unplaced = [
     '[NX] key',
     'key a key',
-    'key [STORE destination]',
+    'key [key ...] [STORE destination]',
+    '[STORE destination]',
     'key [key ...] [timeout]',
     '<a key ...>',
   ];
@@ -41,4 +60,18 @@ t.test('each command on collections has its own feature level, also in a sequenc
   const operations = ['hset', 'hdel'].map((command) => ({ op: 'changeCollection', command }));
   t.strictSame([...operations, { op: 'sequence', operations }].map(featureLevelFor), [6, 99, 99]);
   t.equal(featureLevelFor({ ...operations[0], expiry: 1 }), 7, 'an older member would drop the expiry');
+});
+
+t.test('an option that older members lack raises the level of its command', async (t) => {
+  const levels = [
+    'zrank a',
+    'zrank a WithScore',
+    'zrevrank a withscore',
+    'hscan 0',
+    'hscan 0 novalues count 1',
+  ].map((line) => {
+    const [command, ...args] = line.split(' ');
+    return featureLevelFor({ op: 'readCollection', command, args: args.map((arg) => Buffer.from(arg)) });
+  });
+  t.strictSame(levels, [6, 8, 8, 6, 8]);
 });

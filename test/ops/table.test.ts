@@ -28,6 +28,7 @@ const field = fc.record({
 });
 const FIELDS = {
   value: bytes,
+  elements: fc.array(bytes, { maxLength: 3 }),
   by: fc.integer().map(String),
   ttl: integer,
   offset: integer,

@@ -25,6 +25,8 @@ const LINES = `
   xadd k 9-1 f v, xtrim k maxlen 0, xdel k 1-1, xlen k, xrange k - +, xrevrange k + -, xsetid k 9-1, xread streams k other 0 0
   xreadgroup group g c streams k >, xack k g 1-1, xpending k g, xclaim k g d 0 1-1, xautoclaim k g d 0 0
   xgroup create k h 0, xgroup setid k g 0, xgroup destroy k g, xgroup createconsumer k g d, xgroup delconsumer k g c
+  geoadd k 13 38 z, geodist k a b, geohash k a z, geopos k a z, geosearch k frommember a byradius 200 km
+  geosearchstore other k frommember a bybox 400 400 km, georadius_ro k 0 0 15000 km, georadiusbymember_ro k a 200 km
   xinfo stream k, xinfo groups k, xinfo consumers k g`
   .trim()
   .split(/\s*[,\n]\s*/);
@@ -67,6 +69,7 @@ export function creatingLines(key: string): Record<CollectionCommand['group'], s
     hash: `hset ${key} a 1 b 2`,
     set: `sadd ${key} a b`,
     'sorted-set': `zadd ${key} 1 a 2 b`,
+    geo: `geoadd ${key} 13 38 a 14 37 b`,
     list: `rpush ${key} a b`,
     stream: `xgroup create ${key} g 0 mkstream`,
   };

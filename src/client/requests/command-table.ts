@@ -8,7 +8,8 @@ export const READ_COMMANDS: ReadonlySet<string> = new Set(
   smembers srandmember sscan sinter sunion sdiff sintercard zcard zscore zmscore zrank zrevrank
   zrandmember zscan zrange zrevrange zrangebyscore zrevrangebyscore zrangebylex zrevrangebylex zcount
   zlexcount zunion zinter zdiff zintercard llen lindex lrange lpos xlen xrange xrevrange xread xpending
-  xinfo|stream xinfo|groups xinfo|consumers`.split(/\s+/),
+  xinfo|stream xinfo|groups xinfo|consumers geodist geohash geopos geosearch georadius_ro
+  georadiusbymember_ro`.split(/\s+/),
 );
 
 export const SEVERAL_KEYS = new Map<
@@ -45,4 +46,5 @@ export const SEVERAL_KEYS = new Map<
   ['bzmpop', { first: 3, countAt: 2, use: 'pop' }],
   ['xread', { followsStreams: true, use: 'read' }],
   ['xreadgroup', { followsStreams: true, use: 'pop' }],
+  ['geosearchstore', { last: 2, use: 'store' }],
 ]);

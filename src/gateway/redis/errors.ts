@@ -13,7 +13,7 @@ export const ABORTED =
 export const CLOSED = 'ABORTED not executed, because the connection is closed';
 const MAY_HAVE_HAPPENED = '; it may have happened';
 /** These messages begin with their code in every protocol. */
-const GROUP_ERROR = /^(NOGROUP|BUSYGROUP|UNBLOCKED) /;
+const CODED_ERROR = /^(NOGROUP|BUSYGROUP|UNBLOCKED|INVALIDOBJ) /;
 
 const REDIS_CODES: Partial<Record<ErrorCode, string>> = {
   BAD_REQUEST: 'ERR',
@@ -34,7 +34,7 @@ export function wrongArguments(fullName: string): string {
 
 /** Formats a store error. An indeterminate error gets the suffix "it may have happened". */
 export function errorText(code: ErrorCode, message: string, definite: boolean): string {
-  if (code === 'BAD_REQUEST' && GROUP_ERROR.test(message)) return message;
+  if (code === 'BAD_REQUEST' && CODED_ERROR.test(message)) return message;
   const prefix = REDIS_CODES[code] ?? code;
   return definite ? `${prefix} ${message}` : `${prefix} ${message}${MAY_HAVE_HAPPENED}`;
 }

@@ -2,6 +2,7 @@
 
 import { BLOCKING_POP_COMMANDS } from './blocking-pops.js';
 import type { CollectionCommand } from './command.js';
+import { GEO_COMMANDS } from './geo/commands.js';
 import { HASH_COMMANDS } from './hashes.js';
 import { LIST_COMMANDS } from './lists.js';
 import { SET_COMMANDS } from './sets.js';
@@ -31,5 +32,6 @@ export const COLLECTION_COMMANDS: ReadonlyMap<unknown, CollectionCommand> = new 
     ...STREAM_PENDING_COMMANDS,
     ...STREAM_CLAIM_COMMANDS,
     ...STREAM_INFO_COMMANDS,
+    ...GEO_COMMANDS,
   ].map((command) => [command.name, command]),
 );

@@ -10,7 +10,7 @@ import type { Reply } from './reply.js';
 import type { Wait } from './wait.js';
 import type { Workspace } from './workspace.js';
 
-export type CollectionGroup = 'hash' | 'set' | 'sorted-set' | 'list' | 'stream';
+export type CollectionGroup = 'hash' | 'set' | 'sorted-set' | 'list' | 'stream' | 'geo';
 
 /** The keys of a command that can have several. */
 export interface SeveralKeys extends KeyPositions {
@@ -28,6 +28,8 @@ export interface CollectionDefinition {
   readonly syntax: string;
   /** The lowest cluster feature level at which every node knows it. Below that level, it runs without being forwarded. */
   readonly featureLevel: number;
+  /** A keyword that members know only from a later level on. */
+  readonly laterOption?: { readonly keyword: string; readonly featureLevel: number };
   /** `blind` is a write whose reply reveals no element, so it needs no read access. */
   readonly access: 'read' | 'write' | 'blind';
   /** For a `blind` write: whether its options make it reveal an element after all. */

@@ -1,6 +1,7 @@
 /** The commands on hashes. */
 import { addDecimals, formatDecimal, parseDecimal } from '../decimal.js';
 import { isInt64, NOT_AN_INTEGER, parseInt64 } from '../fields.js';
+import { ADDED_COMMANDS_LEVEL } from '../operation-type.js';
 import { badArgument, wrongArity } from './arguments.js';
 import { inGroup } from './command.js';
 import { type RankedRows, rangeReply } from './long-replies.js';
@@ -195,8 +196,9 @@ export const HASH_COMMANDS = inGroup('hash', [
   },
   {
     name: 'hscan',
-    syntax: SCAN_SYNTAX,
+    syntax: `${SCAN_SYNTAX} [NOVALUES]`,
     featureLevel: 6,
+    laterOption: { keyword: 'NOVALUES', featureLevel: ADDED_COMMANDS_LEVEL },
     access: 'read',
     since: '2.8.0',
     summary: 'Iterates over the matching fields and their values.',

@@ -14,10 +14,10 @@ import { expiryField, requireInteger } from '../fields.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
 import type { Done, OperationType } from '../operation-type.js';
 import { COLLECTION_COMMANDS } from './all.js';
-import { wrongArity } from './arguments.js';
+import { keyword, wrongArity } from './arguments.js';
 import type { CollectionCommand } from './command.js';
 import { encodeReply, REPLY_BYTES_MAX } from './reply.js';
-import { isTextualCursor, SCAN_SYNTAX } from './scanning.js';
+import { isScan, isTextualCursor } from './scanning.js';
 import { type Continuation, type RunSettings, Workspace } from './workspace.js';
 
 export type CommandArgs = RunSettings & {
@@ -117,9 +117,16 @@ function levelOf({ command: name, args, expiry }: Body): number {
   const command = COLLECTION_COMMANDS.get(name);
   if (command === undefined) return Number.POSITIVE_INFINITY;
   const isExtended =
-    expiry !== undefined ||
-    (command.syntax === SCAN_SYNTAX && Array.isArray(args) && isTextualCursor(args[0]));
-  return Math.max(command.featureLevel, isExtended ? EXTENSIONS_LEVEL : 0);
+    expiry !== undefined || (isScan(command) && Array.isArray(args) && isTextualCursor(args[0]));
+  return Math.max(command.featureLevel, isExtended ? EXTENSIONS_LEVEL : 0, optionLevelOf(command, args));
+}
+
+/** A member or a pattern that looks like the option only keeps the command from being forwarded. */
+function optionLevelOf({ laterOption: option }: CollectionCommand, args: unknown): number {
+  if (option === undefined || !Array.isArray(args)) return 0;
+  const isOption = (arg: Uint8Array) =>
+    arg.length === option.keyword.length && keyword(latin1(arg)) === option.keyword;
+  return args.some(isOption) ? option.featureLevel : 0;
 }
 
 function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, CommandResult> {

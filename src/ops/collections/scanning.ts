@@ -37,7 +37,7 @@ export function scan<T extends NamedEditor>(args: readonly string[], open: () =>
   const bound = boundOf(args[0]!);
   const editor = open();
   if (editor.size === 0) return [LAST_CURSOR, []];
-  const { glob, count } = parseOptions(args);
+  const { glob, count, hasValues } = parseOptions(args, editor.type === 'hash');
   // Clients of earlier releases may rely on one call for what those could store.
   const isWhole =
     bound === undefined && (!editor.isPaged || editor.bytes <= FLAT_COLLECTION_BYTES_MAX_DEFAULT);
@@ -46,7 +46,12 @@ export function scan<T extends NamedEditor>(args: readonly string[], open: () =>
     : readPage(editor, read, { bound: bound ?? '', count });
   spend(elements.length * ELEMENT_STEPS);
   const matches = glob && elements.filter(([name]) => glob.matches(Buffer.from(name!, 'latin1')));
-  return [cursor, (matches ?? elements).flat()];
+  const shown = matches ?? elements;
+  return [cursor, hasValues ? shown.flat() : shown.map(([name]) => name)];
+}
+
+export function isScan({ name }: { readonly name: string }): boolean {
+  return name === 'hscan' || name === 'sscan' || name === 'zscan';
 }
 
 export function isTextualCursor(cursor: Uint8Array | undefined): boolean {
@@ -81,10 +86,16 @@ function isNumeric(text: string): boolean {
   return text === '' || (digits !== undefined && BigInt(digits) < 2n ** 64n);
 }
 
-function parseOptions(args: readonly string[]): { glob: Glob | undefined; count: number } {
-  let [pattern, count] = ['*', COUNT_DEFAULT];
-  for (let i = 1; i < args.length; i += 2) {
-    const [option, value] = [keyword(args[i]), args[i + 1]];
+function parseOptions(args: readonly string[], isHash: boolean) {
+  let [pattern, count, hasValues] = ['*', COUNT_DEFAULT, true];
+  for (let i = 1; i < args.length; i++) {
+    const option = keyword(args[i]);
+    if (option === 'NOVALUES') {
+      if (!isHash) throw badArgument('NOVALUES option can only be used in HSCAN');
+      hasValues = false;
+      continue;
+    }
+    const value = args[++i];
     if (value === undefined) throw syntaxError();
     if (option === 'MATCH') pattern = value;
     else if (option === 'COUNT' && integer(value) >= 1) count = integer(value);
@@ -92,5 +103,5 @@ function parseOptions(args: readonly string[]): { glob: Glob | undefined; count:
   }
   if (pattern.length > PATTERN_BYTES_MAX)
     throw definite('TOO_LARGE', `a pattern may have at most ${PATTERN_BYTES_MAX} bytes`);
-  return { glob: pattern === '*' ? undefined : new Glob(Buffer.from(pattern, 'latin1')), count };
+  return { glob: pattern === '*' ? undefined : new Glob(Buffer.from(pattern, 'latin1')), count, hasValues };
 }

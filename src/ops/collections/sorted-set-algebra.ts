@@ -1,7 +1,7 @@
 /** Unions, intersections and differences of sorted sets. A plain set counts as a sorted set whose scores are all 1. */
 
-import { EntryRun, Sorter } from '../../collections/bulk.js';
-import { Collection } from '../../collections/collection.js';
+import { Sorter } from '../../collections/bulk.js';
+import { sortedSetOf } from '../../collections/editors.js';
 import { SCORE_BYTES, scoreIn, scoreKey } from '../../collections/score-key.js';
 import { badArgument, cardinalityLimit, integer, keyword, syntaxError } from './arguments.js';
 import { inGroup } from './command.js';
@@ -142,16 +142,10 @@ function store(
   keys: Workspace,
 ): Reply {
   const { sources, aggregate } = parse(name, args, optionsOf(combine), keys);
-  const [byMember, sorter, byScore] = [new EntryRun(2), new Sorter(), new EntryRun(1)];
-  const add = (member: string, value: number): void => {
-    const key = scoreKey(value);
-    byMember.add([member, key]);
-    sorter.add(key + member);
-  };
-  combine(sources, add, aggregate);
-  for (const key of sorter) byScore.add([key]);
-  sorter.discard();
-  return keys.replace(destination!, Collection.of('zset', [byMember.toSection(), byScore.toSection()]));
+  return keys.replace(
+    destination!,
+    sortedSetOf((add) => combine(sources, add, aggregate)),
+  );
 }
 
 function optionsOf(combine: Combine): string[] {

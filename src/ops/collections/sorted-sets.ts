@@ -2,7 +2,16 @@
 import { latin1 } from '../../base/bytes.js';
 import type { Scored, SortedSetEditor } from '../../collections/editors.js';
 import { doubleText } from '../../wire/resp/double-text.js';
-import { badArgument, keyword, parseMultiPop, popCount, ranksAtEnd, syntaxError } from './arguments.js';
+import { ADDED_COMMANDS_LEVEL } from '../operation-type.js';
+import {
+  badArgument,
+  keyword,
+  parseMultiPop,
+  popCount,
+  ranksAtEnd,
+  syntaxError,
+  wrongArity,
+} from './arguments.js';
 import { type ArgumentAt, inGroup } from './command.js';
 import { poppedReply, rangeReply } from './long-replies.js';
 import { doubleReply, NIL_ARRAY, type Reply } from './reply.js';
@@ -12,6 +21,7 @@ import { memberRows, membersReply, score, scoredPair } from './scores.js';
 import type { Workspace } from './workspace.js';
 
 const ADD_OPTIONS = ['NX', 'XX', 'GT', 'LT', 'CH', 'INCR'];
+const WITH_SCORE = { keyword: 'WITHSCORE', featureLevel: ADDED_COMMANDS_LEVEL };
 
 export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
@@ -87,27 +97,25 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   },
   {
     name: 'zrank',
-    syntax: 'key member',
+    syntax: 'key member [WITHSCORE]',
     featureLevel: 6,
+    laterOption: WITH_SCORE,
     access: 'read',
     isFast: true,
     since: '2.0.0',
     summary: "Returns a member's rank, counted from the lowest score.",
-    run: ([key, member], keys) => keys.open(key!, 'zset').rankOf(member!),
+    run: (args, keys) => rankReply('zrank', args, keys),
   },
   {
     name: 'zrevrank',
-    syntax: 'key member',
+    syntax: 'key member [WITHSCORE]',
     featureLevel: 6,
+    laterOption: WITH_SCORE,
     access: 'read',
     isFast: true,
     since: '2.0.0',
     summary: "Returns a member's rank, counted from the highest score.",
-    run: ([key, member], keys) => {
-      const set = keys.open(key!, 'zset');
-      const rank = set.rankOf(member!);
-      return rank === undefined ? undefined : set.size - 1 - rank;
-    },
+    run: (args, keys) => rankReply('zrevrank', args, keys),
   },
   {
     name: 'zpopmin',
@@ -171,7 +179,17 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
 
 function add(args: readonly string[], implied: readonly string[], keys: Workspace): Reply {
   const { options, members } = parseAdd(args, implied);
-  const set = keys.open(args[0]!, 'zset');
+  return addMembers(keys, args[0]!, members, options);
+}
+
+/** @param options those of ZADD. */
+export function addMembers(
+  keys: Workspace,
+  key: string,
+  members: readonly Scored[],
+  options: ReadonlySet<string>,
+): Reply {
+  const set = keys.open(key, 'zset');
   if (members.length > 1)
     set.prefetchEdits(
       members.map(([member]) => member),
@@ -193,7 +211,7 @@ function add(args: readonly string[], implied: readonly string[], keys: Workspac
     set.set(member, next);
     stored = next;
   }
-  if (set.isChanged) keys.notify(args[0]!, options.has('INCR') ? 'zincr' : 'zadd');
+  if (set.isChanged) keys.notify(key, options.has('INCR') ? 'zincr' : 'zadd');
   return options.has('INCR') ? doubleReply(stored) : counted;
 }
 
@@ -224,6 +242,21 @@ function parseAdd(
   const members: Scored[] = [];
   for (; at < args.length; at += 2) members.push([args[at + 1]!, score(args[at]!)]);
   return { options, members };
+}
+
+function rankReply(
+  name: 'zrank' | 'zrevrank',
+  [key, member, option, extra]: readonly string[],
+  keys: Workspace,
+): Reply {
+  if (extra !== undefined) throw wrongArity(name);
+  const hasScore = option !== undefined;
+  if (hasScore && keyword(option) !== WITH_SCORE.keyword) throw syntaxError();
+  const set = keys.open(key!, 'zset');
+  const below = set.rankOf(member!);
+  if (below === undefined) return hasScore ? NIL_ARRAY : undefined;
+  const rank = name === 'zrank' ? below : set.size - 1 - below;
+  return hasScore ? [rank, doubleReply(set.scoreOf(member!))] : rank;
 }
 
 /** The outermost first. */

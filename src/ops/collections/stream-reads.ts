@@ -1,7 +1,7 @@
 /** XREAD and XREADGROUP. A read that finds nothing writes nothing. */
 import type { StreamEditor } from '../../collections/stream/editor.js';
 import type { GroupEditor } from '../../collections/stream/group-editor.js';
-import { formatId, justAfter, type StreamId } from '../../collections/stream/id.js';
+import { formatId, ID_MIN, justAfter, type StreamId } from '../../collections/stream/id.js';
 import type { GroupPosition } from '../../collections/stream/layout.js';
 import { badArgument, integer, keyword, syntaxError } from './arguments.js';
 import { inGroup } from './command.js';
@@ -27,7 +27,7 @@ interface StreamRead {
 interface Cursor {
   readonly key: string;
   readonly stream: StreamEditor;
-  /** Undefined for `>`. */
+  /** Undefined for XREADGROUP's `>`, and for XREAD's `+`, which is the last entry at the time of the reply. */
   readonly after: StreamId | undefined;
 }
 
@@ -86,8 +86,9 @@ function parseStreamRead(name: string, args: readonly string[]): StreamRead {
 
 /** The arguments with each `$` replaced by the stream's last id, so that a later run returns what was added since. @throws KvError */
 function resolveLastIds(name: string, args: readonly string[], keys: Workspace): string[] {
-  const ids = cursorsOf(parseStreamRead(name, args), keys).map(({ after }) =>
-    after === undefined ? '>' : formatId(after),
+  const read = parseStreamRead(name, args);
+  const ids = cursorsOf(read, keys).map(({ after }, i) =>
+    after === undefined ? read.ids[i]! : formatId(after),
   );
   return [...args.slice(0, -ids.length), ...ids];
 }
@@ -114,7 +115,9 @@ function entriesAfter(key: string, id: string): Source {
     key,
     line: `after ${id}`,
     supply: (keys) =>
-      countAfter(keys.open(key, 'stream'), idArgument(id)) > 0 ? Number.POSITIVE_INFINITY : 0,
+      countAfter(keys.open(key, 'stream'), id === '+' ? ID_MIN : idArgument(id)) > 0
+        ? Number.POSITIVE_INFINITY
+        : 0,
   };
 }
 
@@ -156,7 +159,8 @@ function cursorsOf({ keys: names, ids, reader }: StreamRead, keys: Workspace): C
       throw badArgument(
         'The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.',
       );
-    return { key, stream, after: id === '>' ? undefined : id === '$' ? stream.state.lastId : idArgument(id) };
+    if (id === (reader === undefined ? '+' : '>')) return { key, stream, after: undefined };
+    return { key, stream, after: id === '$' ? stream.state.lastId : idArgument(id) };
   });
 }
 
@@ -170,7 +174,7 @@ function readStreams(read: StreamRead, keys: Workspace): Reply {
 /** Undefined leaves the stream out of the reply. */
 function readFrom(read: StreamRead, { key, stream, after }: Cursor, keys: Workspace): Reply {
   if (read.reader === undefined) {
-    const from = stream.countBelow(justAfter(after!));
+    const from = after === undefined ? Math.max(0, stream.size - 1) : stream.countBelow(justAfter(after));
     return from === stream.size ? undefined : stream.range(from, from + read.count).map(entryReply);
   }
   const group = stream.group(read.reader.group)!;

@@ -12,7 +12,7 @@ export const READ: KeyAccess = 1;
 export const WRITE: KeyAccess = 2;
 export const READ_WRITE: KeyAccess = 3;
 
-/** Writes whose result reveals nothing of the value but its length. Any other write also reads. */
+/** Writes whose result reveals nothing of the value but its length, or whether it has changed. Any other write also reads. */
 const BLIND_WRITES: ReadonlySet<OperationName> = new Set([
   'set',
   'delete',
@@ -22,6 +22,7 @@ const BLIND_WRITES: ReadonlySet<OperationName> = new Set([
   'renew',
   'append',
   'overwrite',
+  'addDistinct',
   'setCollection',
 ]);
 

@@ -74,6 +74,7 @@ export const CATEGORY_OF_GROUP: Readonly<Record<CollectionGroup, Category>> = {
   'sorted-set': 'sortedset',
   list: 'list',
   stream: 'stream',
+  geo: 'geo',
 };
 
 const OF_COLLECTION_COMMAND: ReadonlyMap<string, Permission> = new Map(
@@ -130,5 +131,7 @@ export const OF_OPERATION: Readonly<
   findBit: permission('bitpos', 'read', 'bitmap', 'slow'),
   getFields: permission('bitfield_ro', 'read', 'bitmap', 'fast'),
   changeFields: permission('bitfield', 'write', 'bitmap', 'slow'),
+  addDistinct: permission('pfadd', 'write', 'hyperloglog', 'fast'),
+  countDistinct: permission('pfcount', 'read', 'hyperloglog', 'slow'),
   sequence: permission('exec', 'slow', 'transaction'),
 };

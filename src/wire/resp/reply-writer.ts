@@ -145,8 +145,12 @@ export class ReplyWriter {
 
   /** See {@link doubleText} for the format. */
   double(x: number): void {
-    if (this.protocol === 3) this.#line(DOUBLE, doubleText(x));
-    else this.text(doubleText(x));
+    this.formattedDouble(doubleText(x));
+  }
+
+  formattedDouble(text: string): void {
+    if (this.protocol === 3) this.#line(DOUBLE, text);
+    else this.text(text);
   }
 
   boolean(b: boolean): void {

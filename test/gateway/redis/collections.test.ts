@@ -188,13 +188,6 @@ longTest('costs that the size of a collection does not bound', async (t) => {
       'small edits do not pay for the whole record',
     );
   });
-
-  await t.test('the families that are left out say so', async (t) => {
-    t.strictSame(await client.lines('PFADD p a', 'GEOSEARCH g'), [
-      "-ERR unknown command 'PFADD': HyperLogLog is not supported",
-      "-ERR unknown command 'GEOSEARCH': geospatial commands are not supported",
-    ]);
-  });
 });
 
 t.test('access rules', async (t) => {
@@ -215,7 +208,7 @@ t.test('access rules', async (t) => {
     const xgroup = 'create setid destroy createconsumer delconsumer'.replace(/\w+/g, 'xgroup|$&');
     t.equal(
       allowed.join(' '),
-      `${blind} lpush lpushx rpush rpushx lset linsert lrem ltrim xadd xtrim xdel xsetid ${xgroup} xack`,
+      `${blind} lpush lpushx rpush rpushx lset linsert lrem ltrim xadd xtrim xdel xsetid ${xgroup} xack geoadd`,
     );
     t.matchStrict(
       await rig.pipeline(

@@ -14,6 +14,7 @@ export const BEFORE_LOGIN = examples('auth nobody wrong, hello 2, reset, quit');
 export const HARMLESS = examples(`
   get k, mget k, strlen k, getrange k 0 1, substr k 0 1, getbit k 0, bitcount k, bitpos k 1, exists k, touch k, type k
   ttl k, pttl k, expiretime k, pexpiretime k, object encoding k, object help, memory usage k, memory help, xgroup help, xinfo help
+  pfcount new, lcs k other, sort_ro new
   scan 0, keys *, randomkey, dbsize, watch k, multi, exec, discard, unwatch
   ping, echo x, select 0, readonly, readwrite, asking, info, time, wait 0 0, bitfield_ro k get u8 0
   client id, client getname, client setname x, client setinfo lib-name x, client info, client reply on
@@ -43,6 +44,7 @@ export const WRITES = examples(`
   incrbyfloat k 2, append k 2, setrange k 0 2, getdel k, getex k persist, setbit k 0 1, bitfield k set u8 0 1
   del k, unlink k, expire k 9, pexpire k 9, expireat k 9, pexpireat k 9, persist k, flushall, flushdb
   move k 1, swapdb 0 1, function delete lib, function flush
+  pfadd new a, pfmerge new, sort new store k, georadius new 0 0 1 m store k, georadiusbymember new a 1 m store k
   msetnx new 2, rename k new, renamenx k new, copy k new, bitop not new k, quoral set k 2 W 1`).concat(
   onCollections(false),
   `function load replace ${LIBRARY}`,

@@ -13,6 +13,8 @@ const GROUPS: readonly [CommandGroup, string][] = [
   ['sorted-set', 'Sorted sets'],
   ['list', 'Lists'],
   ['stream', 'Streams'],
+  ['hyperloglog', 'HyperLogLog'],
+  ['geo', 'Geospatial'],
   ['generic', 'Keys'],
   ['pubsub', 'Pub/sub'],
   ['transactions', 'Transactions'],

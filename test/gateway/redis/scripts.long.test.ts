@@ -115,7 +115,6 @@ t.test('the error for an unknown command names it, on one short line', async (t)
   for (const [words, shown] of [
     [['nothing', 'secret'], "'nothing'"],
     [['CONFIG', 'nothing'], "'config|nothing'"],
-    [['PFADD', 'k'], "'PFADD' (HyperLogLog is not supported)"],
     [["a\r\n\0\x1b'b"], "'a?????b'"],
     [['x'.repeat(1000)], `'${'x'.repeat(128)}'`],
   ] as const)

@@ -12,6 +12,7 @@ const CALL = "redis.call('set', 'mark', 1) return redis.pcall(unpack(ARGV))";
 const READS = {
   hash: 'HGETALL k',
   set: 'SMEMBERS k',
+  geo: 'ZRANGE k 0 -1 WITHSCORES',
   'sorted-set': 'ZRANGE k 0 -1 WITHSCORES',
   list: 'LRANGE k 0 -1',
   stream: 'XLEN k',

@@ -5,6 +5,7 @@ import type { CommandFlag, CommandGroup, Definition } from './command.js';
 const OF_GROUP: Partial<Record<CommandGroup, readonly Category[]>> = {
   generic: ['keyspace'],
   string: ['string'],
+  hyperloglog: ['hyperloglog'],
   ...Object.fromEntries(Object.entries(CATEGORY_OF_GROUP).map(([group, category]) => [group, [category]])),
   connection: ['connection'],
   transactions: ['transaction'],

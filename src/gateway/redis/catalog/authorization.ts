@@ -8,7 +8,7 @@ import { storedKey } from '../../../base/databases.js';
 import { keyLengthProblem } from '../../../base/limits.js';
 import type { CallerAccess } from '../../../service/access/caller-access.js';
 import type { Grants } from '../../../service/access/grants.js';
-import { type KeyAccess, READ_WRITE } from '../../../service/access/key-access.js';
+import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import { type KeyDenial, keyDenial } from '../../../service/access/key-denial.js';
 import { NAME_BYTES_MAX } from '../../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -16,6 +16,7 @@ import { errorText } from '../errors.js';
 import { isSentinelTopic, SENTINEL_TOPIC_BYTES_MAX } from '../sentinel-topics.js';
 import {
   changesSubscriptions,
+  destinationIndex,
   firstKeyIndex,
   ignoresKey,
   type KnownCommand,
@@ -64,7 +65,10 @@ export function findDenied(
     const why = keyDenial(grants, access, database, args.bytes, args.start(i), args.length(i));
     if (why !== undefined) return { what: 'key', index: i, access, why };
   }
-  return undefined;
+  const index = keys.destination && destinationIndex(keys, args, offset);
+  if (index === undefined) return undefined;
+  const why = keyDenial(grants, WRITE, database, args.view(index));
+  return why && { what: 'key', index, access: WRITE, why };
 }
 
 /** Whether the request subscribes to nothing but Sentinel's events, which every user may. */

@@ -49,7 +49,15 @@ function fixedKeysOf(keys: KeyPositions): KeyPositions | undefined {
 function replyKeySpecs(reply: ReplyWriter, command: KnownCommand): void {
   const { keys, keyFlags = keyFlagsOf(command) } = command;
   if (keys === undefined) return reply.set(0);
-  const { first, step } = keys;
+  const { first, step, destination } = keys;
+  if (destination !== undefined) {
+    const { from, keywords } = destination;
+    reply.set(1 + keywords.length);
+    replyKeySpec(reply, keys, specFlagsOf(READ));
+    for (const keyword of keywords)
+      replyKeySpec(reply, { first: from + 1, last: from + 1, step }, specFlagsOf(WRITE), keyword);
+    return;
+  }
   const specs =
     keyFlags.length === 1
       ? [keys]
@@ -73,14 +81,18 @@ function specFlagsOf(access: KeyAccess): readonly string[] {
   return access === WRITE ? ['OW', 'update'] : ['RW', 'access', 'delete'];
 }
 
-function replyKeySpec(reply: ReplyWriter, keys: KeyPositions, flags: readonly string[]): void {
+function replyKeySpec(
+  reply: ReplyWriter,
+  keys: KeyPositions,
+  flags: readonly string[],
+  keyword = keys.followsStreams ? 'STREAMS' : undefined,
+): void {
   const { first, step, countAt } = keys;
   reply.map(3);
   reply.text('flags');
   replyStatuses(reply, flags);
   reply.text('begin_search');
-  if (keys.followsStreams)
-    reply.value({ type: 'keyword', spec: { keyword: 'STREAMS', startfrom: first - 1 } });
+  if (keyword !== undefined) reply.value({ type: 'keyword', spec: { keyword, startfrom: first - 1 } });
   else reply.value({ type: 'index', spec: { index: countAt ?? first } });
   reply.text('find_keys');
   if (countAt !== undefined)

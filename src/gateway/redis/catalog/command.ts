@@ -11,7 +11,7 @@ import type { KeyAccess } from '../../../service/access/key-access.js';
 import type { Category, Permission } from '../../../service/access/permission.js';
 import type { TopicKind } from '../../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt } from '../arguments.js';
+import { integerAt, keywordAt } from '../arguments.js';
 import type { CommandTable } from './command-table.js';
 
 /** The subset of Redis's command flags that applies to Quoral. */
@@ -34,6 +34,7 @@ export type CommandGroup =
   | 'connection'
   | 'generic'
   | 'string'
+  | 'hyperloglog'
   | CollectionGroup
   | 'pubsub'
   | 'transactions'
@@ -216,7 +217,7 @@ export function lastKeyIndex(
 
 /** Whether the request has exactly one key, and so can run concurrently with others. */
 export function hasOneKey({ keys }: KnownCommand, args: RequestArguments): boolean {
-  return keys !== undefined && lastKeyIndex(keys, args) === keys.first;
+  return keys !== undefined && lastKeyIndex(keys, args) === keys.first && keys.destination === undefined;
 }
 
 /** The indexes in `args` of a request's keys. @param offset the index of the command's name in `args`. */
@@ -226,7 +227,25 @@ export function keyIndexes({ keys }: KnownCommand, args: RequestArguments, offse
   const indexes: number[] = [];
   for (let i = firstKeyIndex(keys, args, offset); i <= last; i += keys.step)
     if (i - offset !== keys.countAt) indexes.push(i);
+  const destination = destinationIndex(keys, args, offset);
+  if (destination !== undefined) indexes.push(destination);
   return indexes;
+}
+
+/** The index in `args` of the key that an option such as STORE names. @param offset the index of the command's name in `args`. */
+export function destinationIndex(
+  { destination }: KeyPositions,
+  args: RequestArguments,
+  offset = 0,
+): number | undefined {
+  if (destination === undefined) return undefined;
+  let index: number | undefined;
+  for (let i = offset + destination.from; i + 1 < args.count; ) {
+    const option = keywordAt(args, i);
+    if (destination.keywords.includes(option)) index = i + 1;
+    i += destination.lengths.get(option) ?? 1;
+  }
+  return index;
 }
 
 function streamKeysIn(args: RequestArguments, offset: number): [from: number, to: number] {

@@ -53,13 +53,18 @@ function compile<Context>(command: Definition<Context>, container?: Definition):
     summary: command.summary,
     since: command.since,
     complexity: command.complexity ?? 'O(1)',
-    arguments: docs.length === 0 ? undefined : firstKeyAccess === undefined ? docs : withOwnFirstKey(docs),
+    arguments:
+      docs.length === 0
+        ? undefined
+        : (firstKeyAccess ?? keys?.destination) === undefined
+          ? docs
+          : withOwnFirstKey(docs),
   };
 }
 
 function withOwnFirstKey(docs: readonly ArgumentDoc[]): ArgumentDoc[] {
-  const first = docs.findIndex(({ type }) => type === 'key');
-  return docs.map((doc, i) => (i > first && doc.type === 'key' ? { ...doc, keySpec: 1 } : doc));
+  let keySpec = 0;
+  return docs.map((doc) => (doc.type === 'key' ? { ...doc, keySpec: keySpec++ } : doc));
 }
 
 function batchingOf({

@@ -6,22 +6,10 @@ import type { KnownCommand } from './command.js';
 
 const ARGUMENTS_SHOWN_BYTES = 128;
 
-/** The families of commands that are left out by design, and what to do without them. */
-const LEFT_OUT: readonly [names: RegExp, explanation: string][] = [
-  [/^pf(add|count|debug|merge|selftest)$/i, 'HyperLogLog is not supported'],
-  [
-    /^geo(add|dist|hash|pos|radius(bymember)?(_ro)?|search(store)?)$/i,
-    'geospatial commands are not supported',
-  ],
-];
-
 /** Matches Redis's error, which quotes the name and a prefix of the arguments. Before a login, they may be a password. */
 export function unknownCommand(args: RequestArguments, isLoggedIn: boolean): string {
   if (!isLoggedIn) return 'ERR unknown command; log in with AUTH first';
   const name = errorArgumentAt(args, 0).slice(0, ARGUMENTS_SHOWN_BYTES);
-  const explanation = explanationOf(name);
-  // Some clients recognize a missing feature by the first words.
-  if (explanation !== undefined) return `ERR unknown command '${name}': ${explanation}`;
   let shown = '';
   for (let i = 1; i < args.count && shown.length < ARGUMENTS_SHOWN_BYTES; i++) {
     shown += `'${errorArgumentAt(args, i).slice(0, ARGUMENTS_SHOWN_BYTES - shown.length)}' `;
@@ -43,11 +31,5 @@ export function unknownInScript(container: KnownCommand | undefined, args: Reque
   const word = args.view(container === undefined ? 0 : 1).subarray(0, ARGUMENTS_SHOWN_BYTES);
   const shown = latin1(word).replace(/[^ -~]|'/g, '?');
   const name = container === undefined ? shown : `${container.name}|${shown}`;
-  const explanation = explanationOf(name);
-  const text = `ERR Unknown Redis command called from script: '${name}'`;
-  return explanation === undefined ? text : `${text} (${explanation})`;
-}
-
-function explanationOf(name: string): string | undefined {
-  return LEFT_OUT.find(([names]) => names.test(name))?.[1];
+  return `ERR Unknown Redis command called from script: '${name}'`;
 }

@@ -13,8 +13,11 @@ import { CONNECTION_COMMANDS } from './connection.js';
 import { COPY_COMMANDS } from './copy.js';
 import { EXPIRE_COMMANDS } from './expire.js';
 import { FUNCTION_COMMANDS } from './functions.js';
+import { GEO_RADIUS_COMMANDS } from './geo-radius.js';
+import { HYPERLOGLOG_COMMANDS } from './hyperloglog.js';
 import { INTROSPECTION_COMMAND } from './introspection.js';
 import { KEY_COMMANDS } from './keys.js';
+import { LCS } from './lcs.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
 import { QUORAL_COMMANDS } from './quoral.js';
 import { READ_MODIFY_WRITE_COMMANDS } from './read-modify-write.js';
@@ -23,6 +26,7 @@ import { SCRIPT_COMMANDS } from './scripts.js';
 import { SENTINEL_COMMANDS } from './sentinel.js';
 import { SERVER_COMMANDS } from './server.js';
 import { SET_COMMANDS } from './set.js';
+import { SORT_COMMANDS } from './sort.js';
 import { STRING_COMMANDS } from './strings.js';
 import { TRANSACTION_COMMANDS } from './transactions.js';
 import { WAIT } from './wait.js';
@@ -34,9 +38,13 @@ export const COMMANDS = compileCommands([
   ...BIT_COMMANDS,
   BITOP,
   ...BIT_FIELD_COMMANDS,
+  LCS,
+  ...HYPERLOGLOG_COMMANDS,
   ...COLLECTION_TYPE_COMMANDS,
+  ...GEO_RADIUS_COMMANDS,
   ...KEY_COMMANDS,
   ...COPY_COMMANDS,
+  ...SORT_COMMANDS,
   ...EXPIRE_COMMANDS,
   ...SCAN_COMMANDS,
   WAIT,

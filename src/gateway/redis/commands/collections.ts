@@ -5,7 +5,7 @@
 
 import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
 import type { CollectionCommand } from '../../../ops/collections/command.js';
-import { isTextualCursor, SCAN_SYNTAX } from '../../../ops/collections/scanning.js';
+import { isScan, isTextualCursor } from '../../../ops/collections/scanning.js';
 import { keyAccessOfCommand, SEVERAL_KEYS_ACCESS } from '../../../service/access/key-access.js';
 import { collectionTransaction } from '../../../service/collection-transaction.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -99,7 +99,7 @@ function runOnKey(definition: CollectionCommand, context: CommandContext, args: 
     context.pieceBytes,
   );
   if (definition.quotesKey) operation = { ...operation, keyName: args.copy(keyAt) };
-  if (definition.syntax === SCAN_SYNTAX && !isTextualCursor(copies[0])) scanWithHandles(context, operation);
+  if (isScan(definition) && !isTextualCursor(copies[0])) scanWithHandles(context, operation);
   else context.executeOnCollection(operation);
 }
 

@@ -9,7 +9,7 @@ import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
 import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { spendOnArguments } from '../../../ops/collections/operations.js';
 import { encodeReply, OK, type Reply } from '../../../ops/collections/reply.js';
-import { SCAN_SYNTAX } from '../../../ops/collections/scanning.js';
+import { isScan } from '../../../ops/collections/scanning.js';
 import { Workspace } from '../../../ops/collections/workspace.js';
 import type { ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
@@ -25,7 +25,7 @@ const OK_VALUE: ScriptValue = { type: 'status', text: 'OK' };
 /** By full name. The cursor of a scan needs the gateway's handles. */
 const ON_ONE_KEY: ReadonlyMap<string, CollectionCommand> = new Map(
   [...COLLECTION_COMMANDS.values()]
-    .filter(({ keys, syntax }) => keys === undefined && syntax !== SCAN_SYNTAX)
+    .filter((definition) => definition.keys === undefined && !isScan(definition))
     .map((definition) => [definition.name, definition]),
 );
 

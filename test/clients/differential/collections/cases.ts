@@ -18,6 +18,7 @@ export const FIXTURES: Readonly<Record<string, string>> = {
   '@lex': "zadd @lex 0 '' 0 a 0 a\0 0 aa 0 b 0 c 0 \xff",
   '@l': 'rpush @l a b c a b a',
   '@l2': 'rpush @l2 x',
+  '@p': 'geoadd @p 13.361389 38.115556 a 15.087269 37.502669 b 12.758489 38.788135 c -170 -80 far',
   ...STREAM_FIXTURES,
 };
 
@@ -129,7 +130,7 @@ const KEYS = cases(`
 
 export const OPTION_CASES = [...HASHES, ...SETS, ...SORTED_SETS, ...RANGES, ...ALGEBRA, ...LISTS, ...KEYS];
 
-const OF_GROUP = { hash: '@h', set: '@s', 'sorted-set': '@z', list: '@l', stream: '@g' };
+const OF_GROUP = { hash: '@h', set: '@s', 'sorted-set': '@z', list: '@l', stream: '@g', geo: '@p' };
 const ALL_TYPES = ['@t', '@h', '@s', '@z', '@l', '@e0', '@x'];
 
 function withKeys(line: string, key: string, other: string): string {

@@ -11,6 +11,7 @@
  * - OBJECT ENCODING follows from the contents, while Redis never converts a value back to a compact encoding.
  * - Trimming a stream with `~` leaves another length, unless it removes all entries or none.
  * - XREAD and XREADGROUP ignore BLOCK in a script, where Redis 7.0 refuses it.
+ * - The options of later versions, which `gateway/redis/later-options.test.ts` covers: WITHSCORE, NOVALUES, and XREAD with `+`.
  * - XREADGROUP does not mistake the highest id for `>`, and XADD does not blame an exhausted `ms-*` on the size of the entry.
  */
 import { doubleText } from '../../../../src/wire/resp/double-text.js';
@@ -31,6 +32,11 @@ const DIFFERENCES: readonly Difference[] = [
     reason: 'A score has the fewest digits that identify it, as from Redis 7.2 on, and −0 is stored as 0.',
     commands: /^b?z/,
     normalize: (reply, isRedis) => (isRedis ? mapLeaves(reply, shortestScore) : reply),
+  },
+  {
+    reason: 'The same, for coordinates that a script returns. WITHCOORD compares their exact text.',
+    commands: /^geopos /,
+    normalize: (reply) => mapLeaves(reply, shortestScore),
   },
   {
     reason: 'Fields and members are sorted. Redis promises no order.',

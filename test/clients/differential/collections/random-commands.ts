@@ -36,6 +36,11 @@ const EXACT_TEMPLATES = `
   blpop L L 0.001, brpop L 0.001, blmove L L left|right left|right 0.001, brpoplpush L L 0.001, blmpop 0.001 2 L L left|right ?count_n
   bzpopmin Z Z 0.001, bzpopmax Z 0.001, bzmpop 0.001 2 Z Z min|max ?count_n`;
 
+const GEO_TEMPLATES = `
+  geoadd geo ?ch *o_o_m, geoadd geo nx|xx ?ch *o_o_m, geodist geo m m ?km, geohash geo *m, geopos geo *m
+  geosearch geo fromlonlat o o bybox n 99 mi ?asc, geosearchstore near geo frommember m byradius n km, zrange near 0 -1
+  georadius_ro geo o o n km ?withdist, georadiusbymember_ro geo m 99 km ?count_n`;
+
 const FILLING = ['hset H *m_v', 'sadd S *m', 'zadd Z *f_m', 'zadd lex *0_m', 'rpush L *e'];
 const JUNK = ['junk', '0', '-1', '1.5', 'nx', 'count', 'limit', 'withscores', 'left', '(1', 'nan'];
 
@@ -48,6 +53,7 @@ const PLACEHOLDERS: Placeholders = {
   i: (random) => String(random.below(2) === 0 ? random.below(7) - 3 : random.below(600) - 300),
   n: (random) => String(random.below(oneIn(random, 3) ? 200 : 5)),
   f: score,
+  o: (random) => String(random.below(400_000) / 100_000 - 2),
   w: (random) => pick(random, ['1', '2', '-1', '0.5', '0']),
   b: (random) => pick(random, ['', '(']) + score(random),
   x: (random) => (oneIn(random, 8) ? pick(random, ['-', '+']) : pick(random, ['[', '(']) + member(random)),
@@ -66,7 +72,17 @@ export function randomCommand(random: Random): Words {
   // A scan must keep its COUNT.
   if (!oneIn(random, 8) || words.length < 3 || /scan/.test(words[0]!)) return words;
   const at = 2 + random.below(words.length - 2);
-  return words.with(at, pick(random, JUNK)).concat(oneIn(random, 3) ? [pick(random, JUNK)] : []);
+  const spoiled = words.with(at, pick(random, JUNK)).concat(oneIn(random, 3) ? [pick(random, JUNK)] : []);
+  // In Redis 7.0, ZRANK takes no option.
+  return /^z(rev)?rank$/.test(words[0]!) ? spoiled.slice(0, words.length) : spoiled;
+}
+
+/** Each geospatial command three times, on keys of their own. */
+export function geoCommands(random: Random): Words[] {
+  return GEO_TEMPLATES.repeat(3)
+    .trim()
+    .split(/ *[,\n] */)
+    .map((template) => expand(random, template, 300));
 }
 
 export function fillingCommands(random: Random): Words[] {

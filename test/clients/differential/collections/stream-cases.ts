@@ -88,7 +88,8 @@ function withEach(text: string, placeholder: string, words: readonly string[]): 
 }
 
 export const STREAM_CASES = ENTRIES + GROUPS;
+/** Without XREAD's `+`, which Redis 7.0 lacks. */
 export const STREAM_ARGUMENT_CASES =
-  withEach(WITH_ID, 'ID', SPECIAL_IDS) +
+  withEach(WITH_ID, 'ID', SPECIAL_IDS).replace(/ xread streams @\w \+,/g, '') +
   withEach(WITH_NUMBER, 'NUMBER', NUMBERS) +
   withEach(', xrange @e ID +; xrange @e - ID; xread streams @e ID; xadd @x ID a 1', 'ID', ID_SPELLINGS);

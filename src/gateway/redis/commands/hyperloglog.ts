@@ -1,0 +1,90 @@
+/** PFADD, PFCOUNT and PFMERGE. */
+import { Sketch } from '../../../ops/hyperloglog/sketch.js';
+import { eventsOfWrite } from '../../../ops/key-events.js';
+import { requireString } from '../../../ops/key-view.js';
+import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
+import type { TransactionView } from '../../../transactions/view.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { distinctFrom } from '../arguments.js';
+import type { Command, CommandContext } from '../execution/command-context.js';
+
+const HYPERLOGLOG = {
+  group: 'hyperloglog',
+  since: '2.8.9',
+  complexity: 'O(N) where N is the number of arguments',
+} as const;
+
+export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
+  {
+    ...HYPERLOGLOG,
+    name: 'pfadd',
+    syntax: 'key [element ...]',
+    flags: ['write', 'denyoom', 'fast'],
+    keyAccess: WRITE,
+    keyFlags: [['RW', 'insert']],
+    summary: 'Adds elements to a HyperLogLog. Returns 1 if that has changed it.',
+    begin: (context, args) =>
+      context.execute({ op: 'addDistinct', elements: args.copiesFrom(2) }, (reply, { done }) =>
+        reply.integer(Number(done)),
+      ),
+  },
+  {
+    ...HYPERLOGLOG,
+    name: 'pfcount',
+    syntax: 'key [key ...]',
+    flags: ['readonly'],
+    needsView: true,
+    order: 'keys',
+    summary: 'Estimates the number of distinct elements in the union of HyperLogLogs.',
+    begin: count,
+  },
+  {
+    ...HYPERLOGLOG,
+    name: 'pfmerge',
+    syntax: 'destkey:key [sourcekey:key ...]',
+    flags: ['write', 'denyoom'],
+    firstKeyAccess: READ_WRITE,
+    keyAccess: READ,
+    keyFlags: [
+      ['RW', 'access', 'insert'],
+      ['RO', 'access'],
+    ],
+    needsView: true,
+    summary: 'Atomically adds the elements of other HyperLogLogs to the first.',
+    begin: merge,
+  },
+];
+
+function count(context: CommandContext, args: RequestArguments): void {
+  if (args.count === 2)
+    return context.execute({ op: 'countDistinct' }, (reply, result) => reply.wideInteger(result.count));
+  const keys = distinctFrom(args, 1);
+  context.transact({
+    keys,
+    isReadOnly: true,
+    run(view) {
+      const total = Sketch.countUnion(sketchesAt(view, keys));
+      return (reply) => reply.wideInteger(total);
+    },
+  });
+}
+
+function merge(context: CommandContext, args: RequestArguments): void {
+  const keys = distinctFrom(args, 1);
+  context.transact({
+    keys,
+    run(view) {
+      const { value, expiryMs } = requireString(view.read(keys[0]!));
+      const sketch = new Sketch(value);
+      // The destination is merged too, which verifies all of it.
+      sketch.merge(sketchesAt(view, keys));
+      view.write(keys[0]!, { value: sketch.encode(), expiryMs });
+      view.notify(keys[0]!, ...eventsOfWrite(value !== undefined, true, ['pfadd']));
+      return (reply) => reply.status('OK');
+    },
+  });
+}
+
+function* sketchesAt(view: TransactionView, keys: readonly Uint8Array[]): Generator<Sketch> {
+  for (const key of keys) yield new Sketch(requireString(view.read(key)).value);
+}
