@@ -97,7 +97,7 @@ export function expand(
 ): string[] {
   return template.split(' ').flatMap((part) => {
     const times = part[0] === '*' ? 1 + random.below(repeatsMax) : part[0] === '?' ? random.below(2) : 1;
-    const tokens = part.replace(/^[*?]/, '').split('_');
+    const tokens = part.replace(/^[*?]/, '').split(/_(?!ro$)/);
     return Array.from({ length: times }, () => tokens.map((token) => word(random, token, more))).flat();
   });
 }
