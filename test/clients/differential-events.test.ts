@@ -12,6 +12,8 @@ import { itemsOf, textOf } from './suite/tables.js';
 import { testWith } from './tools.js';
 
 const KEY_CASES = cases(`
+  pfadd @k a; pfadd @k a; pfadd @k b; pfmerge @k2 @k; pfmerge @k2, sort @l alpha store @k; sort @absent store @k; sort @absent store @k
+  georadius @p 14 38 200 km store @k; georadiusbymember @p a 1 m storedist @k; georadius @p 0 0 1 m store @k
   set @k 1; set @k 1; set @k 2 ex 900; set @k 3 keepttl; set @k 4 nx; set @k 5 xx get; del @k; del @k
   setnx @k 1; setnx @k 2; setex @k 900 1; psetex @k 900000 1; getset @k 1; getdel @k; getdel @k, set @h 1
   mset @k 1; msetnx @k 1 @k2 2; msetnx @k2 1 @k3 2; unlink @k3 @absent @k2
