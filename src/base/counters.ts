@@ -66,6 +66,10 @@ export const TRANSACTION_COUNTERS = {
     'Contended transactions that this node has sent to another.',
   ),
   large: counter('transaction_large_total', 'Transactions that this node has admitted as large.'),
+  splitDeletes: counter(
+    'transaction_split_deletes_total',
+    'DEL and UNLINK commands that ran key by key, because their transaction was refused.',
+  ),
   aborts: counter(
     'transaction_aborts_total',
     'Times that a transaction left an attempt without a commit: after a conflict, a changed WATCH or a failure.',

@@ -6,4 +6,6 @@ export type PipelineMode = (typeof PIPELINE_MODES)[number];
 
 /** Whether MSET, DEL and UNLINK on several keys are a transaction of their own, outside MULTI and scripts. */
 export const MULTI_KEY_MODES = ['independent', 'atomic'] as const;
-export type MultiKeyMode = (typeof MULTI_KEY_MODES)[number];
+/** With `atomic-deletes`, only DEL and UNLINK are, and they delete key by key if their transaction is refused. */
+export const INITIAL_MULTI_KEY_MODES = ['atomic-deletes', ...MULTI_KEY_MODES] as const;
+export type MultiKeyMode = (typeof INITIAL_MULTI_KEY_MODES)[number];

@@ -14,7 +14,7 @@ import {
 import { REPLICAS_MAX, WEIGHT_MAX } from '../membership/config/cluster-config.js';
 import { FOUNDERS_MAX } from '../membership/startup/founders.js';
 import { LOG_LEVELS } from '../ports/log.js';
-import { MULTI_KEY_MODES, PIPELINE_MODES } from './redis-modes.js';
+import { INITIAL_MULTI_KEY_MODES, PIPELINE_MODES } from './redis-modes.js';
 import {
   ADDRESS,
   ADDRESSES,
@@ -172,9 +172,9 @@ const TABLE = {
     help: 'order of pipelined Redis commands: fenced (per key, and around locks) or strict (as sent)',
   }),
   /** Whether MSET, DEL and UNLINK on several keys are atomic on new Redis connections. */
-  redisMultikey: option(oneOf('mode', MULTI_KEY_MODES), {
-    fallback: 'independent',
-    help: 'how Redis MSET, DEL and UNLINK write several keys: independent (faster) or atomic',
+  redisMultikey: option(oneOf('mode', INITIAL_MULTI_KEY_MODES), {
+    fallback: 'atomic-deletes',
+    help: 'how Redis MSET, DEL and UNLINK write several keys: atomic-deletes, independent or atomic',
   }),
   /** The service name that Redis clients in Sentinel mode ask for. */
   sentinelName: option(NAME, {

@@ -1,5 +1,6 @@
 /** The only way from a gateway to the store. It opens sessions, and signals when gateways must apply backpressure. */
 
+import type { TransactionCounters } from '../base/counters.js';
 import type { Origin } from '../base/origin.js';
 import { requireFeature } from '../membership/availability.js';
 import { majority, quorumOf } from '../membership/config/cluster-config.js';
@@ -109,6 +110,10 @@ export class Service {
     return this.#backend.transactions.limits;
   }
 
+  get transactionCounters(): TransactionCounters {
+    return this.#backend.transactions.counters;
+  }
+
   /** Ends a long script of this node, which then has no effect. @returns whether there was one. */
   killScript(onlyFunction = false): boolean {
     return this.#backend.transactions.longQueue.killScript(onlyFunction);
@@ -152,6 +157,12 @@ export class Service {
     const { placement } = this.#backend.executor.coordinator;
     const replicas = Math.max(1, placement.owners(0).length);
     return Math.min(w || quorumOf(placement.writeQuorum, replicas), majority(replicas));
+  }
+
+  /** Whether the session's W is at least a majority. */
+  writesToMajority(session: ServiceSession): boolean {
+    const replicas = this.#backend.executor.coordinator.placement.owners(0).length;
+    return this.copiesPerWrite(session) >= majority(replicas);
   }
 
   /** Runs `begin`, whose requests have already spent this much of their time waiting. */

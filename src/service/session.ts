@@ -89,7 +89,7 @@ export interface Backend extends TransferBackend {
   readonly forwarding: Forwarding;
   readonly transactions: Pick<
     Transactions,
-    'run' | 'readTogether' | 'claims' | 'limits' | 'longQueue' | 'newPrecedence'
+    'run' | 'readTogether' | 'claims' | 'limits' | 'longQueue' | 'newPrecedence' | 'counters'
   >;
   readonly watches: Pick<Watches, 'open'>;
   readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping'>;

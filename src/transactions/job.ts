@@ -43,6 +43,7 @@ export class Job<R> {
   readonly returnsVersions: boolean;
   readonly hasClaim: boolean;
   readonly settles: boolean;
+  readonly isSplittableDelete: boolean;
   readonly deadline: Deadline;
   /** The caller's timeout for a transaction that is a single step; 0 for the default. */
   readonly timeoutMs: number;
@@ -107,6 +108,7 @@ export class Job<R> {
     this.returnsVersions = request.returnsVersions === true;
     this.hasClaim = request.hasClaim === true;
     this.settles = request.settles === true;
+    this.isSplittableDelete = request.isSplittableDelete === true;
     if (request.keyNames !== undefined) this.keys = new NamedKeys(request.keyNames);
     for (const key of request.keys) this.keys.set(latin1(key), key);
     this.declaredCount = this.keys.size;

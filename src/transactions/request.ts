@@ -24,6 +24,11 @@ export interface TransactionRequest<R> {
   readonly timeoutMs?: number | undefined;
   /** It fails instead of becoming large, because its caller can split it. */
   readonly staysSmall?: boolean | undefined;
+  /**
+   * It only deletes its keys, and its caller deletes them one by one after a definite error. It therefore locks no absent key,
+   * copies no value into an intent on a full disk, and does not wait for replicas to return.
+   */
+  readonly isSplittableDelete?: boolean | undefined;
   /** It has proved long as an atomic operation, so it starts on the worker. It needs a program. */
   readonly isLong?: boolean | undefined;
   /** For a request that can be very long. */

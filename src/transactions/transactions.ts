@@ -328,7 +328,7 @@ export class Transactions {
       if (error instanceof LimitError && job.mayExceed(error.limit)) throw error;
       const code = error instanceof KvError && error.definite ? error.code : undefined;
       if (code === 'TOO_LARGE' && job.dropPredictedKeys()) return undefined;
-      const isFull = code === 'NO_SPACE' && !(error instanceof OutOfMemory);
+      const isFull = code === 'NO_SPACE' && !(error instanceof OutOfMemory) && !job.isSplittableDelete;
       if (!isFull || job.room !== 'assumed' || this.#parts.registers.featureLevel < LASTING_MARKS_LEVEL)
         throw error;
       job.room = 'refused';

@@ -38,7 +38,7 @@ test('defaults', async (t) => {
     sentinelName: 'mymaster',
     disconnectWhenCutOff: false,
     redisPipeline: 'fenced',
-    redisMultikey: 'independent',
+    redisMultikey: 'atomic-deletes',
     clusterSecretFile: '',
     passwordFile: '',
     tlsCert: '',

@@ -223,7 +223,7 @@ export class LargeLocks extends Locks {
         const { failures } = await this.#inParallel(pending, take);
         const pauseMs = repeats * REPEAT_PAUSE_MS;
         for (const { error } of failures)
-          if (deadline.remainingMs <= pauseMs || !mayPass(asKvError(error))) throw error;
+          if (deadline.remainingMs <= pauseMs || !mayPass(asKvError(error), this.#job)) throw error;
         if (failures.length > 0) await deadline.sleep(pauseMs);
         pending = failures.map(({ index }) => pending[index]!);
       }
@@ -320,6 +320,7 @@ export class LargeLocks extends Locks {
 }
 
 /** Whether the cause of a step's failure may be gone after a pause. */
-function mayPass({ code }: KvError): boolean {
+function mayPass({ code }: KvError, job: Job<unknown>): boolean {
+  if (code === 'QUORUM_UNAVAILABLE') return !job.isSplittableDelete;
   return code === 'BUSY' || code.startsWith('QUORUM_');
 }

@@ -9,7 +9,7 @@ import { WATCH_CHANGED } from '../running/run.js';
 import type { Holder, Steps } from '../steps.js';
 import { NO_WRITES, type Writes } from '../transaction-record.js';
 import type { Batch } from './batch.js';
-import { type LockParts, Locks } from './locks.js';
+import { type LockParts, Locks, onlyDeletes } from './locks.js';
 import { ALONE, CONFLICT, type Setback, type Unknown } from './participant.js';
 import { Series } from './series.js';
 import { SpeculativeSeries, type Speculator } from './speculation.js';
@@ -55,7 +55,10 @@ export class Attempt {
   async decide(): Promise<Decision> {
     let series: Series | undefined;
     try {
-      if (this.#parts.speculator.suits(this.batch)) await this.#speculate();
+      const { speculator } = this.#parts;
+      if (speculator.suits(this.batch)) await this.#speculate();
+      else if (this.batch.participants().some(onlyDeletes) && this.#mayObserve())
+        this.locks.mayBeAbsent = (key) => speculator.local.peek(key)?.value === undefined;
       series = await this.prepare();
       series?.namePages();
     } catch (error) {
@@ -79,7 +82,7 @@ export class Attempt {
       // A speculative series has no watches, and no run for a latecomer.
       if (this.round++ === 0 && this.#speculation === undefined) {
         this.#endFiredWatches();
-        batch.admit((job) => locks.covers(job));
+        if (!locks.hasObservedKeys) batch.admit((job) => locks.covers(job));
       }
       locks.evict();
       const series = await this.runSeries();

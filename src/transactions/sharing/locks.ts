@@ -49,6 +49,8 @@ export class Locks {
   readonly skipped = new Set<string>();
   /** If set, only these keys get locks, and the others are observed. */
   expectedWrites: Writes | undefined;
+  /** If set, a key that is only to be deleted is observed if it passes this test and is absent. Its lock would leave a tombstone. */
+  mayBeAbsent: ((key: Uint8Array) => boolean) | undefined;
   /** Set when a large attempt starts to release. Resolves once its large values are released, or one of them has failed. */
   slowReleases: Promise<unknown> | undefined;
   readonly #parts: LockParts;
@@ -88,6 +90,10 @@ export class Locks {
     }
   }
 
+  get hasObservedKeys(): boolean {
+    return this.#observed.size > 0;
+  }
+
   /** Whether none of these keys is merely observed. */
   mayWrite(writes: Writes): boolean {
     for (const name of this.#observed.keys()) if (writes.has(name)) return false;
@@ -97,7 +103,7 @@ export class Locks {
   /** The next round locks the skipped and the observed keys too. */
   endExemptions(): void {
     this.skipped.clear();
-    this.expectedWrites = undefined;
+    this.expectedWrites = this.mayBeAbsent = undefined;
     for (const [name, { state, payer }] of this.#observed) {
       const bytes = heldBytesOf(state.value);
       payer.lockedBytes -= bytes;
@@ -171,8 +177,10 @@ export class Locks {
     const key = payer.job.keys.get(name)!;
     try {
       const isOnlyRead = this.expectedWrites?.has(name) === false;
-      const first = isOnlyRead ? await this.steps.observe(key, this.batch.deadline.step()) : undefined;
-      if (first === undefined) await this.#lock(name, key, payer);
+      const readsFirst = isOnlyRead || (users.every(onlyDeletes) && this.mayBeAbsent?.(key) === true);
+      const first = readsFirst ? await this.steps.observe(key, this.batch.deadline.step()) : undefined;
+      if (first === undefined || (!isOnlyRead && first.state.value !== undefined))
+        await this.#lock(name, key, payer);
       else {
         this.#keep(name, first.state, payer);
         if (this.states.has(name)) this.#observed.set(name, { ...first, payer });
@@ -261,4 +269,8 @@ export class Locks {
     }
     return blockers === undefined ? other : { kind: 'conflict', blockers };
   }
+}
+
+export function onlyDeletes({ job }: Participant): boolean {
+  return job.isSplittableDelete;
 }

@@ -54,7 +54,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
           'Sets or returns whether MSET, DEL and UNLINK on several keys are atomic on this connection.',
         order: 'alone',
         begin: (context, args) =>
-          modeCommand(context, args, MULTI_KEY_MODES, context.session.multiKeyMode, (mode) => {
+          modeCommand(context, args, MULTI_KEY_MODES, modeOfMset(context), (mode) => {
             context.session.multiKeyMode = mode;
           }),
       },
@@ -143,6 +143,11 @@ function modeCommand<Mode extends string>(
   if (mode === undefined || args.count > 3) return context.fail(SYNTAX_ERROR);
   select(mode);
   context.reply(OK);
+}
+
+/** Released programs know only these two modes. */
+function modeOfMset({ session }: CommandContext): 'independent' | 'atomic' {
+  return session.multiKeyMode === 'atomic' ? 'atomic' : 'independent';
 }
 
 function getWith(context: CommandContext, args: RequestArguments): void {

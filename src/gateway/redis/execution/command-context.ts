@@ -55,6 +55,8 @@ export interface ViewRequest<R> {
   /** May have duplicates. The bytes must stay valid after `begin` has returned. */
   readonly keys: readonly Uint8Array[];
   readonly isReadOnly?: boolean;
+  /** See `TransactionRequest`. */
+  readonly isSplittableDelete?: boolean;
   /** Unused inside MULTI. */
   readonly timeoutMs?: number;
   /** Must be pure, because it may run several times. If it throws, it writes nothing. */

@@ -23,7 +23,7 @@ import type {
   Session,
   ViewRequest,
 } from './command-context.js';
-import { type KeyWrite, writeKeyOnView } from './key-writes.js';
+import type { KeyWrite } from './key-writes.js';
 import { ManyValues } from './many-values.js';
 import type { Runner } from './runner.js';
 
@@ -158,12 +158,7 @@ export class Invocation implements CommandContext {
 
   writeKeys(writes: readonly KeyWrite[], reply: ReplyTo<number>): void {
     const replyOf = (changed: number) => (writer: ReplyWriter) => reply(writer, changed);
-    const writing = this.#runner.writeIndependently(writes);
-    if (writing !== undefined) return this.replyWith(writing.then(replyOf));
-    this.transact({
-      keys: writes.map(({ key }) => key),
-      run: (view) => replyOf(writes.filter((write) => writeKeyOnView(view, write)).length),
-    });
+    this.#runner.writeKeys(this, { writes, replyOf }, this.#args);
   }
 
   transact(request: ViewRequest<Reply>): void {

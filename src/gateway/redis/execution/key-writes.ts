@@ -4,6 +4,7 @@ import { forEachKey, PARALLEL } from '../../../base/key-window.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { Executed } from '../../../service/executor.js';
 import type { TransactionView } from '../../../transactions/view.js';
+import type { Reply } from '../replies.js';
 
 /** The target of a command's operations: the service or, in a transaction, its key sequence. */
 export interface Keys {
@@ -16,6 +17,11 @@ export interface KeyWrite {
   readonly key: Uint8Array;
   /** Undefined deletes the key. */
   readonly value: Uint8Array | undefined;
+}
+
+export interface KeyWrites {
+  readonly writes: readonly KeyWrite[];
+  readonly replyOf: (changedCount: number) => Reply;
 }
 
 /**
@@ -60,6 +66,13 @@ export function writeKey(keys: Keys, { key, value }: KeyWrite): Promise<number> 
 /** @returns whether the key was changed. */
 export function writeKeyOnView(view: TransactionView, { key, value }: KeyWrite): boolean {
   return view.execute(key, writeOperation(value, 0)).done;
+}
+
+export function asTransaction({ writes, replyOf }: KeyWrites) {
+  return {
+    keys: writes.map(({ key }) => key),
+    run: (view: TransactionView) => replyOf(writes.filter((write) => writeKeyOnView(view, write)).length),
+  };
 }
 
 /** A plain write as an operation. `value` must not change afterwards. */

@@ -1,6 +1,6 @@
 /** Runs commands as operations: in a sequence (`key-sequence.ts`), or each as its own request to the service. */
 
-import { assert } from '../../../base/errors.js';
+import { assert, requireKvError } from '../../../base/errors.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { Executed } from '../../../service/executor.js';
 import type { Message } from '../../../service/pubsub/topics.js';
@@ -10,7 +10,14 @@ import { errorTextOf } from '../errors.js';
 import { OK, type Reply } from '../replies.js';
 import type { Counters } from '../statistics/statistics.js';
 import type { CommandContext, Session, ViewRequest } from './command-context.js';
-import { type Keys, type KeyWrite, writeAll, writeKey, writeOperation } from './key-writes.js';
+import {
+  asTransaction,
+  type Keys,
+  type KeyWrites,
+  writeAll,
+  writeKey,
+  writeOperation,
+} from './key-writes.js';
 import { commandProgram, scriptProgram } from './list-program.js';
 import type { ManyValues } from './many-values.js';
 import { type Counted, runCounted } from './run-statistics.js';
@@ -76,20 +83,45 @@ export class OperationRunner implements Runner {
     context.replyWith(reading.then(() => reply));
   }
 
-  writeIndependently(writes: readonly KeyWrite[]): Promise<number> | undefined {
-    if (writes.length > 1 && this.#session.multiKeyMode === 'atomic') return undefined;
-    if (writes.length === 1) return writeKey(this.#keys, writes[0]!);
-    return writeAll(writes, (write) => writeKey(this.#keys, write).then(Boolean));
+  writeKeys(context: CommandContext, request: KeyWrites, args: RequestArguments | undefined): void {
+    const { multiKeyMode, host, store } = this.#session;
+    const { writes, replyOf } = request;
+    if (writes.length === 1) return context.replyWith(writeKey(this.#keys, writes[0]!).then(replyOf));
+    if (multiKeyMode === 'atomic') return this.transact(context, asTransaction(request), args);
+    const writeEach = () =>
+      writeAll(writes, (write) => writeKey(this.#keys, write).then(Boolean)).then(replyOf);
+    const isAtomicDelete =
+      multiKeyMode === 'atomic-deletes' &&
+      writes[0]!.value === undefined &&
+      host.service.writesToMajority(store);
+    if (!isAtomicDelete) return context.replyWith(writeEach());
+    const deleting = this.#transact(context, { ...asTransaction(request), isSplittableDelete: true }, args);
+    context.replyWith(
+      deleting.catch((error: unknown) => {
+        // A second delete could remove values that were written after the first.
+        if (!requireKvError(error).definite) throw error;
+        host.service.transactionCounters.splitDeletes++;
+        return writeEach();
+      }),
+    );
   }
 
   transact(context: CommandContext, request: ViewRequest<Reply>, args: RequestArguments | undefined): void {
+    context.replyWith(this.#transact(context, request, args));
+  }
+
+  #transact(
+    context: CommandContext,
+    request: ViewRequest<Reply>,
+    args: RequestArguments | undefined,
+  ): Promise<Reply> {
     const { store } = this.#session;
     assert(this.#keys === store, 'a command that calls transact declares needsView');
     store.replyIndex = context.replyIndex;
     const program = request.script
       ? scriptProgram(context, args, request.script)
       : args && commandProgram(context, args);
-    context.replyWith(transactCounted(this.#session, { ...request, program }) as Promise<Reply>);
+    return transactCounted(this.#session, { ...request, program }) as Promise<Reply>;
   }
 
   publish(context: CommandContext, message: Message): void {

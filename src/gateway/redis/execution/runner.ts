@@ -13,7 +13,7 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { type Reply, replyEntry } from '../replies.js';
 import type { Counters } from '../statistics/statistics.js';
 import type { CommandContext, ViewRequest } from './command-context.js';
-import type { KeyWrite } from './key-writes.js';
+import type { KeyWrites } from './key-writes.js';
 import type { ManyValues } from './many-values.js';
 
 export interface Runner {
@@ -40,8 +40,8 @@ export interface Runner {
     onResult: (result: ResultOf<O>) => void,
   ): void;
   readKeys(context: CommandContext, values: ManyValues, reply: Reply): void;
-  /** Undefined if the writes must be a transaction. Resolves with the number of changed keys. */
-  writeIndependently(writes: readonly KeyWrite[]): Promise<number> | undefined;
+  /** @param args as for {@link transact}. */
+  writeKeys(context: CommandContext, request: KeyWrites, args: RequestArguments | undefined): void;
   /** @param args the command's, valid during the call. Undefined if it has had to wait for its `prepare` step. */
   transact(context: CommandContext, request: ViewRequest<Reply>, args: RequestArguments | undefined): void;
   publish(context: CommandContext, message: Message): void;

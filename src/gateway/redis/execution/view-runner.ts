@@ -10,7 +10,7 @@ import { errorTextOf, ReplyError } from '../errors.js';
 import { OK, type Reply } from '../replies.js';
 import { BufferedExchange, type BufferedReply } from './buffered-exchange.js';
 import type { CommandContext, RunnableCommand, Session, ViewRequest } from './command-context.js';
-import { writeOperation } from './key-writes.js';
+import { asTransaction, type KeyWrites, writeOperation } from './key-writes.js';
 import type { ManyValues } from './many-values.js';
 import { RunStatistics } from './run-statistics.js';
 import { countLookUp, getByOperation, type Runner } from './runner.js';
@@ -121,7 +121,9 @@ class ViewRunner implements Runner {
     context.reply(reply);
   }
 
-  writeIndependently(): undefined {}
+  writeKeys(context: CommandContext, request: KeyWrites): void {
+    this.transact(context, asTransaction(request));
+  }
 
   transact(context: CommandContext, { run }: ViewRequest<Reply>): void {
     const savepoint = this.#view.savepoint();
