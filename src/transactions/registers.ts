@@ -19,6 +19,7 @@ import { KeyRef } from '../ring/key-ref.js';
 import { slotOf } from '../ring/slot.js';
 import type { MemoryAccount, Requester } from '../scheduling/memory/account.js';
 import type { Version } from '../version/version.js';
+import { DroppedState } from './dropped-state.js';
 import type { RememberedStates } from './remembered-states.js';
 
 /** Pure, because it runs again after a dead proposal. Its result must not refer to the bytes of `found`. */
@@ -95,7 +96,8 @@ export class Registers {
   /** @throws KvError `NO_SPACE` if the replicas have no room for these writes. Both maps are by key in Latin-1. */
   requireRoom(before: ReadonlyMap<string, KeyState>, writes: ReadonlyMap<string, KeyState>): void {
     for (const [name, after] of writes) {
-      const growth = growthOf(before.get(name)!, after);
+      const old = before.get(name)!;
+      const growth = growthOf(old, after, old instanceof DroppedState ? old.bytes : undefined);
       const error = noMajorityRoomError(this.#coordinator.placement, this.keyRef(latin1Bytes(name)), growth);
       if (error !== undefined) throw error;
     }

@@ -24,11 +24,12 @@ export function hasShortage(owners: readonly ReplicaPeer[]): boolean {
 /**
  * Undefined if the new state takes no more room than the old one, as after a delete or a change of expiry.
  * The release of an intent must always pass, or the key would stay locked.
+ * @param beforeBytes the size of the old value, if `before` does not hold it.
  */
-export function growthOf(before: KeyState, after: KeyState): Growth | undefined {
+export function growthOf(before: KeyState, after: KeyState, beforeBytes?: number): Growth | undefined {
   if (after.value === undefined || before.isProvisional === true) return undefined;
   if (before.value === undefined) return 'key';
-  if (after.value.length <= before.value.length) return undefined;
+  if (after.value.length <= (beforeBytes ?? before.value.length)) return undefined;
   return isPaged(after.value) ? 'key' : 'bytes';
 }
 

@@ -1,5 +1,6 @@
 /** What bounds the memory of a large transaction. */
 import t from 'tap';
+import { Space } from '../../../src/storage/space.js';
 import { Registers, type StepOptions } from '../../../src/transactions/registers.js';
 import { Steps } from '../../../src/transactions/steps.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
@@ -102,4 +103,26 @@ t.test('values return from the worker as positions in a MULTI', async (t) => {
   for (const i of [0, 300, 350, 8550, 8599]) t.equal(await client.run('GET', keyOf(i)), `"${values[i]}"`);
   t.equal(await client.run('GET', 'k8500'), `"${values[8500]}!"`);
   t.matchStrict(await client.run('TTL', 'k8550'), /^:95[45]\d$/);
+});
+
+async function withDroppedValues(count: number, bytes: number) {
+  const sizes = { heldBytesMax: 1000 };
+  const options = { replicas: 1, transactionLimits: { small: sizes, large: sizes } };
+  const cluster = await Cluster.formed({ nodes: ['a'], options });
+  const client = await RespClient.connect(cluster, 'a');
+  const keys = numbered('k', count);
+  await client.lines(...keys.map((key) => `SETRANGE ${key} ${bytes - 1} x`));
+  return { cluster, evaluate: (script: string) => client.run('EVAL', script, `${count}`, ...keys) };
+}
+
+t.test('on a full disk, a dropped value may be replaced by one that is no larger', async (t) => {
+  const { cluster, evaluate } = await withDroppedValues(4, 2000);
+  const space = cluster.machine('a').node!.space!;
+  // The node's own monitors would take the report back.
+  space.report = () => {};
+  Space.prototype.report.call(space, 'disk', 'short');
+  await cluster.run(1000);
+  const setAll = (bytes: number) =>
+    evaluate(`for _, key in ipairs(KEYS) do redis.call('set', key, string.rep('y', ${bytes})) end return 1`);
+  t.matchStrict([await setAll(2001), await setAll(2000), await setAll(5)], [/^-OOM /, ':1', ':1']);
 });
