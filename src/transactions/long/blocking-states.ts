@@ -1,5 +1,5 @@
 /** The states of a long run, on the worker. It asks for them block by block, and keeps the latest. */
-import { currentMeter } from '../../base/work-meter.js';
+import { currentMeter, spend, spendOnCopy } from '../../base/work-meter.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { UNKNOWN } from '../local-states.js';
 import { entryBytesOf } from '../pages/sizes.js';
@@ -13,6 +13,15 @@ export const STATE_CACHE_BYTES = 16 * 1024 * 1024;
 const PEEKS_MIN = 256;
 /** A long run is costly to repeat, so a void one more than doubles its keys. */
 const MISSING_PER_KEY = 8;
+/** Each key may cause this many loads without paying, so a few passes complete in any order, although each use loads a whole block. */
+const FREE_LOADS = 3;
+
+interface Place {
+  readonly block: number;
+  readonly at: number;
+  isUsed: boolean;
+  loads: number;
+}
 
 export class BlockingStates implements ViewStates {
   /** The unlocked states that the run has used. If there is one, the run is void. */
@@ -22,7 +31,7 @@ export class BlockingStates implements ViewStates {
   readonly #task: RunTask;
   readonly #questions: Questions;
   readonly #allowance: GrowingAllowance;
-  readonly #places = new Map<string, { readonly block: number; readonly at: number; isUsed: boolean }>();
+  readonly #places = new Map<string, Place>();
   readonly #blocks = new BoundedCache<number, readonly FoundKey[]>(STATE_CACHE_BYTES);
   #peekedBytes = 0;
 
@@ -31,7 +40,8 @@ export class BlockingStates implements ViewStates {
     this.#questions = questions;
     this.#allowance = allowance;
     for (const [block, names] of task.blocks.entries())
-      for (const [at, name] of names.entries()) this.#places.set(name, { block, at, isUsed: false });
+      for (const [at, name] of names.entries())
+        this.#places.set(name, { block, at, isUsed: false, loads: 0 });
   }
 
   get size(): number {
@@ -51,7 +61,7 @@ export class BlockingStates implements ViewStates {
   get(name: string): FoundKey | undefined {
     const place = this.#places.get(name);
     if (place === undefined) return this.guessed.has(name) ? UNKNOWN : this.peeked.get(name);
-    const state = (this.#blocks.get(place.block) ?? this.#load(place.block))[place.at]!;
+    const state = (this.#blocks.get(place.block) ?? this.#load(place))[place.at]!;
     if (!place.isUsed) this.#allowance.onValue(state.value);
     place.isUsed = true;
     return state;
@@ -88,10 +98,14 @@ export class BlockingStates implements ViewStates {
     return state;
   }
 
-  #load(block: number): readonly FoundKey[] {
+  #load(place: Place): readonly FoundKey[] {
+    const { block } = place;
+    const isPaid = ++place.loads > FREE_LOADS;
+    if (isPaid) spend(this.#task.reloadSteps[block]!);
     const states = this.#questions.block(block).map(stateOf);
     const bytes = states.reduce((sum, { value }) => sum + entryBytesOf('', value), 0);
     this.#blocks.add(block, states, bytes);
+    if (isPaid) spendOnCopy(bytes);
     return states;
   }
 }

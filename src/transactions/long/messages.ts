@@ -29,6 +29,8 @@ export interface RunTask {
   readonly keyCount: number;
   /** The keys that have a state, in the blocks in which the worker asks for them. */
   readonly blocks: readonly (readonly string[])[];
+  /** By block, what it costs to read its dropped values again. */
+  readonly reloadSteps: readonly number[];
   readonly hasPredictions: boolean;
   readonly missingMin: number | undefined;
   /** The run may ask for the unlocked states of other keys. */

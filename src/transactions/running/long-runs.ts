@@ -44,6 +44,9 @@ const BLOCK_BYTES = 128 * 1024;
 const DROPPED_BYTES_MIN = BLOCK_BYTES / 32;
 /** What the event loop spends on each key that crosses. */
 const KEY_STEPS = 100;
+/** What the quorum read of a dropped value costs. */
+const RELOAD_STEPS = 4000;
+const RELOAD_STEPS_PER_BYTE = 4;
 
 export class LongRuns<R> implements LongJob {
   readonly owner: RunOwner;
@@ -67,7 +70,7 @@ export class LongRuns<R> implements LongJob {
   async run(input: RunInput, mayPeek: boolean): Promise<Run<R>> {
     const { queue, random, pages, work, counters } = this.#parts;
     const { keys, isReadOnly, limits } = this.owner;
-    const { blocks, blockStates } = await this.#blocksOf(input.states);
+    const { blocks, blockStates, reloadSteps } = await this.#blocksOf(input.states);
     const task: RunTask = {
       program: this.#program.input,
       lent: this.#program.lent ?? [],
@@ -79,6 +82,7 @@ export class LongRuns<R> implements LongJob {
       steps: work.limits.longSteps,
       keyCount: keys.size,
       blocks,
+      reloadSteps,
       hasPredictions: input.states.hasPredictions === true,
       missingMin: input.states.missingMin,
       mayPeek,
@@ -110,6 +114,7 @@ export class LongRuns<R> implements LongJob {
   async #blocksOf(states: ViewStates) {
     const blocks: string[][] = [];
     const blockStates: FoundKey[][] = [];
+    const reloadSteps: number[] = [];
     let bytes = BLOCK_BYTES;
     await this.#forEach(this.owner.keys.keys(), (name) => {
       const state = states.get(name);
@@ -117,14 +122,18 @@ export class LongRuns<R> implements LongJob {
       if (bytes >= BLOCK_BYTES) {
         blocks.push([]);
         blockStates.push([]);
+        reloadSteps.push(0);
         bytes = 0;
       }
       bytes += entryBytesOf(name, state.value);
-      if (state instanceof DroppedState) bytes += Math.max(DROPPED_BYTES_MIN, state.bytes);
+      if (state instanceof DroppedState) {
+        bytes += Math.max(DROPPED_BYTES_MIN, state.bytes);
+        reloadSteps[blocks.length - 1]! += RELOAD_STEPS + RELOAD_STEPS_PER_BYTE * state.bytes;
+      }
       blocks.at(-1)!.push(name);
       blockStates.at(-1)!.push(state);
     });
-    return { blocks, blockStates };
+    return { blocks, blockStates, reloadSteps };
   }
 
   #answersFor({ nowMs, stateBytes }: RunInput, block: Answers['block']): Answers {
