@@ -120,6 +120,14 @@ export type WatchCounters = Record<keyof typeof WATCH_COUNTERS, number>;
 
 export const BLOCKING_COUNTERS = {
   waiters: gauge('blocking_waiters', 'Blocking commands that wait on this node.'),
+  barriers: counter(
+    'blocking_barriers_total',
+    'Times that a request let the blocked clients of its keys be served first.',
+  ),
+  barrierTimeouts: counter(
+    'blocking_barrier_timeouts_total',
+    'Such waits that ended at their time limit. The request may have overtaken a blocked client.',
+  ),
   inDoubt: counter(
     'blocking_in_doubt_total',
     'Blocking pops, and returns of their elements, whose outcome stayed unknown. Each may have caused a duplicate.',

@@ -109,7 +109,19 @@ export function composeService(context: ServiceContext) {
   const collections = new Collections({ bytesMax, random, placement });
   const { memory } = coordinator;
   const tracking = new Tracking({ clock, memory, transactions, subscriptions, placement });
-  const blocking = new Blocking({ clock, log, memory, transactions, subscriptions, collections, placement });
+  const blocking = new Blocking({
+    clock,
+    log,
+    memory,
+    transactions,
+    subscriptions,
+    collections,
+    placement,
+    hasher,
+    roundTrips: coordinator.roundTrips,
+    peers: background.watchLinks.peers,
+  });
+  transactions.waiters = blocking.barriers;
   const service = new Service({
     executor,
     forwarding,

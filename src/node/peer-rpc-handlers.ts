@@ -1,6 +1,7 @@
 /** The dispatch table of peer RPCs, collected from the components that serve them. */
 
 import type { PeerLink } from '../links/peer-link.js';
+import type { Blocking } from '../service/blocking/blocking.js';
 import { clockAdvanceHandler } from '../service/cluster/clock-advance.js';
 import type { ClusterReads } from '../service/cluster/cluster-reads.js';
 import type { KeyCounts } from '../service/cluster/key-counts.js';
@@ -29,6 +30,7 @@ export interface PeerRpcTargets
       | 'witnessed'
     >,
     BackgroundTasks {
+  readonly blocking: Blocking;
   readonly counts: KeyCounts;
   readonly reads: ClusterReads;
   readonly recordSync: RecordSync;
@@ -46,6 +48,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.agreement,
     targets.antiEntropyHandlers,
     targets.backupViews,
+    targets.blocking,
     targets.collector,
     targets.counts,
     targets.detection.detector,

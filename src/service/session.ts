@@ -42,6 +42,7 @@ import { putAtomically } from './atomic-put.js';
 import type { ReplyFormat } from './blocking/blocked-command.js';
 import type { Blocking } from './blocking/blocking.js';
 import type { Blocked } from './blocking/waiter.js';
+import { WaiterGate } from './blocking/waiter-gate.js';
 import { checkedAdministration, checkedBackups } from './checked-administration.js';
 import type { Administration } from './cluster/admin.js';
 import type { BackupSteps } from './cluster/backups.js';
@@ -92,7 +93,7 @@ export interface Backend extends TransferBackend {
     'run' | 'readTogether' | 'claims' | 'limits' | 'longQueue' | 'newPrecedence' | 'counters'
   >;
   readonly watches: Pick<Watches, 'open'>;
-  readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping'>;
+  readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping' | 'barriers'>;
   readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
   readonly recentVersionTime: () => number;
@@ -152,6 +153,7 @@ export class ServiceSession {
   readonly #backend: Backend;
   readonly #coordinator: Coordinator;
   readonly #claims: Claims;
+  readonly #gate: WaiterGate;
   readonly #checks: KeyChecks;
   /**
    * The Redis gateway checks each command by its own name, before the command reaches this session. For the other
@@ -173,6 +175,7 @@ export class ServiceSession {
     this.#coordinator = backend.executor.coordinator;
     this.account = this.#coordinator.memory.nodeAccount;
     this.#claims = backend.transactions.claims;
+    this.#gate = new WaiterGate(backend.blocking.barriers, backend.executor.clock);
     this.#checksCommands = caller.origin !== FROM_REDIS;
     this.#checks = new KeyChecks(this.access, this.#checksCommands, this.#coordinator);
     this.#wantsVersions = caller.origin !== FROM_REDIS;
@@ -203,7 +206,13 @@ export class ServiceSession {
     const problem = this.#checks.problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
     if (problem !== undefined) return responder.onError(token, problem.code, problem.message, true);
     const quorum = this.observer === undefined ? r : this.#observe(responder, key, r, 'readQuorum');
-    this.#coordinator.get(key, quorum, timeoutMs, responder, token);
+    if (this.#gate.holdsRead(key)) this.#getLater(key.copy(), quorum, timeoutMs, responder, token);
+    else this.#coordinator.get(key, quorum, timeoutMs, responder, token);
+  }
+
+  #getLater(key: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number): void {
+    const start = () => this.#coordinator.get(key, r, timeoutMs, responder, token);
+    void this.#gate.beforeRead(key, timeoutMs).then(start);
   }
 
   /** Lets the observer see the result of a plain read or write. @returns the quorum to use. */
@@ -233,10 +242,10 @@ export class ServiceSession {
     const permission = value === undefined ? permissions.DEL : permissions.SET;
     const problem = this.#checks.problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
-    else if (!this.#claims.holdsWrite(key, length))
+    else if (!this.#claims.holdsWrite(key, length) && !this.#gate.holdsWrite(key))
       this.#put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
     else
-      this.#putAfterClaims(
+      this.#putLater(
         key.copy(),
         value?.subarray(start, start + length),
         expiryMs,
@@ -247,7 +256,7 @@ export class ServiceSession {
       );
   }
 
-  #putAfterClaims(
+  #putLater(
     key: KeyRef,
     value: Uint8Array | undefined,
     expiryMs: number,
@@ -258,18 +267,17 @@ export class ServiceSession {
   ): void {
     const copy = value && copyBytes(value);
     const length = copy?.length ?? 0;
-    void this.#released(key, length, timeoutMs).then(
-      () => this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token),
-      (error: KvError) => responder.onError(token, error.code, error.message, true),
-    );
+    const requester = this.#requester();
+    const put = () => this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token);
+    const fail = (error: KvError) => responder.onError(token, error.code, error.message, true);
+    void this.#gate.put(key, timeoutMs, async () => {
+      if (!this.#claims.holdsWrite(key, length)) return put();
+      await this.#claims.released(key, length, timeoutMs, requester).then(put, fail);
+    });
   }
 
   #requester(): Requester {
     return { account: this.account, isPatient: this.isPatient };
-  }
-
-  #released(key: KeyRef, bytes: number, timeoutMs: number): Promise<void> {
-    return this.#claims.released(key, bytes, timeoutMs, this.#requester());
   }
 
   #put(
@@ -350,6 +358,13 @@ export class ServiceSession {
       order,
       onApplied: options.onApplied,
     };
+    if (this.#gate.isOpen) return this.#dispatch(key, operation, r, execution);
+    return this.#gate.execute(key, operation, timeoutMs, (at, part) =>
+      this.#dispatch(at, part, r, execution),
+    );
+  }
+
+  #dispatch<O extends Operation>(key: Uint8Array, operation: O, r: number, execution: Execution) {
     const { executor, forwarding } = this.#backend;
     if (accessOf(operation) === 'read') return executor.read(key, operation, r, execution);
     const claims = this.#claims;
@@ -358,7 +373,8 @@ export class ServiceSession {
     const bytes = encodedBytesMax(operation);
     if (!claims.holdsWrite(ref, bytes)) return forwarding.write(key, operation, execution);
     const copy = copyBytes(key);
-    return this.#released(ref, bytes, timeoutMs).then(() => forwarding.write(copy, operation, execution));
+    const released = claims.released(ref, bytes, execution.timeoutMs, execution);
+    return released.then(() => forwarding.write(copy, operation, execution));
   }
 
   /**
@@ -411,6 +427,7 @@ export class ServiceSession {
         access,
         account,
         database,
+        gate: this.#gate,
         keyProblem: (needed, key) => this.#checks.keyProblem(needed, key, 0, key.length),
         transact: (request) => this.#transact(request, database, { account, replyIndex, isPatient: true }),
       },
@@ -578,7 +595,8 @@ export class ServiceSession {
   /** For FLUSHALL and FLUSHDB, which the Redis gateway has authorized. */
   flush(request: Omit<FlushRequest, 'r' | 'w'>): Promise<void> {
     assert(!this.#checksCommands, 'only the Redis gateway flushes');
-    return this.#backend.flushes.run({ ...request, r: this.r, w: this.w });
+    const run = () => this.#backend.flushes.run({ ...request, r: this.r, w: this.w });
+    return this.#gate.isOpen ? run() : this.#backend.blocking.barriers.serveAllKeys().then(run);
   }
 
   /** For the ACL commands, which the Redis gateway has authorized. */

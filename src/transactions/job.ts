@@ -10,8 +10,10 @@ import { JobListings } from './job-listings.js';
 import type { SizeLimits, TransactionLimits } from './limits.js';
 import type { Lister } from './listings/listing.js';
 import type { InputSize, Program, Sender, TransactionRequest } from './request.js';
+import type { Run } from './running/run.js';
 import { Runner, type RunnerParts } from './running/runner.js';
 import type { ViewAccess, ViewStates } from './view.js';
+import type { Yielding } from './yielding.js';
 
 const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
 const NO_INPUT: InputSize = { bytes: 0, heldBytes: 0 };
@@ -61,6 +63,8 @@ export class Job<R> {
    * - `unneeded`: it needed none. Locks now pass on full replicas, and each run's result is checked instead.
    */
   room: 'assumed' | 'refused' | 'unneeded' = 'assumed';
+  /** Set if the cluster had blocked clients when it arrived. */
+  yielding: Yielding | undefined;
   conflicts = 0;
   /** Its series whose predictions the locks did not confirm. */
   mispredictions = 0;
@@ -205,6 +209,11 @@ export class Job<R> {
       if (state !== undefined && !isUnchanged(state, watch)) return true;
     }
     return false;
+  }
+
+  /** See {@link Yielding.rejects}. */
+  mustYield({ taken, writes }: Run<unknown>, stateOf: ViewStates['get']): boolean {
+    return this.yielding?.rejects(taken ?? writes.keys(), stateOf) === true;
   }
 
   addKeys(names: Iterable<string>): void {

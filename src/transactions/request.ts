@@ -20,6 +20,8 @@ export interface TransactionRequest<R> {
   readonly hasClaim?: boolean | undefined;
   /** On one key, it leaves a receipt, from which it learns the outcome of an indeterminate write. */
   readonly settles?: boolean | undefined;
+  /** It serves a blocked client, and so yields to none. */
+  readonly isForWaiter?: boolean | undefined;
   /** 0 or absent for the default. */
   readonly timeoutMs?: number | undefined;
   /** It fails instead of becoming large, because its caller can split it. */

@@ -54,6 +54,7 @@ import { Speculator } from './sharing/speculation.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
 import { Steps } from './steps.js';
 import { Writer } from './writer.js';
+import { type Waiters, Yielding } from './yielding.js';
 
 export interface TransactionsOptions {
   /** This member's name. */
@@ -90,6 +91,7 @@ export class Transactions {
   readonly inquiries: Inquiries;
   /** Set when the node is composed. */
   programHost: ProgramHost | undefined;
+  waiters: Waiters | undefined;
   readonly #clock: Clock;
   readonly #coordinator: Coordinator;
   readonly #parts: SnapshotParts;
@@ -177,6 +179,9 @@ export class Transactions {
       ? Math.min(request.timeoutMs || Infinity, this.limits.stallMs)
       : request.timeoutMs;
     const job = new Job(++this.#jobs, request, caller, this.#deadlineIn(timeoutMs), this.#jobParts);
+    // A client's claim would hold the waiters back.
+    if (this.waiters?.isEmpty === false && request.isForWaiter !== true && !job.hasClaim)
+      job.yielding = new Yielding(this.waiters, job.deadline);
     let run: Run<R> | undefined;
     try {
       run = this.#admission.isLargeFromStart(job) ? undefined : await this.#runSmall(job);
@@ -269,9 +274,14 @@ export class Transactions {
   }
 
   async #repeat<R>(job: Job<R>): Promise<Run<R>> {
+    // A reader's run shows nothing, and a large attempt is too costly to repeat.
+    const yieldsFirst = job.isReadOnly || job.isLarge;
+    const served = yieldsFirst && job.yielding?.waitFor(job.keys.keys(), job.isReadOnly ? 'read' : 'write');
+    if (served) await served;
     for (;;) {
       const run = await this.#runOnce(job);
       if (run?.exceeded !== undefined) throw new LimitError(run.exceeded, job.limits);
+      if (run === undefined && job.yielding !== undefined) await job.yielding.wait();
       if (run === undefined) await job.runner.beforeRerun();
       else if (run.wanted === undefined) return run;
       else await definitely(this.#loadListings(job, run.wanted));
@@ -410,6 +420,7 @@ export class Transactions {
       (found, nowMs) => {
         if (watch !== undefined && !isUnchanged(found, watch)) return { result: WATCH_CHANGED };
         const run = job.runner.run(new Map([[name, found]]), nowMs);
+        if (run !== undefined && job.mustYield(run, () => found)) return { result: undefined };
         return { next: run?.writes.get(name), result: run };
       },
       {

@@ -13,12 +13,14 @@ import { requireValueSize } from '../ops/fields.js';
 import { type EventOnKey, eventBytes, type KeyEvent } from '../ops/key-events.js';
 import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
 import type { Outcome } from '../ops/operation-type.js';
+import { isSparing } from '../ops/sparing-writes.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
 import { NO_VERSION, type Version } from '../version/version.js';
 import { LimitError, type SizeLimits } from './limits.js';
 import type { ListingQuery, ListingSource } from './listings/listing.js';
 import { ViewKeyspace } from './listings/view-keyspace.js';
 import { heldBytesOf } from './pages/sizes.js';
+import type { WaitedWrites } from './yielding.js';
 
 /** The caller's access. Each method takes a stored key, and throws a KvError if the key is invalid or the access is denied. */
 export interface ViewAccess {
@@ -67,6 +69,8 @@ export interface ViewOptions {
   readonly arena?: ByteArena;
   /** The events to list; undefined while notifications are off. */
   readonly enabledEvents?: readonly KeyEvent[] | undefined;
+  /** Absent on the worker, and while no client is blocked. */
+  readonly waited?: WaitedWrites | undefined;
 }
 
 const KEY_STEPS = 30;
@@ -167,31 +171,41 @@ export class TransactionView {
     return this.#written;
   }
 
+  get waited(): WaitedWrites | undefined {
+    return this.#options.waited;
+  }
+
   /** Runs an operation of the table. @throws KvError, and then changes nothing. */
   execute<O extends Operation>(key: Uint8Array, operation: O): ResultOf<O> {
     const stored = storedKey(this.database, key);
     this.#options.access.requireOperation(stored, operation);
     const isRead = accessOf(operation) === 'read';
     if (!isRead) this.#requireWritable();
-    return this.#apply(latin1(stored), isRead, (found) =>
-      evaluate(operation, found, this.nowMs, this.#results, this.listsEvents),
+    const spares = this.waited !== undefined && isSparing(operation, this.nowMs);
+    return this.#apply(
+      latin1(stored),
+      isRead,
+      (found) => evaluate(operation, found, this.nowMs, this.#results, this.listsEvents),
+      spares,
     );
   }
 
   /** {@link execute} for a function. As with {@link readForWrite}, the caller decides what a write may reveal. */
-  update<R>(key: Uint8Array, isRead: boolean, apply: (found: FoundKey) => Outcome<R>): R {
+  update<R>(key: Uint8Array, isRead: boolean, apply: (found: FoundKey) => Outcome<R>, spares = false): R {
     const stored = storedKey(this.database, key);
     if (isRead) this.#options.access.requireRead(stored);
     else {
       this.#options.access.requireWrite(stored);
       this.#requireWritable();
     }
-    return this.#apply(latin1(stored), isRead, apply);
+    return this.#apply(latin1(stored), isRead, apply, spares);
   }
 
-  #apply<R>(name: string, isRead: boolean, apply: (found: FoundKey) => Outcome<R>): R {
+  #apply<R>(name: string, isRead: boolean, apply: (found: FoundKey) => Outcome<R>, spares: boolean): R {
     return this.command(() => {
-      const { next, result, events } = apply(isRead ? this.#read(name) : this.#stateOf(name));
+      const found = isRead ? this.#read(name) : this.#stateOf(name);
+      const { next, result, events } = apply(found);
+      if (next !== undefined) this.waited?.onWrite(name, found, next, spares);
       if (next !== undefined) this.#write(name, next);
       if (events !== undefined) for (const event of events) this.#notify(name, event);
       return result;
@@ -246,7 +260,8 @@ export class TransactionView {
     if (!isCollection(value)) requireValueSize(value?.length ?? 0);
     const name = latin1(stored);
     // A key that is only overwritten must be locked too.
-    this.#stateOf(name);
+    const found = this.#stateOf(name);
+    this.waited?.onWrite(name, found, state, false);
     this.#write(name, isPaged(value) ? { value: this.#adopted(name, value), expiryMs } : state);
   }
 
@@ -293,6 +308,11 @@ export class TransactionView {
   mayReport(): boolean {
     if (this.#options.states.hasPredictions === true) this.#isDiscarded = true;
     return !this.isVoid;
+  }
+
+  /** Makes the run void, so that it is repeated. */
+  discard(): void {
+    this.#isDiscarded = true;
   }
 
   /** Runs `work` on the keys of a database, and then returns to the current one. */

@@ -44,6 +44,7 @@ import { COLLECT, COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/replication/to
 import { TREE_LEASE } from '../../src/replication/transfers/tree-leases.js';
 import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.js';
 import type { Slot } from '../../src/ring/slot.js';
+import { SERVE_WAITERS, WAITED_KEYS } from '../../src/service/blocking/rpcs.js';
 import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
 import { EXPIRED_KEYS } from '../../src/service/events/expiry-reports.js';
@@ -300,6 +301,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     edits: [[Buffer.from('k:'), true, true]],
   }),
   WATCH_POLL: map(WATCH_POLL.type, { subscription: 1 }),
+  WAITED_KEYS: map(WAITED_KEYS.type, { keys: [[5, 2]] }),
+  SERVE_WAITERS: map(SERVE_WAITERS.type, { tags: [5] }),
   SCRIPTS: map(SCRIPTS.type, { step: 'flush' }),
   INTEREST: map(
     INTEREST.type,

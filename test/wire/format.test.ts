@@ -116,6 +116,8 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   SCRIPTS: 0x76,
   WATCH_TARGETS: 0x77,
   WATCH_POLL: 0x78,
+  WAITED_KEYS: 0xa4,
+  SERVE_WAITERS: 0xa5,
   REMEMBER: 0x6b,
   INTEREST: 0x7b,
   PUBLISH: 0x7c,

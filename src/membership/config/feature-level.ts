@@ -39,6 +39,8 @@ export const WHOLE_LIMITS_LEVEL = 8;
 export const FUNCTIONS_LEVEL = 8;
 /** The sender of a forwarded request can ask for its outcome through a third member. */
 export const INQUIRIES_LEVEL = 8;
+/** Members announce the keys of their blocked clients, and serve those on request. */
+export const WAITERS_FIRST_LEVEL = 8;
 /** Replicas report their GC watermark to a read, so a transaction need not lock a key that it only reads. */
 export const UNLOCKED_READS_LEVEL = 8;
 /**

@@ -16,6 +16,8 @@ const TIMEOUT_MS = 3000;
 export class WatchLinks implements BackgroundTask {
   readonly notifier: Notifier;
   readonly subscriptions: Subscriptions;
+  /** The connected peers. A new connection is a new object. */
+  readonly peers: () => WatchMember[];
   readonly #connections = new WeakMap<PeerLink, WatchMember>();
 
   constructor(parts: NodeParts, hasher: KeyHasher, { watchLimits }: NodeOptions) {
@@ -30,12 +32,13 @@ export class WatchLinks implements BackgroundTask {
       call: (rpc, request) => callLocally(notifier.handlers, name, rpc, request),
     };
     this.notifier = notifier;
+    this.peers = () => [...peers.links()].flatMap((link) => this.#connections.get(link) ?? []);
     this.subscriptions = new Subscriptions({
       clock: parts.clock,
       stragglers: coordinator.stragglers,
       hasher,
       placement: () => coordinator.placement,
-      members: () => [self, ...[...peers.links()].flatMap((link) => this.#connections.get(link) ?? [])],
+      members: () => [self, ...this.peers()],
     });
   }
 

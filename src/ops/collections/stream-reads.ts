@@ -114,6 +114,7 @@ function entriesAfter(key: string, id: string): Source {
   return {
     key,
     line: `after ${id}`,
+    onlyReads: true,
     supply: (keys) =>
       countAfter(keys.open(key, 'stream'), id === '+' ? ID_MIN : idArgument(id)) > 0
         ? Number.POSITIVE_INFINITY

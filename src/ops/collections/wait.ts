@@ -23,6 +23,8 @@ export interface Source {
   readonly key: string;
   /** The sources of one key with the same line have the same supply. */
   readonly line: string;
+  /** The command leaves the key as it is. */
+  readonly onlyReads?: boolean;
   /**
    * How much the key has for this line. It is above 0 exactly if the command would reply with something from this key.
    * @throws KvError, which ends a wait unless it is `WRONG_TYPE`.

@@ -6,7 +6,7 @@ import { typeOf } from '../../collections/collection.js';
 import type { CollectionCommand } from '../../ops/collections/command.js';
 import type { CommandArgs } from '../../ops/collections/operations.js';
 import { encodeReply, NIL_ARRAY } from '../../ops/collections/reply.js';
-import type { Undo, Wait } from '../../ops/collections/wait.js';
+import type { Source, Undo, Wait } from '../../ops/collections/wait.js';
 import { type RunSettings, Workspace } from '../../ops/collections/workspace.js';
 import { ABSENT, type KeyState } from '../../ops/key-view.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
@@ -16,6 +16,7 @@ import type { CallerAccess } from '../access/caller-access.js';
 import type { Grants } from '../access/grants.js';
 import type { KeyAccess } from '../access/key-access.js';
 import { permissionOfCommand } from '../access/permission.js';
+import type { WaiterGate } from './waiter-gate.js';
 
 export type ReplyFormat = Pick<CommandArgs, 'protocol' | 'replyBytesMax'>;
 
@@ -24,6 +25,7 @@ export interface BlockedCaller {
   readonly access: CallerAccess;
   readonly account: MemoryAccount;
   readonly database: number;
+  readonly gate: WaiterGate;
   keyProblem(access: KeyAccess, stored: Uint8Array): KvError | undefined;
   transact<R>(request: TransactionRequest<R>): Promise<TransactionOutcome<R>>;
 }
@@ -93,6 +95,11 @@ export class BlockedCommand {
     return latin1(this.#stored(key));
   }
 
+  /** See {@link WaiterGate.beforeBlocking}. */
+  yieldOn({ key, onlyReads }: Source): Promise<unknown> | undefined {
+    return onlyReads === true ? undefined : this.#caller.gate.beforeBlocking(this.#stored(key));
+  }
+
   /** Cheap while the user's rules stay the same. */
   accessProblem(): KvError | undefined {
     const caller = this.#caller;
@@ -111,6 +118,7 @@ export class BlockedCommand {
     const outcome = await this.#caller.transact({
       keys: wait.sources.map(({ key }) => latin1Bytes(key)),
       isReadOnly: true,
+      isForWaiter: true,
       run: (view) => wait.pin!(new Workspace((key) => view.read(latin1Bytes(key)), settings, view.nowMs)),
     });
     const args = resultOf(outcome);
@@ -128,6 +136,7 @@ export class BlockedCommand {
       keys: used.concat(destination ?? []).map(latin1Bytes),
       isReadOnly: this.#invocation.command.access === 'read',
       settles: true,
+      isForWaiter: true,
       run: (view) => (attempt.onRun() ? this.#run(view, attempt) : []),
     });
     return resultOf(outcome);

@@ -5,16 +5,21 @@ import { type Availability, membershipProblem, requireFeature } from '../../memb
 import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { within } from '../../ports/pause.js';
 import type { Transactions } from '../../transactions/transactions.js';
+import type { RpcHandler } from '../../wire/peer-rpc.js';
 import type { Collections } from '../collections.js';
+import { type BarrierParts, Barriers } from './barriers.js';
 import { type BlockedCaller, BlockedCommand } from './blocked-command.js';
 import { type BlockRequest, Invocations, type SharedInvocation } from './invocations.js';
 import { OwnSteps } from './own-steps.js';
+import { PeerInterests, type PeerInterestsParts } from './peer-interests.js';
 import { Returns, type ReturnsParts } from './returns.js';
 import { lineBytesOf, WaitedKeys, type WaitedKeysParts } from './waited-keys.js';
 import { type Blocked, Waiter, type WaiterParts } from './waiter.js';
 
 export interface BlockingOptions
   extends Pick<ReturnsParts, 'clock' | 'log' | 'memory'>,
+    Pick<BarrierParts, 'hasher' | 'roundTrips'>,
+    Pick<PeerInterestsParts, 'peers'>,
     Pick<WaitedKeysParts, 'subscriptions'> {
   readonly transactions: Pick<Transactions, 'run'>;
   readonly collections: Collections;
@@ -33,6 +38,9 @@ const PLACE_BYTES = 32;
 
 export class Blocking {
   readonly counts = newCounters(BLOCKING_COUNTERS);
+  readonly barriers: Barriers;
+  readonly handlers: readonly RpcHandler[];
+  readonly #interests: PeerInterests;
   readonly #options: BlockingOptions;
   readonly #parts: WaiterParts;
   readonly #invocations: Invocations;
@@ -49,10 +57,19 @@ export class Blocking {
       requireFeature('blocking commands', COLLECTIONS_LEVEL, options.placement());
       return options.collections.settingsFor(command);
     });
+    const keys = new WaitedKeys({
+      ...options,
+      steps,
+      tagOf: (key) => this.barriers.tagOf(key),
+      onInterest: (tag) => this.#interests.onOwnChange(tag),
+    });
+    this.#interests = new PeerInterests(options, keys);
+    this.barriers = new Barriers({ ...options, counts }, keys, this.#interests);
+    this.handlers = [this.#interests.handler, this.barriers.handler];
     this.#parts = {
       clock,
       counts,
-      keys: new WaitedKeys({ ...options, steps }),
+      keys,
       returns: new Returns({ ...options, steps, counts }),
       onPinned: (waiter) => this.#onPinned(waiter),
       onReleased: (waiter) => this.#release(waiter),
@@ -85,6 +102,7 @@ export class Blocking {
 
   onTick(nowMs: number): void {
     this.#parts.keys.onTick(nowMs);
+    this.#interests.onTick();
     if (this.#waiters.size === 0) return;
     const problem = membershipProblem(this.#options.placement());
     if (problem !== undefined) this.#cancelAll(problem);

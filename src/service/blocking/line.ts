@@ -39,16 +39,21 @@ const ROUND_ATTEMPTS_MAX = 128;
 export class Line {
   /** The last that a read or an attempt has seen. It only saves reads while there is a backlog. */
   supply = 0;
-  /** How many members have ever joined. */
+  /** How many members and barriers have ever arrived. */
   arrivals = 0;
   readonly #key: LineKey;
   readonly #clock: Clock;
-  readonly #members = new Set<LineMember>();
+  /** With their number among the arrivals. */
+  readonly #members = new Map<LineMember, number>();
   /** The members for which the supply has not been 0 since they joined, with their number among the arrivals. */
   readonly #newcomers = new Map<LineMember, number>();
   /** A read is due if this is above the version of the last one. */
   #wanted = NO_VERSION;
   #known = NO_VERSION;
+  /** In arrival order. */
+  #barriers: { readonly arrival: number; readonly pass: () => void }[] | undefined;
+  /** Pending while the waiters of other nodes go first. */
+  #pause: Promise<unknown> | undefined;
   #isServing = false;
   #hasFailed = false;
 
@@ -60,8 +65,8 @@ export class Line {
   /** A command may name a key twice. */
   join(member: LineMember): void {
     if (this.#members.size === 0) this.#key.onOccupied(true);
-    this.#members.add(member);
-    this.#newcomers.set(member, ++this.arrivals);
+    this.#members.set(member, ++this.arrivals);
+    this.#newcomers.set(member, this.arrivals);
     this.wake();
   }
 
@@ -69,7 +74,33 @@ export class Line {
     this.#newcomers.delete(member);
     if (!this.#members.delete(member)) return;
     if (this.#members.size === 0) this.#key.onOccupied(false);
+    this.#passBarriers();
     this.#closeIfUnused();
+  }
+
+  get isOccupied(): boolean {
+    return this.#members.size > 0;
+  }
+
+  /** Serves no member until the promise resolves. */
+  pauseUntil(resumed: Promise<unknown>): void {
+    this.#pause = resumed.then(() => {
+      this.#pause = undefined;
+      this.supply = 0;
+    });
+  }
+
+  /**
+   * Resolves once the present members have what the key holds for them now, or cannot get it. A paused line waits for a barrier
+   * itself, so it holds up none.
+   */
+  served(): Promise<void> | undefined {
+    if (this.#pause !== undefined || this.#firstActiveArrival() > this.arrivals) return undefined;
+    this.wake();
+    return new Promise((pass) => {
+      this.#barriers ??= [];
+      this.#barriers.push({ arrival: ++this.arrivals, pass });
+    });
   }
 
   isNewcomer(member: LineMember): boolean {
@@ -89,6 +120,7 @@ export class Line {
   onSupply(supply: number, arrivals: number): void {
     this.supply = supply;
     if (supply > 0) return;
+    this.#passBarriers(arrivals);
     for (const [member, arrival] of this.#newcomers) {
       if (arrival > arrivals) break;
       this.#newcomers.delete(member);
@@ -97,14 +129,18 @@ export class Line {
   }
 
   onTick(): void {
+    this.#passBarriers();
     if (this.#hasFailed) this.wake();
     if (this.#members.size === 0) this.supply = 0;
     this.#closeIfUnused();
   }
 
   async #serve(): Promise<void> {
-    while (isAbove(this.#wanted, this.#known) && this.#hasIdleMember())
-      await (this.supply > 0 ? this.#runRound(this.#members, this.supply) : this.#read());
+    while (isAbove(this.#wanted, this.#known) && this.#hasIdleMember()) {
+      await (this.#pause ??
+        (this.supply > 0 ? this.#runRound(this.#members.keys(), this.supply) : this.#read()));
+      this.#passBarriers();
+    }
     this.#isServing = false;
     this.#closeIfUnused();
   }
@@ -114,7 +150,10 @@ export class Line {
     this.#wanted = this.#known = NO_VERSION;
     this.#hasFailed = false;
     const found = await this.#key.read().catch(asKvError);
-    if (found instanceof Error) return this.#onError(found);
+    if (found instanceof Error) {
+      this.#passBarriers(arrivals);
+      return this.#onError(found);
+    }
     this.#known = found.version;
     this.onSupply(found.supply, arrivals);
     if (found.supply > 0) this.wake();
@@ -128,7 +167,7 @@ export class Line {
       return;
     }
     if (error.code !== 'WRONG_TYPE')
-      for (const member of this.#members) if (!this.isNewcomer(member)) member.onFailure(error);
+      for (const member of this.#members.keys()) if (!this.isNewcomer(member)) member.onFailure(error);
     if (this.#members.size > this.#newcomers.size) this.#key.subscribe();
     // Only the command knows its error, and an earlier key may serve it instead.
     const idle = [...this.#newcomers.keys()].filter(({ isIdle }) => isIdle);
@@ -149,8 +188,23 @@ export class Line {
     return Promise.all(turns);
   }
 
+  /** Passes the barriers that follow no active member, and those among the first `arrivals`. */
+  #passBarriers(arrivals = 0): void {
+    const barriers = this.#barriers;
+    if (barriers === undefined) return;
+    const last = Math.max(arrivals, this.#firstActiveArrival());
+    while (barriers.length > 0 && barriers[0]!.arrival <= last) barriers.shift()!.pass();
+    if (barriers.length === 0) this.#barriers = undefined;
+  }
+
+  /** A member that the line passes over holds up no barrier either. */
+  #firstActiveArrival(): number {
+    for (const [{ isIdle, turn }, arrival] of this.#members) if (isIdle || turn !== undefined) return arrival;
+    return Number.POSITIVE_INFINITY;
+  }
+
   #hasIdleMember(): boolean {
-    for (const { isIdle } of this.#members) if (isIdle) return true;
+    for (const { isIdle } of this.#members.keys()) if (isIdle) return true;
     return false;
   }
 

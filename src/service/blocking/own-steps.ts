@@ -59,7 +59,12 @@ export class OwnSteps {
 
   #transact<R>(request: TransactionRequest<R>): Promise<R> {
     return new ResultMemory({ account: this.#account, replyIndex: 0 })
-      .run((memory) => this.#transactions.run(request, { origin: FROM_NODE, access: ANY_ACCESS, memory }))
+      .run((memory) =>
+        this.#transactions.run(
+          { ...request, isForWaiter: true },
+          { origin: FROM_NODE, access: ANY_ACCESS, memory },
+        ),
+      )
       .then(resultOf);
   }
 }

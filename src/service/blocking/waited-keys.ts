@@ -8,12 +8,16 @@ import type { MemoryBudget } from '../../scheduling/memory/budget.js';
 import type { Version } from '../../version/version.js';
 import { Line } from './line.js';
 import type { OwnSteps } from './own-steps.js';
+import { NO_INTEREST, READING, TAKING } from './rpcs.js';
 
 export interface WaitedKeysParts {
   readonly clock: Clock;
   readonly subscriptions: Pick<Subscriptions, 'add' | 'delete'>;
   readonly memory: Pick<MemoryBudget, 'addBlocked'>;
   readonly steps: OwnSteps;
+  readonly tagOf: (key: Uint8Array) => number;
+  /** The announced interest in the tag may have changed. */
+  readonly onInterest: (tag: number) => void;
 }
 
 /** Clients repeat short waits for ever, so a subscription outlives its last line. */
@@ -29,9 +33,12 @@ export function lineBytesOf(name: string): number {
 export class WaitedKey implements TargetListener {
   readonly target: Target;
   readonly lines = new Map<string, Line>();
+  readonly tag: number;
   isSubscribed = false;
+  interest = READING;
 
-  constructor(text: string) {
+  constructor(text: string, tag: number) {
+    this.tag = tag;
     this.target = { text, isPrefix: false };
   }
 
@@ -45,6 +52,7 @@ export class WaitedKey implements TargetListener {
 }
 
 export class WaitedKeys {
+  readonly byTag = new Map<number, readonly WaitedKey[]>();
   readonly #parts: WaitedKeysParts;
   readonly #keys = new Map<string, WaitedKey>();
   /** The subscribed keys without lines, with the time at which they are dropped (monotonic). */
@@ -56,15 +64,40 @@ export class WaitedKeys {
 
   /** Join the line at once. @param name the source's stored key, in Latin-1. */
   lineOf(name: string, source: Source): Line {
-    const key = this.#keys.get(name) ?? new WaitedKey(name);
-    this.#keys.set(name, key);
+    const key = this.#keys.get(name) ?? this.#add(name);
+    if (source.onlyReads !== true && key.interest !== TAKING) {
+      key.interest = TAKING;
+      if (key.isSubscribed) this.#parts.onInterest(key.tag);
+    }
     this.#lingering.delete(key);
     return key.lines.get(source.line) ?? this.#openLine(key, source);
+  }
+
+  interestIn(tag: number): number {
+    return highestInterest(this.byTag.get(tag), hasWaiters);
+  }
+
+  /** It lasts as long as the subscription, so a client that waits again and again causes no messages. */
+  announcedInterestIn(tag: number): number {
+    return highestInterest(this.byTag.get(tag), (key) => key.isSubscribed);
+  }
+
+  /** See {@link Line.served}. @param tags by default, all. */
+  served(tags: Iterable<number> = this.byTag.keys()): Promise<unknown> {
+    const keys = [...tags].flatMap((tag) => this.byTag.get(tag) ?? []);
+    return Promise.all(keys.flatMap(({ lines }) => Array.from(lines.values(), (line) => line.served())));
   }
 
   onTick(nowMs: number): void {
     for (const { lines } of this.#keys.values()) for (const line of lines.values()) line.onTick();
     for (const [key, untilMs] of this.#lingering) if (untilMs <= nowMs) this.#drop(key);
+  }
+
+  #add(name: string): WaitedKey {
+    const key = new WaitedKey(name, this.#parts.tagOf(latin1Bytes(name)));
+    this.#keys.set(name, key);
+    this.byTag.set(key.tag, this.byTag.get(key.tag)?.concat(key) ?? [key]);
+    return key;
   }
 
   #openLine(key: WaitedKey, source: Source): Line {
@@ -87,6 +120,7 @@ export class WaitedKeys {
     if (key.isSubscribed) return;
     key.isSubscribed = true;
     this.#parts.subscriptions.add(key.target, key);
+    this.#parts.onInterest(key.tag);
   }
 
   #closeLine(key: WaitedKey, line: string): void {
@@ -100,6 +134,26 @@ export class WaitedKeys {
   #drop(key: WaitedKey): void {
     this.#keys.delete(key.target.text);
     this.#lingering.delete(key);
-    if (key.isSubscribed) this.#parts.subscriptions.delete(key.target);
+    const others = this.byTag.get(key.tag)?.filter((each) => each !== key) ?? [];
+    if (others.length > 0) this.byTag.set(key.tag, others);
+    else this.byTag.delete(key.tag);
+    if (!key.isSubscribed) return;
+    this.#parts.subscriptions.delete(key.target);
+    this.#parts.onInterest(key.tag);
   }
+}
+
+function hasWaiters({ lines }: WaitedKey): boolean {
+  for (const line of lines.values()) if (line.isOccupied) return true;
+  return false;
+}
+
+function highestInterest(
+  keys: readonly WaitedKey[] | undefined,
+  counts: (key: WaitedKey) => boolean,
+): number {
+  let interest = NO_INTEREST;
+  if (keys !== undefined)
+    for (const key of keys) if (counts(key)) interest = Math.max(interest, key.interest);
+  return interest;
 }

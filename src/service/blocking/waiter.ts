@@ -133,7 +133,11 @@ export class Waiter implements Blocked, LineMember {
       this.#lines = command.wait.sources.map((each) =>
         this.#parts.keys.lineOf(command.storedName(each.key), each),
       );
-      for (const line of this.#lines) line.join(this);
+      for (const [i, line] of this.#lines.entries()) {
+        const served = line.isOccupied ? undefined : command.yieldOn(command.wait.sources[i]!);
+        if (served !== undefined) line.pauseUntil(served);
+        line.join(this);
+      }
     }
   }
 

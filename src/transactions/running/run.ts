@@ -7,6 +7,7 @@ import { LimitError, type SizeLimits } from '../limits.js';
 import type { ListingQuery, ListingSource } from '../listings/listing.js';
 import type { TransactionOutcome } from '../request.js';
 import type { ViewStates, ViewWrites } from '../view.js';
+import type { Yielding } from '../yielding.js';
 
 /** What the runs use of their job. They read each field anew. */
 export interface RunOwner {
@@ -19,6 +20,7 @@ export interface RunOwner {
   /** The memory that its listings take. */
   readonly listedBytes: number;
   listingSource(): ListingSource;
+  readonly yielding: Yielding | undefined;
   addKeys(names: Iterable<string>): void;
 }
 
@@ -33,6 +35,8 @@ export interface RunInput {
 export interface Run<R> {
   readonly writes: ViewWrites;
   readonly events?: readonly EventOnKey[] | undefined;
+  /** The keys from whose waiters it may have taken something. Undefined if that may be any that it wrote. */
+  readonly taken?: ReadonlySet<string> | undefined;
   /** It missed keys, which the job now includes. */
   readonly isVoid?: boolean;
   /** It lacked these listings, and has no outcome. Its attempt ends like one that writes nothing. */

@@ -10,6 +10,7 @@ import { heldBytesOf } from '../pages/sizes.js';
 import type { TransactionRequest } from '../request.js';
 import { RunClock } from '../run-clock.js';
 import { TransactionView, type ViewAccess } from '../view.js';
+import { WaitedWrites } from '../yielding.js';
 import { type LongRunParts, LongRuns } from './long-runs.js';
 import { failedRun, type Run, type RunInput, type RunOwner } from './run.js';
 
@@ -243,6 +244,7 @@ export class Runner<R> {
       limits: this.#job.limits,
       onKept,
       enabledEvents: this.#parts.enabledEvents(),
+      waited: this.#job.yielding && new WaitedWrites(this.#job.yielding.waiters),
     });
     let run: Run<R> | typeof TOO_LONG | undefined;
     try {
@@ -252,7 +254,12 @@ export class Runner<R> {
         : this.#work.attempt(ticket, evaluate);
       if (result === TOO_LONG) run = TOO_LONG;
       else if (result !== POSTPONED)
-        run = { writes: view.writes, events: view.events, outcome: () => ({ isCommitted: true, result }) };
+        run = {
+          writes: view.writes,
+          events: view.events,
+          taken: view.waited?.taken,
+          outcome: () => ({ isCommitted: true, result }),
+        };
     } catch (error) {
       if (error instanceof PagesMissing) this.pages.onMissing(error);
       run = failedRun(error);

@@ -137,7 +137,10 @@ export class Series {
   }
 
   protected onEnd(participant: Participant, run: Run<unknown>): void {
+    const { job } = participant;
     if (run.isVoid) this.#onVoid(participant, run);
+    else if (job.mustYield(run, (name) => this.statesFor(job).get(name)))
+      participant.leave({ kind: 'postponed' });
     else this.#onRun(participant, run);
   }
 

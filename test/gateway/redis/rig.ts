@@ -257,7 +257,12 @@ export class Rig {
       }),
       routing: {} as never,
       watches: {} as never,
-      blocking: { counts: newCounters(BLOCKING_COUNTERS), open: () => undefined, isStopping: false },
+      blocking: {
+        counts: newCounters(BLOCKING_COUNTERS),
+        open: () => undefined,
+        isStopping: false,
+        barriers: { isEmpty: true } as never,
+      },
       log: this.log,
       hotKeys: { top: () => ({ requestsPerSecond: 0, keys: [] }) },
       authenticator: new Authenticator({

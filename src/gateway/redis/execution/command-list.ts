@@ -17,6 +17,9 @@ export const PIPELINED_BYTES_MAX = PROGRAM_BYTES_MAX / 2;
 
 const SHORT_REPLY_BYTES = 16;
 
+/** By the commands of a pipelined list: how many may run before the waiters of their keys must be served. */
+const countsMax = new WeakMap<object, number>();
+
 export interface ListedCommand {
   /** If it has a `prepare` step, its `begin` is the result of that. */
   readonly command: RunnableCommand;
@@ -58,6 +61,13 @@ export function runList(
     view.keep(reply.bytes.length);
     replies.push(isSameShortReply(reply, replies.at(-1)) ? replies.at(-1)! : reply);
     if (!isPipelined) continue;
+    if (view.waited?.hasOvertaken === true) {
+      countsMax.set(commands, replies.length - 1);
+      view.discard();
+      break;
+    }
+    if (replies.length === countsMax.get(commands)) break;
+    view.waited?.onNextRequest();
     bytes += session.runStatistics!.messages.renewLimit();
     if (bytes > PIPELINED_BYTES_MAX || meter.steps > stepsMax) break;
     view.allowMoreMissing();

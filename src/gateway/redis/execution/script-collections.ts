@@ -11,6 +11,8 @@ import { spendOnArguments } from '../../../ops/collections/operations.js';
 import { encodeReply, OK, type Reply } from '../../../ops/collections/reply.js';
 import { isScan } from '../../../ops/collections/scanning.js';
 import { Workspace } from '../../../ops/collections/workspace.js';
+import type { FoundKey } from '../../../ops/key-view.js';
+import { isSparingCommand } from '../../../ops/sparing-writes.js';
 import type { ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -47,7 +49,7 @@ export function runOnCollection(
   try {
     const settings = host.service.collections.settingsFor(definition);
     const words = wordsOf(args, positions!.first, definition);
-    const value = view.update(args.view(positions!.first), isRead, (found) => {
+    const apply = (found: FoundKey) => {
       const keys = new Workspace(() => found, settings, view.nowMs, view.listsEvents);
       const result = scriptValueOf(definition.run(words, keys), protocol, view);
       if (!isRead) {
@@ -60,7 +62,9 @@ export function runOnCollection(
       }
       runStatistics?.onLookUp(found.value === undefined);
       return { next: undefined, result };
-    });
+    };
+    const spares = view.waited !== undefined && isSparingCommand(fullName, (i) => words[i + 1]);
+    const value = view.update(args.view(positions!.first), isRead, apply, spares);
     spendAfterwards(OPERATION_STEPS);
     runStatistics?.onCommand(fullName, false);
     return value;
