@@ -34,6 +34,8 @@ const STORIES = lines(`
   &bzpopmin a 0; &bzpopmax a 0; &bzmpop 0 1 a min count 9; zadd a 1 x 2 y 3.5 z; .; .; .; exists a
   &blmove a b left right 0; &brpoplpush b c 0; rpush a 1; .; .; exists a b; lpop c
   &blmove a b left right 0; set b text; rpush a 1; .; llen a
+  &blpop a 0; rpush a 1 2; lpop a; .; &blpop a 0; rpush a 3; llen a; .; &bzpopmin a 0; zadd a 1 x; del a b; .
+  &xread block 0 streams a 0; xadd a 1 f v; del a; .
   &blpop a 0; multi; rpush a 1; del a; exec; set a text; rpush b 2; rename b a; .
   &blpop a 0; select 1; rpush a 1; move a 0; select 0; .
   &blpop a 0; flushall; eval redis.call(unpack(ARGV)) 0 rpush a 1; .
