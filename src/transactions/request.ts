@@ -28,7 +28,7 @@ export interface TransactionRequest<R> {
   readonly staysSmall?: boolean | undefined;
   /**
    * It only deletes its keys, and its caller deletes them one by one after a definite error. It therefore locks no absent key,
-   * copies no value into an intent on a full disk, and does not wait for replicas to return.
+   * copies no value into an intent on a full disk, and does not wait for replicas to return. It ends once its keys are released.
    */
   readonly isSplittableDelete?: boolean | undefined;
   /** It has proved long as an atomic operation, so it starts on the worker. It needs a program. */

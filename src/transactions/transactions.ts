@@ -195,6 +195,8 @@ export class Transactions {
     }
     meter.onAtomic(origin, startMs, undefined);
     if (run.events !== undefined) this.#coordinator.events?.publish(run.events);
+    // Key counts take an intent for a key, so DBSIZE would still include the deleted ones.
+    if (job.isSplittableDelete) await Promise.allSettled([job.smallCleanUp, ...job.cleanUps]);
     return run.outcome();
   }
 

@@ -70,6 +70,17 @@ longTest('a DEL may become large, and is split beyond the limits', async (t) => 
   t.matchStrict(await remove(keysOf(70)), /^-ERR .* --max-transaction-keys$/);
 });
 
+longTest('no node counts the deleted keys after the reply', async (t) => {
+  const options = { transactionLimits: { small: { keysMax: 300 } } };
+  const { cluster, client, fill } = await start({ options, delayMs: [5, 5] });
+  const other = await RespClient.connect(cluster, 'b');
+  for (const count of [300, 500]) {
+    await fill(keysOf(count));
+    const counting = client.ask('DEL', ...keysOf(count)).then(() => other.ask('DBSIZE'));
+    t.equal(show((await cluster.until(counting))!), ':0');
+  }
+});
+
 longTest('a DEL works at older feature levels', async (t) => {
   for (const [featureLevelMax, count, way] of [
     [TRANSACTIONS_LEVEL - 1, 2, 'split'],
