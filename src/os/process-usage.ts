@@ -1,5 +1,12 @@
-import { totalmem } from 'node:os';
-import type { Usage } from '../ports/usage.js';
+import { machine, release, totalmem, type } from 'node:os';
+import type { ProcessFacts, Usage } from '../ports/usage.js';
+
+const FACTS: ProcessFacts = {
+  id: process.pid,
+  os: `${type()} ${release()} ${machine()}`,
+  pointerBits: /64|s390x/.test(process.arch) ? 64 : 32,
+  executable: process.execPath,
+};
 
 /** CPU time and memory of this process. */
 export function processUsage(): Usage {
@@ -12,5 +19,6 @@ export function processUsage(): Usage {
     startedMs: performance.timeOrigin,
     runtime: process.version,
     machineBytes: totalmem(),
+    process: FACTS,
   };
 }

@@ -13,6 +13,16 @@ export interface Usage {
   readonly runtime?: string;
   /** Total memory of the machine. */
   readonly machineBytes?: number;
+  readonly process?: ProcessFacts;
+}
+
+export interface ProcessFacts {
+  readonly id: number;
+  /** The kernel's name and release, and the machine type, such as `Linux 6.1.0 x86_64`. */
+  readonly os: string;
+  readonly pointerBits: 32 | 64;
+  /** The path of the runtime. */
+  readonly executable: string;
 }
 
 /** The memory that counts against a node's limits. */

@@ -36,7 +36,7 @@ export function clientLine(client: Client, { nowMs, localAddress }: ClientContex
     ['obl', 0],
     ['oll', 0],
     ['omem', unreadBytes],
-    ['tot-mem', pendingBytes + unreadBytes + transaction.bytes],
+    ['tot-mem', memoryOfClient(client)],
     ['events', 'r'],
     ['cmd', client.lastCommand],
     ['user', client.store.access.principal.name],
@@ -46,6 +46,10 @@ export function clientLine(client: Client, { nowMs, localAddress }: ClientContex
     ['lib-ver', client.libraryVersion],
   ];
   return `${fields.map(([name, value]) => `${name}=${value}`).join(' ')}\n`;
+}
+
+export function memoryOfClient({ pendingBytes, unreadBytes, transaction }: Client): number {
+  return pendingBytes + unreadBytes + transaction.bytes;
 }
 
 function flagsOf({ isNoEvict, isNoTouch, transaction, subscriptions, waiting, tracker }: Client): string {

@@ -1,18 +1,22 @@
 /**
  * Formats the INFO reply: sections of `name:value` lines. Fields use Redis's names where the meaning carries over,
- * because tools look for them, and Quoral's own names otherwise. Most Redis fields that do not apply are omitted.
+ * because tools look for them, and Quoral's own names otherwise. A Redis field that has no true value here is omitted.
  */
 
 import type { ReportedStatus } from '../../../base/node-status.js';
+import { HEARTBEAT_INTERVAL_MS } from '../../../membership/heartbeat.js';
 import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.js';
 import type { Monitor } from '../../../service/cluster/monitor.js';
 import type { Body } from '../../../wire/body.js';
+import { memoryOfClient } from '../clients/client-list.js';
 import type { RedisHost } from '../host.js';
 import { REDIS_VERSION, SERVER_NAME, versionOf } from '../redis-version.js';
 import type { CommandCounts } from '../statistics/statistics.js';
+import { INFO_CONSTANTS } from './info-constants.js';
 
 const SECONDS_OF_DAY = 86_400;
 const MICROSECONDS = 1_000_000;
+const TICKS_PER_SECOND = 1000 / HEARTBEAT_INTERVAL_MS;
 
 type Field = readonly [name: string, value: string | number | boolean];
 
@@ -76,7 +80,8 @@ export function infoText(
   const input = { host, monitor, status: monitor.status(), keyCounts };
   return SECTIONS.filter(({ title }) => sections.has(title.toLowerCase()))
     .map(({ title, fields }) => {
-      const lines = fields(input).map(([name, value]) => `${name}:${formatValue(value)}\r\n`);
+      const all = [...fields(input), ...Object.entries(INFO_CONSTANTS[title] ?? {})];
+      const lines = all.map(([name, value]) => `${name}:${formatValue(value)}\r\n`);
       return `# ${title}\r\n${lines.join('')}`;
     })
     .join('\r\n');
@@ -84,10 +89,17 @@ export function infoText(
 
 function serverFields({ host, status }: InfoInput): Field[] {
   const address = host.address();
+  const facts = host.usage().process;
   const uptimeSeconds = Math.floor((host.clock.monotonicMs() - host.startedMs) / 1000);
   return [
     ['redis_version', REDIS_VERSION],
     ['redis_mode', 'standalone'],
+    ...known({
+      os: facts?.os,
+      arch_bits: facts?.pointerBits,
+      process_id: facts?.id,
+      executable: facts?.executable,
+    }),
     ['server_name', SERVER_NAME],
     [`${SERVER_NAME}_version`, versionOf(host.software)],
     ['node_name', host.name],
@@ -98,6 +110,8 @@ function serverFields({ host, status }: InfoInput): Field[] {
     ['server_time_usec', Math.floor(host.clock.wallMs() * 1000)],
     ['uptime_in_seconds', uptimeSeconds],
     ['uptime_in_days', Math.floor(uptimeSeconds / SECONDS_OF_DAY)],
+    ['hz', TICKS_PER_SECOND],
+    ['configured_hz', TICKS_PER_SECOND],
   ];
 }
 
@@ -124,8 +138,14 @@ function memoryFields({ host, status }: InfoInput): Field[] {
     ['used_memory_rss_human', humanBytes(rssBytes)],
     ['used_memory_peak', peakRssBytes],
     ['used_memory_peak_human', humanBytes(peakRssBytes)],
+    ['used_memory_peak_perc', `${((100 * usedBytes) / Math.max(peakRssBytes, usedBytes, 1)).toFixed(2)}%`],
     ['mem_fragmentation_ratio', '1.00'],
-    ...(machineBytes === undefined ? [] : ([['total_system_memory', machineBytes]] satisfies Field[])),
+    ['mem_clients_normal', host.clients.all().reduce((bytes, client) => bytes + memoryOfClient(client), 0)],
+    ...known({
+      total_system_memory: machineBytes,
+      total_system_memory_human: machineBytes && humanBytes(machineBytes),
+    }),
+    ['used_memory_scripts_eval', cache.bytes],
     ['number_of_cached_scripts', cache.count],
     ['used_memory_scripts', cache.bytes],
     ['used_memory_scripts_human', humanBytes(cache.bytes)],
@@ -139,7 +159,7 @@ function memoryFields({ host, status }: InfoInput): Field[] {
 
 /**
  * A node that has not joined a cluster cannot serve requests, so it reports `loading`, which makes clients wait and
- * retry. The storage engine's log is reported as Redis's append-only file.
+ * retry. The storage engine's log is reported as Redis's append-only file, and a merge as its rewrite.
  */
 function persistenceFields({ host, status }: InfoInput): Field[] {
   const storage = status.storage ?? {};
@@ -150,7 +170,8 @@ function persistenceFields({ host, status }: InfoInput): Field[] {
     ['async_loading', 0],
     ['rdb_bgsave_in_progress', 0],
     ['aof_enabled', isOnDisk(host) ? 1 : 0],
-    ['aof_rewrite_in_progress', 0],
+    ['aof_rewrite_in_progress', storage.isMerging === true],
+    ...known({ aof_rewrites: storage.merges, aof_current_size: storage.diskBytes }),
     ['aof_last_write_status', storage.state === 'failed' ? 'err' : 'ok'],
     ...flatten('storage', storage),
   ];
@@ -175,6 +196,7 @@ function statsFields({ host, monitor, status }: InfoInput): Field[] {
     ['instantaneous_input_kbps', (inputRate.of(inputBytes, nowMs) / 1024).toFixed(2)],
     ['instantaneous_output_kbps', (outputRate.of(sentBytes, nowMs) / 1024).toFixed(2)],
     ['rejected_connections', connectionLimit.rejected],
+    ['evicted_clients', host.service.memory.counters.disconnects],
     ['keyspace_hits', statistics.hits],
     ['keyspace_misses', statistics.misses],
     ['expired_keys', requests.expired ?? 0],
@@ -249,6 +271,13 @@ function keyspaceFields({ keyCounts }: InfoInput): Field[] {
   return [...(keyCounts ?? [])]
     .filter(([, { keys }]) => keys > 0)
     .map(([database, { keys, expiring }]) => [`db${database}`, `keys=${keys},expires=${expiring},avg_ttl=0`]);
+}
+
+/** Omits the fields whose values are unknown. */
+function known(values: Readonly<Record<string, Field[1] | undefined>>): Field[] {
+  return Object.entries(values).flatMap(([name, value]): Field[] =>
+    value === undefined ? [] : [[name, value]],
+  );
 }
 
 function byName<T>(entries: ReadonlyMap<string, T>): [string, T][] {

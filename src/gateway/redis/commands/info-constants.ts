@@ -1,0 +1,67 @@
+/**
+ * The INFO fields of mechanisms that Quoral lacks: forks, snapshots, defragmentation, Redis replicas and Redis Cluster. Each has the value
+ * of a Redis that has never used the mechanism. A field belongs here only if that value is true, so `rdb_last_save_time` does not.
+ */
+
+/** By section title. */
+export const INFO_CONSTANTS: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
+  Server: { process_supervised: 'no', io_threads_active: 0 },
+  Clients: { cluster_connections: 0 },
+  Memory: {
+    mem_replication_backlog: 0,
+    mem_total_replication_buffers: 0,
+    mem_clients_slaves: 0,
+    mem_cluster_links: 0,
+    active_defrag_running: 0,
+    lazyfree_pending_objects: 0,
+    lazyfreed_objects: 0,
+  },
+  Persistence: {
+    current_cow_peak: 0,
+    current_cow_size: 0,
+    current_cow_size_age: 0,
+    current_fork_perc: '0.00',
+    current_save_keys_processed: 0,
+    current_save_keys_total: 0,
+    rdb_last_bgsave_status: 'ok',
+    rdb_last_bgsave_time_sec: -1,
+    rdb_current_bgsave_time_sec: -1,
+    rdb_saves: 0,
+    rdb_last_cow_size: 0,
+    rdb_last_load_keys_expired: 0,
+    rdb_last_load_keys_loaded: 0,
+    aof_rewrite_scheduled: 0,
+    aof_last_cow_size: 0,
+    module_fork_in_progress: 0,
+    module_fork_last_cow_size: 0,
+  },
+  Stats: {
+    sync_full: 0,
+    sync_partial_ok: 0,
+    sync_partial_err: 0,
+    latest_fork_usec: 0,
+    total_forks: 0,
+    migrate_cached_sockets: 0,
+    slave_expires_tracked_keys: 0,
+    active_defrag_hits: 0,
+    active_defrag_misses: 0,
+    active_defrag_key_hits: 0,
+    active_defrag_key_misses: 0,
+    total_active_defrag_time: 0,
+    current_active_defrag_time: 0,
+    unexpected_error_replies: 0,
+    dump_payload_sanitizations: 0,
+    io_threaded_reads_processed: 0,
+    io_threaded_writes_processed: 0,
+  },
+  Replication: {
+    master_failover_state: 'no-failover',
+    master_repl_offset: 0,
+    second_repl_offset: -1,
+    repl_backlog_active: 0,
+    repl_backlog_size: 0,
+    repl_backlog_first_byte_offset: 0,
+    repl_backlog_histlen: 0,
+  },
+  CPU: { used_cpu_sys_children: '0.000000', used_cpu_user_children: '0.000000' },
+};

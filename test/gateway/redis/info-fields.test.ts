@@ -1,0 +1,101 @@
+/** Accounts for every INFO field of Redis 7.0: it is reported in the same section, or absent for a stated reason. */
+import t from 'tap';
+import { processUsage } from '../../../src/os/process-usage.js';
+import { Rig } from './rig.js';
+
+/** The fields of Redis 7.0.15 as a master with an append-only file. */
+const REDIS = {
+  Server: `redis_version redis_git_sha1 redis_git_dirty redis_build_id redis_mode os arch_bits monotonic_clock
+    multiplexing_api atomicvar_api gcc_version process_id process_supervised run_id tcp_port server_time_usec
+    uptime_in_seconds uptime_in_days hz configured_hz lru_clock executable config_file io_threads_active`,
+  Clients: `connected_clients cluster_connections maxclients client_recent_max_input_buffer
+    client_recent_max_output_buffer blocked_clients tracking_clients clients_in_timeout_table`,
+  Memory: `used_memory used_memory_human used_memory_rss used_memory_rss_human used_memory_peak used_memory_peak_human
+    used_memory_peak_perc used_memory_overhead used_memory_startup used_memory_dataset used_memory_dataset_perc
+    allocator_allocated allocator_active allocator_resident total_system_memory total_system_memory_human
+    used_memory_lua used_memory_vm_eval used_memory_lua_human used_memory_scripts_eval number_of_cached_scripts
+    number_of_functions number_of_libraries used_memory_vm_functions used_memory_vm_total
+    used_memory_vm_total_human used_memory_functions used_memory_scripts used_memory_scripts_human maxmemory
+    maxmemory_human maxmemory_policy allocator_frag_ratio allocator_frag_bytes allocator_rss_ratio
+    allocator_rss_bytes rss_overhead_ratio rss_overhead_bytes mem_fragmentation_ratio mem_fragmentation_bytes
+    mem_not_counted_for_evict mem_replication_backlog mem_total_replication_buffers mem_clients_slaves
+    mem_clients_normal mem_cluster_links mem_aof_buffer mem_allocator active_defrag_running
+    lazyfree_pending_objects lazyfreed_objects`,
+  Persistence: `loading async_loading current_cow_peak current_cow_size current_cow_size_age current_fork_perc
+    current_save_keys_processed current_save_keys_total rdb_changes_since_last_save rdb_bgsave_in_progress
+    rdb_last_save_time rdb_last_bgsave_status rdb_last_bgsave_time_sec rdb_current_bgsave_time_sec rdb_saves
+    rdb_last_cow_size rdb_last_load_keys_expired rdb_last_load_keys_loaded aof_enabled aof_rewrite_in_progress
+    aof_rewrite_scheduled aof_last_rewrite_time_sec aof_current_rewrite_time_sec aof_last_bgrewrite_status
+    aof_rewrites aof_rewrites_consecutive_failures aof_last_write_status aof_last_cow_size module_fork_in_progress
+    module_fork_last_cow_size aof_current_size aof_base_size aof_pending_rewrite aof_buffer_length
+    aof_pending_bio_fsync aof_delayed_fsync`,
+  Stats: `total_connections_received total_commands_processed instantaneous_ops_per_sec total_net_input_bytes
+    total_net_output_bytes total_net_repl_input_bytes total_net_repl_output_bytes instantaneous_input_kbps
+    instantaneous_output_kbps instantaneous_input_repl_kbps instantaneous_output_repl_kbps rejected_connections
+    sync_full sync_partial_ok sync_partial_err expired_keys expired_stale_perc expired_time_cap_reached_count
+    expire_cycle_cpu_milliseconds evicted_keys evicted_clients total_eviction_exceeded_time
+    current_eviction_exceeded_time keyspace_hits keyspace_misses pubsub_channels pubsub_patterns
+    pubsubshard_channels latest_fork_usec total_forks migrate_cached_sockets slave_expires_tracked_keys
+    active_defrag_hits active_defrag_misses active_defrag_key_hits active_defrag_key_misses
+    total_active_defrag_time current_active_defrag_time tracking_total_keys tracking_total_items
+    tracking_total_prefixes unexpected_error_replies total_error_replies dump_payload_sanitizations
+    total_reads_processed total_writes_processed io_threaded_reads_processed io_threaded_writes_processed
+    reply_buffer_shrinks reply_buffer_expands`,
+  Replication: `role connected_slaves master_failover_state master_replid master_replid2 master_repl_offset second_repl_offset
+    repl_backlog_active repl_backlog_size repl_backlog_first_byte_offset repl_backlog_histlen`,
+  CPU: `used_cpu_sys used_cpu_user used_cpu_sys_children used_cpu_user_children used_cpu_sys_main_thread
+    used_cpu_user_main_thread`,
+  Cluster: `cluster_enabled`,
+};
+
+const ABSENT = {
+  "describes Redis's build": `redis_git_sha1 redis_git_dirty redis_build_id monotonic_clock multiplexing_api atomicvar_api gcc_version`,
+  "describes Redis's allocator": `allocator_allocated allocator_active allocator_resident allocator_frag_ratio allocator_frag_bytes
+    allocator_rss_ratio allocator_rss_bytes rss_overhead_ratio rss_overhead_bytes mem_fragmentation_bytes mem_allocator`,
+  "describes Redis's algorithms": `lru_clock clients_in_timeout_table expired_stale_perc expired_time_cap_reached_count
+    expire_cycle_cpu_milliseconds reply_buffer_shrinks reply_buffer_expands aof_base_size aof_pending_rewrite aof_pending_bio_fsync
+    aof_delayed_fsync`,
+  'would claim a snapshot or a replication stream': `rdb_changes_since_last_save rdb_last_save_time master_replid master_replid2`,
+  'is not recorded, and a constant would be false': `config_file client_recent_max_input_buffer client_recent_max_output_buffer
+    used_memory_overhead used_memory_startup used_memory_dataset used_memory_dataset_perc used_memory_lua used_memory_lua_human
+    used_memory_vm_eval used_memory_vm_total used_memory_vm_total_human mem_aof_buffer aof_buffer_length aof_last_rewrite_time_sec
+    aof_current_rewrite_time_sec aof_last_bgrewrite_status aof_rewrites_consecutive_failures total_net_repl_input_bytes
+    total_net_repl_output_bytes instantaneous_input_repl_kbps instantaneous_output_repl_kbps total_reads_processed
+    total_writes_processed used_cpu_sys_main_thread used_cpu_user_main_thread`,
+};
+
+/** The fields of tracking, eviction and functions belong to the tests of those features. */
+const TESTED_ELSEWHERE = /^tracking_total_|_eviction_exceeded_|_for_evict$|_(functions|libraries)$/;
+
+const namesIn = (list: string): string[] => list.split(/\s+/);
+
+async function info(section: string): Promise<string> {
+  const rig = new Rig();
+  rig.host.usage = processUsage;
+  rig.status = { state: 'serving', storage: { diskBytes: 4096, merges: 3, isMerging: true } };
+  return rig.connect().text(`INFO ${section}`);
+}
+
+t.test('the fields that INFO lacks are exactly those that are absent on purpose', async (t) => {
+  const missing: string[] = [];
+  for (const [section, list] of Object.entries(REDIS)) {
+    const own: string[] = (await info(section)).match(/^\w+(?=:)/gm)!;
+    t.equal(new Set(own).size, own.length, `${section} repeats no field`);
+    missing.push(...namesIn(list).filter((name) => !own.includes(name) && !TESTED_ELSEWHERE.test(name)));
+  }
+  t.strictSame(missing.sort(), Object.values(ABSENT).flatMap(namesIn).sort());
+});
+
+t.test("INFO describes the process, which Redisson and redis-py's tests read, and the log", async (t) => {
+  const text = await info('default');
+  for (const line of [
+    'os:\\w+ \\S+ \\w+',
+    'arch_bits:(32|64)',
+    `process_id:${process.pid}`,
+    'used_memory_peak_perc:\\d+\\.\\d\\d%',
+    'aof_rewrite_in_progress:1',
+    'aof_rewrites:3',
+    'aof_current_size:4096',
+  ])
+    t.matchStrict(text, new RegExp(`^${line}$`, 'm'));
+});
