@@ -16,7 +16,7 @@ import { EXIT_WITH_PARENT_FLAG, type SpawnNode } from './dev/child-node.js';
 import type { ListenForAdd } from './dev/control.js';
 import type { DevOptions, DevWorld } from './dev/dev-cluster.js';
 import { LATENCY_MS_MAX, parseLatencyMs } from './dev/latency.js';
-import { type IsPortFree, PORT_MAX } from './dev/ports.js';
+import { HTTP_PORT_STEP, type IsPortFree, PORT_MAX } from './dev/ports.js';
 import type { Programs } from './dev/programs.js';
 import { readConfigFile } from './node/config-file.js';
 import { ignoredOptions } from './node/ignored-options.js';
@@ -61,6 +61,7 @@ interface DevFlags extends OptionFlags {
   readonly secure?: true;
   readonly load?: true;
   readonly latency?: string;
+  readonly sentinelPort?: number;
 }
 
 const EXIT_FAILED = 1;
@@ -148,6 +149,11 @@ function addDevCommand(
       integerParser(1, PORT_MAX),
       7400,
     )
+    .option(
+      '--sentinel-port <port>',
+      'sentinel port of the first node, such as 26379 (default: none)',
+      integerParser(1, PORT_MAX),
+    )
     .option('--data <dir>', "parent directory of the nodes' data", './data')
     .option(
       '--latency <time>',
@@ -180,9 +186,17 @@ function givenBefore(dev: Command): Partial<DevFlags> {
 }
 
 function devOptions(flags: DevFlags, nodes: number): DevOptions {
-  const { basePort, data, verbose = false, load = false } = flags;
+  const { basePort, sentinelPort, data, verbose = false, load = false } = flags;
   if (basePort + nodes - 1 > PORT_MAX)
     throw new UsageError(`base port ${basePort} is too high for ${nodes} nodes`);
+  if (sentinelPort !== undefined) {
+    if (sentinelPort + nodes - 1 > PORT_MAX)
+      throw new UsageError(`sentinel port ${sentinelPort} is too high for ${nodes} nodes`);
+    if ([basePort, basePort + HTTP_PORT_STEP].some((first) => Math.abs(first - sentinelPort) < nodes))
+      throw new UsageError(
+        `the sentinel ports from ${sentinelPort} overlap the main or HTTP ports; choose others`,
+      );
+  }
   const latencyMs = flags.latency === undefined ? undefined : parseLatencyMs(flags.latency);
   if (latencyMs !== undefined && flags.secure)
     throw new UsageError(
@@ -196,7 +210,7 @@ function devOptions(flags: DevFlags, nodes: number): DevOptions {
   const commandLine = { name: 'n1', ...Object.fromEntries(given.map(({ key, value }) => [key, value])) };
   const { sentinelName } = resolveNodeOptions({ commandLine, environment: {} });
   const nodeOptions = given.flatMap(({ flag, value }) => (value === true ? [flag] : [flag, value]));
-  return { nodes, basePort, data, verbose, load, latencyMs, nodeOptions, sentinelName };
+  return { nodes, basePort, data, verbose, load, latencyMs, nodeOptions, sentinelName, sentinelPort };
 }
 
 /** Its modules are loaded lazily, because a single node does not need them. */

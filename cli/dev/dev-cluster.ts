@@ -36,6 +36,8 @@ export interface DevOptions {
   readonly nodeOptions: readonly string[];
   /** The master name that `nodeOptions` give the nodes. */
   readonly sentinelName?: string;
+  /** The sentinel port of the first node. The others use the following ports. */
+  readonly sentinelPort?: number | undefined;
   /** Show all log lines. By default only warnings are shown until shortly after the cluster is up. */
   readonly verbose: boolean;
   /** Send a gentle stream of requests while the cluster is up. */
@@ -78,6 +80,14 @@ export async function runDevCluster(options: DevOptions, world: DevWorld): Promi
   const range = { host: HOST, basePort: options.basePort, count: options.nodes };
   const port = await takenPort(range, world.isPortFree);
   if (port === undefined) {
+    const { sentinelPort } = options;
+    const taken = sentinelPort && (await takenPort({ ...range, basePort: sentinelPort }, world.isPortFree));
+    if (taken !== undefined) {
+      world.output.note(
+        `kvd dev: port ${taken} on ${HOST} is taken by another program; stop it, or change --sentinel-port`,
+      );
+      return 1;
+    }
     return new DevCluster(options, world, await freeHttpPort(options, world)).run();
   }
   const basePort = await freeBasePort(range, world.isPortFree);
@@ -128,7 +138,7 @@ class DevCluster {
   }
 
   async #nodeAt(i: number, httpPort: number | undefined): Promise<DevNode> {
-    const { basePort, data, nodeOptions, secure } = this.#options;
+    const { basePort, data, nodeOptions, secure, sentinelPort } = this.#options;
     const name = `n${i + 1}`;
     const http = httpPort === undefined ? [] : ['--http', `${HOST}:${httpPort + i}`];
     const address = `${HOST}:${basePort + i}`;
@@ -136,6 +146,7 @@ class DevCluster {
     const options = [
       ...regional,
       ...http,
+      ...(sentinelPort === undefined ? [] : ['--sentinel-listen', `${HOST}:${sentinelPort + i}`]),
       ...nodeOptions,
       ...(secure === undefined ? [] : secureNodeOptions(secure)),
     ];
@@ -295,13 +306,15 @@ class DevCluster {
   /** Starts another node, with a name that has not been used before. */
   async #add(): Promise<AddResult> {
     const { clock, isPortFree } = this.#world;
-    const { basePort } = this.#options;
+    const { basePort, sentinelPort } = this.#options;
     const member = this.#nodes.find((node) => node.isServing && node.isRunning);
     if (!this.#isUp || member === undefined) return { problem: 'the cluster is stopping' };
     const number = await this.#highestNumber();
-    const port = basePort + number;
-    if (port > PORT_MAX || !(await isPortFree(HOST, port)))
-      return { problem: `port ${port} on ${HOST}, needed for the next node, is unavailable` };
+    for (const port of [basePort, sentinelPort].flatMap((first) =>
+      first === undefined ? [] : first + number,
+    ))
+      if (port > PORT_MAX || !(await isPortFree(HOST, port)))
+        return { problem: `port ${port} on ${HOST}, needed for the next node, is unavailable` };
     const isHttpFree = this.#httpPort !== undefined && (await isPortFree(HOST, this.#httpPort + number));
     const node = await this.#nodeAt(number, isHttpFree ? this.#httpPort : undefined);
     this.#nodes.push(node);
@@ -364,7 +377,7 @@ class DevCluster {
     const first = present[0] ?? this.#nodes[0]!;
     const nextName = `n${(await this.#highestNumber()) + 1}`;
     const next = { name: nextName, zone: this.#regions?.zoneOf(nextName) ?? '' };
-    const { secure, latencyMs } = this.#options;
+    const { secure, latencyMs, sentinelPort } = this.#options;
     const { alias, kvcli } = this.#world.programs;
     const banner = renderBanner({
       nodes: present.length,
@@ -380,7 +393,11 @@ class DevCluster {
       victim: await chooseVictim(present, next, this.#world.fetchOwners),
     });
     const settings = renderClientSettings(present, this.#options.sentinelName, secure !== undefined);
-    return `${settings}\n${renderTable(columns, rows, { colour })}\n${banner}`;
+    const sentinels =
+      sentinelPort && present.map((node) => `${HOST}:${sentinelPort + this.#nodes.indexOf(node)}`).join(',');
+    const ports =
+      sentinels === undefined ? '' : `\nSentinel ports, for Java and .NET clients: ${sentinels}\n`;
+    return `${settings}${ports}\n${renderTable(columns, rows, { colour })}\n${banner}`;
   }
 
   async #stopAll(): Promise<void> {

@@ -50,8 +50,11 @@ export async function launchNode(
     stopping.finally(() => directory?.release()).catch((error) => Promise.reject(publicError(error)));
   const closed = onEnd(server.stopped);
   closed.catch(() => {});
-  const { name, address, httpAddress, status } = server;
+  const { name, address, httpAddress, sentinelAddress, status } = server;
   const handle = handleOf([address], options, () => onEnd(server.stop()));
   startup.onFailure(handle.close);
-  return { node: { name, address, httpAddress: httpAddress || undefined, closed, ...handle }, status };
+  return {
+    node: { name, address, httpAddress: httpAddress || undefined, sentinelAddress, closed, ...handle },
+    status,
+  };
 }

@@ -69,6 +69,12 @@ function fileMap(file: OptionSources['file']): Readonly<Record<string, unknown>>
 function checkConflicts(options: NodeOptions): NodeOptions {
   if (options.http === options.listen && !options.http.endsWith(':0'))
     throw new UsageError(`--http and --listen are both ${options.http}; HTTP needs its own port`);
+  const { sentinelListen } = options;
+  for (const key of ['listen', 'http'] as const)
+    if (sentinelListen !== '' && sentinelListen === options[key] && !sentinelListen.endsWith(':0'))
+      throw new UsageError(
+        `--sentinel-listen and --${key} are both ${sentinelListen}; the sentinel needs its own port`,
+      );
   const listProblem = founderListProblem(options.bootstrapExpect, options.join);
   if (listProblem !== undefined) throw new UsageError(listProblem);
   for (const key of ['readQuorum', 'writeQuorum'] as const) {

@@ -27,6 +27,7 @@ import { LoginGate } from './login-gate.js';
 import type { NativeHost } from './native/requests.js';
 import { NativeSession, type OtherFrames } from './native/session.js';
 import { ReadProgress, STUCK_CHECKS_MAX } from './read-progress.js';
+import { NO_MASTER } from './redis/commands/sentinel.js';
 import { RedisSession } from './redis/connection/session.js';
 import type { StallGuard } from './stall-guard.js';
 
@@ -37,6 +38,7 @@ const WHITESPACE = new Set([0x09, 0x0a, 0x0d]);
 const UNKNOWN_PROTOCOL = 'this port accepts only the Quoral and Redis protocols, without TLS';
 /** Matches Redis's error text. */
 const TOO_MANY_CLIENTS = 'max number of clients reached';
+const ONLY_SENTINEL = definite('PROTOCOL', "this is a sentinel port; connect to the node's main port");
 const CUT_OFF = definite('QUORUM_UNAVAILABLE', 'this node is cut off from its peers; wait on another');
 
 export interface InboundOptions {
@@ -45,6 +47,8 @@ export interface InboundOptions {
   readonly onOtherFrame: OtherFrames;
   readonly stallGuard: StallGuard;
   readonly scheduler: ClientScheduler;
+  /** Set for a connection to the sentinel port, which speaks only the Redis protocol. */
+  readonly sentinelAddress?: string | undefined;
   readonly onEnded: (inbound: InboundConnection) => void;
 }
 
@@ -145,9 +149,10 @@ export class InboundConnection implements ConnectionHandler {
 
   #selectProtocol(bytes: Uint8Array): void {
     if (bytes.length === 0 || this.#isRefused) return;
-    const { flusher, host } = this.#options;
+    const { flusher, host, sentinelAddress } = this.#options;
     const first = bytes[0]!;
-    const { refusal } = this.#connection;
+    const isWrongPort = sentinelAddress !== undefined && first <= FRAME_FIRST_BYTE_MAX;
+    const refusal = this.#connection.refusal ?? (isWrongPort ? ONLY_SENTINEL : undefined);
     if (refusal !== undefined) {
       if (first > FRAME_FIRST_BYTE_MAX) return this.#refuse(refusal.message);
       this.#isRefused = true;
@@ -164,8 +169,12 @@ export class InboundConnection implements ConnectionHandler {
       host.connectionLimit.onRejected();
       return this.#refuse(TOO_MANY_CLIENTS);
     }
+    // Lettuce asks only the first sentinel that accepts its connection.
+    if (sentinelAddress !== undefined && host.commonMaster.ask() === undefined)
+      return this.#refuse(NO_MASTER);
     const caller = host.service.newCaller(FROM_REDIS, this.#connection.remote);
     this.#redis = new RedisSession(this.#connection, flusher, host, caller, this.#faults);
+    if (sentinelAddress !== undefined) this.#redis.restrictToSentinel(sentinelAddress);
     this.#redis.hasHeldInput = () => this.#held.length > 0;
     this.onData(bytes);
   }

@@ -60,6 +60,7 @@ export interface NodeContext {
   readonly background: () => BackgroundTasks | undefined;
   readonly handlerOf: LinkContext<PeerLink>['handlerOf'];
   readonly offeredReach: LinkContext<PeerLink>['offeredReach'];
+  readonly onLinkUp: (link: PeerLink) => void;
   readonly onStorageState: (state: 'open' | 'failed') => void;
   readonly onConfigChange: () => void;
 }
@@ -271,6 +272,7 @@ function linkContext(
     onHandshake: (member, body) => node.background()?.rollbackDetection.onHandshake(member.name, body),
     onLinkUp: (link) => {
       for (const task of node.background()?.tasks ?? []) task.onLinkUp?.(link);
+      node.onLinkUp(link);
     },
     onLinkDown: (link) => {
       for (const task of node.background()?.tasks ?? []) task.onLinkDown?.(link);

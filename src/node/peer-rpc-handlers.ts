@@ -1,5 +1,6 @@
 /** The dispatch table of peer RPCs, collected from the components that serve them. */
 
+import type { RedisHost } from '../gateway/redis/host.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { Blocking } from '../service/blocking/blocking.js';
 import { clockAdvanceHandler } from '../service/cluster/clock-advance.js';
@@ -34,6 +35,7 @@ export interface PeerRpcTargets
   readonly counts: KeyCounts;
   readonly reads: ClusterReads;
   readonly recordSync: RecordSync;
+  readonly redis: RedisHost;
   readonly scan: ReplicaScan;
   readonly flushes: Flushes;
   readonly forwarding: Forwarding;
@@ -65,6 +67,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.reads,
     targets.recordSync,
     targets.recovery,
+    targets.redis.commonMaster,
     targets.scan,
     targets.scripts,
     targets.transactions,

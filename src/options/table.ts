@@ -182,6 +182,16 @@ const TABLE = {
     help: 'master name for Redis clients in Sentinel mode',
     isForDev: true,
   }),
+  /** `host:port` for a port on which the node is only a Redis sentinel; empty: none. */
+  sentinelListen: option(orEmpty(ADDRESS), {
+    fallback: '',
+    help: 'address of a port that is only a Redis sentinel, for Java and .NET clients (default: disabled)',
+  }),
+  /** The `host:port` at which clients reach the sentinel port; if empty, the node's advertised host with that port. */
+  sentinelAdvertise: option(orEmpty(ADDRESS), {
+    fallback: '',
+    help: 'address at which clients reach the sentinel port (default: that port on the host of --advertise)',
+  }),
   /** Closes Redis connections while the node is cut off from its cluster, so that their clients move to another node. */
   disconnectWhenCutOff: option(SWITCH, {
     fallback: false,

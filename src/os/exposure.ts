@@ -6,9 +6,19 @@ const LOOPBACK = new BlockList();
 LOOPBACK.addSubnet('127.0.0.0', 8, 'ipv4');
 LOOPBACK.addAddress('::1', 'ipv6');
 
-/** Any host name but `localhost` counts as reachable. @param http empty without HTTP. */
-export function isExposed({ listen, http }: { readonly listen: string; readonly http: string }): boolean {
-  return [listen, http].some((address) => address !== '' && !isLoopback(splitAddress(address).host));
+/** Any host name but `localhost` counts as reachable. The address of a disabled port is empty. */
+export function isExposed({
+  listen,
+  http,
+  sentinelListen = '',
+}: {
+  readonly listen: string;
+  readonly http: string;
+  readonly sentinelListen?: string;
+}): boolean {
+  return [listen, http, sentinelListen].some(
+    (address) => address !== '' && !isLoopback(splitAddress(address).host),
+  );
 }
 
 function isLoopback(host: string): boolean {

@@ -60,6 +60,7 @@ export interface RunningServer {
 export interface InspectableServer extends RunningServer {
   /** The advertised HTTP address; empty without HTTP. */
   readonly httpAddress: string;
+  readonly sentinelAddress: string | undefined;
   status(): Partial<NodeStatus>;
 }
 
@@ -153,9 +154,18 @@ export async function serve(options: ServeOptions, world = ownProcess(options)):
     await stop().catch((e) => log.warn('error during shutdown', { error: messageOf(e) }));
     throw error;
   }
-  const { address, config } = node;
+  const { address, sentinelAddress, config } = node;
   const status = node.status.bind(node);
-  return { name: options.name, address, httpAddress, config, stopped, stop: stopAndEnd, status };
+  return {
+    name: options.name,
+    address,
+    httpAddress,
+    sentinelAddress,
+    config,
+    stopped,
+    stop: stopAndEnd,
+    status,
+  };
 }
 
 /** A process that runs nothing but this node. */

@@ -177,6 +177,14 @@ test('a former member is not used as a seed', async (t) => {
   ]);
 });
 
+test('with a sentinel port, each node gets the next one, and the banner lists them', async (t) => {
+  const { exitCode, children, output, process } = await devUp({ nodes: 2, sentinelPort: 26379 });
+  t.matchStrict(children[1]!.args.join(' '), /--sentinel-listen 127.0.0.1:26380/);
+  t.matchStrict(output.text, /^Sentinel ports.*: 127.0.0.1:26379,127.0.0.1:26380$/m);
+  process.send('SIGTERM');
+  await exitCode;
+});
+
 test('all nodes join the first, and the banner lists commands to try', async (t) => {
   const { exitCode, children, output, process, clock } = await devUp({ nodeOptions: ['--fsync', 'always'] });
   t.strictSame(

@@ -27,7 +27,7 @@ export class RespClient {
     return cluster.until(RespClient.open(cluster, node, host));
   }
 
-  /** Connects while another task advances the clock. */
+  /** Connects while another task advances the clock. @param node a name, or an address. */
   static async open(cluster: Cluster, node: string, host = 'redis-client'): Promise<RespClient> {
     let client: RespClient | undefined;
     const connected = new Promise<void>((resolve, reject) => {
@@ -39,10 +39,12 @@ export class RespClient {
           client.#onClosed();
         },
       };
-      cluster.network.host(host).connect(`${node}:7400`, handler, (connection) => {
-        client = new RespClient(cluster, connection);
-        resolve();
-      });
+      cluster.network
+        .host(host)
+        .connect(node.includes(':') ? node : `${node}:7400`, handler, (connection) => {
+          client = new RespClient(cluster, connection);
+          resolve();
+        });
     });
     await connected;
     return client!;

@@ -46,6 +46,7 @@ import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { SERVE_WAITERS, WAITED_KEYS } from '../../src/service/blocking/rpcs.js';
 import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.js';
+import { SENTINEL_STATE } from '../../src/service/cluster/common-master.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
 import { EXPIRED_KEYS } from '../../src/service/events/expiry-reports.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
@@ -304,6 +305,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   WAITED_KEYS: map(WAITED_KEYS.type, { keys: [[5, 2]] }),
   SERVE_WAITERS: map(SERVE_WAITERS.type, { tags: [5] }),
   SCRIPTS: map(SCRIPTS.type, { step: 'flush' }),
+  SENTINEL_STATE: map(SENTINEL_STATE.type, { rank: 5 }),
   INTEREST: map(
     INTEREST.type,
     INTEREST.request.write({ topics: [{ kind: 'channel', name: 'news', count: 2 }] }),

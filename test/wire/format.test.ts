@@ -114,6 +114,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   RELOAD: 0xa0,
   EXPIRED_KEYS: 0xa1,
   SCRIPTS: 0x76,
+  SENTINEL_STATE: 0xa8,
   WATCH_TARGETS: 0x77,
   WATCH_POLL: 0x78,
   WAITED_KEYS: 0xa4,

@@ -2,6 +2,7 @@
 
 import type { MultiKeyMode, PipelineMode } from '../../options/redis-modes.js';
 import type { Random } from '../../ports/random.js';
+import type { CommonMaster } from '../../service/cluster/common-master.js';
 import type { GatewayHost } from '../host.js';
 import type { Clients } from './clients/clients.js';
 import type { Scripts } from './scripts/scripts.js';
@@ -14,6 +15,7 @@ export interface RedisHost extends GatewayHost {
   readonly multiKeyMode: MultiKeyMode;
   /** The name under which Sentinel clients ask for a master. */
   readonly sentinelName: string;
+  readonly commonMaster: CommonMaster;
   readonly random: Random;
   readonly scripts: Scripts;
   readonly clients: Clients;

@@ -5,8 +5,8 @@ import { ConnectionLimit } from '../../gateway/connection-limit.js';
 import type { HttpHost } from '../../gateway/http/context.js';
 import { InboundConnection } from '../../gateway/inbound-connection.js';
 import type { NativeHost } from '../../gateway/native/requests.js';
+import { ClientMover } from '../../gateway/redis/clients/client-mover.js';
 import { Clients } from '../../gateway/redis/clients/clients.js';
-import { Failover } from '../../gateway/redis/clients/failover.js';
 import type { Scripts } from '../../gateway/redis/scripts/scripts.js';
 import { LatencyMonitor } from '../../gateway/redis/statistics/latency-monitor.js';
 import { Statistics } from '../../gateway/redis/statistics/statistics.js';
@@ -14,6 +14,7 @@ import { StallGuard } from '../../gateway/stall-guard.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
 import { pause } from '../../ports/pause.js';
 import { randomId } from '../../ports/random-id.js';
+import { CommonMaster } from '../../service/cluster/common-master.js';
 import type { Service } from '../../service/service.js';
 import type { Flusher } from '../../wire/outbox.js';
 import type { RunningPorts } from '../node-parts.js';
@@ -40,7 +41,7 @@ export class Inbound {
   readonly #stallGuard: StallGuard;
   readonly #turns: ClientScheduler;
   readonly #membershipFrames: MembershipFrames;
-  readonly #failover: Failover;
+  readonly #mover: ClientMover;
   /** The node's interface to the gateways of all protocols. */
   readonly host: NativeHost & HttpHost;
 
@@ -51,12 +52,7 @@ export class Inbound {
     this.#turns = new ClientScheduler(ports.clock);
     this.#membershipFrames = new MembershipFrames(options);
     this.host = this.#gatewayHost(options.service);
-    this.#failover = new Failover(this.host.clients, this.host.sentinelName);
-    options.service.routing.onSwitch = (from, to) => {
-      if (!this.#failover.hasListeners) return;
-      ports.log.info('moving Sentinel clients', { from: from.name, to: to.name });
-      this.#failover.announce(from, to);
-    };
+    this.#mover = new ClientMover(this.host, options.options.disconnectWhenCutOff);
   }
 
   get isConnected(): boolean {
@@ -78,13 +74,15 @@ export class Inbound {
     return bytes;
   }
 
-  accept(connection: Connection): ConnectionHandler {
+  /** @param sentinelAddress set for a connection to the sentinel port. */
+  accept(connection: Connection, sentinelAddress?: string): ConnectionHandler {
     const inbound = new InboundConnection(connection, {
       flusher: this.#options.flusher,
       host: this.host,
       onOtherFrame: (session, frame) => this.#membershipFrames.onFrame(session, frame),
       stallGuard: this.#stallGuard,
       scheduler: this.#turns,
+      sentinelAddress,
       onEnded: (ended) => this.#connections.delete(ended),
     });
     this.#connections.add(inbound);
@@ -104,11 +102,11 @@ export class Inbound {
 
   /** Moves the clients that should no longer use this node, or the node that it has named. */
   routeClients(): void {
-    const { service, options, ports } = this.#options;
+    const { service } = this.#options;
     service.routing.update();
+    this.#mover.update();
     if (!service.routing.isCutOff) return;
     for (const connection of this.#connections) connection.onCutOff();
-    if (options.disconnectWhenCutOff) this.#failover.disconnect(ports.clock.monotonicMs());
   }
 
   lookForStuck(): void {
@@ -120,8 +118,8 @@ export class Inbound {
     const { service, parts } = this.#options;
     service.routing.stop();
     parts.peers.announce();
-    if (service.routing.target !== undefined)
-      await this.#waitWhile(() => this.#failover.hasListeners, MOVE_MS);
+    this.#mover.update();
+    if (service.routing.target !== undefined) await this.#waitWhile(() => this.#mover.hasListeners, MOVE_MS);
   }
 
   /** Stops accepting client requests. Resolves when those in flight have completed, or after `timeoutMs`. */
@@ -173,6 +171,11 @@ export class Inbound {
       hasPublicMetrics: options.publicMetrics,
       scripts: this.#options.scripts,
       sentinelName: options.sentinelName,
+      commonMaster: new CommonMaster({
+        clock,
+        routing: service.routing,
+        peer: (peer) => parts.peers.get(peer),
+      }),
       pipelineMode: options.redisPipeline,
       multiKeyMode: options.redisMultikey,
       clients,

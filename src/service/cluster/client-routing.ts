@@ -74,6 +74,11 @@ export class ClientRouting {
     return !this.#isCutOff && !this.#isStopping && !this.#self.isLeaving;
   }
 
+  /** How long a broken link may take to reconnect before clients are moved. */
+  get reconnectMs(): number {
+    return this.#options.roundTrips.waitMs(NO_REACH_GRACE_MS, GRACE_ROUND_TRIPS);
+  }
+
   /** Reads the current state of the cluster. Call it at every tick and new configuration, and before answering a client. */
   update(): void {
     const nowMs = this.#options.clock.monotonicMs();

@@ -56,7 +56,11 @@ t.test('each node names itself, and lists the others', async (t) => {
   await cluster.until(cluster.start('c'));
   await cluster.run(NOTICE_MS);
   t.equal(await masters(cluster), 'abc');
-  t.strictSame(listener.replies, [], "another node's failure moves nobody");
+  t.strictSame(
+    [...new Set(takePayloads(listener))],
+    ['mymaster c 7400 a 7400'],
+    "another node's failure moves only its clients",
+  );
 });
 
 t.test('the service name is an option', async (t) => {
@@ -85,7 +89,11 @@ for (const disconnectWhenCutOff of [false, true])
     cluster.heal();
     await cluster.run(NOTICE_MS);
     t.equal(await masters(cluster), 'abc');
-    t.strictSame([listener, application, elsewhere].map(takePayloads), [['mymaster a 7400 b 7400'], [], []]);
+    t.strictSame([listener, application, elsewhere].map(takePayloads), [
+      ['mymaster a 7400 b 7400'],
+      [],
+      ['mymaster a 7400 b 7400'],
+    ]);
   });
 
 t.test('a leaving node names a peer again after an outage', async (t) => {
@@ -127,7 +135,8 @@ t.test('five nodes', async (t) => {
   t.equal(await masters(cluster), 'ebcde', 'its clients do not move back');
   cluster.crash('e');
   await cluster.run(NOTICE_MS);
-  t.strictSame(takePayloads(listener), ['mymaster a 7400 e 7400', 'mymaster e 7400 a 7400']);
+  const ownSwitches = takePayloads(listener).filter((text) => !/^mymaster [bc] 7400 a /.test(text));
+  t.strictSame(ownSwitches, ['mymaster a 7400 e 7400', 'mymaster e 7400 a 7400']);
 });
 
 t.test('a stopping node moves its listeners while it still serves', async (t) => {

@@ -16,7 +16,7 @@ export function clientLine(client: Client, { nowMs, localAddress }: ClientContex
   const fields: readonly [name: string, value: string | number][] = [
     ['id', client.id],
     ['addr', client.connection.remote],
-    ['laddr', localAddress],
+    ['laddr', client.sentinelAddress ?? localAddress],
     ['fd', -1],
     ['name', client.name],
     ['age', wholeSeconds(nowMs - client.connectedMs)],
@@ -107,7 +107,8 @@ export function matchesFilter(
   if (filter.id !== undefined && filter.id !== client.id) return false;
   if (filter.type !== undefined && filter.type !== typeOfClient(client)) return false;
   if (filter.address !== undefined && filter.address !== client.connection.remote) return false;
-  if (filter.localAddress !== undefined && filter.localAddress !== localAddress) return false;
+  if (filter.localAddress !== undefined && filter.localAddress !== (client.sentinelAddress ?? localAddress))
+    return false;
   if (filter.user !== undefined && filter.user !== client.store.access.principal.name) return false;
   const { ageMinSeconds } = filter;
   return ageMinSeconds === undefined || wholeSeconds(nowMs - client.connectedMs) >= ageMinSeconds;

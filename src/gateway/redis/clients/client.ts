@@ -47,6 +47,8 @@ export abstract class Client {
   readonly faults: FaultBoundary;
   /** For the connection's timers, which run inside its fault boundary. */
   readonly clock: Clock;
+  /** The address of the node's sentinel port, if the client has connected to that. */
+  sentinelAddress: string | undefined;
   protocol: 2 | 3 = 2;
   name = '';
   libraryName = '';

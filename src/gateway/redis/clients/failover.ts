@@ -1,46 +1,109 @@
-/** Moves Redis clients to another node: with Sentinel's events for those that listen, and optionally by closing their connections. */
+/**
+ * Moves Redis clients to another node with Sentinel's events. A node has one instance for the clients that get its own target, and one for
+ * those that get the common master.
+ *
+ * A client may be using a member that another sentinel has named, and a dead member sends nothing. So every node announces a switch from
+ * each failed member to its target. Clients that use the target already stay there.
+ */
+import { NO_REACH } from '../../../membership/reach.js';
 import { splitAddress } from '../../../ports/network.js';
-import type { RoutedNode } from '../../../service/cluster/client-routing.js';
-import type { Clients } from './clients.js';
+import type { ClientRouting, RoutedNode } from '../../../service/cluster/client-routing.js';
+import type { Client } from './client.js';
 
-/** A new connection gets this long, so that it can ask for the master or the node's state, and its client does not reconnect in a loop. */
-const NEW_CONNECTION_MS = 1000;
 /** node-redis reacts only to the first event, and most other clients only to the second. */
 const DOWN = '+sdown';
 const SWITCH = '+switch-master';
+/**
+ * When a failure is announced. Jedis obeys the last event, which may at first come from the minority of a partition. Lettuce ignores events
+ * for five seconds after one.
+ */
+const NOTICES_MS = [0, 6000];
+
+/** Jedis asks every sentinel whenever it connects to it, and obeys the last answer. Frameworks append to its name. */
+export function needsCommonMaster({ sentinelAddress, libraryName }: Client): boolean {
+  return sentinelAddress !== undefined || libraryName.startsWith('jedis');
+}
+
+export interface FailoverOptions {
+  readonly serviceName: string;
+  readonly routing: ClientRouting;
+  readonly clients: () => readonly Client[];
+  readonly target: () => RoutedNode | undefined;
+}
+
+interface Failure {
+  readonly sinceMs: number;
+  notices: number;
+  readonly informed: WeakSet<Client>;
+}
 
 export class Failover {
-  readonly #clients: Clients;
-  readonly #serviceName: string;
+  readonly #options: FailoverOptions;
+  /** By the member's name. */
+  #failures = new Map<string, Failure>();
 
-  constructor(clients: Clients, serviceName: string) {
-    this.#clients = clients;
-    this.#serviceName = serviceName;
+  constructor(options: FailoverOptions) {
+    this.#options = options;
   }
 
   get hasListeners(): boolean {
-    return this.#clients
-      .all()
+    return this.#options
+      .clients()
       .some(({ subscriptions }) => subscriptions?.listensTo(DOWN) || subscriptions?.listensTo(SWITCH));
   }
 
-  announce(from: RoutedNode, to: RoutedNode): void {
-    const master = `${this.#serviceName} ${hostAndPort(from)}`;
-    this.#send(DOWN, `master ${master}`);
-    this.#send(SWITCH, `${master} ${hostAndPort(to)}`);
+  announce(from: RoutedNode, to: RoutedNode, nowMs: number): void {
+    const { clients, serviceName } = this.#options;
+    send(clients(), DOWN, `master ${serviceName} ${hostAndPort(from)}`);
+    this.#sendSwitch(from, to);
+    this.#failures.set(from.name, { sinceMs: nowMs, notices: 1, informed: new WeakSet() });
   }
 
-  /** Commands in flight are answered first. */
-  disconnect(nowMs: number): void {
-    for (const client of this.#clients.all())
-      if (nowMs - client.connectedMs >= NEW_CONNECTION_MS)
-        client.faults.run(() => client.closeAfterReplies());
+  /** Call it at every tick. A node that is not fit announces nothing, and starts again once it is. */
+  announceFailures(nowMs: number): void {
+    const { routing } = this.#options;
+    const target = this.#options.target();
+    const earlier = this.#failures;
+    this.#failures = new Map();
+    if (target === undefined || routing.offeredReach === NO_REACH) return;
+    for (const node of routing.nodes) {
+      if (node.reach !== NO_REACH || node.name === target.name) continue;
+      const failure = earlier.get(node.name) ?? { sinceMs: nowMs, notices: 0, informed: new WeakSet() };
+      this.#failures.set(node.name, failure);
+      const noticeMs = NOTICES_MS[failure.notices];
+      if (noticeMs === undefined) this.#informLateListeners(node, target, failure);
+      else if (nowMs - failure.sinceMs >= routing.reconnectMs + noticeMs) {
+        failure.notices++;
+        this.#sendSwitch(node, target);
+      }
+    }
   }
 
-  #send(channel: string, text: string): void {
-    const message = { kind: 'channel', channel, payload: Buffer.from(text) } as const;
-    for (const { subscriptions } of this.#clients.all()) subscriptions?.onSentinelEvent(message);
+  /**
+   * Lettuce does not ask for the master when it subscribes again, as after an outage of all nodes, but does at this event. A switch would
+   * make ioredis reconnect, subscribe and get the next one.
+   */
+  #informLateListeners(node: RoutedNode, target: RoutedNode, { informed }: Failure): void {
+    const { clients, serviceName } = this.#options;
+    const late = clients().filter(
+      (client) =>
+        client.sentinelAddress !== undefined &&
+        !informed.has(client) &&
+        client.subscriptions?.listensTo(DOWN),
+    );
+    for (const client of late) informed.add(client);
+    send(late, DOWN, `slave ${node.address} ${hostAndPort(node)} @ ${serviceName} ${hostAndPort(target)}`);
   }
+
+  #sendSwitch(from: RoutedNode, to: RoutedNode): void {
+    const { clients, serviceName } = this.#options;
+    send(clients(), SWITCH, `${serviceName} ${hostAndPort(from)} ${hostAndPort(to)}`);
+  }
+}
+
+function send(clients: readonly Client[], channel: string, text: string): void {
+  const message = { kind: 'channel', channel, payload: Buffer.from(text) } as const;
+  for (const { subscriptions } of clients) subscriptions?.onSentinelEvent(message);
 }
 
 function hostAndPort({ address }: RoutedNode): string {

@@ -24,7 +24,7 @@ import type { Outbox } from '../../../wire/outbox.js';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../../connection-memory.js';
 import type { GatewayHost } from '../../host.js';
-import { isSentinelTopic, patternsOfEvent } from '../sentinel-topics.js';
+import { isSentinelTopic, matchesOnPort, patternsOfEvent, requirePortTopics } from '../sentinel-topics.js';
 import { messageHeader } from './message-encoding.js';
 
 const LINE_END = latin1Bytes('\r\n');
@@ -42,6 +42,7 @@ export interface SubscribingClient {
   readonly memory: ConnectionMemory;
   readonly store: ServiceSession;
   readonly faults: FaultBoundary;
+  readonly sentinelAddress: string | undefined;
   readonly protocol: 2 | 3;
   readonly unreadBytes: number;
   closeAfterReplies(): void;
@@ -95,7 +96,8 @@ export class Subscriptions implements Subscriber {
     confirm: (confirmations: readonly Confirmation[]) => void,
   ): void {
     const own = this.#names[kind];
-    const added = [...new Set(names)].filter((name) => !own.has(name) && !isSentinelTopic(kind, name));
+    if (this.#isOnSentinelPort()) requirePortTopics([...own, ...names]);
+    const added = [...new Set(names)].filter((name) => !own.has(name) && !this.#isForSentinel(kind, name));
     const announced = this.#session.host.service.pubsub.subscribe(this, kind, added);
     const confirmations = names.map((name): Confirmation => {
       own.add(name);
@@ -148,7 +150,7 @@ export class Subscriptions implements Subscriber {
     if (grants !== undefined && grants === this.#checkedGrants) return true;
     const isAllowed = TOPIC_KINDS.every((kind) =>
       [...this.#names[kind]].every(
-        (name) => grants !== undefined && (grants.allowsTopic(kind, name) || isSentinelTopic(kind, name)),
+        (name) => grants !== undefined && (grants.allowsTopic(kind, name) || this.#isForSentinel(kind, name)),
       ),
     );
     if (isAllowed) this.#checkedGrants = grants;
@@ -168,7 +170,17 @@ export class Subscriptions implements Subscriber {
     for (const pattern of this.#patternsOf(message.channel)) this.onMessage(message, pattern);
   }
 
+  #isOnSentinelPort(): boolean {
+    return this.#session.sentinelAddress !== undefined;
+  }
+
+  #isForSentinel(kind: TopicKind, name: string): boolean {
+    return this.#isOnSentinelPort() || isSentinelTopic(kind, name);
+  }
+
   #patternsOf(eventChannel: string): string[] {
+    if (this.#isOnSentinelPort())
+      return [...this.#names.pattern].filter((pattern) => matchesOnPort(pattern, eventChannel));
     return patternsOfEvent(eventChannel).filter((pattern) => this.#names.pattern.has(pattern));
   }
 

@@ -18,7 +18,7 @@ const SECONDS_OF_DAY = 86_400;
 const MICROSECONDS = 1_000_000;
 const TICKS_PER_SECOND = 1000 / HEARTBEAT_INTERVAL_MS;
 
-type Field = readonly [name: string, value: string | number | boolean];
+export type Field = readonly [name: string, value: string | number | boolean];
 
 interface InfoInput {
   readonly host: RedisHost;
@@ -79,39 +79,47 @@ export function infoText(
 ): string {
   const input = { host, monitor, status: monitor.status(), keyCounts };
   return SECTIONS.filter(({ title }) => sections.has(title.toLowerCase()))
-    .map(({ title, fields }) => {
-      const all = [...fields(input), ...Object.entries(INFO_CONSTANTS[title] ?? {})];
-      const lines = all.map(([name, value]) => `${name}:${formatValue(value)}\r\n`);
-      return `# ${title}\r\n${lines.join('')}`;
-    })
+    .map(({ title, fields }) =>
+      sectionText(title, [...fields(input), ...Object.entries(INFO_CONSTANTS[title] ?? {})]),
+    )
     .join('\r\n');
 }
 
+export function sectionText(title: string, fields: readonly Field[]): string {
+  return `# ${title}\r\n${fields.map(([name, value]) => `${name}:${formatValue(value)}\r\n`).join('')}`;
+}
+
 function serverFields({ host, status }: InfoInput): Field[] {
-  const address = host.address();
   const facts = host.usage().process;
-  const uptimeSeconds = Math.floor((host.clock.monotonicMs() - host.startedMs) / 1000);
   return [
-    ['redis_version', REDIS_VERSION],
-    ['redis_mode', 'standalone'],
+    ...identityFields(host, 'standalone', host.address()),
+    ['node_state', status.state ?? 'unknown'],
     ...known({
       os: facts?.os,
       arch_bits: facts?.pointerBits,
       process_id: facts?.id,
       executable: facts?.executable,
     }),
+    ['hz', TICKS_PER_SECOND],
+    ['configured_hz', TICKS_PER_SECOND],
+  ];
+}
+
+/** The part of the Server section that the sentinel port shows too, to every user. */
+export function identityFields(host: RedisHost, mode: 'standalone' | 'sentinel', address: string): Field[] {
+  const uptimeSeconds = Math.floor((host.clock.monotonicMs() - host.startedMs) / 1000);
+  return [
+    ['redis_version', REDIS_VERSION],
+    ['redis_mode', mode],
     ['server_name', SERVER_NAME],
     [`${SERVER_NAME}_version`, versionOf(host.software)],
     ['node_name', host.name],
-    ['node_state', status.state ?? 'unknown'],
     ['run_id', host.runId],
     ['listen_address', address],
     ['tcp_port', address.slice(address.lastIndexOf(':') + 1)],
     ['server_time_usec', Math.floor(host.clock.wallMs() * 1000)],
     ['uptime_in_seconds', uptimeSeconds],
     ['uptime_in_days', Math.floor(uptimeSeconds / SECONDS_OF_DAY)],
-    ['hz', TICKS_PER_SECOND],
-    ['configured_hz', TICKS_PER_SECOND],
   ];
 }
 

@@ -72,8 +72,9 @@ function finishHello(context: CommandContext, protocol: 2 | 3): void {
       version: REDIS_VERSION,
       proto: protocol,
       id: session.id,
-      mode: 'standalone',
-      role: 'master',
+      ...(session.sentinelAddress === undefined
+        ? { mode: 'standalone', role: 'master' }
+        : { mode: 'sentinel' }),
       modules: [],
     }),
   );

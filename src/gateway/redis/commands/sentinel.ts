@@ -1,26 +1,51 @@
 /**
  * The commands with which Sentinel clients find a node. Every node is a sentinel. Its master is the target of
- * `service/cluster/client-routing.ts`, and all other members are listed as replicas.
+ * `service/cluster/client-routing.ts` or of `service/cluster/common-master.ts`.
  */
 import { NO_REACH } from '../../../membership/reach.js';
 import { splitAddress } from '../../../ports/network.js';
 import type { RoutedNode } from '../../../service/cluster/client-routing.js';
 import { type ReplyValue, typedReply } from '../../../wire/resp/reply-value.js';
+import { needsCommonMaster } from '../clients/failover.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { containerCommand, helpCommand, type Subcommand } from './container.js';
 
 interface Topology {
   readonly serviceName: string;
   readonly master: RoutedNode;
-  /** This node first. */
-  readonly nodes: readonly RoutedNode[];
+  readonly replicas: readonly RoutedNode[];
+  /** Without this node. */
+  readonly sentinels: readonly RoutedNode[];
 }
 
 const SINCE = '2.8.4';
 const UNKNOWN_NAME = 'ERR No such master with that name';
-const NO_MASTER =
-  'MASTERDOWN this node is starting, leaving or cut off from its cluster; ask another sentinel';
+export const NO_MASTER = 'this node is starting, leaving or cut off from its cluster; ask another sentinel';
 const NIL = typedReply({ type: 'nilArray' });
+
+/** Undefined if the client should ask another sentinel. */
+export function topologyOf({ host, session }: CommandContext): Topology | undefined {
+  const { sentinelName: serviceName, commonMaster } = host;
+  const { routing } = host.service;
+  routing.update();
+  const master = needsCommonMaster(session) ? commonMaster.ask() : routing.target;
+  if (master === undefined) return undefined;
+  const { nodes } = routing;
+  const peers = nodes.slice(1);
+  if (session.sentinelAddress === undefined)
+    return {
+      serviceName,
+      master,
+      replicas: nodes.filter(({ name }) => name !== master.name),
+      sentinels: peers,
+    };
+  const sentinels = peers.flatMap((peer) => {
+    const address = commonMaster.sentinelAddressOf(peer.name);
+    return address === undefined ? [] : { ...peer, address };
+  });
+  // StackExchange.Redis would connect to each replica, find several masters, and ignore every switch between them.
+  return { serviceName, master, replicas: [], sentinels };
+}
 
 /**
  * @param fallback the reply if the name is unknown or there is no master, instead of an error. After either, a client asks its next sentinel.
@@ -39,13 +64,12 @@ function query(
     syntax,
     summary,
     begin(context, args) {
-      const { sentinelName: serviceName, service } = context.host;
+      const { sentinelName: serviceName } = context.host;
       if (args.count > 2 && (args.length(2) !== serviceName.length || args.text(2) !== serviceName))
         return refuse(context, `${UNKNOWN_NAME}; this node's --sentinel-name is ${serviceName}`);
-      service.routing.update();
-      const { target: master, nodes } = service.routing;
-      if (master === undefined) return refuse(context, NO_MASTER);
-      context.reply((reply) => reply.value(describe({ serviceName, master, nodes })));
+      const topology = topologyOf(context);
+      if (topology === undefined) return refuse(context, `MASTERDOWN ${NO_MASTER}`);
+      context.reply((reply) => reply.value(describe(topology)));
     },
   };
 }
@@ -66,8 +90,8 @@ const QUERIES: readonly Subcommand[] = [
     (topology) => [describeMaster(topology)],
     [],
   ),
-  query('sentinels', 'master-name', 'Describes the members other than this node.', ({ nodes }) =>
-    nodes.slice(1).map((node) => describeMember(node, 'sentinel')),
+  query('sentinels', 'master-name', 'Describes the members other than this node.', ({ sentinels }) =>
+    sentinels.map((node) => describeMember(node, 'sentinel')),
   ),
   query('replicas', 'master-name', 'Describes the members other than the master.', describeReplicas),
   query('slaves', 'master-name', 'The older name of REPLICAS.', describeReplicas),
@@ -115,8 +139,7 @@ function describeMember(node: RoutedNode, role: string) {
   return { name: node.address, ...addressFields(node), runid: node.name, flags };
 }
 
-function describeMaster({ serviceName, master, nodes }: Topology): ReplyValue {
-  const others = String(nodes.length - 1);
+function describeMaster({ serviceName, master, replicas, sentinels }: Topology): ReplyValue {
   return {
     name: serviceName,
     ...addressFields(master),
@@ -124,21 +147,19 @@ function describeMaster({ serviceName, master, nodes }: Topology): ReplyValue {
     flags: 'master',
     'role-reported': 'master',
     'config-epoch': '0',
-    'num-slaves': others,
-    'num-other-sentinels': others,
+    'num-slaves': String(replicas.length),
+    'num-other-sentinels': String(sentinels.length),
     quorum: '1',
   };
 }
 
-function describeReplicas({ master, nodes }: Topology): ReplyValue {
+function describeReplicas({ master, replicas }: Topology): ReplyValue {
   const { ip, port } = addressFields(master);
-  return nodes
-    .filter(({ name }) => name !== master.name)
-    .map((node) => ({
-      ...describeMember(node, 'slave'),
-      'role-reported': 'slave',
-      'master-link-status': node.reach === NO_REACH ? 'err' : 'ok',
-      'master-host': ip,
-      'master-port': port,
-    }));
+  return replicas.map((node) => ({
+    ...describeMember(node, 'slave'),
+    'role-reported': 'slave',
+    'master-link-status': node.reach === NO_REACH ? 'err' : 'ok',
+    'master-host': ip,
+    'master-port': port,
+  }));
 }

@@ -16,6 +16,7 @@ import { unknownCommand, unknownSubcommand } from '../catalog/unknown-commands.j
 import { Client, type OutputOptions } from '../clients/client.js';
 import { NOT_ALLOWED, Transaction } from '../clients/transaction.js';
 import { COMMANDS } from '../commands/all.js';
+import { SENTINEL_PORT_COMMANDS } from '../commands/sentinel-port.js';
 import { errorTextOf, wrongArguments } from '../errors.js';
 import type { CommandContext, RunnableCommand } from '../execution/command-context.js';
 import { MessageOrder } from '../execution/run-messages.js';
@@ -29,7 +30,7 @@ import { StuckCheck } from './stuck-check.js';
 export class RedisSession extends Client implements PipelineSession, ConnectionHandler, RequestHandler {
   readonly host: RedisHost;
   readonly id: number;
-  readonly commands = COMMANDS;
+  commands = COMMANDS;
   readonly transaction: Transaction<CommandContext>;
   readonly messageOrder = new MessageOrder();
   runStatistics: RunStatistics | undefined;
@@ -82,6 +83,12 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
 
   get unreadBytes(): number {
     return this.outbox.pendingBytes + this.#pipeline.replies.heldBytes;
+  }
+
+  /** Call it before the first request. */
+  restrictToSentinel(address: string): void {
+    this.sentinelAddress = address;
+    this.commands = SENTINEL_PORT_COMMANDS;
   }
 
   onData(bytes: Uint8Array): void {

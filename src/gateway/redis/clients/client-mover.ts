@@ -1,0 +1,55 @@
+/** Moves a node's Redis clients when their master changes: with events for those that listen, and by closing connections. */
+import type { RedisHost } from '../host.js';
+import type { Client } from './client.js';
+import { Failover, needsCommonMaster } from './failover.js';
+
+/** A new connection gets this long, so that it can ask for the master or the node's state, and its client does not reconnect in a loop. */
+const NEW_CONNECTION_MS = 1000;
+
+export class ClientMover {
+  readonly #host: RedisHost;
+  readonly #disconnectsWhenCutOff: boolean;
+  readonly #failovers: readonly Failover[];
+
+  constructor(host: RedisHost, disconnectsWhenCutOff: boolean) {
+    const { service, commonMaster, clients, clock, log } = host;
+    this.#host = host;
+    this.#disconnectsWhenCutOff = disconnectsWhenCutOff;
+    this.#failovers = [service.routing, commonMaster].map((choice) => {
+      const failover = new Failover({
+        serviceName: host.sentinelName,
+        routing: service.routing,
+        clients: () =>
+          clients.all().filter((client) => needsCommonMaster(client) === (choice === commonMaster)),
+        target: () => choice.target,
+      });
+      choice.onSwitch = (from, to) => {
+        if (!failover.hasListeners) return;
+        log.info('moving Sentinel clients', { from: from.name, to: to.name });
+        failover.announce(from, to, clock.monotonicMs());
+      };
+      return failover;
+    });
+  }
+
+  get hasListeners(): boolean {
+    return this.#failovers.some(({ hasListeners }) => hasListeners);
+  }
+
+  /** Call it after the routing has been updated. */
+  update(): void {
+    const { service, commonMaster, clients, clock } = this.#host;
+    const nowMs = clock.monotonicMs();
+    commonMaster.update();
+    for (const failover of this.#failovers) failover.announceFailures(nowMs);
+    if (!service.routing.isCutOff) return;
+    for (const client of clients.all())
+      if (this.#mustLeave(client, nowMs)) client.faults.run(() => client.closeAfterReplies());
+  }
+
+  /** A client of a sentinel port that knows no master must listen to another. */
+  #mustLeave({ sentinelAddress, connectedMs }: Client, nowMs: number): boolean {
+    if (sentinelAddress !== undefined) return this.#host.commonMaster.target === undefined;
+    return this.#disconnectsWhenCutOff && nowMs - connectedMs >= NEW_CONNECTION_MS;
+  }
+}

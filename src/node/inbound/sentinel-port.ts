@@ -1,0 +1,30 @@
+/** Opens the optional port on which a node is only a sentinel. It shares the main port's TLS, logins and connection limit. */
+import { type Listener, type Network, splitAddress } from '../../ports/network.js';
+import type { NodeOptions } from '../options.js';
+import type { Inbound } from './inbound.js';
+
+type Addresses = Pick<NodeOptions, 'listen' | 'advertise' | 'sentinelListen' | 'sentinelAdvertise'>;
+
+/** The listener's address is the advertised one. @throws KvError `CONNECT_FAILED` */
+export async function openSentinelPort(
+  options: Addresses,
+  network: Network,
+  inbound: Inbound,
+): Promise<Listener> {
+  let address = options.sentinelListen;
+  const listener = await network.listen(address, (connection) => inbound.accept(connection, address));
+  address = advertisedSentinel(options, splitAddress(listener.address).port);
+  inbound.host.commonMaster.onSentinelPort(address);
+  return { address, close: () => listener.close() };
+}
+
+/** On the main port's interface, the port has the node's advertised host, which its certificate names. */
+export function advertisedSentinel(
+  { listen, advertise, sentinelListen, sentinelAdvertise }: Addresses,
+  boundPort: number,
+): string {
+  if (sentinelAdvertise !== '') return sentinelAdvertise;
+  const isShared = ['0.0.0.0', '::', splitAddress(listen).host].includes(splitAddress(sentinelListen).host);
+  const address = isShared ? advertise || listen : sentinelListen;
+  return `${address.slice(0, address.lastIndexOf(':'))}:${boundPort}`;
+}
