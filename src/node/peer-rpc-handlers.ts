@@ -67,6 +67,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.reads,
     targets.recordSync,
     targets.recovery,
+    targets.redis.clusterClients,
     targets.redis.commonMaster,
     targets.scan,
     targets.scripts,

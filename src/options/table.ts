@@ -176,6 +176,12 @@ const TABLE = {
     fallback: 'atomic-deletes',
     help: 'how Redis MSET, DEL and UNLINK write several keys: atomic-deletes, independent or atomic',
   }),
+  /** Whether CLIENT LIST, and the ids in CLIENT KILL and UNBLOCK, cover this node or all nodes. */
+  redisClientList: option(oneOf('scope', ['node', 'cluster']), {
+    fallback: 'node',
+    help: "whose clients Redis CLIENT LIST shows: node or cluster (for BullMQ's getWorkers)",
+    isForDev: true,
+  }),
   /** The service name that Redis clients in Sentinel mode ask for. */
   sentinelName: option(NAME, {
     fallback: 'mymaster',

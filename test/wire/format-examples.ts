@@ -1,4 +1,5 @@
 import { pageName } from '../../src/collections/tree/refs.js';
+import { CLIENT_END, CLIENT_LIST } from '../../src/gateway/redis/clients/cluster-clients.js';
 import { CALL_FATE, CALL_NOTE } from '../../src/legacy-retries/rpcs.js';
 import {
   CONFIG_ACCEPT,
@@ -306,6 +307,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   SERVE_WAITERS: map(SERVE_WAITERS.type, { tags: [5] }),
   SCRIPTS: map(SCRIPTS.type, { step: 'flush' }),
   SENTINEL_STATE: map(SENTINEL_STATE.type, { rank: 5 }),
+  CLIENT_LIST: map(CLIENT_LIST.type, { after: 0 }),
+  CLIENT_END: map(CLIENT_END.type, { step: 'kill', id: 9 }),
   INTEREST: map(
     INTEREST.type,
     INTEREST.request.write({ topics: [{ kind: 'channel', name: 'news', count: 2 }] }),

@@ -115,6 +115,8 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   EXPIRED_KEYS: 0xa1,
   SCRIPTS: 0x76,
   SENTINEL_STATE: 0xa8,
+  CLIENT_LIST: 0xa9,
+  CLIENT_END: 0xaa,
   WATCH_TARGETS: 0x77,
   WATCH_POLL: 0x78,
   WAITED_KEYS: 0xa4,

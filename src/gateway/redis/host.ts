@@ -5,6 +5,7 @@ import type { Random } from '../../ports/random.js';
 import type { CommonMaster } from '../../service/cluster/common-master.js';
 import type { GatewayHost } from '../host.js';
 import type { Clients } from './clients/clients.js';
+import type { ClusterClients } from './clients/cluster-clients.js';
 import type { Scripts } from './scripts/scripts.js';
 import type { LatencyMonitor } from './statistics/latency-monitor.js';
 import type { Statistics } from './statistics/statistics.js';
@@ -19,6 +20,7 @@ export interface RedisHost extends GatewayHost {
   readonly random: Random;
   readonly scripts: Scripts;
   readonly clients: Clients;
+  readonly clusterClients: ClusterClients;
   readonly statistics: Statistics;
   readonly latency: LatencyMonitor;
   /** 40 random hex digits, regenerated at each start. */

@@ -41,6 +41,8 @@ export const FUNCTIONS_LEVEL = 8;
 export const INQUIRIES_LEVEL = 8;
 /** Members announce the keys of their blocked clients, and serve those on request. */
 export const WAITERS_FIRST_LEVEL = 8;
+/** Members name a common Sentinel master, and list each other's Redis clients. */
+export const SHARED_CLIENTS_LEVEL = 8;
 /** Replicas report their GC watermark to a read, so a transaction need not lock a key that it only reads. */
 export const UNLOCKED_READS_LEVEL = 8;
 /**

@@ -7,6 +7,7 @@ import { InboundConnection } from '../../gateway/inbound-connection.js';
 import type { NativeHost } from '../../gateway/native/requests.js';
 import { ClientMover } from '../../gateway/redis/clients/client-mover.js';
 import { Clients } from '../../gateway/redis/clients/clients.js';
+import { ClusterClients } from '../../gateway/redis/clients/cluster-clients.js';
 import type { Scripts } from '../../gateway/redis/scripts/scripts.js';
 import { LatencyMonitor } from '../../gateway/redis/statistics/latency-monitor.js';
 import { Statistics } from '../../gateway/redis/statistics/statistics.js';
@@ -148,7 +149,7 @@ export class Inbound {
     const { clock, random, log, hasher, usage } = ports;
     const { name, software, fsync, storage, cacheBytes } = options;
     let runId: string | undefined;
-    const clients = new Clients();
+    const clients = new Clients(options.redisClientList === 'cluster' ? random : undefined);
     service.authenticator.onRevoked = (principal) => clients.closeAllOf(principal);
     service.authenticator.onRulesChanged = () => clients.checkSubscriptions();
     return {
@@ -179,6 +180,7 @@ export class Inbound {
       pipelineMode: options.redisPipeline,
       multiKeyMode: options.redisMultikey,
       clients,
+      clusterClients: new ClusterClients({ clock, clients, address, peers: () => parts.peers.links() }),
       statistics: new Statistics(),
       latency: new LatencyMonitor(service.runtimeConfig),
       get runId() {

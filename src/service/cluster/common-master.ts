@@ -6,6 +6,7 @@
  * A disagreement is harmless, because every fit node is a correct master. A node sends nothing until it has such a client, or a sentinel port.
  */
 import { addressProblem } from '../../membership/config/cluster-config.js';
+import { SHARED_CLIENTS_LEVEL } from '../../membership/config/feature-level.js';
 import { HEARTBEAT_INTERVAL_MS, SILENCE_SUSPECT_MS } from '../../membership/heartbeat.js';
 import { NO_REACH } from '../../membership/reach.js';
 import type { Clock } from '../../ports/clock.js';
@@ -14,7 +15,7 @@ import * as s from '../../wire/schema.js';
 import type { ClientRouting, RoutedNode } from './client-routing.js';
 
 export const SENTINEL_STATE = peerRpc('SENTINEL_STATE', 0xa8, {
-  feature: 'sentinel',
+  level: SHARED_CLIENTS_LEVEL,
   request: s.map({
     rank: s.optional(s.count),
     address: s.lenient(s.where(s.string, (address) => addressProblem(address) === undefined)),

@@ -182,6 +182,7 @@ export class Rig {
         { peers: () => [], stragglers: new Stragglers(this.clock, new RoundTrips()) },
       ),
       sentinelName: 'mymaster',
+      clusterClients: {} as never,
       commonMaster: {} as never,
       pipelineMode: 'fenced',
       multiKeyMode: 'independent',

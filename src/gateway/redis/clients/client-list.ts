@@ -8,13 +8,20 @@ export interface ClientContext {
   readonly nowMs: number;
   /** The node's listen address. */
   readonly localAddress: string;
+  /** Shows the id 0, which no client has. */
+  readonly hidesIds?: boolean;
+  /** Longer values are cut. */
+  readonly fieldBytesMax?: number;
 }
 
 /** One line of CLIENT LIST, including the line feed. */
-export function clientLine(client: Client, { nowMs, localAddress }: ClientContext): string {
+export function clientLine(
+  client: Client,
+  { nowMs, localAddress, hidesIds, fieldBytesMax }: ClientContext,
+): string {
   const { pendingBytes, unreadBytes, transaction, subscriptions } = client;
   const fields: readonly [name: string, value: string | number][] = [
-    ['id', client.id],
+    ['id', hidesIds === true ? 0 : client.id],
     ['addr', client.connection.remote],
     ['laddr', client.sentinelAddress ?? localAddress],
     ['fd', -1],
@@ -45,7 +52,7 @@ export function clientLine(client: Client, { nowMs, localAddress }: ClientContex
     ['lib-name', client.libraryName],
     ['lib-ver', client.libraryVersion],
   ];
-  return `${fields.map(([name, value]) => `${name}=${value}`).join(' ')}\n`;
+  return `${fields.map(([name, value]) => `${name}=${String(value).slice(0, fieldBytesMax)}`).join(' ')}\n`;
 }
 
 export function memoryOfClient({ pendingBytes, unreadBytes, transaction }: Client): number {
@@ -84,15 +91,20 @@ export function clientTypeOf(text: string): ClientType | undefined {
   return name === 'normal' || name === 'master' || name === 'replica' || name === 'pubsub' ? name : undefined;
 }
 
+export interface ListFilter {
+  readonly type?: ClientType | undefined;
+  readonly ids?: readonly number[] | undefined;
+}
+
 /** The filters of CLIENT KILL. A client must match all of them. */
 export interface KillFilter {
   readonly id?: number;
-  readonly type?: ClientType;
-  readonly address?: string;
-  readonly localAddress?: string;
-  readonly user?: string;
+  readonly type?: ClientType | undefined;
+  readonly address?: string | undefined;
+  readonly localAddress?: string | undefined;
+  readonly user?: string | undefined;
   /** Minimum connection age. */
-  readonly ageMinSeconds?: number;
+  readonly ageMinSeconds?: number | undefined;
   /** Excludes the calling client. */
   readonly skipMe: boolean;
 }
@@ -100,7 +112,7 @@ export interface KillFilter {
 export function matchesFilter(
   client: Client,
   filter: KillFilter,
-  me: Client,
+  me: Client | undefined,
   { nowMs, localAddress }: ClientContext,
 ): boolean {
   if (filter.skipMe && client === me) return false;

@@ -1,8 +1,14 @@
 /** The registry of a node's Redis connections, for CLIENT LIST, CLIENT KILL and INFO. */
+import type { Random } from '../../../ports/random.js';
 import type { Principal } from '../../../service/access/principal.js';
 import type { Client } from './client.js';
 
+/** Cluster-wide ids start above any that a node counts up to from 1, and stay exact in a double. */
+const CLUSTER_IDS_FROM = 2 ** 52;
+
 export class Clients {
+  /** Whether CLIENT LIST covers all nodes, and the ids are unique among them. */
+  readonly isClusterWide: boolean;
   readonly #byId = new Map<number, Client>();
   #lastId = 0;
   /** Connections accepted since startup or {@link resetCounts}. */
@@ -10,6 +16,13 @@ export class Clients {
 
   /** Bytes sent to closed connections, minus the total at the last reset. */
   #sentBytes = 0;
+
+  /** @param random makes it cluster-wide: ids start at one of 2^51 numbers, so that they match none of another node or an earlier run. */
+  constructor(random?: Random) {
+    this.isClusterWide = random !== undefined;
+    if (random !== undefined)
+      this.#lastId = CLUSTER_IDS_FROM + random.below(2 ** 19) * 2 ** 32 + random.u32();
+  }
 
   get count(): number {
     return this.#byId.size;

@@ -1,4 +1,5 @@
 /** CLIENT: names, lists, unblocks and closes connections. */
+import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt, userNameAt } from '../arguments.js';
 import type { CommandFlag } from '../catalog/command.js';
@@ -9,6 +10,7 @@ import {
   clientLine,
   clientTypeOf,
   type KillFilter,
+  type ListFilter,
   matchesFilter,
   typeOfClient,
 } from '../clients/client-list.js';
@@ -76,7 +78,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
         name: 'list',
         syntax: `${CLIENT_TYPE} [ID client-id:integer ...]`,
         flags: ADMIN,
-        summary: 'Lists the Redis clients connected to this node.',
+        summary: 'Lists the Redis clients of this node, or with --redis-client-list cluster of all nodes.',
         complexity: 'O(N) where N is the number of connections',
         begin: list,
       },
@@ -92,7 +94,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
         name: 'unblock',
         syntax: 'client-id:integer [timeout-error: TIMEOUT|ERROR]',
         flags: ADMIN,
-        summary: 'Ends the wait of a connection to this node, as if it had timed out or with an error.',
+        summary: 'Ends the wait of a connection, as if it had timed out or with an error.',
         since: '5.0.0',
         begin: unblock,
       },
@@ -126,7 +128,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
         ['SETNAME <name>', 'Set the name of this connection.'],
         ['SETINFO (LIB-NAME|LIB-VER) <value>', 'Set the client library name or version.'],
         ['INFO', 'Return the CLIENT LIST entry of this connection.'],
-        ['LIST [TYPE <type>] [ID <id> [<id> ...]]', 'List the Redis clients connected to this node.'],
+        ['LIST [TYPE <type>] [ID <id> [<id> ...]]', 'List the connected Redis clients.'],
         ['KILL <address>', 'Close the connection from an address.'],
         [
           'KILL <filter> <value> [<filter> <value> ...]',
@@ -166,31 +168,47 @@ function setInfo(context: CommandContext, args: RequestArguments): void {
 }
 
 function list(context: CommandContext, args: RequestArguments): void {
-  const sessions = clientsToList(context, args);
-  if (typeof sessions === 'string') return context.fail(sessions);
+  const filter = listFilter(args);
+  if (typeof filter === 'string') return context.fail(filter);
+  const { clients, clusterClients } = context.host;
+  const replyOf =
+    (lines: string): Reply =>
+    (reply) =>
+      reply.verbatim(lines);
+  if (clients.isClusterWide)
+    return context.replyWith(clusterClients.list(filter, new ResultMemory(context)).then(replyOf));
+  const { type, ids } = filter;
+  const sessions =
+    ids?.flatMap((id) => clients.find(id) ?? []) ??
+    clients.all().filter((session) => type === undefined || typeOfClient(session) === type);
   const clientContext = clientContextOf(context);
-  const lines = sessions.map((session) => clientLine(session, clientContext)).join('');
-  context.reply((reply) => reply.verbatim(lines));
+  context.reply(replyOf(sessions.map((session) => clientLine(session, clientContext)).join('')));
 }
 
-/** Returns the clients to list, or an error text. */
-function clientsToList({ host }: CommandContext, args: RequestArguments): Client[] | string {
-  if (args.count === 2) return host.clients.all();
+/** Returns the filter, or an error text. */
+function listFilter(args: RequestArguments): ListFilter | string {
+  if (args.count === 2) return {};
   const filter = keywordAt(args, 2);
   if (filter === 'TYPE' && args.count === 4) {
     const type = clientTypeOf(args.text(3));
-    if (type === undefined) return unknownType(args.text(3));
-    return host.clients.all().filter((session) => typeOfClient(session) === type);
+    return type === undefined ? unknownType(args.text(3)) : { type };
   }
   if (filter !== 'ID' || args.count === 3) return SYNTAX_ERROR;
-  const sessions: Client[] = [];
+  const ids: number[] = [];
   for (let i = 3; i < args.count; i++) {
     const id = integerAt(args, i);
     if (id === undefined) return 'ERR Invalid client ID';
-    const session = host.clients.find(id);
-    if (session !== undefined) sessions.push(session);
+    ids.push(id);
   }
-  return sessions;
+  return { ids };
+}
+
+function mayBeOnPeer({ host }: CommandContext, id: number): boolean {
+  return host.clients.isClusterWide && host.clients.find(id) === undefined;
+}
+
+function countReply(count: number): Reply {
+  return (reply) => reply.integer(count);
 }
 
 function unknownType(keyword: string): string {
@@ -202,6 +220,10 @@ function kill(context: CommandContext, args: RequestArguments): void {
   const filter: KillFilter | string = isOldForm ? { address: args.text(2), skipMe: false } : killFilter(args);
   if (typeof filter === 'string') return context.fail(filter);
   const { session: me, host } = context;
+  if (filter.id !== undefined && mayBeOnPeer(context, filter.id)) {
+    context.audit({ id: filter.id });
+    return context.replyWith(host.clusterClients.kill(filter.id, filter).then(countReply));
+  }
   const clientContext = clientContextOf(context);
   const sessions = host.clients.all().filter((session) => matchesFilter(session, filter, me, clientContext));
   if (isOldForm && sessions.length === 0) return context.fail('ERR No such client');
@@ -286,6 +308,8 @@ function unblock(context: CommandContext, args: RequestArguments): void {
     return context.fail('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
   const id = integerAt(args, 2);
   if (id === undefined) return context.fail(NOT_AN_INTEGER);
+  if (mayBeOnPeer(context, id))
+    return context.replyWith(context.host.clusterClients.unblock(id, mode).then(countReply));
   const waiting = context.host.clients.find(id)?.waiting;
   waiting?.unblock(mode);
   context.reply((reply) => reply.integer(waiting === undefined ? 0 : 1));
