@@ -5,7 +5,6 @@ import { ConnectionLimit } from '../../gateway/connection-limit.js';
 import type { HttpHost } from '../../gateway/http/context.js';
 import { InboundConnection } from '../../gateway/inbound-connection.js';
 import type { NativeHost } from '../../gateway/native/requests.js';
-import { ClientMover } from '../../gateway/redis/clients/client-mover.js';
 import { Clients } from '../../gateway/redis/clients/clients.js';
 import { ClusterClients } from '../../gateway/redis/clients/cluster-clients.js';
 import type { Scripts } from '../../gateway/redis/scripts/scripts.js';
@@ -19,6 +18,7 @@ import { CommonMaster } from '../../service/cluster/common-master.js';
 import type { Service } from '../../service/service.js';
 import type { Flusher } from '../../wire/outbox.js';
 import type { RunningPorts } from '../node-parts.js';
+import { ClientMover } from './client-mover.js';
 import { MembershipFrames, type MembershipFramesOptions } from './membership-frames.js';
 
 /** The length of Redis's run id, in hex digits. */

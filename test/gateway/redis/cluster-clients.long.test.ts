@@ -1,7 +1,6 @@
 /** `--redis-client-list cluster`. Node `d` lacks the option. */
 import t from 'tap';
-import { textOf } from '../../clients/suite/tables.js';
-import type { RespClient } from '../../support/resp-client.js';
+import { RespClient } from '../../support/resp-client.js';
 import { formCluster, pipeline, subscriber } from './pubsub-rig.js';
 import { SecuredRig } from './secured-rig.js';
 
@@ -14,7 +13,8 @@ const idOf = async (client: RespClient) => (await client.run('CLIENT', 'ID')).sl
 const [a, b, c, d] = [await named('a'), await named('b'), await named('c'), await named('d')];
 
 async function listed(client: RespClient, field: string, ...filter: string[]): Promise<string[]> {
-  const text = textOf((await cluster.until(client.ask('CLIENT', 'LIST', ...filter)))!);
+  const reply = await cluster.until(client.ask('CLIENT', 'LIST', ...filter));
+  const text = reply?.kind === 'bulk' ? reply.bytes.toString() : '';
   return [...text.matchAll(new RegExp(`(?:^| )${field}=(\\S*)`, 'gm'))].map(([, value]) => value!);
 }
 
