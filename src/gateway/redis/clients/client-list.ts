@@ -47,7 +47,7 @@ export function clientLine(
     ['events', 'r'],
     ['cmd', client.lastCommand],
     ['user', client.store.access.principal.name],
-    ['redir', redirectIdOf(client)],
+    ['redir', hidesIds === true ? Math.min(redirectIdOf(client), 0) : redirectIdOf(client)],
     ['resp', client.protocol],
     ['lib-name', client.libraryName],
     ['lib-ver', client.libraryVersion],
