@@ -162,7 +162,10 @@ const connectIoredis: Connect = async (t, { sentinels, security }, channel, onMe
   // The socket timeout runs only while a reply is due, so a silent subscriber would stay on a frozen node.
   const pings = setInterval(() => subscriber.ping().catch(ignore), 1000);
   t.teardown(() => clearInterval(pings));
-  return open();
+  const client = open();
+  // Starting node-redis blocks this process, which on a busy machine would time out a discovery in flight.
+  await client.info('server');
+  return client;
 };
 
 const connectNodeRedis: Connect = async (t, { sentinels, security }, channel, onMessage) => {
