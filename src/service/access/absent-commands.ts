@@ -5,26 +5,22 @@
 
 const NAMES = `
   arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring
-  arscan arseek arset bgrewriteaof bgsave
-  client|capa client|import-source client|pause
-  client|unpause clusterscan cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|cancelslotmigrations
-  cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslot
-  cluster|flushslots cluster|forget cluster|getslotmigrations cluster|meet cluster|migrateslots cluster|migration
-  cluster|myshardid cluster|replicas cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch
-  cluster|setslot cluster|slaves cluster|slot-stats cluster|syncslots commandlog commandlog|get commandlog|help
-  commandlog|len commandlog|reset command|getkeysandflags delex delifeq digest dump failover fcall fcall_ro function
-  function|delete function|dump function|flush function|help function|kill function|list function|load
-  function|restore function|stats geoadd geodist geohash geopos georadius georadius_ro georadiusbymember
-  georadiusbymember_ro geosearch geosearchstore hexpire hexpireat hexpiretime hgetdel hgetex hotkeys hotkeys|get
-  hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl
-  increx lastsave lcs lolwut memory|doctor memory|malloc-stats memory|purge memory|stats migrate module module|help
-  module|list module|load module|loadex module|unload monitor msetex object|freq object|idletime object|refcount pfadd
-  pfcount pfdebug pfmerge pfselftest psync replconf replicaof restore restore-asking save script|debug
-  script|show slaveof sort sort_ro stralgo sync trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks
-  vrandmember vrange vrem vsetattr vsim wait waitaof xack xackdel xadd xautoclaim xcfgset xclaim xdel xdelex xgroup
-  xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|help xgroup|setid xidmprecord xinfo
-  xinfo|consumers xinfo|groups xinfo|help xinfo|stream xlen xnack xpending xrange xread xreadgroup xrevrange xsetid
-  xtrim
+  arscan arseek arset bgrewriteaof bgsave client|capa client|import-source client|pause client|unpause clusterscan
+  cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|cancelslotmigrations cluster|count-failure-reports
+  cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslot cluster|flushslots cluster|forget
+  cluster|getslotmigrations cluster|meet cluster|migrateslots cluster|migration cluster|myshardid cluster|replicas
+  cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|slaves
+  cluster|slot-stats cluster|syncslots commandlog commandlog|get commandlog|help commandlog|len commandlog|reset
+  command|getkeysandflags delex delifeq digest dump failover function|dump function|restore hexpire hexpireat
+  hexpiretime hgetdel hgetex hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop hpersist
+  hpexpire hpexpireat hpexpiretime hpttl hsetex httl increx lastsave lolwut memory|doctor memory|malloc-stats
+  memory|purge memory|stats migrate module module|help module|list module|load module|loadex module|unload monitor
+  msetex object|freq object|idletime object|refcount pfdebug pfselftest psync replconf replicaof restore
+  restore-asking save script|debug script|show slaveof stralgo sync trimslots vadd vcard vdim vemb vgetattr vinfo
+  vismember vlinks vrandmember vrange vrem vsetattr vsim wait waitaof xack xackdel xadd xautoclaim xcfgset xclaim xdel
+  xdelex xgroup xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|help xgroup|setid
+  xidmprecord xinfo xinfo|consumers xinfo|groups xinfo|help xinfo|stream xlen xnack xpending xrange xread xreadgroup
+  xrevrange xsetid xtrim
   @array @bloom @cms @cuckoo @json @search @tdigest @timeseries @topk`;
 
 export const ABSENT_COMMANDS: ReadonlySet<string> = new Set(NAMES.trim().split(/\s+/));
