@@ -16,7 +16,6 @@ import type { CollectionCommand } from '../ops/collections/command.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
-import type { HotKeyView } from '../replication/coordinator/hot-keys.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
@@ -30,25 +29,20 @@ import type { TransactionOutcome, TransactionRequest } from '../transactions/req
 import type { Transactions } from '../transactions/transactions.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
-import type { OWNERS_RPC, RING_RPC } from '../wire/requests/admin.js';
+import type { OWNERS_RPC } from '../wire/requests/admin.js';
 import type { ReplyOf } from '../wire/requests/client-rpc.js';
-import { CallerAccess } from './access/caller-access.js';
 import { READ, WRITE } from './access/key-access.js';
 import { KeyChecks } from './access/key-checks.js';
 import * as permissions from './access/permission.js';
 import type { Caller } from './access/principal.js';
-import { UserAdmin } from './access/user-admin.js';
 import { putAtomically } from './atomic-put.js';
 import type { ReplyFormat } from './blocking/blocked-command.js';
 import type { Blocking } from './blocking/blocking.js';
 import type { Blocked } from './blocking/waiter.js';
 import { WaiterGate } from './blocking/waiter-gate.js';
-import { checkedAdministration, checkedBackups } from './checked-administration.js';
-import type { Administration } from './cluster/admin.js';
-import type { BackupSteps } from './cluster/backups.js';
 import type { ClusterReads } from './cluster/cluster-reads.js';
 import type { DatabaseKeyCounts, KeyCount, KeyCounts } from './cluster/key-counts.js';
-import type { Monitor } from './cluster/monitor.js';
+import { type ClusterBackend, ClusterSession } from './cluster-session.js';
 import type { Executed, Execution, RetryIdentity } from './executor.js';
 import { FaultBoundary } from './fault-boundary.js';
 import type { Flushes, FlushRequest } from './flush/flushes.js';
@@ -63,14 +57,12 @@ import {
 import { listPage, listPages, mayReadRange } from './listing/session-listing.js';
 import type { ProgramNode } from './program-node.js';
 import type { Guard, ResponderGuards } from './responder-guards.js';
-import { RestoreSteps } from './restore/restore-steps.js';
 import { repeatWhileHeld } from './scan/held-pages.js';
 import { KeyLister } from './scan/key-lister.js';
 import type { PageValues } from './scan/page-values.js';
 import { type Page, type ScanOptions, scanPages } from './scan/pages.js';
 import type { ScanRequest } from './scan/scan-order.js';
 import { scanVisible, withUserKeys } from './scan/visible-scan.js';
-import type { SlowEntry, SlowLog } from './slow-log.js';
 import {
   atLeastMajority,
   type KeyObserver,
@@ -78,7 +70,7 @@ import {
   observedResponder,
   observedTransaction,
 } from './tracking/observed.js';
-import { type TransferBackend, TransferSteps } from './transfers/transfer-steps.js';
+import { TransferSteps } from './transfers/transfer-steps.js';
 import type { Watch, WatchOptions, WatchSink, WatchTarget } from './watch/events.js';
 import type { Watches } from './watch/watches.js';
 import type { WriteOrder } from './write-order.js';
@@ -86,7 +78,7 @@ import type { WriteOrder } from './write-order.js';
 export type { Responder } from '../replication/peer.js';
 export { PromiseResponder };
 
-export interface Backend extends TransferBackend {
+export interface Backend extends ClusterBackend {
   readonly forwarding: Forwarding;
   readonly transactions: Pick<
     Transactions,
@@ -96,13 +88,7 @@ export interface Backend extends TransferBackend {
   readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping' | 'barriers'>;
   readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
-  readonly recentVersionTime: () => number;
-  readonly monitor: Monitor;
-  readonly administration: Administration;
-  readonly backups: BackupSteps;
   readonly flushes: Pick<Flushes, 'run'>;
-  readonly hotKeys: { top(count: number): HotKeyView };
-  readonly slowLog: SlowLog;
   readonly pages: PageValues;
   readonly guards: ResponderGuards;
   readonly programNode: ProgramNode;
@@ -125,9 +111,8 @@ export interface Written extends Version {
   readonly existed: boolean;
 }
 
-export class ServiceSession {
+export class ServiceSession extends ClusterSession {
   readonly origin: Origin;
-  readonly access: CallerAccess;
   readonly forwarded: Caller['forwarded'];
   /** Receives what the caller's responders and watch sinks throw. */
   readonly faults: FaultBoundary;
@@ -155,11 +140,6 @@ export class ServiceSession {
   readonly #claims: Claims;
   readonly #gate: WaiterGate;
   readonly #checks: KeyChecks;
-  /**
-   * The Redis gateway checks each command by its own name, before the command reaches this session. For the other
-   * protocols, each method checks the permission of the equivalent command. Keys are checked here for all.
-   */
-  readonly #checksCommands: boolean;
   /** The reply to a plain write has its version and whether the key existed, except in the Redis protocol. */
   readonly #wantsVersions: boolean;
 
@@ -167,17 +147,16 @@ export class ServiceSession {
     new KeyLister({ ...this.#backend, access: this.access, scan: (request) => this.scan(request, 0) });
 
   constructor(backend: Backend, caller: Caller, faults = new FaultBoundary(backend.log, caller.address)) {
+    super(backend, caller);
     this.faults = faults;
     this.origin = caller.forwarded === undefined ? caller.origin : FROM_NODE;
     this.forwarded = caller.forwarded;
-    this.access = new CallerAccess(caller, backend.authenticator, backend.log);
     this.#backend = backend;
     this.#coordinator = backend.executor.coordinator;
     this.account = this.#coordinator.memory.nodeAccount;
     this.#claims = backend.transactions.claims;
     this.#gate = new WaiterGate(backend.blocking.barriers, backend.executor.clock);
-    this.#checksCommands = caller.origin !== FROM_REDIS;
-    this.#checks = new KeyChecks(this.access, this.#checksCommands, this.#coordinator);
+    this.#checks = new KeyChecks(this.access, this.checksCommands, this.#coordinator);
     this.#wantsVersions = caller.origin !== FROM_REDIS;
   }
 
@@ -445,7 +424,7 @@ export class ServiceSession {
     seenMarks?: readonly (Version | undefined)[],
     memory?: ResultMemory,
   ): Promise<FoundKey[]> {
-    this.#require(permissions.GET);
+    this.require(permissions.GET);
     const keys = given.map((key) => storedKey(this.database, key));
     for (const key of keys) this.#checks.requireKey(READ, key);
     const reading = this.#backend.transactions.readTogether(keys, seenMarks, this.timeoutMs, memory);
@@ -457,7 +436,7 @@ export class ServiceSession {
 
   /** One page of the keys that the caller may read. With `inAnyDatabase` it has the stored keys of all databases. */
   async scan(request: ScanRequest, selected = this.database): Promise<ScanPage> {
-    this.#require(permissions.SCAN);
+    this.require(permissions.SCAN);
     const database = request.inAnyDatabase === true ? 0 : selected;
     const prefix = storedKey(database, request.prefix);
     this.requireDatabase(databaseOf(prefix));
@@ -474,7 +453,7 @@ export class ServiceSession {
 
   /** One page of a range, in key order. The caller must be allowed to read all of the range. */
   async list(request: ListRequest): Promise<ListPage> {
-    this.#require(permissions.SCAN);
+    this.require(permissions.SCAN);
     return await repeatWhileHeld(this.#requester(), () => listPage(this, this.#backend, request));
   }
 
@@ -515,76 +494,24 @@ export class ServiceSession {
 
   /** Counts all keys of the database, also those that the caller may not read. */
   async countKeys(): Promise<KeyCount> {
-    this.#require(permissions.COUNT_KEYS);
+    this.require(permissions.COUNT_KEYS);
     requireMembership(this.#coordinator.placement);
     return this.#backend.keyCounts.count(this.database);
   }
 
   async countDatabases(): Promise<DatabaseKeyCounts> {
-    this.#require(permissions.COUNT_KEYS);
+    this.require(permissions.COUNT_KEYS);
     requireMembership(this.#coordinator.placement);
     return this.#backend.keyCounts.countDatabases();
   }
 
   /** Clients route by this, so it needs only a login. */
   async owners(key: Uint8Array): Promise<ReplyOf<typeof OWNERS_RPC>> {
-    this.#require();
+    this.require();
     const stored = storedKey(this.database, key);
     const problem = storedLengthProblem(databaseOf(stored), stored.length);
     if (problem !== undefined) throw problem;
     return this.#backend.clusterReads.owners(stored);
-  }
-
-  /** Clients route by this, so it needs only a login. */
-  async ring(): Promise<ReplyOf<typeof RING_RPC> & Body> {
-    this.#require();
-    return this.#backend.monitor.ring();
-  }
-
-  /** A version time below those of new writes, and above the tombstones being collected. It needs no permission. */
-  recentVersionTime(): number {
-    return this.#backend.recentVersionTime();
-  }
-
-  /** @throws KvError if access is denied. */
-  monitor(): Monitor {
-    this.#require(permissions.STATUS);
-    return this.#backend.monitor;
-  }
-
-  /** The busiest keys that the caller may read. @throws KvError if access is denied. */
-  hotKeys(count: number): HotKeyView {
-    this.#require(permissions.STATUS);
-    const view = this.#backend.hotKeys.top(Number.POSITIVE_INFINITY);
-    return { ...view, keys: view.keys.filter(({ key }) => this.access.maySee(key)).slice(0, count) };
-  }
-
-  /** The slow commands, newest first, except those on keys that the caller may not read. @throws KvError if access is denied. */
-  slowCommands(): SlowEntry[] {
-    this.#require(permissions.SLOW_LOG);
-    const { slowLog } = this.#backend;
-    return slowLog.latest(slowLog.length).filter(({ key }) => key === undefined || this.access.maySee(key));
-  }
-
-  /** Each method checks its own permission, and logs the action if it changes anything. */
-  admin(): Administration {
-    return checkedAdministration(this.#backend.administration, (permission, fields) => {
-      this.#require(permission);
-      if (fields !== undefined && this.#checksCommands) this.access.audit(permission.name, fields);
-    });
-  }
-
-  /**
-   * A backup contains every key, and the users' password hashes.
-   * @throws KvError if access is denied.
-   */
-  backups(): BackupSteps {
-    return checkedBackups(this.#backend.backups, this.access);
-  }
-
-  /** One step of a restore. Resolves with the reply to RESTORE. */
-  restore(body: Body): Promise<Body> {
-    return new RestoreSteps(this.#backend, this.access).run(body);
   }
 
   /** One step of a download or upload in parts, on a stored key. Resolves with the reply to PARTS. */
@@ -594,29 +521,12 @@ export class ServiceSession {
 
   /** For FLUSHALL and FLUSHDB, which the Redis gateway has authorized. */
   flush(request: Omit<FlushRequest, 'r' | 'w'>): Promise<void> {
-    assert(!this.#checksCommands, 'only the Redis gateway flushes');
+    assert(!this.checksCommands, 'only the Redis gateway flushes');
     const run = () => this.#backend.flushes.run({ ...request, r: this.r, w: this.w });
     return this.#gate.isOpen ? run() : this.#backend.blocking.barriers.serveAllKeys().then(run);
   }
 
-  /** For the ACL commands, which the Redis gateway has authorized. */
-  users(): UserAdmin {
-    assert(!this.#checksCommands, 'only the Redis gateway manages users');
-    this.#require();
-    return new UserAdmin(this.#backend.authenticator, this.access.address);
-  }
-
   #storedRef(key: KeyRef): KeyRef {
     return this.database === 0 ? key : this.#backend.executor.keyRef(storedKey(this.database, key.key()));
-  }
-
-  /** @throws KvError if the caller is not logged in, or lacks the permission. */
-  #require(permission?: permissions.Permission): void {
-    const { access } = this;
-    const problem =
-      permission !== undefined && this.#checksCommands
-        ? access.commandProblem(permission)
-        : access.loginProblem();
-    if (problem !== undefined) throw problem;
   }
 }
