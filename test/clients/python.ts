@@ -14,6 +14,11 @@ venv.create(sys.argv[1], with_pip=True)
 subprocess.run([sys.argv[1] + "/bin/pip", "install", "--quiet", "--no-compile", "--target", *sys.argv[2:]], check=True)
 `;
 
+/** The arguments with which `python3` installs pip's `requirements` into the folder `packages` of `directory`. */
+export function pythonInstallArguments(directory: string, requirements: readonly string[]): string[] {
+  return ['-c', INSTALL, join(directory, 'venv'), join(directory, 'packages'), ...requirements];
+}
+
 /**
  * Returns the folder to add to `sys.path`. If the installation fails, it returns undefined and skips the test, or fails it
  * where tools are required.
@@ -23,7 +28,7 @@ export async function installPythonLibrary(t: Test, ...requirements: string[]): 
   const directory = await mkdtemp(join(tmpdir(), 'quoral-python-'));
   t.teardown(() => rm(directory, { recursive: true, force: true }));
   const packages = join(directory, 'packages');
-  const args = ['-c', INSTALL, join(directory, 'venv'), packages, ...requirements];
+  const args = pythonInstallArguments(directory, requirements);
   const { code, stderr } = await runTool(t, 'python3', args, { boundMs: INSTALL_MS_MAX });
   if (code === 0) return packages;
   if (process.env.QUORAL_CLIENT_TOOLS === 'required') t.fail(`cannot install ${requirements}`, { stderr });

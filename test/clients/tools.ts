@@ -15,7 +15,12 @@ export type ToolName =
   | 'etcd'
   | 'chromium'
   | 'curl'
+  | 'go'
+  | 'java'
+  | 'javac'
+  | 'mvn'
   | 'nginx'
+  | 'node'
   | 'npm'
   | 'python3'
   | 'ruby'
@@ -70,7 +75,7 @@ export class Tool {
   /** @param options `env` adds to this process's environment. Only root may pass a user. */
   constructor(
     t: Test,
-    tool: ToolName,
+    tool: ToolName | `./${string}`,
     args: readonly string[],
     options: Pick<SpawnOptions, 'uid' | 'gid' | 'cwd' | 'env'> = {},
   ) {

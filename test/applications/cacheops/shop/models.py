@@ -1,0 +1,6 @@
+from django.db import models
+
+
+class Product(models.Model):
+    shelf = models.IntegerField()
+    price = models.IntegerField()

@@ -1,0 +1,50 @@
+/**
+ * `npm run applications -- [--redis] [NAME ...]`: runs real applications against three nodes, or against Redis, which shows that the
+ * checks are right. Each application gets fresh servers, so that none depends on a setting that another has changed.
+ */
+import t from 'tap';
+import { startRedis } from '../clients/servers.js';
+import { isInstalled } from '../clients/tools.js';
+import { RealCluster } from '../support/real-cluster.js';
+import { install } from './install.js';
+import { readChecks } from './report.js';
+import { GO, JAVA, NODE, PYTHON, type Toolchain } from './toolchains.js';
+
+const RUN_MS_MAX = 900_000;
+
+/** By the name of the folder that holds the program and its pinned versions. */
+const APPLICATIONS = new Map<string, Toolchain>([
+  ['spring-session', JAVA],
+  ['redisson', JAVA],
+  ['cacheops', PYTHON],
+  ['channels', PYTHON],
+  ['bull', NODE],
+  ['rueidis', GO],
+]);
+
+const words = process.argv.slice(2);
+const isAgainstRedis = words.includes('--redis');
+const names = words.filter((word) => word !== '--redis');
+if (names.some((name) => !APPLICATIONS.has(name))) {
+  console.error(`usage: npm run applications -- [--redis] [${[...APPLICATIONS.keys()].join(' | ')} ...]`);
+  process.exit(2);
+}
+
+// Each step has its own time limit.
+t.setTimeout(0);
+for (const [name, toolchain] of APPLICATIONS) {
+  if (names.length > 0 && !names.includes(name)) continue;
+  t.test(name, { timeout: 0 }, async (t) => {
+    const tools = isAgainstRedis ? [...toolchain.tools, 'redis-server' as const] : toolchain.tools;
+    const missing = tools.filter((tool) => !isInstalled(tool));
+    if (missing.length > 0) throw new Error(`install ${missing.join(' and ')} to run ${name}`);
+    const folder = await install(t, name, toolchain);
+    const { addresses } = await (isAgainstRedis ? startRedis(t) : RealCluster.start(t, 3));
+    const program = toolchain.start(t, folder, [addresses[0]!, addresses.at(-1)!]);
+    // A program that hangs is ended, and its earlier checks are still reported.
+    await program.result(RUN_MS_MAX).catch(() => program.end());
+    for (const { name, failure } of readChecks(program.stdout, await program.exited))
+      t.ok(failure === undefined, name, { failure, at: null, stack: '' });
+    if (!t.passing()) process.stderr.write(program.stderr.slice(-8000));
+  });
+}

@@ -1,0 +1,84 @@
+package applications;
+
+import static applications.Checks.*;
+import static java.util.concurrent.TimeUnit.*;
+
+import java.time.Duration;
+import java.util.concurrent.*;
+import org.redisson.Redisson;
+import org.redisson.api.*;
+import org.redisson.api.listener.SetObjectListener;
+import org.redisson.api.map.event.*;
+import org.redisson.api.options.ClientSideCachingOptions;
+import org.redisson.api.options.LocalCachedMapOptions;
+import org.redisson.api.redisnode.RedisNodes;
+import org.redisson.config.*;
+
+/** Redisson's caches and listeners. */
+final class Caches {
+  static void run(RedissonClient first, RedissonClient second) {
+    check("map cache: listeners get created, updated and removed entries", () -> {
+      var events = new LinkedBlockingQueue<String>();
+      RMapCache<String, String> map = first.getMapCache("cache"), other = second.getMapCache("cache");
+      other.addListener((EntryCreatedListener<?, ?>) event -> events.add("created " + event.getValue()));
+      other.addListener((EntryUpdatedListener<?, ?>) event -> events.add("updated " + event.getOldValue()));
+      other.addListener((EntryRemovedListener<?, ?>) event -> events.add("removed " + event.getKey()));
+      map.put("key", "one");
+      equal(next(events), "created one");
+      map.put("key", "two", 1, HOURS);
+      equal(next(events), "updated one");
+      map.remove("key");
+      equal(next(events), "removed key");
+    });
+    check("map cache: an entry expires, and its listener is called", () -> {
+      var events = new LinkedBlockingQueue<Object>();
+      RMapCache<String, String> map = first.getMapCache("expiring"), other = second.getMapCache("expiring");
+      other.addListener((EntryExpiredListener<?, ?>) event -> events.add(event.getKey()));
+      map.put("short", "one", 200, MILLISECONDS);
+      map.put("long", "two", 1, HOURS, 1, HOURS);
+      equal(next(events), "short");
+      equal(other.readAllMap().toString(), "{long=two}");
+    });
+    check("map cache: the size limit evicts", () -> {
+      var map = first.getMapCache("bounded");
+      map.setMaxSize(3);
+      for (int i = 0; i < 10; i++) map.fastPut(i, i);
+      equal(second.getMapCache("bounded").size(), 3);
+    });
+    check("local cached map: a write invalidates the other instance", () -> {
+      var map = first.getLocalCachedMap(LocalCachedMapOptions.name("local"));
+      var other = second.getLocalCachedMap(LocalCachedMapOptions.name("local"));
+      other.put("key", "one");
+      equal(other.getCachedMap().get("key"), "one");
+      map.put("key", "two");
+      becomes(() -> other.get("key"), "two");
+      map.clearLocalCache();
+      equal(other.getCachedMap().size(), 0);
+    });
+    check("client-side caching over RESP3", () -> {
+      var client = Redisson.create(new Config(second.getConfig()).setProtocol(Protocol.RESP3));
+      var cached = client.getClientSideCaching(ClientSideCachingOptions.defaults()).getBucket("tracked");
+      first.getBucket("tracked").set("one");
+      equal(cached.get(), "one");
+      first.getBucket("tracked").set("two");
+      becomes(cached::get, "two");
+      client.shutdown();
+    });
+    // Last, because it changes a setting.
+    check("object listeners get keyspace notifications", () -> {
+      first.getRedisNodes(RedisNodes.SINGLE).getInstance().setConfig("notify-keyspace-events", "KEA");
+      var events = new LinkedBlockingQueue<String>();
+      RBucket<String> bucket = first.getBucket("watched"), other = second.getBucket("watched");
+      other.addListener((SetObjectListener) name -> events.add("set"));
+      other.addListener((DeletedObjectListener) name -> events.add("deleted"));
+      other.addListener((ExpiredObjectListener) name -> events.add("expired"));
+      bucket.set("one");
+      equal(next(events), "set");
+      bucket.delete();
+      equal(next(events), "deleted");
+      bucket.set("two", Duration.ofSeconds(1));
+      equal(next(events), "set");
+      equal(next(events), "expired");
+    });
+  }
+}
