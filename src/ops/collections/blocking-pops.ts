@@ -124,7 +124,8 @@ function moving(parseEnds: (args: readonly string[]) => readonly [from: End, to:
       type: 'list',
       sources: [sourceOf(args[0]!, 'list')],
       destination: args[1]!,
-      count: 1,
+      // A rotation takes nothing from its list, so one round can serve many such waiters.
+      count: args[0] === args[1] ? 0 : 1,
       timeoutMs: parse(args).timeoutMs,
     }),
   };
