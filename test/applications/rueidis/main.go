@@ -150,11 +150,17 @@ func checkInvalidation() {
 	})
 }
 
+// By default an attempt gets 20 ms, which would test the speed of this machine's disk and CPU.
+func locker(node int, prefix string) rueidislock.Locker {
+	option := rueidislock.LockerOption{ClientOption: options(node), KeyPrefix: prefix, TryNextAfter: 2 * time.Second}
+	return must(rueidislock.NewLocker(option))
+}
+
 func checkLock(name string, body func(held context.Context, release func(), other rueidislock.Locker)) {
 	check(name, func() {
-		first := must(rueidislock.NewLocker(rueidislock.LockerOption{ClientOption: options(0), KeyPrefix: name}))
+		first := locker(0, name)
 		defer first.Close()
-		second := must(rueidislock.NewLocker(rueidislock.LockerOption{ClientOption: options(1), KeyPrefix: name}))
+		second := locker(1, name)
 		defer second.Close()
 		held, release, err := first.WithContext(ctx, "lock")
 		equal(err, nil)
