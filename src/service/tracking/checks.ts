@@ -2,6 +2,7 @@
  * Reads the keys that may have changed. A check only avoids a needless invalidation, so unlike a watch's read it is never
  * retried: if it fails or is late, the key counts as changed.
  */
+
 import { latin1Bytes } from '../../base/bytes.js';
 import { requireKvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
@@ -9,6 +10,7 @@ import type { Transactions } from '../../transactions/transactions.js';
 import { isAbove, type Version } from '../../version/version.js';
 import { Expiries, type Expiring } from '../watch/expiries.js';
 import { CHECK_MS_MAX, CHECKS_IN_FLIGHT_MAX, KEYS_PER_TURN } from './limits.js';
+import { contentsOf } from './seen.js';
 
 /** Only a read that starts later satisfies a request for this version. */
 const LATEST: Version = { time: Number.POSITIVE_INFINITY, node: 0 };
@@ -17,6 +19,8 @@ export class CheckedKey implements Expiring {
   /** A stored key in Latin-1. */
   readonly key: string;
   version: Version;
+  /** If the first check finds these contents, it sets the version. */
+  contents: string | undefined;
   expiryMs = 0;
   heapIndex = -1;
   /** The rest belongs to {@link Checks}. */
@@ -117,7 +121,11 @@ export class Checks<Entry extends CheckedKey> {
     entry.state = 'reading';
     this.#inFlight.add(check);
     const found = await this.#parts.transactions
-      .read(latin1Bytes(entry.key), ({ version, expiryMs }) => ({ version, expiryMs }))
+      .read(latin1Bytes(entry.key), (state) => ({
+        version: state.version,
+        expiryMs: state.expiryMs,
+        hasContents: entry.contents !== undefined && contentsOf(state) === entry.contents,
+      }))
       .catch(requireKvError);
     this.#inFlight.delete(check);
     this.#schedule();
@@ -125,6 +133,8 @@ export class Checks<Entry extends CheckedKey> {
     const { wanted } = entry;
     entry.state = 'idle';
     entry.wanted = undefined;
+    if (found.hasContents) entry.version = found.version;
+    entry.contents = undefined;
     entry.expiryMs = found.expiryMs;
     this.#expiries.set(entry, this.#onExpired);
     this.#owner.onChecked(entry, found.version);

@@ -1,7 +1,9 @@
 /** The keys that this node's clients have cached, each with the version that they read (`src/docs/tracking.md`). */
+
 import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { databaseOf, storedKey } from '../../base/databases.js';
 import { RecencyMap } from '../../base/recency-map.js';
+import { UNKNOWN_VERSION } from '../../ops/key-view.js';
 import type { Target } from '../../replication/watch/target-index.js';
 import { isSameVersion, type Version } from '../../version/version.js';
 import { CheckedKey, type CheckOwner, Checks } from './checks.js';
@@ -15,6 +17,7 @@ import {
   TARGET_BYTES,
 } from './limits.js';
 import type { Cache, OwnWrite, TrackingParts } from './parts.js';
+import { isSameSeen, type Seen } from './seen.js';
 
 /** A subscription to one key, or to a whole database. */
 interface Source extends Target {
@@ -54,10 +57,10 @@ export class KeyTable implements CheckOwner<Entry> {
   }
 
   /** Call it once the reply has been written, so that no invalidation overtakes it. The version may be outdated or uncommitted. */
-  track(cache: Cache, key: string, version: Version): void {
+  track(cache: Cache, key: string, seen: Seen): void {
     const known = this.#entries.get(key);
-    if (known !== undefined) this.onChecked(known, version);
-    const entry = this.#entries.get(key) ?? this.#add(key, version);
+    if (known !== undefined && !isSameSeen(known.contents ?? known.version, seen)) this.#invalidate(known);
+    const entry = this.#entries.get(key) ?? this.#add(key, seen);
     this.#entries.set(key, entry);
     const holder = this.#holders.get(cache) ?? { cache, entries: new Set() };
     this.#holders.set(cache, holder);
@@ -115,8 +118,9 @@ export class KeyTable implements CheckOwner<Entry> {
     this.#checks.onTick(nowMs);
   }
 
-  #add(key: string, version: Version): Entry {
-    const entry = new Entry(key, version);
+  #add(key: string, seen: Seen): Entry {
+    const entry = new Entry(key, typeof seen === 'string' ? UNKNOWN_VERSION : seen);
+    if (typeof seen === 'string') entry.contents = seen;
     this.#entries.set(key, entry);
     this.#count(ENTRY_BYTES + key.length);
     const source = this.#sourceFor(key);

@@ -1,4 +1,5 @@
 /** Reports the versions that a session's requests read, and the keys that they write, before the caller gets their results. */
+
 import { equalBytes, latin1 } from '../../base/bytes.js';
 import { KvError } from '../../base/errors.js';
 import { majority, quorumOf } from '../../membership/config/cluster-config.js';
@@ -10,6 +11,7 @@ import { recordKeptVersion, recordVersion } from '../../version/record.js';
 import { NO_VERSION, type Version } from '../../version/version.js';
 import type { Executed, Execution } from '../executor.js';
 import type { OwnWrite } from './parts.js';
+import { contentsOf, type Seen } from './seen.js';
 
 /** Keys are stored keys in Latin-1. */
 export interface KeyObserver {
@@ -17,10 +19,13 @@ export interface KeyObserver {
   readonly wantsReads: boolean;
   /** A write that replaces a key must report a version that includes no later write. */
   readonly wantsOwnVersions: boolean;
+  /** The client wants no invalidation for its own writes. */
+  readonly isNoLoop: boolean;
   onRead(key: string, version: Version): void;
   /** @param reads undefined if it ran elsewhere. */
-  onTransaction(reads: ReadonlyMap<string, Version> | undefined): void;
-  onWrite(write: OwnWrite): void;
+  onTransaction(reads: ReadonlyMap<string, Seen> | undefined): void;
+  /** @param seen what the client knows of the key afterwards, if anything. */
+  onWrite(write: OwnWrite, seen?: Seen): void;
 }
 
 /** Raises R or W, so that all observed versions are committed. @param given 0 for the default. */
@@ -87,7 +92,7 @@ export async function observedOperation<R>(
 /** The result of a run. Its keys are unknown if it ran on the worker or on another node. */
 interface Run<R> {
   readonly result: R;
-  readonly reads?: ReadonlyMap<string, Version>;
+  readonly reads?: ReadonlyMap<string, Seen>;
   readonly writes?: readonly string[];
 }
 
@@ -109,9 +114,13 @@ export async function observedTransaction<R>(
     returnsVersions: (wantsReads && mayBeAtomicStep(request)) || request.returnsVersions,
     program: request.program && programOfRuns(request.program, wantsReads),
     run(view) {
-      const reads = new Map<string, Version>();
-      if (wantsReads) view.readVersions = reads;
-      return { result: request.run(view), reads, writes: [...view.writes.keys()] };
+      if (wantsReads) view.readVersions = new Map();
+      const result = request.run(view);
+      const reads = new Map<string, Seen>(view.readVersions);
+      for (const [key, state] of view.writes)
+        if (reads.has(key))
+          reads.set(key, (observer.isNoLoop ? contentsOf(state) : undefined) ?? state.version);
+      return { result, reads, writes: [...view.writes.keys()] };
     },
   }).catch((error: unknown) => {
     if (mayHaveHappened(error)) onUnknownWrites();
@@ -121,7 +130,7 @@ export async function observedTransaction<R>(
   const { result, reads, writes } = outcome.result;
   observer.onTransaction(reads);
   if (writes === undefined) onUnknownWrites();
-  else for (const key of writes) observer.onWrite({ key, effect: 'changed' });
+  else for (const key of writes) observer.onWrite({ key, effect: 'changed' }, reads?.get(key));
   return { isCommitted: true, result };
 }
 

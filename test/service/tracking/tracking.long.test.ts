@@ -152,3 +152,24 @@ t.test('BCAST shows only the keys that the user may read', async (t) => {
   await cluster.run(1000);
   t.strictSame(await exchange(cluster, client), [ALL], 'new rules reset the cache');
 });
+
+t.test(
+  'with NOLOOP, a script that renews a lock and reads it again hears only of other changes',
+  async (t) => {
+    const { cluster, client, writer, say } = await rig('OPTOUT NOLOOP');
+    const renew =
+      "EVAL redis.call('get',KEYS[1])redis.call('pexpire',KEYS[1],9000)redis.call('get',KEYS[1])return(1) 1 k";
+    await writer.lines('SET k mine');
+    for (let i = 0; i < 3; i++) t.strictSame(await say(renew), [':1']);
+    await writer.lines('SET k theirs KEEPTTL');
+    t.strictSame(await say(), [invalidation('k')]);
+
+    // The first check waits for the subscriptions, and so finds the other value.
+    const local = await RespClient.connect(cluster, 'a');
+    cluster.network.setDelay('a', 'b', [80, 80]);
+    await client.lines(renew);
+    await local.lines('SET k third KEEPTTL');
+    await cluster.run(500);
+    t.strictSame(await say(), [':1', invalidation('k')]);
+  },
+);

@@ -1,6 +1,6 @@
 /** What a command whose reply the client may cache has read, from its start until that reply is written. */
 import { UNKNOWN_VERSION } from '../../../ops/key-view.js';
-import { isSameVersion, type Version } from '../../../version/version.js';
+import { isSameSeen, type Seen } from '../../../service/tracking/seen.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { type KnownCommand, keyIndexes } from '../catalog/command.js';
 import { storedName } from '../databases.js';
@@ -10,7 +10,7 @@ const REPORTED_KEYS_MAX = 256;
 
 export class PendingRead {
   /** By stored key in Latin-1. Undefined until the key is read, and {@link UNKNOWN_VERSION} if it has had several versions. */
-  readonly versions = new Map<string, Version | undefined>();
+  readonly versions = new Map<string, Seen | undefined>();
   /** A script has read keys that are not listed. */
   isIncomplete = false;
   #hasScript = false;
@@ -29,11 +29,11 @@ export class PendingRead {
   }
 
   /** The read may be that of another command in flight, which at worst causes a needless invalidation. */
-  onRead(key: string, version: Version): void {
+  onRead(key: string, version: Seen): void {
     if (this.versions.has(key)) this.#note(key, version);
   }
 
-  onTransaction(reads: ReadonlyMap<string, Version> | undefined): void {
+  onTransaction(reads: ReadonlyMap<string, Seen> | undefined): void {
     if (reads !== undefined) {
       for (const [key, version] of reads)
         if (this.#hasScript || this.versions.has(key)) this.#note(key, version);
@@ -58,10 +58,10 @@ export class PendingRead {
     return this.#reported === 'all' || key === undefined || this.#reported.has(key);
   }
 
-  #note(key: string, version: Version): void {
+  #note(key: string, version: Seen): void {
     this.versions.set(
       key,
-      isSameVersion(version, this.versions.get(key) ?? version) ? version : UNKNOWN_VERSION,
+      isSameSeen(version, this.versions.get(key) ?? version) ? version : UNKNOWN_VERSION,
     );
   }
 }

@@ -6,8 +6,8 @@ import type { Grants } from '../../../service/access/grants.js';
 import type { ServiceSession } from '../../../service/session.js';
 import type { KeyObserver } from '../../../service/tracking/observed.js';
 import type { Cache, OwnWrite } from '../../../service/tracking/parts.js';
+import { isSameSeen, type Seen } from '../../../service/tracking/seen.js';
 import type { Tracking } from '../../../service/tracking/tracking.js';
-import { isSameVersion, type Version } from '../../../version/version.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';
 import type { KnownCommand } from '../catalog/command.js';
@@ -58,6 +58,10 @@ export class Tracker implements Cache, KeyObserver {
     return this.#pending.size > 0;
   }
 
+  get isNoLoop(): boolean {
+    return this.settings.isNoLoop;
+  }
+
   get wantsOwnVersions(): boolean {
     return this.settings.isNoLoop && this.settings.mode === 'bcast';
   }
@@ -102,22 +106,22 @@ export class Tracker implements Cache, KeyObserver {
     if (this.settings.mode === 'bcast') return this.#repeatReports(read);
     if (read.isIncomplete) return this.#send(undefined);
     for (const [key, version = UNKNOWN_VERSION] of read.versions) {
-      if (isSameVersion(version, UNKNOWN_VERSION)) this.#send(key);
+      if (isSameSeen(version, UNKNOWN_VERSION)) this.#send(key);
       else this.#tracking.keys.track(this, key, version);
     }
   }
 
-  onRead(key: string, version: Version): void {
+  onRead(key: string, version: Seen): void {
     for (const read of this.#pending.values()) read.onRead(key, version);
   }
 
-  onTransaction(reads: ReadonlyMap<string, Version> | undefined): void {
+  onTransaction(reads: ReadonlyMap<string, Seen> | undefined): void {
     for (const read of this.#pending.values()) read.onTransaction(reads);
   }
 
-  onWrite(write: OwnWrite): void {
+  onWrite(write: OwnWrite, seen: Seen = UNKNOWN_VERSION): void {
     // Even without an effect: a read that shares a sequence with writes learns no version of its own.
-    this.onRead(write.key, UNKNOWN_VERSION);
+    this.onRead(write.key, seen);
     this.#tracking.onOwnWrite(write, this.settings.isNoLoop ? this : undefined);
   }
 
