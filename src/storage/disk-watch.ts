@@ -28,6 +28,8 @@ export interface DiskStatus extends DiskSpace {
 }
 
 export class DiskWatch {
+  /** What merges could free at the last measurement; 0 if the engine cannot tell. */
+  garbageBytes = 0;
   readonly #options: DiskWatchOptions;
   #measured: DiskSpace | undefined;
   #reserve = 0;
@@ -88,7 +90,9 @@ export class DiskWatch {
       engine.onRoom?.(undefined);
       return space.report('disk', 'enough');
     }
-    this.#reserve = reserveOf(measured.totalBytes, engine.use?.diskBytes ?? 0);
+    const { diskBytes = 0, liveBytes = 0 } = engine.use ?? {};
+    this.garbageBytes = diskBytes - liveBytes;
+    this.#reserve = reserveOf(measured.totalBytes, diskBytes);
     this.#report();
     const level = space.levelOf('disk');
     if (level === 'exhausted') this.#setAside(disk, 0);

@@ -85,12 +85,17 @@ export interface MemoryMonitorOptions {
 export class MemoryMonitor {
   /** Memory is exhausted, and a collection has not helped. */
   isAtLimit = false;
+  /** Eviction holds the use at a high level on purpose, so the early warning waits until a shortage is close. */
+  isEvicting = false;
+  /** The share in use, without the caches, of the budget or else the heap limit. A shortage begins at 0.9. */
+  readonly load = { share: 0, budgetBytes: 0 };
   readonly #options: MemoryMonitorOptions;
   readonly #budgetBytes: number;
   #shares = MEMORY;
   /** The most data that the node has held in a shortage. Collecting the tombstones can cause another, so it is kept. */
   #shortDataBytes = 0;
   #isLow = false;
+  #isWarning = false;
   #warnAtMs = 0;
   #versionsAtMs = 0;
   /** The last check collected garbage, so this one reads what is really in use. */
@@ -108,9 +113,13 @@ export class MemoryMonitor {
     this.#budgetBytes = options.limitBytes === 0 ? Infinity : Math.max(1, options.limitBytes - RESERVE_BYTES);
   }
 
+  get hasLimit(): boolean {
+    return this.#options.limitBytes > 0;
+  }
+
   onTick(): void {
     const { memory, cache, versions, space, clock, dueIndex } = this.#options;
-    if (this.#options.limitBytes > 0) {
+    if (this.hasLimit) {
       memory.capYoungGeneration(this.#budgetBytes * YOUNG_SHARE);
       memory.capHeapGrowth(this.#budgetBytes * OLD_GARBAGE_SHARE);
     }
@@ -129,7 +138,11 @@ export class MemoryMonitor {
     if (reaches('exhausted') || otherBytes + CACHE_BYTES_MIN >= this.#budgetBytes + RESERVE_BYTES)
       level = 'exhausted';
     this.isAtLimit = level === 'exhausted' && (this.isAtLimit || this.#hasCollected);
-    this.#warn(reaches('low'), use);
+    this.#isLow = reaches('low');
+    this.#warn(this.isEvicting ? reaches('resume') : this.#isLow, use);
+    const heapBudgetBytes = (use.heapLimitBytes * HEAP.short) / MEMORY.short;
+    this.load.share = Math.max(otherBytes / this.#budgetBytes, use.heapBytes / heapBudgetBytes);
+    this.load.budgetBytes = Math.min(this.#budgetBytes, heapBudgetBytes);
     space.report('memory', level);
     dueIndex.tombstones.budgetBytes = level === 'enough' ? this.#budgetBytes * TOMBSTONES_SHARE : 0;
     const isDue = this.#hasGrown(otherBytes) || clock.monotonicMs() >= this.#collectAtMs;
@@ -152,7 +165,7 @@ export class MemoryMonitor {
   /** `state` is `ok`, `low` (the early warning) or `full` (new keys are refused). */
   status() {
     const { limitBytes, memory, cache, space } = this.#options;
-    const state = space.levelOf('memory') !== 'enough' ? 'full' : this.#isLow ? 'low' : 'ok';
+    const state = space.levelOf('memory') !== 'enough' ? 'full' : this.#isWarning ? 'low' : 'ok';
     const use = memory.read();
     const isHeapLow = use.heapBytes >= use.heapLimitBytes * HEAP.low;
     return { ...use, isHeapLow, limitBytes, cacheLimitBytes: cache.limitBytes, state };
@@ -247,14 +260,14 @@ export class MemoryMonitor {
   #warn(isLow: boolean, use: MemoryUse): void {
     const { log, limitBytes, clock } = this.#options;
     const now = clock.monotonicMs();
-    if (isLow && !this.#isLow && now >= this.#warnAtMs) {
+    if (isLow && !this.#isWarning && now >= this.#warnAtMs) {
       this.#warnAtMs = now + WARN_PAUSE_MS;
       log.warn('memory is running low; delete keys, raise the memory limit or add a node', {
         ...use,
         limitBytes,
       });
     }
-    this.#isLow = isLow;
+    this.#isWarning = isLow;
   }
 
   async #collect(): Promise<void> {

@@ -1,5 +1,6 @@
 /** Finds the leaf that covers a position: the last one whose fence is not above it. */
 import { KEY_LOOP_BYTES_MAX, latin1 } from '../../base/bytes.js';
+import type { KeyRange } from '../../base/key-range.js';
 import { CHANGE_HEADER_BYTES, positionLengthAt } from './changes.js';
 import type { Leaf } from './leaf-store.js';
 
@@ -11,6 +12,22 @@ export function indexOfPosition(leaves: readonly Leaf[], position: string): numb
     else high = middle - 1;
   }
   return low;
+}
+
+/** See `OrderedKeys.leafAt`. */
+export function leafAt(all: readonly Leaf[], ranges: readonly KeyRange[], place: number) {
+  const spans = ranges.map(({ from, to }) => {
+    const first = indexOfPosition(all, from);
+    return { from, to, first, count: indexOfPosition(all, to) - first + 1 };
+  });
+  const leaves = spans.reduce((sum, { count }) => sum + count, 0);
+  let at = Math.floor(place * leaves);
+  for (const { from, to, first, count } of spans) {
+    const boundary = (i: number) => (i === 0 ? from : i === count ? to : all[first + i]!.fence);
+    if (at < count) return { range: { from: boundary(at), to: boundary(at + 1) }, leaves };
+    at -= count;
+  }
+  return undefined;
 }
 
 /** Makes no string of a short position, which would cost more than the search. */

@@ -13,6 +13,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ORDERED_HEAD_KEY, ORDERED_RANGE, slotRange } from '../keyspace.js';
 import type { KeyState } from './changes.js';
+import { leafAt } from './fences.js';
 import { IndexBuild } from './index-build.js';
 import { type IndexPage, RangeRead, type ReadOptions } from './range-read.js';
 import { StoredIndex } from './stored-index.js';
@@ -71,6 +72,15 @@ export class OrderedKeys {
       this.onError(error);
       return undefined;
     }
+  }
+
+  /**
+   * Divides the ranges at the leaves' fences, and picks one part without reading it.
+   * @param place from 0 for the first part, to below 1.
+   * @returns the part, and the number of all parts; undefined unless {@link isReadable}.
+   */
+  leafAt(ranges: readonly KeyRange[], place: number): { range: KeyRange; leaves: number } | undefined {
+    return this.isReadable() ? leafAt(this.index!.leaves.all, ranges, place) : undefined;
   }
 
   /** The state of a key has changed. Its record or removal must be the last operation that was queued. */

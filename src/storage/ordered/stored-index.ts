@@ -160,10 +160,14 @@ export class StoredIndex {
   }
 
   /** A change counts once it is routed, because only then is it known whether it takes a short form. */
+  storedJournalBytes(): number {
+    return this.journal.totalBytes - this.#deletedBytes;
+  }
+
   #journalBytes(): number {
     const { savedBytes, entryCount } = this.leaves;
     const exemptBytes = Math.min(savedBytes - this.#deletedSavedBytes, entryCount * SAVED_BYTES_PER_KEY);
-    return this.journal.totalBytes - this.#deletedBytes - exemptBytes - this.leaves.unroutedBytes();
+    return this.storedJournalBytes() - exemptBytes - this.leaves.unroutedBytes();
   }
 
   #journalLimit(): number {

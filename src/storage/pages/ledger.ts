@@ -39,6 +39,10 @@ export class Ledger {
   /** An upper estimate of the garbage made since the last cut. */
   #debtBytes = 0;
   #hasRelease = false;
+  /** The size of the key's stored pages, apart from those that only a listing has found. */
+  storedBytes = 0;
+  /** The part of it that the current sweep should free. */
+  #cutBytes = 0;
 
   constructor(key: KeyRef) {
     this.key = key.copy();
@@ -47,6 +51,16 @@ export class Ledger {
 
   get isIdle(): boolean {
     return !this.isSweeping && this.changedAtMs === undefined && this.holds === 0 && this.pins.size === 0;
+  }
+
+  /** An estimate of what sweeps have yet to free. */
+  get garbageBytes(): number {
+    return Math.max(0, this.storedBytes - this.liveBytes);
+  }
+
+  onSwept(): void {
+    this.isSweeping = false;
+    this.storedBytes -= this.#cutBytes;
   }
 
   onPage(name: PageName, bytes: number): void {
@@ -81,6 +95,7 @@ export class Ledger {
     this.candidates.take(this.fresh);
     this.candidates.take(this.survivors);
     this.changedAtMs = undefined;
+    this.#cutBytes = this.garbageBytes;
     this.#debtBytes = 0;
     this.#hasRelease = false;
   }

@@ -47,6 +47,7 @@ export class Ledgers {
     ledger.hasBase = true;
     ledger.base = root instanceof Uint8Array ? copyBytes(root) : undefined;
     ledger.onRoot(ledger.base);
+    ledger.storedBytes = ledger.liveBytes;
     return ledger;
   }
 

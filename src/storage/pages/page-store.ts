@@ -63,7 +63,11 @@ export class PageStore {
   put(key: KeyRef, page: NamedPage): number {
     if (this.#options.committer.isFailed) return 0;
     this.slots.add(slotOf(key.hashHi));
-    this.ledgers.tryChanging(key)?.onPage(page.name, page.bytes.length);
+    const ledger = this.ledgers.tryChanging(key);
+    if (ledger !== undefined) {
+      ledger.onPage(page.name, page.bytes.length);
+      ledger.storedBytes += page.bytes.length;
+    }
     return this.stored.put(key, page);
   }
 

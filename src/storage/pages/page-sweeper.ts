@@ -158,7 +158,7 @@ export class PageSweeper implements SweepContext {
     if (progress === 'paused') return;
     this.#cuts.delete(ledger);
     if (progress === 'unreadable') return this.#retryLater(ledger);
-    ledger.isSweeping = false;
+    ledger.onSwept();
     this.pages.ledgers.dropIfIdle(ledger);
   }
 
