@@ -21,6 +21,17 @@ export function newCounters<Name extends string>(table: CounterTable<Name>): Rec
 const counter = (name: string, help: string): MetricInfo => ({ name, type: 'counter', help });
 const gauge = (name: string, help: string): MetricInfo => ({ name, type: 'gauge', help });
 
+/** Also `eviction` in the status. */
+export const EVICTION_COUNTERS = {
+  evicted: counter('evicted_keys_total', 'Keys of the cache that this node has evicted from the cluster.'),
+  spared: counter(
+    'evictions_spared_total',
+    'Keys chosen for eviction, but then found used, changed, locked or gone.',
+  ),
+  failed: counter('evictions_failed_total', 'Evictions that failed or had an indeterminate outcome.'),
+  examined: counter('eviction_examined_keys_total', 'Keys whose last use was looked up to choose evictions.'),
+};
+
 /** The coordinator. Also `requests` in the status and in INFO. */
 export const REQUEST_COUNTERS = {
   reads: null,

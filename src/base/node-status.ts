@@ -6,6 +6,7 @@ import {
   ANTI_ENTROPY_COUNTERS,
   CLIENT_MEMORY_COUNTERS,
   COPY_COUNTERS,
+  EVICTION_COUNTERS,
   newCounters,
   REQUEST_COUNTERS,
   WORK_COUNTERS,
@@ -115,6 +116,8 @@ const STATUS = {
   copied: newCounters(COPY_COUNTERS),
   purged: 0,
   tombstones: { waiting: 0, collected: 0, expired: 0, waitsFor: '', indexBytes: 0 },
+  /** `state` is `off`, `idle`, `evicting`, `behind` or `paused`. In the last three, `resource` is `memory` or `disk`. */
+  eviction: { state: '', resource: '', ...newCounters(EVICTION_COUNTERS) },
   backups: { running: 0, lastTakenAtMs: NUMBER_OR_NULL },
   scheduler: { load: 0, workMs: {} as Readonly<Record<string, number>> },
   work: { ...newCounters(WORK_COUNTERS), waiting: 0 },

@@ -70,6 +70,19 @@ function diskWarnings({ state, freeBytes, reserveBytes }: ReportedPart<'disk'> =
   ];
 }
 
+/** A full cache is normal. It needs attention only if eviction cannot hold its size. */
+function evictionWarnings({ state, resource }: ReportedPart<'eviction'> = {}): string[] {
+  if (state === 'paused')
+    return [
+      'eviction is paused, because deletes free no memory while a replica is down: restart or remove that node',
+    ];
+  if (state !== 'behind') return [];
+  const what = resource === 'disk' ? 'disk space' : 'memory';
+  return [
+    `eviction frees too little ${what}: delete keys outside the cache, write more slowly or add a node`,
+  ];
+}
+
 function ownWarnings(status: ReportedStatus): string[] {
   const lines: string[] = [];
   if (status.state === 'storage-failed')
@@ -88,6 +101,7 @@ function ownWarnings(status: ReportedStatus): string[] {
   if (nonVoting > 0) lines.push(`taking over ${plural(nonVoting, 'slot')}; not voting on them yet`);
   if (status.clock?.problem) lines.push(status.clock.problem);
   lines.push(...memoryWarnings(status.memory));
+  lines.push(...evictionWarnings(status.eviction));
   lines.push(...tlsWarnings(status.tls));
   const { corruptRecords } = status.storage ?? {};
   if (isNumber(corruptRecords) && corruptRecords > 0)

@@ -20,6 +20,7 @@ import { ReplicaScan } from '../service/cluster/replica-scan.js';
 import { Collections } from '../service/collections.js';
 import { eventSinkOf } from '../service/events/event-sink.js';
 import { NOTIFY_SETTING } from '../service/events/flags.js';
+import { Eviction } from '../service/eviction/eviction.js';
 import { Executor } from '../service/executor.js';
 import { Flushes } from '../service/flush/flushes.js';
 import { Forwarding } from '../service/forwarding.js';
@@ -78,6 +79,8 @@ export function composeService(context: ServiceContext) {
   const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
   const backups = new Backups(parts, ports, reads);
   const flushes = new Flushes(parts, ports, reads, () => tracking.onFlushed());
+  const { tombstoneGraceMs: graceMs, memoryLimitBytes = 0 } = options;
+  const eviction = new Eviction({ ...ports, ...parts, settings, graceMs, memoryLimitBytes });
   const transfers = new TransferTable(leasing);
   const { subscriptions } = background.watchLinks;
   const watches = new Watches({
@@ -98,7 +101,7 @@ export function composeService(context: ServiceContext) {
     address: context.address,
     run: parts.history.run,
     antiEntropy: background.antiEntropy,
-    status: () => statusOf({ ...context, startedMs, repairs }),
+    status: () => statusOf({ ...context, startedMs, repairs, eviction }),
     ownMove: () => background.moving.status(),
     gauges: () => gaugesOf(parts, context.connections().outboxBytes),
     meters: metersOf(context, counts, watches),
@@ -151,6 +154,7 @@ export function composeService(context: ServiceContext) {
   const onTick = (nowMs: number, ownLagMs: number): void => {
     monitor.meters.lags.record(Math.max(0, ownLagMs));
     backups.onTick(nowMs);
+    eviction.onTick(nowMs);
     transfers.onTick(nowMs);
     streams.onTick(nowMs);
     monitor.overviews.onTick();
@@ -166,6 +170,7 @@ export function composeService(context: ServiceContext) {
     watches,
     blocking,
     counts,
+    eviction,
     scan,
     reads,
     flushes,

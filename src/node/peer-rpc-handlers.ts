@@ -7,6 +7,7 @@ import { clockAdvanceHandler } from '../service/cluster/clock-advance.js';
 import type { ClusterReads } from '../service/cluster/cluster-reads.js';
 import type { KeyCounts } from '../service/cluster/key-counts.js';
 import type { ReplicaScan } from '../service/cluster/replica-scan.js';
+import type { Eviction } from '../service/eviction/eviction.js';
 import type { Flushes } from '../service/flush/flushes.js';
 import type { Forwarding } from '../service/forwarding.js';
 import { pagePrefetchHandler } from '../service/reads/prefetch.js';
@@ -37,6 +38,7 @@ export interface PeerRpcTargets
   readonly recordSync: RecordSync;
   readonly redis: RedisHost;
   readonly scan: ReplicaScan;
+  readonly eviction: Eviction;
   readonly flushes: Flushes;
   readonly forwarding: Forwarding;
   readonly scripts: SharedScripts;
@@ -55,6 +57,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.counts,
     targets.detection.detector,
     targets.expiryReports,
+    targets.eviction.recency,
     targets.flushes,
     targets.forwarding,
     targets.hintReceiver,

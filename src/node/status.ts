@@ -13,6 +13,7 @@ import { estimateOf } from '../membership/time/cluster-time.js';
 import { clockStatus } from '../monitoring/clock-status.js';
 import { securityStatus } from '../monitoring/security-status.js';
 import type { Repairs } from '../service/cluster/repairs.js';
+import type { Eviction } from '../service/eviction/eviction.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
 import type { NodeParts, NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
@@ -33,6 +34,7 @@ export interface StatusInput {
   readonly startedMs: number;
   readonly connections: () => ConnectionCounts;
   readonly repairs: Repairs;
+  readonly eviction: Eviction;
 }
 
 export function statusOf(input: StatusInput): NodeStatus {
@@ -94,6 +96,7 @@ export function statusOf(input: StatusInput): NodeStatus {
     copied: background.moving.intake.pace.total,
     purged: background.moving.purged,
     tombstones: background.collector.status(),
+    eviction: input.eviction.status(),
     backups: parts.backupViews.status(),
     scheduler: parts.scheduler.view(),
     work: parts.coordinator.work.status(),

@@ -11,9 +11,10 @@ import { definite, type KvError } from '../base/errors.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import { BusyShare, type Latencies } from './busy-share.js';
 
-/** Work that restores lost redundancy weighs most. No task starves. */
+/** Work that restores lost redundancy, or that writes depend on, weighs most. No task starves. */
 const WEIGHTS = {
   rebuild: 32,
+  eviction: 32,
   hints: 16,
   move: 8,
   trees: 8,

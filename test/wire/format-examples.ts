@@ -50,6 +50,7 @@ import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.js';
 import { SENTINEL_STATE } from '../../src/service/cluster/common-master.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
 import { EXPIRED_KEYS } from '../../src/service/events/expiry-reports.js';
+import { KEY_AGES } from '../../src/service/eviction/recency.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
 import { CHANGES } from '../../src/service/forwarded-batch.js';
 import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
@@ -289,6 +290,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   ADVANCE_CLOCK: map(ADVANCE_CLOCK.type, { time: 4096 }),
   FLUSH_HOLD: map(FLUSH_HOLD.type, { epoch: 3, id: '7', database: 1 }),
   FLUSH_FENCE: map(FLUSH_FENCE.type, { step: 'end', id: '7', relays: true }),
+  KEY_AGES: map(KEY_AGES.type, { hashes: Buffer.alloc(8, 1) }),
   FLUSH_KEYS: map(FLUSH_KEYS.type, { epoch: 3, time: 4096, keys: [Buffer.of(1)] }),
   CONTEND: map(CONTEND.type, { step: 'release', id: '9' }),
   FORWARD: map(FORWARD.type, { call: '7', program: Buffer.of(1), keys: [], watched: [], timeoutMs: 50 }),

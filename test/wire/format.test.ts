@@ -106,6 +106,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   FLUSH_HOLD: 0x88,
   FLUSH_FENCE: 0x89,
   FLUSH_KEYS: 0x8a,
+  KEY_AGES: 0xb0,
   CONTEND: 0x75,
   FORWARD: 0x7e,
   OFFER: 0x7f,

@@ -31,6 +31,8 @@ export const LOST_CONFIGS_LEVEL = 7;
 export const FENCED_FLUSH_LEVEL = 8;
 /** The system keyspace may hold settings, which every member must obey. */
 export const SETTINGS_LEVEL = 8;
+/** Members tell each other when they last used the keys of a cache. */
+export const EVICTION_LEVEL = 8;
 /** Members store their peers' log positions, and vote only with a stored grant, which older releases do not always write. */
 export const WITNESS_LEVEL = 8;
 /** Members discard a forwarded MULTI whose scripts exceed their common limit. An older release would commit a part of it. */

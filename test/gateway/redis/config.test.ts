@@ -18,6 +18,7 @@ t.test('parameters reflect the settings of the node', async (t) => {
     maxclients: '100',
     maxmemory: '0',
     'maxmemory-policy': 'noeviction',
+    'cache-keys': '',
     timeout: '0',
     save: '',
     appendonly: 'yes',

@@ -1,5 +1,6 @@
 /** Metrics of the storage engine and the record cache. Not every engine reports all of them. */
-import { type Metric, seconds } from './metric.js';
+import { EVICTION_COUNTERS } from '../../../base/counters.js';
+import { counterMetrics, type Metric, seconds } from './metric.js';
 
 export const STORAGE_METRICS: readonly Metric[] = [
   {
@@ -151,5 +152,12 @@ export const STORAGE_METRICS: readonly Metric[] = [
     type: 'gauge',
     help: 'Records in the cache.',
     read: ({ status }) => status.storage.cacheRecords,
+  },
+  ...counterMetrics(EVICTION_COUNTERS, ({ status }) => status.eviction),
+  {
+    name: 'eviction_stalled',
+    type: 'gauge',
+    help: '1 while eviction is paused or frees too little.',
+    read: ({ status }) => Number(['paused', 'behind'].includes(status.eviction.state)),
   },
 ];

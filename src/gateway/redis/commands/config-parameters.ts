@@ -11,6 +11,7 @@ import type { RuntimeConfig } from '../../../service/runtime-config.js';
 import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
 import { parseInteger } from '../arguments.js';
 import type { RedisHost } from '../host.js';
+import { CACHE_KEYS, MAXMEMORY_POLICY } from './cache-parameters.js';
 import { isOnDisk } from './info.js';
 
 const INT64_MAX_TEXT = '9223372036854775807';
@@ -18,7 +19,9 @@ const INT64_MAX_TEXT = '9223372036854775807';
 export interface Parameter {
   /** Lower case. */
   readonly name: string;
-  readonly read: (host: RedisHost) => string;
+  readonly read: (host: RedisHost, database: number) => string;
+  /** The error for a change of an immutable parameter, if there is a remedy to name. */
+  readonly refusal?: string;
   /** Absent if the parameter is immutable. */
   readonly change?: {
     /** Returns why the value is invalid, or undefined if it is valid. */
@@ -36,7 +39,8 @@ export const PARAMETERS: readonly Parameter[] = [
   fixed('databases', () => String(DATABASE_COUNT)),
   fixed('maxclients', ({ connectionLimit }) => String(connectionLimit.max)),
   fixed('maxmemory', ({ memoryLimitBytes }) => String(memoryLimitBytes)),
-  fixed('maxmemory-policy', () => 'noeviction'),
+  MAXMEMORY_POLICY,
+  CACHE_KEYS,
   fixed('timeout', () => '0'),
   fixed('save', () => ''),
   fixed('appendonly', (host) => (isOnDisk(host) ? 'yes' : 'no')),

@@ -7,7 +7,6 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { CommandFlag } from '../catalog/command.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
-import type { RedisHost } from '../host.js';
 import { OK } from '../replies.js';
 import { PARAMETERS, type Parameter, parameterNamed } from './config-parameters.js';
 import { containerCommand, helpCommand } from './container.js';
@@ -75,8 +74,9 @@ function get(context: CommandContext, args: RequestArguments): void {
       }
     }
   });
+  const { host, database } = context;
   context.reply((reply) =>
-    reply.value(new Map([...found].map(([parameter, name]) => [name, parameter.read(context.host)]))),
+    reply.value(new Map([...found].map(([parameter, name]) => [name, parameter.read(host, database)]))),
   );
 }
 
@@ -95,7 +95,7 @@ function matching(pattern: string): [Parameter, name: string][] {
 
 function set(context: CommandContext, args: RequestArguments): void {
   if (args.count % 2 !== 0) return context.fail(SYNTAX_ERROR);
-  const changes = changesFrom(context.host, args);
+  const changes = changesFrom(context, args);
   if (typeof changes === 'string') return context.fail(changes);
   // Logged first, because a change may raise the log level.
   context.audit({ parameters: changes.map(({ parameter, value }) => `${parameter.name}=${latin1(value)}`) });
@@ -117,7 +117,7 @@ interface Change {
 }
 
 /** Returns the changes if all are valid, or else the text of the first error. */
-function changesFrom(host: RedisHost, args: RequestArguments): Change[] | string {
+function changesFrom({ host, database }: CommandContext, args: RequestArguments): Change[] | string {
   const changes: Change[] = [];
   for (let i = 2; i < args.count; i += 2) {
     const parameter = parameterNamed(args.text(i));
@@ -126,8 +126,9 @@ function changesFrom(host: RedisHost, args: RequestArguments): Change[] | string
     }
     const value = args.copy(i + 1);
     // Setting an immutable parameter to its current value succeeds, because many scripts disable features defensively.
-    const isSame = latin1(value).toLowerCase() === parameter.read(host);
-    if (parameter.change === undefined && !isSame) return failed(parameter, "can't set immutable config");
+    const isSame = latin1(value).toLowerCase() === parameter.read(host, database);
+    if (parameter.change === undefined && !isSame)
+      return failed(parameter, parameter.refusal ?? "can't set immutable config");
     if (changes.some((change) => change.parameter === parameter))
       return failed(parameter, 'duplicate parameter');
     changes.push({ parameter, value });

@@ -12,6 +12,7 @@ import { memoryOfClient } from '../clients/client-list.js';
 import type { RedisHost } from '../host.js';
 import { REDIS_VERSION, SERVER_NAME, versionOf } from '../redis-version.js';
 import type { CommandCounts } from '../statistics/statistics.js';
+import { CACHE_KEYS, MAXMEMORY_POLICY } from './cache-parameters.js';
 import { INFO_CONSTANTS } from './info-constants.js';
 
 const SECONDS_OF_DAY = 86_400;
@@ -22,6 +23,7 @@ export type Field = readonly [name: string, value: string | number | boolean];
 
 interface InfoInput {
   readonly host: RedisHost;
+  readonly database: number;
   readonly monitor: Monitor;
   readonly status: ReportedStatus;
   /** Undefined if the keys were not counted. */
@@ -72,12 +74,12 @@ export function needsKeyCount(sections: ReadonlySet<string>): boolean {
 
 /** @param sections the result of {@link infoSections}. */
 export function infoText(
-  host: RedisHost,
+  { host, database }: Pick<InfoInput, 'host' | 'database'>,
   monitor: Monitor,
   sections: ReadonlySet<string>,
   keyCounts: DatabaseKeyCounts | undefined,
 ): string {
-  const input = { host, monitor, status: monitor.status(), keyCounts };
+  const input = { host, database, monitor, status: monitor.status(), keyCounts };
   return SECTIONS.filter(({ title }) => sections.has(title.toLowerCase()))
     .map(({ title, fields }) =>
       sectionText(title, [...fields(input), ...Object.entries(INFO_CONSTANTS[title] ?? {})]),
@@ -134,7 +136,7 @@ function clientFields({ host, status }: InfoInput): Field[] {
 }
 
 /** Reports the memory of the whole process, with no breakdown by engine, cache, requests or fragmentation. */
-function memoryFields({ host, status }: InfoInput): Field[] {
+function memoryFields({ host, database, status }: InfoInput): Field[] {
   const { rssBytes, peakRssBytes = rssBytes, machineBytes } = host.usage();
   const { cache } = host.scripts.shared;
   // Dashboards divide `used_memory` by `maxmemory`, so it must be what counts against the limit.
@@ -159,7 +161,9 @@ function memoryFields({ host, status }: InfoInput): Field[] {
     ['used_memory_scripts_human', humanBytes(cache.bytes)],
     ['maxmemory', host.memoryLimitBytes],
     ['maxmemory_human', humanBytes(host.memoryLimitBytes)],
-    ['maxmemory_policy', 'noeviction'],
+    ['maxmemory_policy', MAXMEMORY_POLICY.read(host, database)],
+    ['cache_keys', CACHE_KEYS.read(host)],
+    ['eviction_state', status.eviction?.state ?? 'off'],
     ['record_cache_limit_bytes', status.memory?.cacheLimitBytes ?? host.cacheBytes],
     ['record_cache_records', status.storage?.cacheRecords ?? 0],
   ];
@@ -208,7 +212,7 @@ function statsFields({ host, monitor, status }: InfoInput): Field[] {
     ['keyspace_hits', statistics.hits],
     ['keyspace_misses', statistics.misses],
     ['expired_keys', requests.expired ?? 0],
-    ['evicted_keys', 0],
+    ['evicted_keys', status.eviction?.evicted ?? 0],
     ['evicted_scripts', host.scripts.shared.cache.evictions],
     ['pubsub_channels', host.service.pubsub.localCounts('channel').topics],
     ['pubsub_patterns', host.service.pubsub.localCounts('pattern').topics],

@@ -1,0 +1,29 @@
+/** How CONFIG and INFO show the cache (`cli/docs/cache.md`). */
+import { latin1 } from '../../../base/bytes.js';
+import { CACHE_KEYS_SETTING, CacheKeys } from '../../../service/eviction/cache-keys.js';
+import type { RedisHost } from '../host.js';
+
+export const CACHE_KEYS = {
+  name: CACHE_KEYS_SETTING,
+  read: ({ service }: RedisHost) => service.settings.get(CACHE_KEYS_SETTING),
+  change: {
+    problem(value: Uint8Array) {
+      const text = latin1(value);
+      const given = CacheKeys.parse(text);
+      // Escapes make the stored text longer.
+      const stored = typeof given === 'string' ? given : CacheKeys.parse(CacheKeys.normalize(text));
+      return typeof stored === 'string' ? stored : undefined;
+    },
+    stored: (value: Uint8Array) => CacheKeys.normalize(latin1(value)),
+  },
+};
+
+/** Job queues warn of any policy but `noeviction`, so a cache in another database, or under a prefix, does not change it. */
+export const MAXMEMORY_POLICY = {
+  name: 'maxmemory-policy',
+  read: (host: RedisHost, database: number) =>
+    CacheKeys.of(CACHE_KEYS.read(host)).hasAllOf(database) ? 'allkeys-lru' : 'noeviction',
+  refusal:
+    'the policy follows from cache-keys, which names the databases or prefixes that may be evicted; ' +
+    'for example, use CONFIG SET cache-keys "1:* 0:page:*"',
+};

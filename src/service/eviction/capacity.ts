@@ -1,0 +1,50 @@
+/**
+ * How much live data a node may hold, for one resource.
+ *
+ * The measured use cannot say when to stop evicting: a delete first raises it, and lowers it a grace period later, or never if the allocator
+ * keeps the memory. So the use only sets a capacity, and the node evicts its live data above that. Live data falls with each delete,
+ * whichever replica has made it.
+ */
+
+/** `near`: the data must stop growing. `over`: it must shrink. `short`: the node refuses writes. */
+export type Pressure = 'none' | 'near' | 'over' | 'short';
+
+export interface Reading {
+  readonly pressure: Pressure;
+  /** The node's live data, in the cache or not, in any unit. */
+  readonly size: number;
+  /** Less data than this cannot be the cause of the pressure. */
+  readonly sizeMin: number;
+  /** Whether a delete frees nothing until its tombstone is collected. */
+  readonly needsCollection: boolean;
+}
+
+/** The share of the capacity that is left after the time in which a delete takes effect. */
+const LEFT_PER_PERIOD = { over: 0.9, short: 0.7 };
+/** If the pressure outlasts this much shrinking, it has another cause. Only a shortage justifies more. */
+const LEFT_MIN = 1 / 2;
+
+export class Capacity {
+  limit = Infinity;
+  readonly #periodMs: number;
+  /** The limit before it began to shrink. */
+  #initial = 0;
+
+  /** @param periodMs how long a delete takes to lower the measured use. */
+  constructor(periodMs: number) {
+    this.#periodMs = periodMs;
+  }
+
+  /** @param canCollect whether tombstones can be collected. */
+  update(reading: Reading, canCollect: boolean, elapsedMs: number): void {
+    const { pressure, size, sizeMin, needsCollection } = reading;
+    if (pressure === 'none' || (needsCollection && !canCollect)) this.limit = Infinity;
+    else if (this.limit === Infinity) this.limit = this.#initial = Math.max(size, sizeMin);
+    // Shrinking waits for the evictions so far. A debt would otherwise pile up while they fail.
+    else if (pressure !== 'near' && canCollect && size * LEFT_PER_PERIOD.over <= this.limit) {
+      const least = Math.max(sizeMin, pressure === 'over' ? this.#initial * LEFT_MIN : 0);
+      const shrunk = this.limit * LEFT_PER_PERIOD[pressure] ** (elapsedMs / this.#periodMs);
+      this.limit = Math.min(this.limit, Math.max(least, shrunk));
+    }
+  }
+}

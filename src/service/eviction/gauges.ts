@@ -1,0 +1,135 @@
+/** Measures the pressure on this node's memory and disk, and the live data that causes it (`capacity.ts`). */
+import type { Hints } from '../../replication/hints/hints.js';
+import type { Parts } from '../../replication/replica/local-parts.js';
+import { SLOT_COUNT } from '../../ring/slot.js';
+import type { DiskWatch } from '../../storage/disk-watch.js';
+import type { MemoryMonitor } from '../../storage/memory-monitor.js';
+import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
+import type { Resource } from '../../storage/space.js';
+import type { Pressure, Reading } from './capacity.js';
+
+/** Shares of the memory budget. The room up to the shortage at 0.9 is for the tombstones and promises of evictions. */
+const MEMORY = { near: 0.65, over: 0.8, dataMin: 1 / 32 };
+/** Garbage looks like use, so the lowest reading of this many ticks counts. */
+const MEMORY_TICKS = 4;
+/** Free space, in reserves. The status warns below 2. */
+const DISK = { near: 3, over: 2, dataMin: 1 / 4 };
+/** The least capacity on a disk if the engine does not know its live bytes. */
+const KEYS_MIN = 1000;
+
+/** The memory of an entry: in the key index and the ordered index, or in the maps of the memory engine. */
+const INDEX_BYTES = 45;
+const HEAP_ENTRY_BYTES = 100;
+/** What a tombstone, promise or hint stores beside its key, at most. Too low a figure would make each eviction call for another. */
+const STUB_BYTES = 56;
+/** The mean key length covers about this many evictions. */
+const MEAN_KEYS = 10_000;
+
+export interface GaugeParts
+  extends Parts<'engine' | 'trees' | 'promises' | 'pages' | 'space' | 'orderedKeys'> {
+  readonly hints: Hints;
+  readonly memory: MemoryMonitor;
+  readonly diskWatch: DiskWatch;
+}
+
+/** An amount of stored data. */
+export interface Footprint {
+  readonly keys: number;
+  /** Records and pages. */
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+export interface Gauge extends Reading {
+  readonly resource: Resource;
+  /** Converts to the unit of `size`. */
+  readonly sizeOf: (data: Footprint) => number;
+}
+
+export class Gauges {
+  /** The mean length of the keys that are being evicted. */
+  #keyBytes = 32;
+  #keysSeen = 0;
+  readonly #parts: GaugeParts;
+  #memoryShares: number[] = [];
+
+  constructor(parts: GaugeParts) {
+    this.#parts = parts;
+  }
+
+  onTick(): void {
+    this.#memoryShares = [this.#parts.memory.load.share, ...this.#memoryShares].slice(0, MEMORY_TICKS);
+  }
+
+  onEvicted(keyBytes: number): void {
+    this.#keysSeen = Math.min(this.#keysSeen + 1, MEAN_KEYS);
+    this.#keyBytes += (keyBytes - this.#keyBytes) / this.#keysSeen;
+  }
+
+  /** Omits a resource that eviction cannot free. */
+  read(): Gauge[] {
+    const live = this.#liveData();
+    return [this.#memory(live), this.#disk(live)].filter((gauge) => gauge !== undefined);
+  }
+
+  #memory(live: Footprint): Gauge | undefined {
+    const { engine, memory } = this.#parts;
+    const holdsValues = engine.heapBytes !== undefined;
+    if (!holdsValues && (engine.indexedPages === undefined || !memory.hasLimit)) return undefined;
+    const share = Math.min(...this.#memoryShares);
+    const sizeOf = ({ entries, bytes }: Footprint) =>
+      holdsValues ? entries * HEAP_ENTRY_BYTES + bytes : entries * INDEX_BYTES;
+    return {
+      resource: 'memory',
+      pressure: this.#pressure('memory', share >= MEMORY.near, share >= MEMORY.over),
+      size: sizeOf(live),
+      sizeMin: memory.load.budgetBytes * MEMORY.dataMin,
+      needsCollection: !holdsValues,
+      sizeOf,
+    };
+  }
+
+  #disk(live: Footprint): Gauge | undefined {
+    const { engine, diskWatch } = this.#parts;
+    const disk = diskWatch.status();
+    if (disk === undefined) return undefined;
+    const { use } = engine;
+    const reserves = (disk.freeBytes + diskWatch.garbageBytes) / disk.reserveBytes;
+    const sizeOf = ({ keys, bytes }: Footprint) => (use === undefined ? keys : bytes);
+    return {
+      resource: 'disk',
+      pressure: this.#pressure('disk', reserves < DISK.near, reserves < DISK.over),
+      size: sizeOf(live),
+      sizeMin: use === undefined ? KEYS_MIN : disk.reserveBytes * DISK.dataMin,
+      needsCollection: false,
+      sizeOf,
+    };
+  }
+
+  #pressure(resource: Resource, isNear: boolean, isOver: boolean): Pressure {
+    if (this.#parts.space.levelOf(resource) !== 'enough') return 'short';
+    return isOver ? 'over' : isNear ? 'near' : 'none';
+  }
+
+  /** What the engine holds, less everything that will go by itself. */
+  #liveData(): Footprint {
+    const { engine, trees, promises, hints, pages, orderedKeys } = this.#parts;
+    let [records, tombstones, unsweptBytes] = [0, 0, 0];
+    for (let slot = 0; slot < SLOT_COUNT; slot++) {
+      records += trees.recordsIn(slot);
+      tombstones += trees.tombstonesIn(slot);
+    }
+    for (const ledger of pages.ledgers.all()) unsweptBytes += ledger.garbageBytes;
+    const stubs = tombstones + promises.size + hints.status().hints;
+    const storedBytes = engine.use?.liveBytes ?? engine.heapBytes ?? 0;
+    const journalBytes = orderedKeys.index?.storedJournalBytes() ?? 0;
+    // The ordered index has the key of a tombstone too.
+    const stubBytes = stubs * STUB_BYTES + (stubs + tombstones) * this.#keyBytes;
+    return {
+      keys: records - tombstones,
+      entries:
+        records - tombstones + Math.max(0, (engine.indexedPages ?? 0) - unsweptBytes / TYPICAL_PAGE_BYTES),
+      bytes: storedBytes - journalBytes - stubBytes - unsweptBytes,
+    };
+  }
+}

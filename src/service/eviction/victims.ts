@@ -1,0 +1,116 @@
+/** Reads the versions of candidates from this node's replica, and deletes exactly those versions from the cluster. */
+import { isPaged } from '../../collections/collection.js';
+import { ABSENT, type FoundKey, foundByRead } from '../../ops/key-view.js';
+import type { AtomicOperation } from '../../replication/atomic/operation.js';
+import { ChunkSize } from '../../storage/chunk-size.js';
+import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
+import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { isSameVersion, type Version } from '../../version/version.js';
+import type { ClusterParts } from '../cluster/parts.js';
+import type { Footprint } from './gauges.js';
+import type { UsedKey } from './recency.js';
+
+/** A round ends with records of this size, because its atomic operations hold them in memory. */
+const ROUND_BYTES = 4 * 1024 * 1024;
+
+export interface Victim extends UsedKey, Footprint {
+  readonly version: Version;
+  readonly expiryMs: number;
+}
+
+/** A failed delete may still take effect. */
+export type Outcome = 'evicted' | 'spared' | 'failed';
+
+type VictimParts = Pick<ClusterParts, 'store' | 'committer' | 'coordinator' | 'transactions'>;
+
+export class Victims {
+  readonly #parts: VictimParts;
+  readonly #chunk = new ChunkSize();
+
+  constructor(parts: VictimParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Takes the victims of one round from the front of the queue.
+   * @param shareOf the share of the node's excess that a victim would free.
+   */
+  async take(queue: UsedKey[], keysMax: number, shareOf: (victim: Footprint) => number): Promise<Victim[]> {
+    const { store, committer } = this.#parts;
+    const victims: Victim[] = [];
+    let [share, bytes, loaded] = [0, 0, 0];
+    while (queue.length > 0 && share < 1 && victims.length < keysMax && bytes < ROUND_BYTES) {
+      if (loaded === 0) loaded = await this.#load(queue.slice(0, keysMax - victims.length));
+      if (committer.isFailed) return [];
+      loaded--;
+      const victim = this.#read(queue.shift()!);
+      if (victim === undefined) continue;
+      victims.push(victim);
+      share += shareOf(victim);
+      bytes += store.length;
+    }
+    return victims;
+  }
+
+  delete(victim: Victim): Promise<Outcome> {
+    const { coordinator, transactions } = this.#parts;
+    if (transactions.claims.holdsWrite(victim.key, 0)) return Promise.resolve('spared');
+    return new Promise((resolve) => {
+      let isDeleted = false;
+      const operation: AtomicOperation = {
+        isEviction: true,
+        seesIntents: true,
+        apply: (found) => {
+          isDeleted = this.isUnchanged(victim, found);
+          return isDeleted ? ABSENT : undefined;
+        },
+        onDone: () => resolve(isDeleted ? 'evicted' : 'spared'),
+        onError: () => resolve('failed'),
+      };
+      coordinator.executeAtomic(victim.key, operation, coordinator.roundTrips.requestTimeoutMs);
+    });
+  }
+
+  /** The renewal of a lease changes only the expiry. */
+  isUnchanged({ version, expiryMs }: Victim, found: FoundKey): boolean {
+    return isEvictable(found) && isSameVersion(found.version, version) && found.expiryMs === expiryMs;
+  }
+
+  /** Caches the first of these records, off the main thread. @returns their number. */
+  async #load(next: readonly UsedKey[]): Promise<number> {
+    const { store, coordinator } = this.#parts;
+    const keys = [];
+    let expectedBytes = 0;
+    for (const { key } of next.slice(0, this.#chunk.records)) {
+      keys.push({ key: key.key(), hashHi: key.hashHi, hashLo: key.hashLo });
+      expectedBytes += coordinator.diskBytesOf(key);
+      if (expectedBytes >= ROUND_BYTES) break;
+    }
+    this.#chunk.onRead(keys.length, Math.max(1, await store.warm(keys)));
+    return keys.length;
+  }
+
+  #read({ key, usedAtMs }: UsedKey): Victim | undefined {
+    const { store } = this.#parts;
+    const state = store.find(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
+    if (state === MISSING || state === CORRUPT) return undefined;
+    const found = foundByRead(store.bytes, store.start, store.length);
+    if (!isEvictable(found)) return undefined;
+    const { value, version, expiryMs } = found;
+    const pageBytes = isPaged(value) ? value.length : 0;
+    const entries = 1 + pageBytes / TYPICAL_PAGE_BYTES;
+    return {
+      key,
+      usedAtMs,
+      version,
+      expiryMs,
+      keys: 1,
+      entries,
+      bytes: key.length + store.length + pageBytes,
+    };
+  }
+}
+
+function isEvictable({ value, isProvisional }: FoundKey): boolean {
+  return value !== undefined && isProvisional !== true;
+}

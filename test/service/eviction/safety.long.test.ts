@@ -1,0 +1,155 @@
+/** What eviction must never delete. Each case also runs with a planted bug, which must lose keys. */
+import t, { type Test } from 'tap';
+import { CacheKeys } from '../../../src/service/eviction/cache-keys.js';
+import { Eviction } from '../../../src/service/eviction/eviction.js';
+import { Recency } from '../../../src/service/eviction/recency.js';
+import { Victims } from '../../../src/service/eviction/victims.js';
+import { ClusterSettings } from '../../../src/service/system/cluster-settings.js';
+import { RecordSync } from '../../../src/service/system/record-sync.js';
+import { Steps } from '../../../src/transactions/steps.js';
+import { RespClient } from '../../support/resp-client.js';
+import { CacheCluster, named } from './cache-cluster.js';
+
+const OLD = named('c:old', 40);
+const OUTSIDE = ['b', 'c', 'c;', 'd'];
+
+function replace<T, K extends keyof T>(t: Test, target: T, name: K, replacement: T[K]): void {
+  const original = target[name];
+  target[name] = replacement;
+  t.teardown(() => {
+    target[name] = original;
+  });
+}
+
+/** Node a is at its capacity, and the keys outside the cache are the oldest. */
+async function fullCache(nodes = ['a']): Promise<CacheCluster> {
+  const cache = await CacheCluster.start(nodes);
+  for (const keys of [OUTSIDE, OLD, named('c:recent', 700)]) {
+    await cache.set(keys);
+    await cache.cluster.run(1000);
+  }
+  await cache.useMemory(0.7, ['a']);
+  return cache;
+}
+
+async function overfill(cache: CacheCluster): Promise<void> {
+  await cache.set(named('c:new', 30));
+  await cache.cluster.run(2000);
+}
+
+/** Delays the calls of a method until the result is called. */
+function hold<K extends string, T extends Record<K, (...args: never[]) => Promise<unknown>>>(
+  t: Test,
+  target: T,
+  name: K,
+): () => void {
+  const original = target[name];
+  let release = () => {};
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  async function held(this: T, ...args: unknown[]) {
+    await released;
+    return Reflect.apply(original, this, args);
+  }
+  replace(t, target, name, held as unknown as T[K]);
+  return release;
+}
+
+function check(name: string, plant: (t: Test) => void, lostKeys: (t: Test) => Promise<string[]>): void {
+  t.test(name, async (t) => t.strictSame(await lostKeys(t), []));
+  t.test(`${name}, but not with the planted bug`, async (t) => {
+    plant(t);
+    t.not((await lostKeys(t)).length, 0);
+  });
+}
+
+check(
+  'a value that is written while its delete is in flight survives',
+  (t) => replace(t, Victims.prototype, 'isUnchanged', () => true),
+  async (t) => {
+    const cache = await fullCache();
+    const release = hold(t, Victims.prototype, 'delete');
+    await overfill(cache);
+    await cache.declare('');
+    await cache.set(OLD, 'durable');
+    release();
+    await cache.cluster.run(2000);
+    return cache.missing(OLD);
+  },
+);
+
+check(
+  'a key that is read after it became a candidate survives',
+  (t) => replace(t, Recency.prototype, 'stillUnused', async (keys) => [...keys]),
+  async (t) => {
+    const cache = await fullCache();
+    const release = hold(t, Recency.prototype, 'stillUnused');
+    await overfill(cache);
+    await cache.missing(OLD);
+    release();
+    await cache.cluster.run(2000);
+    return cache.missing(OLD);
+  },
+);
+
+check(
+  'older keys next to the prefix survive',
+  (t) => replace(t, CacheKeys, 'of', () => CacheKeys.parse('0:c*') as CacheKeys),
+  async () => {
+    const cache = await fullCache();
+    await overfill(cache);
+    return cache.missing(OUTSIDE);
+  },
+);
+
+check(
+  'a node that has not heard of a withdrawn declaration evicts nothing',
+  (t) => replace(t, ClusterSettings.prototype, 'load', async () => {}),
+  async (t) => {
+    const cache = await fullCache(['a', 'b']);
+    replace(t, RecordSync.prototype, 'onTick', () => {});
+    replace(t, RecordSync.prototype, 'announce', async () => {});
+    await cache.declare('', 'b');
+    await overfill(cache);
+    return cache.missing(OLD);
+  },
+);
+
+check(
+  'a key that a transaction has locked survives',
+  (t) => replace(t, Victims.prototype, 'isUnchanged', () => true),
+  async (t) => {
+    const cache = await fullCache();
+    const { cluster } = cache;
+    const release = hold(t, Victims.prototype, 'delete');
+    await overfill(cache);
+    const commit = hold(t, Steps.prototype, 'commit');
+    const client = await RespClient.connect(cluster, 'a');
+    const done = client.pipeline([['MULTI'], ...OLD.map((key) => ['APPEND', key, '+']), ['EXEC']]);
+    await cluster.run(100);
+    await cache.declare('');
+    release();
+    await cluster.run(100);
+    commit();
+    await cluster.until(done);
+    const values = await cache.send(OLD.map((key) => ['GET', key]));
+    return OLD.filter((_, i) => values[i] !== '"v+"');
+  },
+);
+
+t.test('each committed eviction is reported once, although all replicas evict', async (t) => {
+  const reported: string[] = [];
+  const { onTick } = Eviction.prototype;
+  replace(t, Eviction.prototype, 'onTick', function (this: Eviction, nowMs) {
+    this.onEvicted = (key) => reported.push(Buffer.from(key).toString());
+    onTick.call(this, nowMs);
+  });
+  const cache = await fullCache(['a', 'b', 'c']);
+  await cache.useMemory(0.7);
+  await overfill(cache);
+  t.ok(reported.length >= 25);
+  t.strictSame(reported.sort(), await cache.missing([...OLD, ...named('c:recent', 700)]));
+  const [info] = await cache.send([['INFO', 'stats']]);
+  t.equal(Number(/evicted_keys:(\d+)/.exec(info!)![1]), cache.status().eviction!.evicted);
+});
