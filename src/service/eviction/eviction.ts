@@ -2,6 +2,7 @@
  * Evicts keys of the declared cache while this node's live data exceeds its capacity (`src/docs/eviction.md`). Without a declaration, it
  * does nothing.
  */
+import { latin1 } from '../../base/bytes.js';
 import { EVICTION_COUNTERS, newCounters } from '../../base/counters.js';
 import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
@@ -54,8 +55,6 @@ interface Excess {
 }
 
 export class Eviction {
-  /** Called on the evicting node, once the delete has committed. An eviction with an indeterminate outcome is not reported. */
-  onEvicted: (storedKey: Uint8Array) => void = () => {};
   readonly recency: Recency;
   readonly #options: EvictionOptions;
   readonly #counters = newCounters(EVICTION_COUNTERS);
@@ -239,6 +238,6 @@ export class Eviction {
     this.#counters[outcome]++;
     if (outcome !== 'evicted') return;
     this.#gauges.onEvicted(victim.key.length);
-    this.onEvicted(victim.key.key());
+    this.#options.coordinator.events?.publish([[latin1(victim.key.key()), 'evicted']]);
   }
 }

@@ -1,9 +1,11 @@
 /** Only committed changes notify, and only the subscribers that may read their keys. */
+
 import t from 'tap';
 import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
 import { sendAll, subscriber, takePayloads } from '../../gateway/redis/pubsub-rig.js';
 import { SecuredRig } from '../../gateway/redis/secured-rig.js';
 import { RespClient } from '../../support/resp-client.js';
+import { sessionAt } from '../../support/watch-recorder.js';
 import { notifyingCluster, takeEvents } from './rig.js';
 
 const { cluster, writer, eventsAfter } = await notifyingCluster('EA');
@@ -55,6 +57,15 @@ t.test('a key may be longer than a channel that a client names', async (t) => {
   for (const key of keys) await writer.run('SET', key, '1');
   t.equal((await eventsAfter()).length, 2);
   t.strictSame(takePayloads(listener), ['set']);
+});
+
+t.test('writes in other protocols notify too', async (t) => {
+  const session = sessionAt(cluster, 'b');
+  const key = Buffer.from('native');
+  const { result } = await cluster.until(session.execute(Buffer.from('s1'), { op: 'get', anyType: true }));
+  await cluster.until(session.execute(key, { op: 'setCollection', value: result.entry!.value }));
+  for (const value of [key, undefined, undefined]) await cluster.until(session.write(key, value));
+  t.strictSame(await eventsAfter(), ['restore native', 'set native', 'del native']);
 });
 
 t.test('writes without a quorum do not notify', async (t) => {

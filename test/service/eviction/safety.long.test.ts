@@ -1,13 +1,15 @@
 /** What eviction must never delete. Each case also runs with a planted bug, which must lose keys. */
+
 import t, { type Test } from 'tap';
 import { CacheKeys } from '../../../src/service/eviction/cache-keys.js';
-import { Eviction } from '../../../src/service/eviction/eviction.js';
 import { Recency } from '../../../src/service/eviction/recency.js';
 import { Victims } from '../../../src/service/eviction/victims.js';
 import { ClusterSettings } from '../../../src/service/system/cluster-settings.js';
 import { RecordSync } from '../../../src/service/system/record-sync.js';
 import { Steps } from '../../../src/transactions/steps.js';
+import { subscriber } from '../../gateway/redis/pubsub-rig.js';
 import { RespClient } from '../../support/resp-client.js';
+import { takeEvents } from '../events/rig.js';
 import { CacheCluster, named } from './cache-cluster.js';
 
 const OLD = named('c:old', 40);
@@ -138,18 +140,17 @@ check(
   },
 );
 
-t.test('each committed eviction is reported once, although all replicas evict', async (t) => {
-  const reported: string[] = [];
-  const { onTick } = Eviction.prototype;
-  replace(t, Eviction.prototype, 'onTick', function (this: Eviction, nowMs) {
-    this.onEvicted = (key) => reported.push(Buffer.from(key).toString());
-    onTick.call(this, nowMs);
-  });
-  const cache = await fullCache(['a', 'b', 'c']);
-  await cache.useMemory(0.7);
+t.test('each eviction has one `evicted` event, and no `del`', async (t) => {
+  const cache = await fullCache();
+  await cache.send([['CONFIG', 'SET', 'notify-keyspace-events', 'Ege']]);
+  const listener = await subscriber(cache.cluster, 'a', 'PSUBSCRIBE __keyevent@*');
   await overfill(cache);
-  t.ok(reported.length >= 25);
-  t.strictSame(reported.sort(), await cache.missing([...OLD, ...named('c:recent', 700)]));
-  const [info] = await cache.send([['INFO', 'stats']]);
-  t.equal(Number(/evicted_keys:(\d+)/.exec(info!)![1]), cache.status().eviction!.evicted);
+  const events = takeEvents(listener).sort();
+  const missing = await cache.missing([...OLD, ...named('c:recent', 700)]);
+  t.ok(missing.length > 0);
+  t.strictSame(
+    events,
+    missing.map((key) => `evicted ${key}`),
+  );
+  t.equal(cache.total('evicted'), missing.length);
 });
