@@ -140,17 +140,19 @@ check(
   },
 );
 
-t.test('each eviction has one `evicted` event, and no `del`', async (t) => {
-  const cache = await fullCache();
+t.test('each eviction has one `evicted` event, and no `del`, although all replicas evict', async (t) => {
+  const cache = await fullCache(['a', 'b', 'c']);
+  await cache.useMemory(0.7);
   await cache.send([['CONFIG', 'SET', 'notify-keyspace-events', 'Ege']]);
   const listener = await subscriber(cache.cluster, 'a', 'PSUBSCRIBE __keyevent@*');
   await overfill(cache);
   const events = takeEvents(listener).sort();
   const missing = await cache.missing([...OLD, ...named('c:recent', 700)]);
-  t.ok(missing.length > 0);
+  t.ok(missing.length >= 25);
   t.strictSame(
     events,
     missing.map((key) => `evicted ${key}`),
   );
-  t.equal(cache.total('evicted'), missing.length);
+  const [info] = await cache.send([['INFO', 'stats']]);
+  t.equal(Number(/evicted_keys:(\d+)/.exec(info!)![1]), cache.status().eviction!.evicted);
 });
