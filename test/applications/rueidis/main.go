@@ -150,9 +150,8 @@ func checkInvalidation() {
 	})
 }
 
-// By default an attempt gets 20 ms, which would test the speed of this machine's disk and CPU.
 func locker(node int, prefix string) rueidislock.Locker {
-	option := rueidislock.LockerOption{ClientOption: options(node), KeyPrefix: prefix, TryNextAfter: 2 * time.Second}
+	option := rueidislock.LockerOption{ClientOption: options(node), KeyPrefix: prefix}
 	return must(rueidislock.NewLocker(option))
 }
 
