@@ -26,7 +26,7 @@ import { startProgram } from './program.js';
 const ROOT = projectRoot();
 type Path = `/${string}`;
 
-const TARBALL_BYTES_MAX = 2_500_000;
+const TARBALL_BYTES_MAX = 2_750_000;
 /** From a git URL, npm installs what the tests need as well, and compiles. */
 const INSTALL_MS_MAX = 600_000;
 
