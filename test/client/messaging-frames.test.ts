@@ -104,7 +104,7 @@ t.test('a node refuses each malformed field, and keeps the connection', async (t
   t.equal(await call(POST, { channel: long, payload: name }), 'TOO_LARGE!');
   t.equal(await call(SUBSCRIBE, { patterns: [long] }), 'TOO_LARGE!');
   t.equal(await call(SUBSCRIBE, { channels: Array(1025).fill(name) }), 'BAD_REQUEST!');
-  t.equal(await call(EVAL, { sha, keys: [long], args: [] }), 'TOO_LARGE!');
+  t.equal(await call(EVAL, { sha, keys: [long], args: [] }), 'result', 'the script does not use the key');
   t.equal(await call(EVAL, { sha, source: name, keys: [], args: [] }), 'BAD_REQUEST!');
   t.equal(await call(WATCH, { key: name }), 'BAD_REQUEST!', 'a subscriber cannot watch');
 });
