@@ -8,11 +8,11 @@ import { startProgress } from '../output/progress.js';
 import { writeWarning } from '../output/warning.js';
 import { ABSENT, DONE, type ExitCode, FAILED, type Session } from '../session.js';
 import { AtomicFile } from '../transfer/files.js';
-import { Findings } from '../transfer/redis/findings.js';
-import { Migration, type MigrationOptions } from '../transfer/redis/migration.js';
-import { report } from '../transfer/redis/report.js';
-import type { Login } from '../transfer/redis/server.js';
-import { RedisSource } from '../transfer/redis/source.js';
+import { Findings } from '../transfer/migration/findings.js';
+import { Migration, type MigrationOptions } from '../transfer/migration/migration.js';
+import { report } from '../transfer/migration/report.js';
+import { RedisServer } from '../transfer/redis/server.js';
+import type { Login } from '../transfer/redis/survey.js';
 import { DEFAULT_LIMITS, Target } from '../transfer/redis/target.js';
 import { parseRedisUrl, type RedisUrl } from '../transfer/redis/url.js';
 import { UsageError } from '../usage-error.js';
@@ -58,11 +58,11 @@ async function openSource(
   session: Session,
   url: RedisUrl,
   options: RedisImportOptions,
-): Promise<RedisSource> {
+): Promise<RedisServer> {
   const { clock, signal, env } = session;
   const tls = await resolveTls(options.tls, url.isTls, '--source-tls');
   const fromFile = options.passwordFile === undefined ? undefined : await readPassword(options.passwordFile);
-  return RedisSource.open({
+  return RedisServer.open({
     address: url.address,
     database: url.database,
     isShard: options.isShard,
@@ -88,7 +88,7 @@ function loginOf({ credentials }: RedisUrl, fromFile?: string, fromVariable?: st
 
 async function migrate(
   session: Session,
-  source: RedisSource,
+  source: RedisServer,
   findings: Findings,
   options: RedisImportOptions & MigrationOptions,
 ): Promise<ExitCode> {

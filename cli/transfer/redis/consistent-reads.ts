@@ -3,11 +3,12 @@
 import { Semaphore } from '../../../src/base/semaphore.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import type { StoreKey } from '../migration/store.js';
 import { accepted, KeyChanged } from './key-replies.js';
 import { type Command, errorOf, integerIn, itemsIn } from './pipeline.js';
-import type { RedisSource, SourceKey } from './source.js';
+import type { RedisServer } from './server.js';
 
-type KeyState = readonly [contents: Reply, ttlMs: number];
+type Contents = readonly [contents: Reply, ttlMs: number];
 
 /** Why the source runs no transaction: it is not permitted, or there is nothing left to evict. */
 export type Obstacle = 'denied' | 'out of memory';
@@ -15,18 +16,18 @@ export type Obstacle = 'denied' | 'out of memory';
 const EXCLUSIVE = Number.MAX_SAFE_INTEGER;
 
 export class ConsistentReads {
-  readonly #source: RedisSource;
+  readonly #source: RedisServer;
   readonly #clock: Clock;
   /** Any EXEC ends the connection's WATCH, so a watched read excludes all other transactions. */
   readonly #transactions = new Semaphore(EXCLUSIVE);
 
-  constructor(source: RedisSource, clock: Clock) {
+  constructor(source: RedisServer, clock: Clock) {
     this.#source = source;
     this.#clock = clock;
   }
 
   /** Reads the contents with one command, whose reply has about `bytes`. @throws KeyChanged or KeyProblem */
-  async whole(key: SourceKey, command: Command, bytes: number): Promise<KeyState> {
+  async whole(key: StoreKey, command: Command, bytes: number): Promise<Contents> {
     if (!this.#source.survey.hasTransactions) return this.#betweenTtls(key, command, bytes);
     const results = await this.#transactions.run(1, () => this.#transact(key, [command], bytes));
     return results === undefined
@@ -39,7 +40,7 @@ export class ConsistentReads {
    * @throws KeyChanged or KeyProblem
    */
   async watched(
-    key: SourceKey,
+    key: StoreKey,
     read: () => Promise<void>,
     { allowsChanges = false } = {},
   ): Promise<number | Obstacle> {
@@ -58,7 +59,7 @@ export class ConsistentReads {
   }
 
   /** Runs the commands and PTTL atomically. Undefined if the source is out of memory, and so queues not even reads. */
-  async #transact(key: SourceKey, commands: readonly Command[], bytes: number): Promise<Reply[] | undefined> {
+  async #transact(key: StoreKey, commands: readonly Command[], bytes: number): Promise<Reply[] | undefined> {
     const transaction = [['MULTI'], ...commands, ['PTTL', key.name], ['EXEC']];
     const replies = await this.#source.send(key.database, transaction, bytes);
     if (replies.some((reply) => /^(EXECABORT .*)?OOM/.test(errorOf(reply) ?? ''))) return undefined;
@@ -68,7 +69,7 @@ export class ConsistentReads {
   }
 
   /** Runs the command between two PTTLs, which must show the same expiry. */
-  async #betweenTtls({ database, name }: SourceKey, command: Command, bytes: number): Promise<KeyState> {
+  async #betweenTtls({ database, name }: StoreKey, command: Command, bytes: number): Promise<Contents> {
     const ttl = ['PTTL', name];
     const sentAtMs = this.#clock.monotonicMs();
     const replies = await Promise.all([

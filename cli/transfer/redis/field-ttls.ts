@@ -1,15 +1,17 @@
 /** Finds hashes whose fields have TTLs, which a copy would lose. */
+
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { KeyProblem } from './findings.js';
+import { KeyProblem } from '../migration/findings.js';
+import type { StoreKey } from '../migration/store.js';
 import { accepted, KeyChanged, TTL_ABSENT } from './key-replies.js';
 import { pieceBytes } from './piece-reader.js';
 import { integerIn, itemsIn, stringIn } from './pipeline.js';
-import { type RedisSource, type SourceKey, WORD_BYTES } from './source.js';
+import { type RedisServer, WORD_BYTES } from './server.js';
 
 /** @param pairs fields of the hash, and their values. @throws KeyProblem or KeyChanged */
 export async function requireNoFieldTtl(
-  source: RedisSource,
-  key: SourceKey,
+  source: RedisServer,
+  key: StoreKey,
   pairs: readonly Reply[],
 ): Promise<void> {
   if (!source.survey.hasFieldTtls) return;
@@ -26,7 +28,7 @@ export async function requireNoFieldTtl(
 }
 
 /** Splits the field names of a hash into the arguments of several commands. */
-function* fieldPieces(source: RedisSource, pairs: readonly Reply[]): Generator<string[]> {
+function* fieldPieces(source: RedisServer, pairs: readonly Reply[]): Generator<string[]> {
   for (let at = 0; at < pairs.length; ) {
     const fields: string[] = [];
     for (let bytes = 0; at < pairs.length && bytes < pieceBytes(source); at += 2) {

@@ -3,6 +3,7 @@
  * stored, and then its contents and TTL together. Many keys are read at once, which fills the pipeline. A large collection
  * is read in pieces, which are sorted in temporary files.
  */
+
 import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
 import { formatBytes, formatCount, plural } from '../../../src/base/quantity.js';
 import { Semaphore } from '../../../src/base/semaphore.js';
@@ -11,23 +12,17 @@ import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { nextTurn, type Session } from '../../session.js';
 import { CollectionSorter } from '../large/collection-sorter.js';
 import { type AnyValue, closeValue } from '../large/spooled-collection.js';
+import { KeyProblem } from '../migration/findings.js';
+import type { KeyState, StoreKey } from '../migration/store.js';
 import { ConsistentReads, type Obstacle } from './consistent-reads.js';
 import { requireNoFieldTtl } from './field-ttls.js';
-import { KeyProblem } from './findings.js';
 import { accepted, KeyChanged, TTL_ABSENT } from './key-replies.js';
 import { PIECE_BYTES, type Piece, PieceReader, type Shape } from './piece-reader.js';
 import { collectionPieces, stringPieces } from './pieces.js';
 import { bytesIn, type Command, integerIn, itemsIn, stringIn } from './pipeline.js';
-import type { RedisSource, SourceKey } from './source.js';
+import type { RedisServer } from './server.js';
 import { groupProgress } from './stream-pieces.js';
 import { COMMANDS, collectionOf } from './types.js';
-
-/** A state that the key had at one instant. */
-export interface SourceValue {
-  readonly value: AnyValue;
-  /** When the key expires, on kvcli's monotonic clock; infinite if it does not. */
-  readonly endsAtMs: number;
-}
 
 export interface ReaderOptions {
   readonly collectionBytesMax: number;
@@ -59,7 +54,7 @@ interface Size {
 }
 
 export class KeyReader {
-  readonly #source: RedisSource;
+  readonly #source: RedisServer;
   readonly #session: Session;
   readonly #isDryRun: boolean;
   readonly #collectionBytesMax: number;
@@ -67,7 +62,7 @@ export class KeyReader {
   readonly #reads: ConsistentReads;
   #hasMemoryUsage = true;
 
-  constructor(source: RedisSource, session: Session, { collectionBytesMax, isDryRun }: ReaderOptions) {
+  constructor(source: RedisServer, session: Session, { collectionBytesMax, isDryRun }: ReaderOptions) {
     this.#source = source;
     this.#session = session;
     this.#isDryRun = isDryRun;
@@ -80,7 +75,7 @@ export class KeyReader {
    * @returns false if the key no longer exists.
    * @throws KeyProblem; UsageError if the connection has failed.
    */
-  async read(key: SourceKey, use: (found: SourceValue) => Promise<void>): Promise<boolean> {
+  async read(key: StoreKey, use: (found: KeyState) => Promise<void>): Promise<boolean> {
     for (let attempt = 1, attemptsMax = ATTEMPTS_MAX; ; attempt++) {
       try {
         const type = await this.#typeOf(key);
@@ -106,21 +101,21 @@ export class KeyReader {
     }
   }
 
-  async #typeOf(key: SourceKey): Promise<ValueType | undefined> {
+  async #typeOf(key: StoreKey): Promise<ValueType | undefined> {
     const name = stringIn(await this.#ask(key, ['TYPE', key.name]));
     const type = VALUE_TYPES.find((each) => each === name);
     if (type !== undefined || name === 'none') return type;
     throw new KeyProblem('type', `Quoral cannot store values of the module type ${JSON.stringify(name)}`);
   }
 
-  async #measureString(key: SourceKey): Promise<Size> {
+  async #measureString(key: StoreKey): Promise<Size> {
     const bytes = integerIn(await this.#ask(key, [COMMANDS.string.size, key.name]));
     requireStringSize(bytes);
     return { type: 'string', count: 1, items: 1, bytes };
   }
 
   /** Estimates the size of a collection. @throws KeyProblem if it is certainly too large. */
-  async #measure(key: SourceKey, type: CollectionType): Promise<Size> {
+  async #measure(key: StoreKey, type: CollectionType): Promise<Size> {
     const usage = this.#hasMemoryUsage ? [['MEMORY', 'USAGE', key.name, 'SAMPLES', String(SAMPLES)]] : [];
     const [size, memory] = await this.#source.send(key.database, [[COMMANDS[type].size, key.name], ...usage]);
     const count = integerIn(accepted(size));
@@ -146,7 +141,7 @@ export class KeyReader {
   }
 
   /** @throws KeyProblem as soon as the pieces exceed the limit. */
-  async *#pieces(key: SourceKey, shape: Shape): AsyncGenerator<Piece> {
+  async *#pieces(key: StoreKey, shape: Shape): AsyncGenerator<Piece> {
     let total = 0;
     for await (const piece of collectionPieces(this.#source, key, shape)) {
       total += piece.bytesMin;
@@ -160,7 +155,7 @@ export class KeyReader {
    * so a retry does that, unless it is too large or could cost the source its first keys. A reply that exceeds the window is
    * read alone.
    */
-  async #fetch(key: SourceKey, size: Size, attempt: number): Promise<SourceValue | undefined> {
+  async #fetch(key: StoreKey, size: Size, attempt: number): Promise<KeyState | undefined> {
     const { condition } = this.#source;
     const { type } = size;
     const replyBytes = size.bytes + size.items * FRAMING_BYTES;
@@ -189,7 +184,7 @@ export class KeyReader {
     return this.#whole(key, type, replyBytes);
   }
 
-  async #whole(key: SourceKey, type: ValueType, replyBytes: number): Promise<SourceValue | undefined> {
+  async #whole(key: StoreKey, type: ValueType, replyBytes: number): Promise<KeyState | undefined> {
     const [contents, ttlMs] = await this.#reads.whole(key, COMMANDS[type].read(key.name), replyBytes);
     const endsAtMs = this.#endOf(ttlMs);
     if (ttlMs === TTL_ABSENT || contents.type === 'nil') return undefined;
@@ -198,7 +193,7 @@ export class KeyReader {
     return value && { value, endsAtMs };
   }
 
-  async #stringInPieces(key: SourceKey, { bytes }: Size): Promise<SourceValue | Obstacle | undefined> {
+  async #stringInPieces(key: StoreKey, { bytes }: Size): Promise<KeyState | Obstacle | undefined> {
     const pieces: Uint8Array[] = [];
     const ttlMs = await this.#reads.watched(key, async () => {
       let total = 0;
@@ -212,10 +207,7 @@ export class KeyReader {
     return ttlMs === TTL_ABSENT ? undefined : { endsAtMs: this.#endOf(ttlMs), value: Buffer.concat(pieces) };
   }
 
-  async #collectionInPieces(
-    key: SourceKey,
-    shape: Size & Shape,
-  ): Promise<SourceValue | Obstacle | undefined> {
+  async #collectionInPieces(key: StoreKey, shape: Size & Shape): Promise<KeyState | Obstacle | undefined> {
     const sorter = new CollectionSorter(shape.type);
     const allowsChanges = this.#isDryRun && !fitsOneReply(shape);
     const unwatchedState = async () =>
@@ -250,7 +242,7 @@ export class KeyReader {
     else if (value.length > this.#collectionBytesMax) throw this.#tooLarge(value.type, value.size);
   }
 
-  async #ask({ database }: SourceKey, command: Command): Promise<Reply> {
+  async #ask({ database }: StoreKey, command: Command): Promise<Reply> {
     return accepted((await this.#source.send(database, [command]))[0]);
   }
 

@@ -1,6 +1,6 @@
 /** Converts the source's error replies about one key into exceptions that do not stop the run. */
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { KeyProblem } from './findings.js';
+import { KeyProblem } from '../migration/findings.js';
 import { errorOf } from './pipeline.js';
 
 /** What PTTL and HPTTL return for an absent key or field. */

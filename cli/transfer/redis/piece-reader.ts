@@ -1,9 +1,11 @@
 /** Requests the pieces of one collection, and chooses their sizes. */
+
 import type { Collection, CollectionType } from '../../../src/collections/collection.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import type { StoreKey } from '../migration/store.js';
 import { accepted } from './key-replies.js';
 import { type Command, itemsIn } from './pipeline.js';
-import { type RedisSource, type SourceKey, WORD_BYTES } from './source.js';
+import { type RedisServer, WORD_BYTES } from './server.js';
 
 export interface Shape {
   readonly type: CollectionType;
@@ -28,12 +30,12 @@ const UNKNOWN_BYTES = 16 * 1024 * 1024;
 
 export class PieceReader {
   readonly key: string;
-  readonly #source: RedisSource;
+  readonly #source: RedisServer;
   readonly #database: number;
   readonly #replyBytes: number;
   readonly #averageBytes: number;
 
-  constructor(source: RedisSource, { database, name }: SourceKey, { count, bytes }: Shape) {
+  constructor(source: RedisServer, { database, name }: StoreKey, { count, bytes }: Shape) {
     this.key = name;
     this.#source = source;
     this.#database = database;
@@ -56,6 +58,6 @@ export class PieceReader {
   }
 }
 
-export function pieceBytes({ condition }: RedisSource): number {
+export function pieceBytes({ condition }: RedisServer): number {
   return Math.min(PIECE_BYTES, condition.windowBytes);
 }

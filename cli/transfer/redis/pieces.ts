@@ -1,14 +1,16 @@
 /** Reads a value with many small replies. The pieces are consistent only if the key does not change meanwhile. */
+
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import type { StoreKey } from '../migration/store.js';
 import { requireNoFieldTtl } from './field-ttls.js';
 import { accepted } from './key-replies.js';
 import { type Piece, PieceReader, pieceBytes, type Shape } from './piece-reader.js';
 import { bytesIn, itemsIn, stringIn } from './pipeline.js';
-import type { RedisSource, SourceKey } from './source.js';
+import type { RedisServer } from './server.js';
 import { streamPieces } from './stream-pieces.js';
 import { collectionOf, SCAN_COMMANDS, storedBytesMin } from './types.js';
 
-export async function* stringPieces(source: RedisSource, key: SourceKey): AsyncGenerator<Uint8Array> {
+export async function* stringPieces(source: RedisServer, key: StoreKey): AsyncGenerator<Uint8Array> {
   const bytes = pieceBytes(source);
   for (let at = 0; ; at += bytes) {
     const command = ['GETRANGE', key.name, String(at), String(at + bytes - 1)];
@@ -20,8 +22,8 @@ export async function* stringPieces(source: RedisSource, key: SourceKey): AsyncG
 
 /** The pieces start with one element, and grow as long as the elements are small. Only those of a list never overlap. */
 export async function* collectionPieces(
-  source: RedisSource,
-  key: SourceKey,
+  source: RedisServer,
+  key: StoreKey,
   shape: Shape,
 ): AsyncGenerator<Piece> {
   const [{ type }, reader] = [shape, new PieceReader(source, key, shape)];

@@ -17,7 +17,7 @@ import {
 } from '../../../src/collections/stream/layout.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
-import { KeyProblem } from './findings.js';
+import { KeyProblem } from '../migration/findings.js';
 import { type Command, integerIn, itemsIn, stringIn } from './pipeline.js';
 
 export interface StreamRows {

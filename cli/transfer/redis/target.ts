@@ -1,4 +1,5 @@
 /** The cluster's side of a migration: which keys and expiries it accepts, and where a key of the source goes. */
+
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { DATABASE_COUNT, databaseOf, storedKey, storedLengthProblem } from '../../../src/base/databases.js';
 import { COLLECTION_BYTES_MAX_DEFAULT, EXPIRY_MS_MAX } from '../../../src/base/limits.js';
@@ -8,9 +9,8 @@ import { COLLECTIONS_LEVEL, STREAMS_LEVEL } from '../../../src/membership/config
 import type { Session } from '../../session.js';
 import { clientKey } from '../cluster-keys.js';
 import { typeOfAny } from '../large/spooled-collection.js';
-import { KeyProblem } from './findings.js';
-import type { SourceValue } from './key-reader.js';
-import type { SourceKey } from './source.js';
+import { KeyProblem } from '../migration/findings.js';
+import type { KeyState, StoreKey } from '../migration/store.js';
 
 /** For a dry run without a cluster. */
 export const DEFAULT_LIMITS: StoreLimits = {
@@ -44,7 +44,7 @@ export class Target {
   }
 
   /** The key to give to the client. @throws KeyProblem */
-  keyOf({ database: source, name }: SourceKey): Uint8Array {
+  keyOf({ database: source, name }: StoreKey): Uint8Array {
     const [database, key] = [this.databaseFor(source), latin1Bytes(name)];
     if (database >= DATABASE_COUNT) {
       const remedy = `copy it into another with redis://HOST/${source} and --db`;
@@ -60,7 +60,7 @@ export class Target {
   }
 
   /** @throws KeyProblem */
-  requireStorable({ value, endsAtMs }: SourceValue): void {
+  requireStorable({ value, endsAtMs }: KeyState): void {
     if (typeOfAny(value) === 'stream' && !this.#takesStreams) throw levelProblem('streams', STREAMS_LEVEL);
     if (!(value instanceof Uint8Array) && !this.anyType) throw levelProblem('collections');
     if (!Number.isFinite(endsAtMs) || endsAtMs + this.#clockOffsetMs <= EXPIRY_MS_MAX) return;

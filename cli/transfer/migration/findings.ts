@@ -1,9 +1,10 @@
 /** The keys that could not be copied or that differ. All are counted, and as many as memory allows are listed. */
+
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
 import { jsonBytes } from '../../text/byte-encoding.js';
 import type { AtomicFile } from '../files.js';
-import type { SourceKey } from './source.js';
+import type { StoreKey } from './store.js';
 
 /** Stable names, for `--json`. The last five come from `--verify` only. */
 export type Reason =
@@ -57,7 +58,7 @@ export class Findings {
   }
 
   /** Resolves when the file has the finding. @throws UsageError if it cannot be written. */
-  add({ database, name }: SourceKey, { reason, message }: KeyProblem): Promise<void> {
+  add({ database, name }: StoreKey, { reason, message }: KeyProblem): Promise<void> {
     const key = latin1Bytes(name.length > KEY_BYTES_MAX ? name.slice(0, CUT_KEY_BYTES) : name);
     const finding = { database, key, reason, message };
     const count = (this.counts.get(reason) ?? 0) + 1;

@@ -1,4 +1,5 @@
 /** Compares the state of a key in the source with its state in the cluster. */
+
 import { equalBytes } from '../../../src/base/bytes.js';
 import { formatDuration } from '../../../src/base/duration.js';
 import { plural } from '../../../src/base/quantity.js';
@@ -6,7 +7,7 @@ import { ROW_SECTIONS } from '../../../src/collections/stream/fragment.js';
 import { SECTION } from '../../../src/collections/stream/layout.js';
 import { type AnyCollection, type AnyValue, stringsOf, typeOfAny } from '../large/spooled-collection.js';
 import { KeyProblem } from './findings.js';
-import type { SourceValue } from './key-reader.js';
+import type { KeyState } from './store.js';
 
 export interface Comparison {
   /** On the clock of the `endsAtMs` fields. */
@@ -18,15 +19,15 @@ export interface Comparison {
 
 /** Undefined if the two match. A key that is about to expire in the source may be gone from the cluster already. */
 export async function differenceOf(
-  source: SourceValue,
-  copy: SourceValue | undefined,
+  source: KeyState,
+  copy: KeyState | undefined,
   { nowMs, toleranceMs, pause }: Comparison,
 ): Promise<KeyProblem | undefined> {
   if (copy === undefined)
     return source.endsAtMs - nowMs <= toleranceMs
       ? undefined
       : new KeyProblem('missing', 'missing from the cluster');
-  const both = (show: (side: SourceValue) => string) =>
+  const both = (show: (side: KeyState) => string) =>
     `${show(source)} in the source, ${show(copy)} in the cluster`;
   if (typeOfAny(source.value) !== typeOfAny(copy.value))
     return new KeyProblem(

@@ -2,6 +2,7 @@
  * One pass over the keys of a source, which copies, checks or compares each. A key with a problem is recorded and does not
  * stop the pass. A failure of the source does, because its remaining keys are unknown.
  */
+
 import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { DATABASE_COUNT } from '../../../src/base/databases.js';
 import { KvError } from '../../../src/base/errors.js';
@@ -14,13 +15,14 @@ import { levelError, type Retries, scanCluster, withAttempts } from '../cluster-
 import { readWhole, storeValue } from '../cluster-values.js';
 import { InFlight } from '../in-flight.js';
 import { closeValue, typeOfAny } from '../large/spooled-collection.js';
+import { KeyReader } from '../redis/key-reader.js';
+import { errorOf, integerIn, stringIn } from '../redis/pipeline.js';
+import type { RedisServer } from '../redis/server.js';
+import type { Target } from '../redis/target.js';
 import { CONSECUTIVE_FAILURES_MAX } from '../retry.js';
 import { differenceOf } from './difference.js';
 import { type Findings, KeyProblem } from './findings.js';
-import { KeyReader, type SourceValue } from './key-reader.js';
-import { errorOf, integerIn, stringIn } from './pipeline.js';
-import type { RedisSource, SourceKey } from './source.js';
-import type { Target } from './target.js';
+import type { KeyState, StoreKey } from './store.js';
 
 export type Mode = 'import' | 'dry-run' | 'verify';
 
@@ -40,7 +42,7 @@ export interface MigrationOptions {
 
 export interface MigrationParts {
   readonly session: Session;
-  readonly source: RedisSource;
+  readonly source: RedisServer;
   readonly target: Target;
   readonly findings: Findings;
   readonly progress: Progress;
@@ -125,7 +127,7 @@ export class Migration {
   }
 
   /** Resolves with false if the pass has stopped. A key that SCAN repeats waits for its earlier copy. */
-  async #start(key: SourceKey, task: () => Promise<void>): Promise<boolean> {
+  async #start(key: StoreKey, task: () => Promise<void>): Promise<boolean> {
     await this.#inFlight.room(0);
     if (this.stopped !== undefined) return false;
     this.#inFlight.start(latin1Bytes(key.name), 0, () =>
@@ -137,7 +139,7 @@ export class Migration {
     return true;
   }
 
-  async #onSourceKey(key: SourceKey): Promise<void> {
+  async #onSourceKey(key: StoreKey): Promise<void> {
     const { target, progress } = this.#parts;
     try {
       const copyKey = target.keyOf(key);
@@ -148,7 +150,7 @@ export class Migration {
     }
   }
 
-  async #onValue(key: Uint8Array, found: SourceValue): Promise<void> {
+  async #onValue(key: Uint8Array, found: KeyState): Promise<void> {
     const { mode } = this.#options;
     const type = typeOfAny(found.value);
     this.#parts.target.requireStorable(found);
@@ -158,7 +160,7 @@ export class Migration {
   }
 
   /** Sends the remaining TTL, so that no two clocks have to agree. Resolves with false if none remains. */
-  async #store(key: Uint8Array, { value, endsAtMs }: SourceValue): Promise<boolean> {
+  async #store(key: Uint8Array, { value, endsAtMs }: KeyState): Promise<boolean> {
     const { session } = this.#parts;
     const client = await session.client();
     const ttlMs = Math.ceil(endsAtMs - session.clock.monotonicMs());
@@ -167,7 +169,7 @@ export class Migration {
     return true;
   }
 
-  async #compare(key: Uint8Array, found: SourceValue): Promise<void> {
+  async #compare(key: Uint8Array, found: KeyState): Promise<void> {
     const { session, target } = this.#parts;
     const client = await session.client();
     const entry = await this.#ask(() =>
@@ -184,7 +186,7 @@ export class Migration {
     if (difference !== undefined) throw difference;
   }
 
-  async #onClusterKey({ database, name }: SourceKey): Promise<void> {
+  async #onClusterKey({ database, name }: StoreKey): Promise<void> {
     const { source } = this.#parts;
     if (source.survey.databases.some(({ number }) => number === database)) {
       const [reply] = await source.send(database, [['EXISTS', name]]);
@@ -210,7 +212,7 @@ export class Migration {
     }
   }
 
-  #onProblem(key: SourceKey, error: unknown): Promise<void> {
+  #onProblem(key: StoreKey, error: unknown): Promise<void> {
     if (!(error instanceof KeyProblem)) throw error;
     if (this.#options.strict) this.stopped ??= 'a key has a problem (--strict)';
     return this.#parts.findings.add(key, error);

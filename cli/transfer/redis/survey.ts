@@ -1,0 +1,188 @@
+/**
+ * Logs in to the source and finds out what it holds and what it permits. Hosted services and ACLs disable INFO and other
+ * commands, so a fact has a second way to learn it where Redis offers one, and CONFIG is never needed.
+ */
+import { latin1 } from '../../../src/base/bytes.js';
+import { plural } from '../../../src/base/quantity.js';
+import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import { UsageError } from '../../usage-error.js';
+import { checkRole, numberIn, staleError } from './condition.js';
+import { errorOf, integerIn, itemsIn, type Pipeline, stringIn } from './pipeline.js';
+
+export interface Login {
+  /** Undefined for the default user. */
+  readonly username: Uint8Array | undefined;
+  readonly password: Uint8Array;
+}
+
+export interface SurveyOptions {
+  /** Undefined for all databases. */
+  readonly database: number | undefined;
+  /** Whether the user accepts that a node of a Redis Cluster has only a part of the keys. */
+  readonly isShard: boolean;
+}
+
+export interface SourceDatabase {
+  readonly number: number;
+  /** Undefined if the source does not tell. */
+  readonly keys: number | undefined;
+}
+
+export interface Survey {
+  /** The databases to read. Those known to be empty are left out. */
+  readonly databases: readonly SourceDatabase[];
+  readonly hasInfo: boolean;
+  /** Whether only ROLE shows the state of replication. */
+  readonly usesRole: boolean;
+  /** Whether this user may run MULTI and EXEC. */
+  readonly hasTransactions: boolean;
+  /** Whether the fields of a hash can have TTLs, as in Redis 7.4 and Valkey 9. */
+  readonly hasFieldTtls: boolean;
+  readonly warnings: readonly string[];
+}
+
+const PASSWORD_ADVICE = 'pass --source-password-file FILE, or set $QUORAL_SOURCE_PASSWORD';
+const LINK_WARNING = 'cannot check whether the source is a stale replica; allow INFO, or use the primary';
+/** A server that accepts more database numbers than this probably ignores SELECT. */
+const DATABASES_PROBED_MAX = 1024;
+
+/** @throws UsageError */
+export async function logIn(pipeline: Pipeline, login: Login | undefined): Promise<void> {
+  if (login === undefined) return;
+  const words = login.username === undefined ? [login.password] : [login.username, login.password];
+  const error = errorOf((await pipeline.send([['AUTH', ...words.map((word) => latin1(word))]]))[0]);
+  if (error === undefined) return;
+  if (/no password is set|without any password/.test(error))
+    throw new UsageError('the source has no password', { advice: 'give none, or name a user in the URL' });
+  // The rest of the reply could quote the password.
+  throw new UsageError(`the source refused the login (${/^[A-Z]*/.exec(error)![0]})`, {
+    advice: 'check the user in the URL, and the password',
+  });
+}
+
+/** Leaves any database selected. @throws UsageError if the source cannot be copied completely. */
+export async function survey(pipeline: Pipeline, info: string, options: SurveyOptions): Promise<Survey> {
+  const [scan] = await pipeline.send([['SCAN', '0', 'COUNT', '1']]);
+  requireScan(errorOf(scan));
+  const [hello, fieldTtl, functions] = await pipeline.send([['HELLO', '2'], ['HPTTL'], ['FUNCTION', 'LIST']]);
+  const isCluster = /^cluster_enabled:1/m.test(info) || fieldIn(hello, 'mode') === 'cluster';
+  if (isCluster && !options.isShard) throw clusterError();
+  const role = /^role:(\w+)/m.exec(info)?.[1] ?? fieldIn(hello, 'role');
+  if (options.isShard) await allowReplicaReads(pipeline, isCluster && /slave|replica/.test(role ?? ''));
+  const isLinkInInfo = /^(role:master|master_link_status:)/m.test(info);
+  const usesRole = !isLinkInInfo && checkRole((await pipeline.send([['ROLE']]))[0]);
+  const isLinkKnown = isLinkInInfo || usesRole || role === 'master';
+  return {
+    hasInfo: info !== '',
+    usesRole,
+    databases: await databasesOf(pipeline, info, options),
+    hasTransactions: await hasTransactions(pipeline),
+    // Without arguments, a server that has the command reports a wrong number of them, or a missing permission.
+    hasFieldTtls: /wrong number|^NOPERM/i.test(errorOf(fieldTtl) ?? ''),
+    warnings: [
+      ...functionWarnings(functions, info),
+      ...memoryWarnings(info),
+      ...(isLinkKnown ? [] : [LINK_WARNING]),
+    ],
+  };
+}
+
+function requireScan(error: string | undefined): void {
+  if (error === undefined) return;
+  if (error.startsWith('NOAUTH'))
+    throw new UsageError('the source requires a password', { advice: PASSWORD_ADVICE });
+  if (error.startsWith('MASTERDOWN')) throw staleError();
+  const advice = error.startsWith('NOPERM')
+    ? 'give its user the rules ~* +@read +select +multi +exec +watch +info +readonly'
+    : 'name a server that holds the data and has loaded it, not a proxy or a Sentinel';
+  throw new UsageError(`the source refused SCAN: ${error}`, { advice });
+}
+
+function clusterError(): UsageError {
+  return new UsageError('the source is a node of a Redis Cluster, and has only a part of the keys', {
+    advice:
+      'list the primaries with "redis-cli CLUSTER NODES", and import from each with --shard while no slots are moving',
+  });
+}
+
+async function databasesOf(
+  pipeline: Pipeline,
+  info: string,
+  options: SurveyOptions,
+): Promise<SourceDatabase[]> {
+  if (options.database === undefined && /^# Keyspace/m.test(info))
+    return [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].map(([, number, keys]) => ({
+      number: Number(number),
+      keys: Number(keys),
+    }));
+  if (options.database === undefined) return probeDatabases(pipeline, options);
+  const found = await probeDatabase(pipeline, options.database);
+  if (typeof found === 'string')
+    throw new UsageError(`the source refused SELECT ${options.database}: ${found}`);
+  // A server without INFO and HELLO reveals that it is part of a cluster only in this way.
+  if (!options.isShard && /cluster mode/.test(errorOf((await pipeline.send([['SELECT', '1']]))[0]) ?? ''))
+    throw clusterError();
+  return [found];
+}
+
+async function probeDatabases(pipeline: Pipeline, { isShard }: SurveyOptions): Promise<SourceDatabase[]> {
+  const databases: SourceDatabase[] = [];
+  let cause = 'SELECT accepts any number';
+  for (let number = 0; number < DATABASES_PROBED_MAX; number++) {
+    const found = await probeDatabase(pipeline, number);
+    if (typeof found !== 'string') {
+      if (found.keys !== 0) databases.push(found);
+      continue;
+    }
+    if (/cluster mode/.test(found) && !isShard) throw clusterError();
+    if (/out of range|invalid DB index|cluster mode/i.test(found)) return databases;
+    cause = `SELECT fails with ${found}`;
+    break;
+  }
+  throw new UsageError(`cannot list the databases of the source: INFO is unavailable, and ${cause}`, {
+    advice: 'allow INFO or SELECT, or name one database in the URL, as in redis://HOST/0',
+  });
+}
+
+/** Resolves with the error if the database cannot be selected. Database 0 must come first. */
+async function probeDatabase(pipeline: Pipeline, number: number): Promise<SourceDatabase | string> {
+  const error = number === 0 ? undefined : errorOf((await pipeline.send([['SELECT', String(number)]]))[0]);
+  if (error !== undefined) return error;
+  const [size] = await pipeline.send([['DBSIZE']]);
+  return { number, keys: size?.type === 'integer' ? integerIn(size) : undefined };
+}
+
+async function hasTransactions(pipeline: Pipeline): Promise<boolean> {
+  return (await pipeline.send([['MULTI'], ['EXEC']])).every((reply) => reply.type !== 'error');
+}
+
+function functionWarnings(list: Reply | undefined, info: string): string[] {
+  const count = list?.type === 'array' ? itemsIn(list).length : (numberIn(info, 'number_of_libraries') ?? 0);
+  if (count === 0) return [];
+  const libraries = plural(count, 'function library', 'function libraries');
+  return [
+    `the source has ${libraries} (FUNCTION LIST); functions are not copied, so load them with FUNCTION LOAD`,
+  ];
+}
+
+function memoryWarnings(info: string): string[] {
+  if (numberIn(info, 'maxmemory') !== undefined) return [];
+  const cause = info === '' ? 'the source refused INFO' : "the source's INFO has no maxmemory";
+  return [`${cause}, so its free memory is unknown; if it is nearly full, reading it can make it evict keys`];
+}
+
+/** A replica in a Redis Cluster otherwise redirects every read to its primary. */
+async function allowReplicaReads(pipeline: Pipeline, isRequired: boolean): Promise<void> {
+  const error = errorOf((await pipeline.send([['READONLY']]))[0]);
+  if (error !== undefined && isRequired)
+    throw new UsageError(`the source is a replica in a Redis Cluster, and refused READONLY: ${error}`, {
+      advice: 'give its user the rule +readonly, or use the primary',
+    });
+}
+
+/** A field of a map, which RESP2 sends as an array of names and values. */
+function fieldIn(reply: Reply | undefined, name: string): string | undefined {
+  const words =
+    reply?.type === 'array' ? reply.items.map((item) => (item.type === 'string' ? stringIn(item) : '')) : [];
+  return words.find((_, i) => i % 2 === 1 && words[i - 1] === name);
+}
