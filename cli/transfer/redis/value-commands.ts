@@ -1,0 +1,59 @@
+/** The plain commands that build a value in Redis. Unlike a payload for RESTORE, they suit every version of the server. */
+import { latin1 } from '../../../src/base/bytes.js';
+import { SCORE_BYTES, scoreIn } from '../../../src/collections/score-key.js';
+import { shownSections } from '../../../src/collections/slice.js';
+import { type AnyCollection, type AnyValue, stringsOf } from '../large/spooled-collection.js';
+import type { Command } from './pipeline.js';
+import { type StreamFeatures, streamCommands } from './stream-commands.js';
+
+/** A command blocks the server, which also holds all its arguments in memory. */
+const COMMAND_BYTES_MAX = 128 * 1024;
+const COMMAND_ELEMENTS_MAX = 1000;
+
+const ADD_COMMANDS = { hash: 'HSET', set: 'SADD', zset: 'ZADD', list: 'RPUSH' } as const;
+
+/**
+ * The key must be absent, and gets no TTL. A collection is read a part at a time, so it must stay open until the last command.
+ * A command exceeds {@link COMMAND_BYTES_MAX} only for a string, or for a single element.
+ */
+export function* commandsToBuild(
+  name: string,
+  value: AnyValue,
+  features: StreamFeatures,
+): Generator<Command> {
+  if (value instanceof Uint8Array) yield ['SET', name, latin1(value)];
+  else if (value.type === 'stream') yield* streamCommands(name, value, features);
+  else for (const words of batchesOf(elementsOf(value))) yield [ADD_COMMANDS[value.type], name, ...words];
+}
+
+/** The arguments that add each element. */
+function* elementsOf(collection: AnyCollection): Generator<readonly string[]> {
+  const { type } = collection;
+  const width = type === 'hash' ? 2 : 1;
+  for (const strings of stringsOf(collection, shownSections(type)[0]!))
+    for (let at = 0; at < strings.length; at += width)
+      yield type === 'zset' ? scoreAndMember(strings[at]!) : strings.slice(at, at + width);
+}
+
+/** JavaScript prints the shortest digits that parse back to the same double. */
+function scoreAndMember(entry: string): readonly string[] {
+  return [String(scoreIn(entry)).replace('Infinity', 'inf'), entry.slice(SCORE_BYTES)];
+}
+
+function* batchesOf(elements: Iterable<readonly string[]>): Generator<readonly string[]> {
+  let batch = { words: [] as string[], count: 0, bytes: 0 };
+  for (const element of elements) {
+    const bytes = element.reduce((sum, word) => sum + word.length, 0);
+    if (
+      batch.count === COMMAND_ELEMENTS_MAX ||
+      (batch.count > 0 && batch.bytes + bytes > COMMAND_BYTES_MAX)
+    ) {
+      yield batch.words;
+      batch = { words: [], count: 0, bytes: 0 };
+    }
+    batch.words.push(...element);
+    batch.count++;
+    batch.bytes += bytes;
+  }
+  if (batch.count > 0) yield batch.words;
+}
