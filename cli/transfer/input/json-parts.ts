@@ -4,27 +4,53 @@
  */
 import { BoundedBuffer, type Line } from '../line-reader.js';
 
-export type Container = 'array' | 'object' | 'records';
+/** `objects` are concatenated objects that are split into their members, and array members into their elements. */
+export type Container = 'array' | 'object' | 'records' | 'objects';
+
+export interface Part extends Line {
+  /**
+   * Distinguishes the parts of `objects`. Those of other containers are all members.
+   * - `array`: the name and colon of a member whose elements follow.
+   * - `end`: the end of an object, without content.
+   */
+  readonly role: 'member' | 'array' | 'element' | 'end';
+}
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const COMMA = 0x2c;
 const SPACE = 0x20;
+const OPENING_BRACKET = 0x5b;
 
 /** @throws Error if the document is truncated. */
 export async function* readParts(
   chunks: AsyncIterable<Uint8Array>,
   container: Container,
   partBytesMax: number,
-): AsyncGenerator<Line> {
-  const cutter = new PartCutter(container === 'records' ? 0 : 1, partBytesMax);
+): AsyncGenerator<Part> {
+  const cutter = new PartCutter(container, partBytesMax);
   for await (const chunk of chunks) yield* cutter.cut(chunk);
   yield* cutter.end();
 }
 
+/**
+ * Joins valid JSON onto one line, since white space between tokens is insignificant. Invalid JSON is returned
+ * unchanged.
+ */
+export function onOneLine(bytes: Uint8Array): Uint8Array {
+  const text = Buffer.from(bytes).toString('latin1').trim();
+  try {
+    JSON.parse(text);
+  } catch {
+    return bytes;
+  }
+  return Buffer.from(text.replace(/[\r\n]\s*/g, ' '), 'latin1');
+}
+
 class PartCutter {
-  /** The nesting depth of the parts: 1 inside an array or object, 0 for concatenated objects. */
-  readonly #around: 0 | 1;
+  /** The nesting depth of the parts: 1 inside an array or object, 0 for records, 2 inside an array member. */
+  #around: number;
+  readonly #splitsArrays: boolean;
   readonly #part: BoundedBuffer;
   #depth = 0;
   #isInString = false;
@@ -33,12 +59,13 @@ class PartCutter {
   #hasContent = false;
   #number = 0;
 
-  constructor(around: 0 | 1, partBytesMax: number) {
-    this.#around = around;
+  constructor(container: Container, partBytesMax: number) {
+    this.#around = container === 'records' ? 0 : 1;
+    this.#splitsArrays = container === 'objects';
     this.#part = new BoundedBuffer(partBytesMax);
   }
 
-  *cut(chunk: Uint8Array): Generator<Line> {
+  *cut(chunk: Uint8Array): Generator<Part> {
     let from = 0;
     for (let at = 0; at < chunk.length; at += 1) {
       const byte = chunk[at]!;
@@ -47,7 +74,7 @@ class PartCutter {
         if (this.#isBetweenParts(byte)) {
           this.#part.add(chunk.subarray(from, at));
           from = at + 1;
-          yield* this.#take();
+          yield* this.#onSeparator(byte);
         } else if (this.#endsPart(byte)) {
           this.#part.add(chunk.subarray(from, at + 1));
           from = at + 1;
@@ -58,7 +85,7 @@ class PartCutter {
     this.#part.add(chunk.subarray(from));
   }
 
-  *end(): Generator<Line> {
+  *end(): Generator<Part> {
     if (this.#isInString || this.#depth > 0)
       throw new Error('unexpected end of JSON: the input is truncated');
     yield* this.#take();
@@ -73,10 +100,20 @@ class PartCutter {
   /** Whether the byte is an enclosing bracket or a comma between parts. */
   #isBetweenParts(byte: number): boolean {
     if (this.#around === 0) return false;
-    if (this.#depth === 0 && isOpening(byte)) this.#depth = 1;
-    else if (this.#depth === 1 && isClosing(byte)) this.#depth = 0;
-    else return this.#depth === 1 && byte === COMMA;
-    return true;
+    if (this.#depth === 0) return isOpening(byte);
+    if (this.#depth !== this.#around) return false;
+    if (byte === OPENING_BRACKET) return this.#splitsArrays && this.#depth === 1;
+    return byte === COMMA || isClosing(byte);
+  }
+
+  *#onSeparator(byte: number): Generator<Part> {
+    if (this.#depth === 2) yield* this.#take('element');
+    else yield* this.#take(this.#depth === 1 && byte === OPENING_BRACKET ? 'array' : 'member');
+    if (byte === COMMA) return;
+    this.#depth += isOpening(byte) ? 1 : -1;
+    this.#around = Math.max(this.#depth, 1);
+    if (this.#depth === 0 && this.#splitsArrays)
+      yield { number: this.#number, bytes: undefined, role: 'end' };
   }
 
   /** Whether the byte closes a top-level object. */
@@ -91,17 +128,17 @@ class PartCutter {
     return false;
   }
 
-  *#take(): Generator<Line> {
+  *#take(role: Part['role'] = 'member'): Generator<Part> {
     const bytes = this.#part.take();
     if (!this.#hasContent) return;
     this.#hasContent = false;
     this.#number += 1;
-    yield { number: this.#number, bytes };
+    yield { number: this.#number, bytes, role };
   }
 }
 
 function isOpening(byte: number): boolean {
-  return byte === 0x5b || byte === 0x7b;
+  return byte === OPENING_BRACKET || byte === 0x7b;
 }
 
 function isClosing(byte: number): boolean {
