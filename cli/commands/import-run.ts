@@ -15,6 +15,7 @@ import { writeJson, writeLine } from '../output/output.js';
 import { type Progress, startProgress } from '../output/progress.js';
 import { DONE, type ExitCode, FAILED, nextTurn, type Session } from '../session.js';
 import { fileError } from '../system-error.js';
+import { jsonBytes, shortKey } from '../text/byte-encoding.js';
 import { clientKey, withAttempts } from '../transfer/cluster-keys.js';
 import { storeValue } from '../transfer/cluster-values.js';
 import type { AtomicFile } from '../transfer/files.js';
@@ -22,6 +23,7 @@ import { InFlight } from '../transfer/in-flight.js';
 import type { Item } from '../transfer/input/item.js';
 import type { Items } from '../transfer/input/read-items.js';
 import { isPart, type PartRecord, SplitRecord } from '../transfer/input/split-record.js';
+import { type LeasedCounts, type LeasePolicy, leasedSummary, leaseObjection } from '../transfer/leases.js';
 import { MalformedLine } from '../transfer/malformed-line.js';
 import type { WholeRecord } from '../transfer/record-line.js';
 import { CONSECUTIVE_FAILURES_MAX } from '../transfer/retry.js';
@@ -35,6 +37,8 @@ export interface RunOptions {
   /** Stop at the first failure. */
   readonly strict: boolean;
   readonly quiet: boolean;
+  /** Without it, a key that has a lease fails. */
+  readonly leases?: LeasePolicy | undefined;
 }
 
 /** The records to import, and the read position. */
@@ -55,6 +59,8 @@ type WholeItem = Omit<Item, 'record'> & { readonly record: WholeRecord | Malform
 
 interface Failure {
   readonly line: number;
+  readonly key?: string;
+  readonly keyBase64?: string;
   readonly reason: string;
 }
 
@@ -68,6 +74,7 @@ export class ImportRun {
   readonly #inFlight: InFlight;
   readonly #startedMs: number;
   readonly #failures: Failure[] = [];
+  readonly #leased: LeasedCounts = { stored: 0, skipped: 0, failed: 0 };
   #lines = 0;
   #stored = 0;
   #expired = 0;
@@ -169,6 +176,13 @@ export class ImportRun {
   async #onItem(item: WholeItem): Promise<void> {
     const { record } = item;
     if (record instanceof MalformedLine) return this.#onFailure(item, record.message);
+    const { leases } = this.#options;
+    if (item.lease !== undefined && leases === undefined)
+      return this.#onFailure(item, leaseObjection(item.lease));
+    if (item.lease !== undefined && leases === 'skip') {
+      this.#leased.skipped += 1;
+      return;
+    }
     if (record.expiresAtMs !== null && record.expiresAtMs <= this.#session.clock.wallMs()) {
       this.#expired += 1;
       return;
@@ -198,9 +212,10 @@ export class ImportRun {
   }
 
   async #store(item: WholeItem, key: Uint8Array, record: WholeRecord): Promise<void> {
-    const error = await this.#send(key, record);
+    const error = await this.#send(key, item.lease === undefined ? record : this.#withLeaseTtl(record));
     if (error === undefined) {
       this.#stored += 1;
+      if (item.lease !== undefined) this.#leased.stored += 1;
       this.#consecutiveFailures = 0;
     } else {
       this.#consecutiveFailures += 1;
@@ -210,6 +225,12 @@ export class ImportRun {
       }
     }
     this.#progress.update(this.#input.doneBytes(), this.#stored);
+  }
+
+  #withLeaseTtl(record: WholeRecord): WholeRecord {
+    const { leases } = this.#options;
+    if (typeof leases !== 'object') return record;
+    return { ...record, expiresAtMs: Math.ceil(this.#session.clock.wallMs()) + leases.ttlMs };
   }
 
   /** Writes the record, with retries. Returns the last error, or undefined on success. */
@@ -224,11 +245,14 @@ export class ImportRun {
 
   #onFailure(item: WholeItem, reason: string): void {
     this.#failed += 1;
+    if (item.lease !== undefined) this.#leased.failed += 1;
     this.#reject(item);
     if (this.#options.strict) this.#stopReason ??= `stopped at ${this.#position(item)} (--strict)`;
     if (this.#failures.length >= FAILURES_LISTED_MAX) return;
-    this.#failures.push({ line: item.number, reason });
-    if (!this.#session.settings.json) this.#progress.note(`${this.#position(item)}: ${reason}`);
+    const { number, key } = item;
+    this.#failures.push({ line: number, ...(key && jsonBytes('key', key)), reason });
+    const named = key === undefined ? '' : `, key ${shortKey(key)}`;
+    if (!this.#session.settings.json) this.#progress.note(`${this.#position(item)}${named}: ${reason}`);
   }
 
   #reject(item: WholeItem): void {
@@ -254,11 +278,13 @@ export class ImportRun {
     const { output, settings, clock } = this.#session;
     const elapsedMs = clock.monotonicMs() - this.#startedMs;
     const counts = { lines: this.#lines, stored: this.#stored, expired: this.#expired, failed: this.#failed };
+    const { leases } = this.#options;
     if (settings.json) {
       const stopped = this.#stopReason ?? null;
       const failures = this.#failures;
       return writeJson(output, {
         ...counts,
+        ...((leases !== undefined || this.#leased.failed > 0) && { leased: this.#leased }),
         resent: this.#resent,
         elapsedMs: Math.round(elapsedMs),
         stopped,
@@ -272,6 +298,7 @@ export class ImportRun {
     const rate = elapsedMs > 0 ? `, ${formatCount((this.#stored * 1000) / elapsedMs)}/s` : '';
     const parts = [`stored ${plural(this.#stored, 'record')} in ${formatDuration(elapsedMs)}${rate}`];
     if (this.#expired > 0) parts.push(`${formatCount(this.#expired)} already expired`);
+    parts.push(...leasedSummary(this.#leased, leases));
     if (this.#resent > 0) parts.push(`${formatCount(this.#resent)} retried`);
     parts.push(this.#failed > 0 ? output.colour.red(`${formatCount(this.#failed)} failed`) : 'none failed');
     return writeLine(output, parts.join('; '));

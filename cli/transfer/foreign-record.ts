@@ -10,7 +10,7 @@ import { lettersOf, quoted } from './record-fields.js';
 export type OtherField = readonly [name: string, content: unknown];
 
 // `..` finds the records in an array, in JSON lines and in a whole response.
-export const ETCD_TO_RECORDS = `jq -c '.. | select(.key?) | {keyBase64: .key, valueBase64: (.value // "")}'`;
+const ETCD_TO_DUMP = `jq -c '{kvs: [.. | select(.key?)]}'`;
 const CONSUL_TO_RECORDS = `jq -c '.. | objects | {key: (.key // .Key), valueBase64: (.value // .Value // "")}'`;
 
 const REDIS_TYPE = /^(list|set|zset|sorted[ _]?set|hash|stream|rejson-rl)$/;
@@ -59,7 +59,7 @@ function base64Objection(fields: Fields, others: readonly Other[]): string | und
   const revision = others.find(({ letters }) => letters === 'modrevision');
   if (revision !== undefined && (fields.key !== undefined || fields.value !== undefined)) {
     const cause = 'looks like a record of etcd, whose key and value are base64';
-    return `${cause}; convert the JSON with ${ETCD_TO_RECORDS} (which drops leases), ${ifPlain(revision)}`;
+    return `${cause}; import the whole output of etcdctl, or convert the JSON with ${ETCD_TO_DUMP}, ${ifPlain(revision)}`;
   }
   if (fields.value === undefined) return undefined;
   const consul = others.find((other) => isFromConsul(other, fields.value));

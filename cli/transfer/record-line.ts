@@ -189,7 +189,8 @@ function parseContents({ value, valueBase64 }: Fields, type: CollectionType, isP
   }
 }
 
-function parseObject(line: Uint8Array): Fields {
+/** @throws MalformedLine */
+export function parseObject(line: Uint8Array): Fields {
   const text = textOf(line);
   if (text === undefined) throw new MalformedLine(`not UTF-8; ${ENCODING_ADVICE}`);
   let parsed: unknown;

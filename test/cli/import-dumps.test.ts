@@ -25,13 +25,10 @@ const kvs = [
   { key: 'YXBwLw==', create_revision: 2, mod_revision: 2, version: 1 },
   { key: 'YXBwL25hbWU=', create_revision: 3, mod_revision: 4, version: 2, value: 'QWRh' },
 ];
-const etcd = { header: { cluster_id: 1, member_id: 2, revision: 4, raft_term: 2 }, kvs, count: 2 };
 
 const DUMPS: [what: string, input: string, cause: RegExp][] = [
   ['consul kv export', JSON.stringify(consulExport, null, '\t'), /Consul.*base64/],
   ["Consul's HTTP API", JSON.stringify(consulApi), /Consul.*base64/],
-  ['etcdctl get -w json', `${JSON.stringify(etcd)}\n`, /etcd.*base64/],
-  ["etcd's HTTP API, indented", JSON.stringify({ ...etcd, count: '2' }, null, 2), /etcd.*base64/],
   ['an array of etcd records', JSON.stringify(kvs), /etcd.*base64/],
   ['lines of etcd records', kvs.map((kv) => JSON.stringify(kv)).join('\n'), /etcd.*base64/],
 ];

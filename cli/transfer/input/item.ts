@@ -11,4 +11,13 @@ export interface Item {
   readonly raw: () => Uint8Array | undefined;
   /** The header row that the rejects file needs in order to be imported. */
   readonly header?: string;
+  /** The key that a failure names, in a format in which the user cannot find the record by its number. */
+  readonly key?: Uint8Array | undefined;
+  /** The record expires in its source, at an unknown time. */
+  readonly lease?: Lease | undefined;
+}
+
+export interface Lease {
+  /** In hexadecimal, as `etcdctl lease` takes it. Undefined if the input may have a rounded id. */
+  readonly id: string | undefined;
 }

@@ -7,10 +7,11 @@ import { MalformedLine } from '../malformed-line.js';
 import { ignoredNamesReporter } from '../record-fields.js';
 import { parseRecord, type RecordLine } from '../record-line.js';
 import { showsDialect } from './dialect.js';
+import { readEtcdDump } from './etcd-dump.js';
 import type { Item } from './item.js';
-import { readParts } from './json-parts.js';
+import { onOneLine, readParts } from './json-parts.js';
 import { PeekableStream } from './peekable-stream.js';
-import { PEEK_BYTES_MAX, recognize, type Shape, type UnsupportedFormat } from './shape.js';
+import { isEtcdDump, PEEK_BYTES_MAX, recognize, type Shape, type UnsupportedFormat } from './shape.js';
 import { type GivenColumns, readTable } from './table.js';
 import { asUtf8, decompressed } from './text.js';
 
@@ -66,6 +67,7 @@ function itemsOf(
   { format, columns, hasQuotes, note }: ReadOptions,
 ): AsyncGenerator<Item> {
   if (shape === 'lines') return linesOf(stream.all(), jsonParser(note));
+  if (shape === 'etcd') return readEtcdDump(stream.all(), { recordBytesMax: RECORD_BYTES_MAX, note });
   if (shape !== 'table') return partsOf(stream.all(), shape, jsonParser(note));
   const options = { hasTabs: format === 'tsv', hasQuotes, columns, rowBytesMax: RECORD_BYTES_MAX, note };
   return readTable(stream.all(), stream.bytes, options);
@@ -86,6 +88,10 @@ async function shapeOf(stream: PeekableStream, options: ReadOptions): Promise<Sh
   const text = () => stream.bytes.toString().trimStart();
   while (text() === '' && !isFullyPeeked(stream)) await stream.more();
   if (text() === '' && stream.isEnded) return undefined;
+  if (format === 'json' || format === 'jsonl') {
+    while (isEtcdDump(text()) === undefined && !isFullyPeeked(stream)) await stream.more();
+    if (isEtcdDump(text())) return 'etcd';
+  }
   if (format === 'jsonl') return 'lines';
   if (format === 'json') return text().startsWith('{') ? 'object' : 'array';
   if (format !== undefined || columns !== undefined) {
@@ -162,20 +168,6 @@ function recordOfMember(bytes: Uint8Array): Uint8Array {
   if (member === null) return bytes;
   const value = bytes.subarray(member[0].length);
   return Buffer.concat([Buffer.from(`{"key":${member[1]},"value":`, 'latin1'), value, Buffer.from('}')]);
-}
-
-/**
- * Joins valid JSON onto one line, since white space between tokens is insignificant. Invalid JSON is returned
- * unchanged.
- */
-function onOneLine(bytes: Uint8Array): Uint8Array {
-  const text = Buffer.from(bytes).toString('latin1').trim();
-  try {
-    JSON.parse(text);
-  } catch {
-    return bytes;
-  }
-  return Buffer.from(text.replace(/[\r\n]\s*/g, ' '), 'latin1');
 }
 
 function isBlank(bytes: Uint8Array): boolean {

@@ -3,7 +3,6 @@
  * object with a "key" field is a record, never a map of keys to values.
  */
 import { MAGIC as BACKUP_MAGIC } from '../../backup/layout.js';
-import { ETCD_TO_RECORDS } from '../foreign-record.js';
 import { RECORD_FIELDS } from '../record-fields.js';
 import { showsDialect } from './dialect.js';
 import { isHeaderRow } from './header.js';
@@ -13,9 +12,10 @@ import { isHeaderRow } from './header.js';
  * - `records`: concatenated multi-line JSON records.
  * - `array`: a JSON array of records.
  * - `object`: one JSON object that maps keys to values.
+ * - `etcd`: responses of etcd to a range request.
  * - `table`: CSV or TSV.
  */
-export type Shape = 'lines' | 'records' | 'array' | 'object' | 'table';
+export type Shape = 'lines' | 'records' | 'array' | 'object' | 'etcd' | 'table';
 
 /**
  * A recognized format that needs another tool. In `advice`, SERVER and FILE are placeholders for the node's options and
@@ -61,11 +61,11 @@ const MAGIC: readonly [beginning: string, foreign: UnsupportedFormat][] = [
     { description: 'compressed with zstd', advice: 'zstd -dc FILE | kvcli SERVER import -' },
   ],
 ];
-const ETCD_RESPONSE = /^\{\s*"header"\s*:\s*\{\s*"cluster_?id"/i;
-const ETCD: UnsupportedFormat = {
-  description: 'a response of etcd, whose keys and values are base64',
-  advice: `${ETCD_TO_RECORDS} < FILE | kvcli SERVER import -  # drops leases`,
-};
+/** A script may have sorted the fields of a response, or removed its header. */
+const ETCD_START =
+  /^\{\s*("(count|more)"\s*:\s*"?\w+"?\s*,\s*)*("header"\s*:\s*\{\s*"cluster_?id"|"kvs"\s*:\s*\[\s*\{[^{}]*"(create|mod)_?revision")/i;
+/** The start of an object that may yet match {@link ETCD_START}. */
+const ETCD_UNDECIDED = /^\{\s*("\w*|"(header|kvs|count|more)"[^}]*)?$/i;
 const RESP = /^\*\d+\r?\n\$\d+\r?\n/;
 const COMMAND =
   /^(set|mset|setex|psetex|setnx|append|incr|del|select|expire|hset|hmset|lpush|rpush|sadd|zadd) +\S/i;
@@ -89,7 +89,9 @@ export function recognize(
   if (AOF_START.test(raw)) return AOF;
   const text = Buffer.from(head).toString().trimStart();
   const isLong = isWhole || head.length >= PEEK_BYTES_MAX;
-  if (ETCD_RESPONSE.test(text)) return ETCD;
+  const isEtcd = isEtcdDump(text);
+  if (isEtcd) return 'etcd';
+  if (isEtcd === undefined && !isLong) return undefined;
   if (text.startsWith('{')) return recognizeObject(text, isLong);
   if (/^\[\s*([[{"\]\d]|$)/.test(text)) return 'array';
   if (!isLong && !text.includes('\n')) return undefined;
@@ -97,6 +99,15 @@ export function recognize(
   const found = recognizeLines(text.split(/\r\n|\n|\r/).filter((line) => line.trim() !== ''));
   // A pipe may deliver a caption before the header arrives.
   return found === 'lines' || isLong || showsDialect(text) ? found : undefined;
+}
+
+/**
+ * Undefined if more text is needed. The values of an object that maps keys to values are strings, so its keys may be
+ * named `header` or `kvs`.
+ */
+export function isEtcdDump(text: string): boolean | undefined {
+  if (ETCD_START.test(text)) return true;
+  return ETCD_UNDECIDED.test(text) ? undefined : false;
 }
 
 function recognizeLines(lines: readonly string[]): Shape | UnsupportedFormat | 'unknown' {
