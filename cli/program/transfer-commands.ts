@@ -9,6 +9,7 @@ import { parseDurationMs } from '../text/duration.js';
 import { EXPORT_FORMATS, type ExportFormat } from '../transfer/export-format.js';
 import { FORMATS, type Format } from '../transfer/input/read-items.js';
 import { columnsOf, type GivenColumns } from '../transfer/input/table.js';
+import { type LeasePolicy, parseLeasePolicy } from '../transfer/leases.js';
 import { isRedisUrl } from '../transfer/redis/url.js';
 import { UsageError } from '../usage-error.js';
 import type { ActionMaker } from './action.js';
@@ -27,6 +28,11 @@ export function addTransferCommands(program: Command, action: ActionMaker): void
     )
     .option('--no-quotes', 'treat quotes in a CSV or TSV file as ordinary text')
     .option('--encoding <name>', 'character encoding of non-Unicode input, such as windows-1252')
+    .option(
+      '--leases <choice>',
+      'etcd: skip, permanent, or a TTL for leased keys',
+      argument(parseLeasePolicy),
+    )
     .option('--concurrency <n>', 'maximum number of records in flight', integerParser(1, 1000), 256)
     .option('--attempts <n>', 'maximum attempts per record', integerParser(1, 100), 5)
     .option('--strict', 'stop at the first line that cannot be stored')
@@ -89,6 +95,7 @@ interface ImportFlags {
   readonly format?: Format;
   readonly columns?: GivenColumns;
   readonly encoding?: string;
+  readonly leases?: LeasePolicy;
   readonly quotes: boolean;
   readonly dryRun?: true;
   readonly verify?: true;
@@ -101,7 +108,7 @@ interface ImportFlags {
 }
 
 const TTL_TOLERANCE_MS_DEFAULT = 5000;
-const FILE_FLAGS = ['format', 'columns', 'encoding'] as const;
+const FILE_FLAGS = ['format', 'columns', 'encoding', 'leases'] as const;
 const REDIS_FLAGS = [
   'dryRun',
   'verify',
@@ -147,7 +154,7 @@ function runImport(session: Session, file: string, flags: ImportFlags): Promise<
     throw new UsageError(`${misplaced} applies to a redis:// source, not to a file`);
   const { strict = false, force = false, quiet = false, rejects, format, columns, encoding } = flags;
   const { concurrency, attempts } = flags;
-  const reading = { format, columns, encoding, hasQuotes: flags.quotes };
+  const reading = { format, columns, encoding, hasQuotes: flags.quotes, leases: flags.leases };
   return importRecords(session, file, { ...reading, concurrency, attempts, strict, rejects, force, quiet });
 }
 
@@ -159,6 +166,7 @@ The format is detected from the first bytes. gzip and UTF-16 are supported.
   JSON         an array of such records, or an object {"KEY":"VALUE",…}; use --format json if the object has
                a key named "key"
   CSV, TSV     a header row with key, value and optionally expiresAt, in any order; or use --columns
+  etcd         the output of "etcdctl get --prefix PREFIX -w json"; a key with a lease fails without --leases
 
 Other columns and fields are ignored with a note, unless they look like an expiry, such as "ttl". Records that have
 already expired are skipped.
