@@ -77,7 +77,12 @@ await test('pipelined replies stay within the free memory, also without INFO or 
     const { json } = await run(source, ['--dry-run', '--json', ...denied]);
     const isBlind = denied[0] === '-info';
     t.strictSame([json().storable, json().evicted], [40, isBlind ? null : 0], `${denied}`);
-    t.matchStrict(String(json().warnings), isBlind ? /^the source refused INFO.* evict keys$/ : /^$/);
+    t.matchStrict(
+      String(json().warnings),
+      isBlind
+        ? /^the source refused INFO.* evict keys,not checked/
+        : /^the source evicts keys \(allkeys-lru\)/,
+    );
   }
   await copies(t, source, 40);
   t.equal(await info(source, 'evicted_keys'), '0');
