@@ -174,18 +174,15 @@ await testWith(t, ['redis-server'], 'values are rebuilt', async (t) => {
     t.notMatch(commands.join(), /ENTRIESADDED|MAXDELETEDID|ENTRIESREAD/);
   });
 
-  await t.test(
-    'a deleted id above the last one is lowered to it',
-    { skip: !hasStreamCounters },
-    async (t) => {
+  if (hasStreamCounters)
+    await t.test('a deleted id above the last one is lowered to it', async (t) => {
       const state = encodeState({ lastId: parseId('3')!, maxDeletedId: parseId('9')!, entriesAdded: 2 });
       await build(new FragmentBuilder().addAll(SECTION.state, state).complete());
-      t.match(
+      t.matchStrict(
         wordsOf(await read('stream', COPY)).join(' '),
-        'id 3-0 max-deleted-entry-id 3-0 entries-added 2 ',
+        /id 3-0 max-deleted-entry-id 3-0 entries-added 2 /,
       );
-    },
-  );
+    });
 });
 
 function hasDeletedIdAboveLast(words: readonly string[]): boolean {
