@@ -120,7 +120,7 @@ async function* scanRecords(
   const retries = { attempts: options.attempts, onRetry };
   for await (const entry of scanCluster(session, retries, { ...prefix, values: true })) {
     const { db = 0, key, expiresAtMs } = entry;
-    if (entry.isTooLarge) yield* largeRecords(session, retries, entry);
+    if (entry.isTooLarge) yield* largeRecords(session, { retries, progress }, entry);
     else yield { key, db, value: valueIn(entry), expiresAtMs };
   }
 }
@@ -128,7 +128,7 @@ async function* scanRecords(
 /** Like the scan, it ends quietly at an interrupt. */
 async function* largeRecords(
   session: Session,
-  retries: Retries,
+  { retries, progress }: { retries: Retries; progress: Progress },
   { db = 0, key }: ScanEntry,
 ): AsyncGenerator<RecordLine> {
   const { settings, signal } = session;
@@ -137,7 +137,9 @@ async function* largeRecords(
   let entry: WholeEntry | null = null;
   try {
     entry = await withAttempts(session, retries, () =>
-      readWhole(client, clientKey(session, db, key), options),
+      progress.largeValues.track(1, (onBytes) =>
+        readWhole(client, clientKey(session, db, key), options, onBytes),
+      ),
     );
     if (entry === null) return;
     for (const record of splitRecord({ key, db, ...entry })) {

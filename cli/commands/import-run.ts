@@ -237,7 +237,11 @@ export class ImportRun {
   #send(key: Uint8Array, { value, expiresAtMs }: WholeRecord): Promise<unknown> {
     const write = { key, value, ...(expiresAtMs !== null && { expiresAtMs }) };
     const retries = { attempts: this.#options.attempts, onRetry: () => this.#resent++ };
-    return withAttempts(this.#session, retries, () => storeValue(this.#session, this.#client, write)).then(
+    const store = () =>
+      this.#progress.largeValues.track(1, (onBytes) =>
+        storeValue(this.#session, this.#client, write, onBytes),
+      );
+    return withAttempts(this.#session, retries, store).then(
       () => undefined,
       (error: unknown) => error,
     );

@@ -7,6 +7,7 @@ import { formatDuration } from '../../src/base/duration.js';
 import { formatCount } from '../../src/base/quantity.js';
 import { escapeControls } from '../../src/base/terminal-text.js';
 import type { Clock } from '../../src/ports/clock.js';
+import { LargeValues } from './large-values.js';
 import type { Output } from './output.js';
 
 const LINE_INTERVAL_MS = 5000;
@@ -22,6 +23,8 @@ export interface ProgressOptions {
 }
 
 export interface Progress {
+  /** Their bytes add to the total and to the bytes done. */
+  readonly largeValues: LargeValues;
   /** Both counts are totals since the start. */
   update(doneBytes: number, records: number): void;
   /** Prints a line without letting the bar overwrite it. */
@@ -79,76 +82,70 @@ export function startSteps({ output, clock, label, quiet }: StepsOptions): Steps
 }
 
 export function startProgress(options: ProgressOptions): Progress {
-  const { output, quiet } = options;
-  if (quiet) return new QuietProgress(output);
-  if (!output.isErrorTerminal || output.errorStream === undefined) return new LineProgress(options);
-  return new BarProgress(options, output.errorStream);
+  const startedMs = options.clock.monotonicMs();
+  const display = displayFor(options);
+  const counts = { doneBytes: 0, records: 0 };
+  const largeValues = new LargeValues(() => display.refresh(view));
+  const view = (): View => {
+    const doneBytes = counts.doneBytes + largeValues.doneBytes;
+    const totalBytes = options.totalBytes && options.totalBytes + largeValues.totalBytes;
+    const elapsedMs = options.clock.monotonicMs() - startedMs;
+    const text = progressText({ ...counts, elapsedMs, doneBytes, totalBytes }, largeValues.text);
+    return { share: totalBytes ? Math.min(1, doneBytes / totalBytes) : 0, text };
+  };
+  return {
+    largeValues,
+    update(doneBytes, records) {
+      [counts.doneBytes, counts.records] = [doneBytes, records];
+      display.refresh(view);
+    },
+    note: (line) => display.note(line),
+    stop: () => display.stop(),
+  };
 }
 
-class QuietProgress implements Progress {
-  readonly #output: Output;
-
-  constructor(output: Output) {
-    this.#output = output;
-  }
-
-  update(): void {}
-
-  note(line: string): void {
-    this.#output.note(line);
-  }
-
-  stop(): void {}
+interface View {
+  /** From 0 to 1. */
+  readonly share: number;
+  readonly text: string;
 }
 
-class LineProgress implements Progress {
-  readonly #options: ProgressOptions;
-  readonly #startedMs: number;
-  #lastLineMs: number;
-
-  constructor(options: ProgressOptions) {
-    this.#options = options;
-    this.#startedMs = options.clock.monotonicMs();
-    this.#lastLineMs = this.#startedMs;
-  }
-
-  update(doneBytes: number, records: number): void {
-    const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs - this.#lastLineMs < LINE_INTERVAL_MS) return;
-    this.#lastLineMs = nowMs;
-    const { label, totalBytes } = this.#options;
-    const text = progressText({ elapsedMs: nowMs - this.#startedMs, doneBytes, totalBytes, records });
-    this.note(`${label}: ${text}`);
-  }
-
-  note(line: string): void {
-    this.#options.output.note(line);
-  }
-
-  stop(): void {}
+interface Display extends Pick<Progress, 'note' | 'stop'> {
+  /** Calls `view` only if it shows the result. */
+  refresh(view: () => View): void;
 }
 
-class BarProgress implements Progress {
+function displayFor(options: ProgressOptions): Display {
+  const { output, clock, label, quiet } = options;
+  if (!quiet && output.isErrorTerminal && output.errorStream !== undefined)
+    return new BarDisplay(options, output.errorStream);
+  let lastLineMs = clock.monotonicMs();
+  return {
+    refresh(view) {
+      if (quiet || clock.monotonicMs() - lastLineMs < LINE_INTERVAL_MS) return;
+      lastLineMs = clock.monotonicMs();
+      output.note(`${label}: ${view().text}`);
+    },
+    note: (line) => output.note(line),
+    stop() {},
+  };
+}
+
+class BarDisplay implements Display {
   readonly #options: ProgressOptions;
   readonly #stream: NodeJS.WritableStream;
-  readonly #startedMs: number;
+  #view: View = { share: 0, text: '' };
   #bar: cliProgress.SingleBar;
-  #doneBytes = 0;
-  #text = '';
 
   constructor(options: ProgressOptions, stream: NodeJS.WritableStream) {
     this.#options = options;
     this.#stream = stream;
-    this.#startedMs = options.clock.monotonicMs();
     this.#bar = this.#start();
   }
 
-  update(doneBytes: number, records: number): void {
-    const { clock, totalBytes } = this.#options;
-    const elapsedMs = clock.monotonicMs() - this.#startedMs;
-    this.#doneBytes = doneBytes;
-    this.#text = progressText({ elapsedMs, doneBytes, totalBytes, records });
-    this.#bar.update(Math.min(doneBytes, totalBytes ?? doneBytes), { text: this.#text });
+  refresh(view: () => View): void {
+    this.#view = view();
+    this.#bar.update(this.#view.share, { text: this.#view.text });
   }
 
   note(line: string): void {
@@ -165,7 +162,7 @@ class BarProgress implements Progress {
     const { label, totalBytes } = this.#options;
     const format = totalBytes === undefined ? `${label}: {text}` : `${label} [{bar}] {text}`;
     const bar = newBar(format, this.#stream);
-    bar.start(totalBytes ?? Number.MAX_SAFE_INTEGER, this.#doneBytes, { text: this.#text });
+    bar.start(1, this.#view.share, { text: this.#view.text });
     return bar;
   }
 }
@@ -182,10 +179,11 @@ function newBar(format: string, stream: NodeJS.WritableStream): cliProgress.Sing
   });
 }
 
-function progressText(options: Parameters<typeof pace>[0]): string {
+/** Work that nothing counts, such as a sort, may follow the last byte. So the text never claims the end. */
+function progressText(options: Parameters<typeof pace>[0], inTransit: string | undefined): string {
   const { perSecond, percent, etaMs } = pace(options);
   const parts = [`${formatCount(options.records)} records`, `${formatCount(perSecond)}/s`];
-  if (percent !== undefined) parts.unshift(`${percent} %`);
-  if (etaMs !== undefined) parts.push(`${formatDuration(etaMs)} left`);
-  return parts.join(', ');
+  if (percent !== undefined) parts.unshift(`${Math.min(99, percent)} %`);
+  if (etaMs !== undefined && percent !== 100) parts.push(`${formatDuration(etaMs)} left`);
+  return parts.join(', ') + (inTransit === undefined ? '' : `; a large value: ${inTransit}`);
 }

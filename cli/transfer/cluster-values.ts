@@ -5,8 +5,15 @@ import { formatCount } from '../../src/base/quantity.js';
 import type { SetOptions } from '../../src/client/index.js';
 import type { Value } from '../../src/collections/collection.js';
 import type { AnyEntry, CliClient, RequestOptions, TypedValue } from '../client.js';
+import type { OnBytes } from '../output/large-values.js';
 import { type Session, writeOptions } from '../session.js';
-import { type AnyValue, allPartsOf, inMemory, SpooledCollection } from './large/spooled-collection.js';
+import {
+  type AnyCollection,
+  type AnyValue,
+  allPartsOf,
+  inMemory,
+  SpooledCollection,
+} from './large/spooled-collection.js';
 
 /** One version of a key. Its value must be passed to `closeValue`. */
 export interface WholeEntry extends Pick<AnyEntry, 'version' | 'expiresAtMs'> {
@@ -46,11 +53,12 @@ export async function readWhole(
   client: CliClient,
   key: Uint8Array,
   options: RequestOptions,
+  onBytes?: OnBytes,
 ): Promise<WholeEntry | null> {
   const entry = await readEntry(client, key, options);
   if (!entry?.isTooLarge) return wholeOf(entry);
   try {
-    return await inTurn(client, () => download(client, key, options));
+    return await inTurn(client, () => download(client, key, options, onBytes));
   } catch (error) {
     if (!hasCode(error, 'WRONG_TYPE')) throw error;
     // A string has replaced the collection.
@@ -63,6 +71,7 @@ export async function storeValue(
   { settings, clock, signal }: Session,
   client: CliClient,
   { key, value, ...given }: ValueWrite,
+  onBytes?: OnBytes,
 ): Promise<unknown> {
   if (value instanceof Uint8Array) return client.set(key, value, { ...writeOptions(settings), ...given });
   const options = { ...writeOptions({ ...settings, w: undefined }), ...given };
@@ -76,7 +85,7 @@ export async function storeValue(
   // A TTL would count from the end of the upload.
   const { ttlMs, ...others } = options;
   const upload = { ...others, signal, ...(ttlMs !== undefined && { expiresAtMs: nowMs + ttlMs }) };
-  return inTurn(client, () => client.writeParts(key, value.type, allPartsOf(value), upload));
+  return inTurn(client, () => client.writeParts(key, value.type, countedParts(value, onBytes), upload));
 }
 
 export function valueIn({ value, collection }: TypedValue): Value {
@@ -95,19 +104,34 @@ async function download(
   client: CliClient,
   key: Uint8Array,
   options: RequestOptions,
+  onBytes?: OnBytes,
 ): Promise<WholeEntry | null> {
   const reader = await client.readParts(key, options);
   if (reader === undefined) return null;
+  let doneBytes = 0;
   try {
     const value = await SpooledCollection.build(reader.type, async (collection) => {
       collection.size = reader.size;
       collection.length = reader.bytes;
       for (const [section, spool] of collection.sections.entries())
-        for await (const part of reader.parts(section)) spool.add(part);
+        for await (const part of reader.parts(section)) {
+          spool.add(part);
+          doneBytes += part.length;
+          onBytes?.('read', doneBytes, reader.bytes);
+        }
     });
     return { value, version: reader.version, expiresAtMs: reader.expiresAt };
   } finally {
     await reader.close();
+  }
+}
+
+function* countedParts(collection: AnyCollection, onBytes: OnBytes | undefined): Generator<Uint8Array> {
+  let doneBytes = 0;
+  for (const part of allPartsOf(collection)) {
+    yield part;
+    doneBytes += part.length;
+    onBytes?.('written', doneBytes, collection.length);
   }
 }
 
