@@ -3,9 +3,7 @@
 import { argument, type Command, integerParser, Option } from '../command-line.js';
 import { exportRecords } from '../commands/export.js';
 import { importRecords } from '../commands/import.js';
-import { importRedis } from '../commands/import-redis.js';
 import type { ExitCode, Session } from '../session.js';
-import { parseDurationMs } from '../text/duration.js';
 import { EXPORT_FORMATS, type ExportFormat } from '../transfer/export-format.js';
 import { FORMATS, type Format } from '../transfer/input/read-items.js';
 import { columnsOf, type GivenColumns } from '../transfer/input/table.js';
@@ -13,9 +11,17 @@ import { type LeasePolicy, parseLeasePolicy } from '../transfer/leases.js';
 import { isRedisUrl } from '../transfer/redis/url.js';
 import { UsageError } from '../usage-error.js';
 import type { ActionMaker } from './action.js';
+import {
+  addMigrationOptions,
+  CONCURRENCY_DEFAULT,
+  givenOption,
+  MIGRATION_FLAGS,
+  type MigrationFlags,
+  runMigration,
+} from './migration-options.js';
 
 export function addTransferCommands(program: Command, action: ActionMaker): void {
-  program
+  const importing = program
     .command('import <source>')
     .description(
       'import a JSON or CSV file (- reads standard input), or a running Redis from its redis:// URL',
@@ -33,30 +39,18 @@ export function addTransferCommands(program: Command, action: ActionMaker): void
       'etcd: skip, permanent, or a TTL for leased keys',
       argument(parseLeasePolicy),
     )
-    .option('--concurrency <n>', 'maximum number of records in flight', integerParser(1, 1000), 256)
+    .option(
+      '--concurrency <n>',
+      'maximum number of records in flight',
+      integerParser(1, 1000),
+      CONCURRENCY_DEFAULT,
+    )
     .option('--attempts <n>', 'maximum attempts per record', integerParser(1, 100), 5)
     .option('--strict', 'stop at the first line that cannot be stored')
     .option('--rejects <file>', 'save the lines that were not stored to this file')
     .option('--force', 'overwrite the rejects file if it exists')
-    .option('--quiet', 'do not show progress')
-    .option('--dry-run', 'Redis: write nothing, and list the keys that cannot be copied')
-    .option(
-      '--verify',
-      'Redis: write nothing, and list the keys that differ between the source and the cluster',
-    )
-    .option(
-      '--ttl-tolerance <time>',
-      'Redis: the difference in TTL that --verify accepts (default: 5s)',
-      argument((text) => parseDurationMs(text, 's', 'The tolerance')),
-    )
-    .option('--shard', 'Redis: the source is one node of a Redis Cluster; copy its keys only')
-    .option(
-      '--source-password-file <file>',
-      'Redis: file with its password (default: use $QUORAL_SOURCE_PASSWORD)',
-    )
-    .option('--source-tls-ca <file>', 'Redis: certificate authorities to trust; implies TLS')
-    .option('--source-tls-cert <file>', 'Redis: client certificate; implies TLS')
-    .option('--source-tls-key <file>', 'Redis: private key of the client certificate')
+    .option('--quiet', 'do not show progress');
+  addMigrationOptions(importing, 'source')
     .addHelpText('after', IMPORT_HELP)
     .action(
       action<ImportFlags>(
@@ -65,9 +59,11 @@ export function addTransferCommands(program: Command, action: ActionMaker): void
           (isRedisUrl(source!) ? runRedisImport : runImport)(session, source!, flags),
       ),
     );
-  program
+  const exporting = program
     .command('export [file]')
-    .description('export all records as text, not as a backup; a .gz file is compressed')
+    .description(
+      'export all records as text, not as a backup; a .gz file is compressed, and a redis:// URL is a running Redis',
+    )
     .addOption(
       new Option('--format <format>', 'output format (default: from the file extension, or jsonl)').choices(
         EXPORT_FORMATS,
@@ -75,81 +71,60 @@ export function addTransferCommands(program: Command, action: ActionMaker): void
     )
     .option('--prefix <prefix>', 'export only the keys with this prefix')
     .option('--attempts <n>', 'maximum attempts per page of records', integerParser(1, 100), 10)
-    .option('--quiet', 'do not show progress')
+    .option('--quiet', 'do not show progress');
+  addMigrationOptions(exporting, 'target')
+    .option(
+      '--concurrency <n>',
+      `Redis: maximum number of keys in flight (default: ${CONCURRENCY_DEFAULT})`,
+      integerParser(1, 1000),
+    )
+    .option('--strict', 'Redis: stop at the first key that cannot be stored')
+    .option('--rejects <file>', 'Redis: save the names of the keys that were not stored to this file')
+    .option('--force', 'Redis: overwrite the rejects file if it exists')
+    .addHelpText('after', EXPORT_HELP)
     .action(
-      action<{ prefix?: string; quiet?: true; format?: ExportFormat; attempts: number }>(
-        'reads',
-        (session, [file], { prefix, quiet, format, attempts }) =>
-          exportRecords(session, file ?? '-', { prefix, quiet: quiet ?? false, format, attempts }),
+      action<ExportFlags>('reads', (session, [file = '-'], flags) =>
+        (isRedisUrl(file) ? runRedisExport : runExport)(session, file, flags),
       ),
     );
 }
 
-interface ImportFlags {
+interface ImportFlags extends MigrationFlags {
   readonly concurrency: number;
-  readonly attempts: number;
-  readonly strict?: true;
-  readonly rejects?: string;
-  readonly force?: true;
-  readonly quiet?: true;
   readonly format?: Format;
   readonly columns?: GivenColumns;
   readonly encoding?: string;
   readonly leases?: LeasePolicy;
   readonly quotes: boolean;
-  readonly dryRun?: true;
-  readonly verify?: true;
-  readonly ttlTolerance?: number;
-  readonly shard?: true;
-  readonly sourcePasswordFile?: string;
-  readonly sourceTlsCa?: string;
-  readonly sourceTlsCert?: string;
-  readonly sourceTlsKey?: string;
 }
 
-const TTL_TOLERANCE_MS_DEFAULT = 5000;
+interface ExportFlags extends MigrationFlags {
+  readonly format?: ExportFormat;
+}
+
 const FILE_FLAGS = ['format', 'columns', 'encoding', 'leases'] as const;
-const REDIS_FLAGS = [
-  'dryRun',
-  'verify',
-  'ttlTolerance',
-  'shard',
-  'sourcePasswordFile',
-  'sourceTlsCa',
-  'sourceTlsCert',
-  'sourceTlsKey',
-] as const;
-
-/** The first of these options that is given, as it is typed. */
-function givenOption(flags: ImportFlags, names: readonly (keyof ImportFlags)[]): string | undefined {
-  const name = names.find((each) => flags[each] !== undefined);
-  return name && `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-}
 
 function runRedisImport(session: Session, url: string, flags: ImportFlags): Promise<ExitCode> {
   const misplaced = flags.quotes ? givenOption(flags, FILE_FLAGS) : '--no-quotes';
   if (misplaced !== undefined) throw new UsageError(`${misplaced} applies to files, not to a Redis source`);
-  if (flags.dryRun && flags.verify) throw new UsageError('--dry-run and --verify are mutually exclusive');
-  if (flags.ttlTolerance !== undefined && !flags.verify)
-    throw new UsageError('--ttl-tolerance needs --verify');
-  const { concurrency, attempts, strict = false, force = false, quiet = false, rejects } = flags;
-  return importRedis(session, url, {
-    mode: flags.dryRun ? 'dry-run' : flags.verify ? 'verify' : 'import',
-    isShard: flags.shard === true,
-    ttlToleranceMs: flags.ttlTolerance ?? TTL_TOLERANCE_MS_DEFAULT,
-    passwordFile: flags.sourcePasswordFile,
-    tls: { tlsCa: flags.sourceTlsCa, tlsCert: flags.sourceTlsCert, tlsKey: flags.sourceTlsKey },
-    concurrency,
-    attempts,
-    strict,
-    force,
-    quiet,
-    rejects,
-  });
+  return runMigration(session, url, 'source', flags);
+}
+
+function runRedisExport(session: Session, url: string, flags: ExportFlags): Promise<ExitCode> {
+  if (flags.format !== undefined) throw new UsageError('--format applies to files, not to a Redis target');
+  return runMigration(session, url, 'target', flags);
+}
+
+function runExport(session: Session, file: string, flags: ExportFlags): Promise<ExitCode> {
+  const misplaced = givenOption(flags, [...MIGRATION_FLAGS, 'concurrency', 'strict', 'rejects', 'force']);
+  if (misplaced !== undefined)
+    throw new UsageError(`${misplaced} applies to a redis:// target, not to a file`);
+  const { prefix, quiet = false, format, attempts } = flags;
+  return exportRecords(session, file, { prefix, quiet, format, attempts });
 }
 
 function runImport(session: Session, file: string, flags: ImportFlags): Promise<ExitCode> {
-  const misplaced = givenOption(flags, REDIS_FLAGS);
+  const misplaced = givenOption(flags, MIGRATION_FLAGS);
   if (misplaced !== undefined)
     throw new UsageError(`${misplaced} applies to a redis:// source, not to a file`);
   const { strict = false, force = false, quiet = false, rejects, format, columns, encoding } = flags;
@@ -180,4 +155,12 @@ A line that cannot be stored is reported and skipped, and the exit code is 2.
 redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS, copies the strings, collections and
 streams of a running Redis or Valkey, with their TTLs, and only reads from it. Each database keeps its number. With a
 DATABASE, only that one is copied, and --db may name another to receive it. Every key that is not copied is listed, and
-the exit code is 2. --dry-run and --verify exit with 1 if they list a key.`;
+the exit code is 2. --dry-run and --verify exit with 1 if they list a key.
+
+--follow copies while the application runs. When it says "ready", stop the writers and type "finish". The exit code is
+0 only if both sides then agree. It deletes only values that it has written.`;
+
+const EXPORT_HELP = `
+redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS, writes every key to a running Redis or Valkey,
+with its TTL, database and consumer groups. A key that has another value there is listed and kept, unless --replace
+is given. --dry-run, --verify, --follow and the exit codes are those of "kvcli import".`;

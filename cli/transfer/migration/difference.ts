@@ -1,77 +1,55 @@
-/** Compares the state of a key in the source with its state in the cluster. */
-
-import { equalBytes } from '../../../src/base/bytes.js';
+/** Compares the state of a key in the source with its state in the target. */
 import { formatDuration } from '../../../src/base/duration.js';
 import { plural } from '../../../src/base/quantity.js';
-import { ROW_SECTIONS } from '../../../src/collections/stream/fragment.js';
-import { SECTION } from '../../../src/collections/stream/layout.js';
-import { type AnyCollection, type AnyValue, stringsOf, typeOfAny } from '../large/spooled-collection.js';
 import { KeyProblem } from './findings.js';
-import type { KeyState } from './store.js';
+import type { Summary } from './summary.js';
 
 export interface Comparison {
+  readonly sourceName: string;
+  readonly targetName: string;
   /** On the clock of the `endsAtMs` fields. */
   readonly nowMs: number;
   readonly toleranceMs: number;
-  /** Is awaited between the parts of a collection. */
-  readonly pause: () => Promise<void>;
 }
 
-/** Undefined if the two match. A key that is about to expire in the source may be gone from the cluster already. */
-export async function differenceOf(
-  source: KeyState,
-  copy: KeyState | undefined,
-  { nowMs, toleranceMs, pause }: Comparison,
-): Promise<KeyProblem | undefined> {
-  if (copy === undefined)
-    return source.endsAtMs - nowMs <= toleranceMs
-      ? undefined
-      : new KeyProblem('missing', 'missing from the cluster');
-  const both = (show: (side: KeyState) => string) =>
-    `${show(source)} in the source, ${show(copy)} in the cluster`;
-  if (typeOfAny(source.value) !== typeOfAny(copy.value))
-    return new KeyProblem(
-      'other-type',
-      both(({ value }) => `a ${typeOfAny(value)}`),
-    );
-  if (!(await hasSameContents(source.value, copy.value, pause)))
-    return new KeyProblem('other-value', `the contents differ: ${both(({ value }) => sizeOf(value))}`);
-  if (source.endsAtMs === copy.endsAtMs || Math.abs(source.endsAtMs - copy.endsAtMs) <= toleranceMs)
-    return undefined;
+/** Undefined if the two match. A key that is about to expire on one side may be gone from the other already. */
+export function differenceOf(
+  source: Summary | undefined,
+  copy: Summary | undefined,
+  { sourceName, targetName, nowMs, toleranceMs }: Comparison,
+): KeyProblem | undefined {
+  if (source === undefined || copy === undefined) {
+    if (((source ?? copy)?.endsAtMs ?? nowMs) - nowMs <= toleranceMs) return undefined;
+    return source === undefined
+      ? new KeyProblem('extra', `only in ${targetName}`)
+      : new KeyProblem('missing', `missing from ${targetName}`);
+  }
+  const both = (show: (side: Summary) => string) =>
+    `${show(source)} in ${sourceName}, ${show(copy)} in ${targetName}`;
+  if (source.type !== copy.type) return new KeyProblem('other-type', both(typeText));
+  if (source.digest !== copy.digest)
+    return new KeyProblem('other-value', `the contents differ: ${both(sizeText)}`);
+  if (isSameExpiry(source, copy, toleranceMs)) return undefined;
   return new KeyProblem(
     'other-ttl',
     both(({ endsAtMs }) => ttlText(endsAtMs - nowMs)),
   );
 }
 
-/** The values must have the same type. Equal collections can be split into different parts. */
-async function hasSameContents(a: AnyValue, b: AnyValue, pause: Comparison['pause']): Promise<boolean> {
-  if (a instanceof Uint8Array || b instanceof Uint8Array) return equalBytes(a as Uint8Array, b as Uint8Array);
-  if (a.size !== b.size) return false;
-  for (const section of a.type === 'stream' ? ROW_SECTIONS : [0]) {
-    const others = eachString(b, section);
-    for (const strings of comparedStrings(a, section)) {
-      if (strings.some((each) => each !== others.next().value)) return false;
-      await pause();
-    }
-    if (!others.next().done) return false;
-  }
-  return true;
+export function isSameExpiry(
+  a: Pick<Summary, 'endsAtMs'>,
+  b: Pick<Summary, 'endsAtMs'>,
+  toleranceMs: number,
+): boolean {
+  return a.endsAtMs === b.endsAtMs || Math.abs(a.endsAtMs - b.endsAtMs) <= toleranceMs;
 }
 
-function* eachString(collection: AnyCollection, section: number): Generator<string> {
-  for (const strings of comparedStrings(collection, section)) yield* strings;
+function typeText({ type }: Summary): string {
+  return type === undefined ? 'a value that Quoral cannot hold' : `a ${type}`;
 }
 
-/** Of a stream's consumers, only the names count, because even an idle one keeps updating the time when it was seen. */
-function* comparedStrings(collection: AnyCollection, section: number): Generator<readonly string[]> {
-  const isNamesOnly = collection.type === 'stream' && section === SECTION.consumers;
-  for (const strings of stringsOf(collection, section))
-    yield isNamesOnly ? strings.filter((_, i) => i % 2 === 0) : strings;
-}
-
-function sizeOf(value: AnyValue): string {
-  return value instanceof Uint8Array ? plural(value.length, 'byte') : plural(value.size, 'element');
+function sizeText({ type, size }: Summary): string {
+  return plural(size, type === 'string' ? 'byte' : 'element');
 }
 
 function ttlText(ttlMs: number): string {

@@ -2,11 +2,13 @@
 
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
-import { jsonBytes } from '../../text/byte-encoding.js';
+import type { ValueType } from '../../../src/collections/collection.js';
+import type { Session } from '../../session.js';
+import { jsonBytes, showBytes } from '../../text/byte-encoding.js';
 import type { AtomicFile } from '../files.js';
 import type { StoreKey } from './store.js';
 
-/** Stable names, for `--json`. The last five come from `--verify` only. */
+/** Stable names, for `--json`. Those of {@link DIFFERENCES} come only from a run that compares. */
 export type Reason =
   | 'type'
   | 'field-ttl'
@@ -16,15 +18,33 @@ export type Reason =
   | 'database'
   | 'level'
   | 'source'
+  | 'target'
   | 'cluster'
+  | 'exists'
   | 'missing'
   | 'extra'
   | 'other-type'
   | 'other-value'
-  | 'other-ttl';
+  | 'other-ttl'
+  | 'changing';
+
+export const DIFFERENCES: readonly Reason[] = [
+  'missing',
+  'extra',
+  'other-type',
+  'other-value',
+  'other-ttl',
+  'changing',
+];
+export const STRICT_STOP = 'a key has a problem (--strict)';
+
+export interface Problem {
+  readonly reason: Reason;
+  readonly message: string;
+}
 
 /** What is wrong with one key. It is thrown, and does not stop the run. */
-export class KeyProblem extends Error {
+export class KeyProblem extends Error implements Problem {
   readonly reason: Reason;
 
   constructor(reason: Reason, message: string) {
@@ -33,12 +53,25 @@ export class KeyProblem extends Error {
   }
 }
 
-export interface Finding {
+/** The key cannot be read at one instant while its writers are active. */
+export class KeyBusy extends KeyProblem {
+  readonly type: ValueType;
+  readonly bytes: number;
+
+  constructor(attempts: number, { type, bytes }: { readonly type: ValueType; readonly bytes: number }) {
+    super(
+      'source',
+      `it changed during each of ${attempts} attempts to read it; stop its writers, or use --follow`,
+    );
+    this.type = type;
+    this.bytes = bytes;
+  }
+}
+
+export interface Finding extends Problem {
   readonly database: number;
   /** A key over the limit is cut to its beginning. */
   readonly key: Uint8Array;
-  readonly reason: Reason;
-  readonly message: string;
 }
 
 /** For each reason, so that a common one does not hide a rare one. */
@@ -58,9 +91,8 @@ export class Findings {
   }
 
   /** Resolves when the file has the finding. @throws UsageError if it cannot be written. */
-  add({ database, name }: StoreKey, { reason, message }: KeyProblem): Promise<void> {
-    const key = latin1Bytes(name.length > KEY_BYTES_MAX ? name.slice(0, CUT_KEY_BYTES) : name);
-    const finding = { database, key, reason, message };
+  add({ database, name }: StoreKey, { reason, message }: Problem): Promise<void> {
+    const finding = { database, key: shownBytes(name), reason, message };
     const count = (this.counts.get(reason) ?? 0) + 1;
     this.counts.set(reason, count);
     this.total += 1;
@@ -70,6 +102,14 @@ export class Findings {
       this.#written = this.#written.then(() => file.write(`${JSON.stringify(findingJson(finding))}\n`));
     return this.#written;
   }
+}
+
+export function keyText(key: StoreKey | Finding, { settings }: Pick<Session, 'settings'>): string {
+  return `db ${key.database} "${showBytes('name' in key ? shownBytes(key.name) : key.key, settings.keys)}"`;
+}
+
+function shownBytes(name: string): Uint8Array {
+  return latin1Bytes(name.length > KEY_BYTES_MAX ? name.slice(0, CUT_KEY_BYTES) : name);
 }
 
 export function findingJson({ database, key, reason, message }: Finding): Record<string, unknown> {

@@ -2,26 +2,53 @@
 import { compareBytes } from '../../../src/base/bytes.js';
 import { formatDuration } from '../../../src/base/duration.js';
 import { formatCount, plural } from '../../../src/base/quantity.js';
-import { VALUE_TYPES } from '../../../src/collections/collection.js';
+import { VALUE_TYPES, type ValueType } from '../../../src/collections/collection.js';
+import { errorLine, viewError } from '../../output/error-view.js';
 import { writeJson, writeLine } from '../../output/output.js';
 import type { Session } from '../../session.js';
-import { showBytes } from '../../text/byte-encoding.js';
-import { type Findings, findingJson } from './findings.js';
-import type { Migration, Mode } from './migration.js';
+import type { Compatibility } from '../compatibility/compatibility.js';
+import type { Role } from '../redis/pipeline.js';
+import type { Mode } from './copier.js';
+import { type Findings, findingJson, keyText } from './findings.js';
+
+export interface Tally {
+  /** The keys that were handled. */
+  readonly keys: number;
+  /** The keys that were stored, could be stored or match, by type. */
+  readonly passed: ReadonlyMap<ValueType, number>;
+  /** The keys that expired or were deleted between the scan and the copy. */
+  readonly gone: number;
+  /** Why the run ended early. */
+  readonly stopped: string | undefined;
+  readonly follow?: {
+    /** The changes that were copied. */
+    readonly changes: number;
+    /** How often a comparison of all keys began. */
+    readonly comparisons: number;
+    /** From the request to finish until the end. */
+    readonly pauseMs: number | null;
+  };
+}
 
 export interface Outcome {
   readonly mode: Mode;
-  readonly migration: Migration;
+  /** Of Redis. */
+  readonly role: Role;
+  readonly tally: Tally;
+  /** From the dry run of an import. `warnings` has the same as text. */
+  readonly compatibility: Compatibility | undefined;
   readonly findings: Findings;
   readonly warnings: readonly string[];
-  /** The keys that the source evicted during the run, if it tells. */
+  /** The keys that Redis evicted during the run, if it tells. */
   readonly evicted: number | undefined;
+  /** The requests to the cluster that were retried. */
+  readonly resent: number;
   readonly elapsedMs: number;
 }
 
 /** The JSON field that counts the keys without a problem, and the words for the keys with and without one. */
 const WORDS = {
-  import: { field: 'stored', passed: 'stored', failed: 'not copied', noneFailed: 'none failed' },
+  copy: { field: 'stored', passed: 'stored', failed: 'not copied', noneFailed: 'none failed' },
   'dry-run': {
     field: 'storable',
     passed: 'would store',
@@ -30,6 +57,14 @@ const WORDS = {
   },
   verify: { field: 'matching', passed: 'matched', failed: 'did not match', noneFailed: 'no differences' },
 } as const;
+
+const FOLLOW_WORDS = { ...WORDS.copy, failed: 'did not match', noneFailed: 'both sides agree' };
+
+/** Describes the failure that ends a run. */
+export function stopReason(error: unknown): string {
+  const view = viewError(error, 'reads');
+  return errorLine(view, 'reads') + (view.advice === undefined ? '' : `; ${view.advice}`);
+}
 
 export function report(session: Session, outcome: Outcome): Promise<void> {
   outcome.findings.listed.sort(
@@ -40,59 +75,66 @@ export function report(session: Session, outcome: Outcome): Promise<void> {
 
 function jsonOf({
   mode,
-  migration,
+  tally,
+  compatibility,
   findings,
   warnings,
   evicted,
+  resent,
   elapsedMs,
 }: Outcome): Record<string, unknown> {
   return {
-    keys: migration.keys,
-    [WORDS[mode].field]: passedCount(migration),
-    types: Object.fromEntries(VALUE_TYPES.map((type) => [type, migration.passed.get(type) ?? 0])),
-    expired: migration.gone,
+    keys: tally.keys,
+    [WORDS[mode].field]: passedCount(tally),
+    types: Object.fromEntries(VALUE_TYPES.map((type) => [type, tally.passed.get(type) ?? 0])),
+    expired: tally.gone,
     evicted: evicted ?? null,
     failed: findings.total,
     reasons: Object.fromEntries(findings.counts),
-    resent: migration.resent,
+    resent,
     elapsedMs: Math.round(elapsedMs),
-    stopped: migration.stopped ?? null,
+    stopped: tally.stopped ?? null,
+    ...tally.follow,
+    ...(compatibility && { compatibility }),
     warnings,
     failures: findings.listed.map(findingJson),
   };
 }
 
 async function writeText(
-  { output, settings }: Session,
-  { mode, migration, findings, evicted, elapsedMs }: Outcome,
+  session: Session,
+  { mode, role, tally, findings, evicted, resent, elapsedMs }: Outcome,
 ): Promise<void> {
-  for (const { database, key, message } of findings.listed)
-    await writeLine(output, `db ${database} "${showBytes(key, settings.keys)}": ${message}`);
+  const [{ output }, { follow }] = [session, tally];
+  for (const finding of findings.listed)
+    await writeLine(output, `${keyText(finding, session)}: ${finding.message}`);
   const unlisted = findings.total - findings.listed.length;
   if (unlisted > 0)
     await writeLine(output, `and ${plural(unlisted, 'more key')}; --rejects FILE lists them all`);
-  if (migration.stopped !== undefined) output.note(`kvcli: stopped before the end: ${migration.stopped}`);
-  const [words, passed] = [WORDS[mode], passedCount(migration)];
+  if (tally.stopped !== undefined) output.note(`kvcli: stopped before the end: ${tally.stopped}`);
+  const [words, passed] = [follow ? FOLLOW_WORDS : WORDS[mode], passedCount(tally)];
   if (mode === 'verify' && passed === 0 && findings.counts.has('missing'))
     output.note('kvcli: --verify only compares; run the command without it to copy the keys');
-  const types = VALUE_TYPES.map((type) => [type, migration.passed.get(type) ?? 0] as const);
+  const types = VALUE_TYPES.map((type) => [type, tally.passed.get(type) ?? 0] as const);
   const parts = [
     `${words.passed} ${plural(passed, 'key')}${breakdown(types)} in ${formatDuration(elapsedMs)}`,
   ];
-  if (migration.gone > 0) parts.push(`${formatCount(migration.gone)} expired or deleted meanwhile`);
-  if (migration.resent > 0) parts.push(`${formatCount(migration.resent)} retried`);
+  if (follow) parts.push(`followed ${plural(follow.changes, 'change')}`);
+  if (typeof follow?.pauseMs === 'number') parts.push(`finishing took ${formatDuration(follow.pauseMs)}`);
+  if (tally.gone > 0) parts.push(`${formatCount(tally.gone)} expired or deleted meanwhile`);
+  if (resent > 0) parts.push(`${formatCount(resent)} retried`);
   const { red } = output.colour;
-  if (evicted) parts.push(red(`${formatCount(evicted)} evicted by the source`));
+  if (evicted) parts.push(red(`${formatCount(evicted)} evicted by the ${role}`));
   if (findings.total > 0)
     parts.push(
       red(`${formatCount(findings.total)} ${words.failed}${breakdown([...findings.counts].sort())}`),
     );
-  if (migration.stopped !== undefined) parts.push(red('incomplete'));
+  if (tally.stopped !== undefined) parts.push(red('incomplete'));
   else if (findings.total === 0) parts.push(words.noneFailed);
   await writeLine(output, parts.join('; '));
 }
 
-function passedCount({ passed }: Migration): number {
+function passedCount({ passed }: Tally): number {
   return [...passed.values()].reduce((sum, count) => sum + count, 0);
 }
 

@@ -1,8 +1,8 @@
-/** The state of the source that can change during a run: its free memory, its evictions and its link to a primary. */
+/** The state of a Redis server that can change during a run: its free memory, its evictions and its link to a primary. */
 import { plural } from '../../../src/base/quantity.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
-import { stringIn } from './pipeline.js';
+import { type Role, stringIn } from './pipeline.js';
 
 /** For the connection, and the latency histogram of 24 KiB that Redis allocates at the first use of each command. */
 const RESERVED_BYTES = 512 * 1024;
@@ -16,39 +16,48 @@ const WINDOW_BYTES_WITHOUT_INFO = 256 * 1024;
 /** By default, a primary pings every 10 seconds, and a replica drops the link only after 60 without data. */
 const PRIMARY_SILENCE_SECONDS_MAX = 15;
 
-export class SourceCondition {
-  /** How many bytes of requests and replies the source may hold for us. They count against its `maxmemory`. */
+export class ServerCondition {
+  /** How many bytes of requests and replies the server may hold for us. They count against its `maxmemory`. */
   windowBytes = WINDOW_BYTES_WITHOUT_INFO;
-  /** A value exceeded the window, and the source did not permit reading it in pieces. */
+  /** A value exceeded the window, and the server did not permit reading it in pieces. */
   hasDeniedPieces = false;
-  /** The keys evicted since the first update, whichever client caused it. Undefined if the source does not tell. */
+  /** The keys evicted since the first update, whichever client caused it. Undefined if the server does not tell. */
   evicted: number | undefined;
+  isReplica = false;
+  /** Infinite if it has no limit, or does not tell. */
+  headroomBytes = Number.POSITIVE_INFINITY;
+  readonly #role: Role;
   #evictedTotal: number | undefined;
-  #headroomBytes = 0;
-  /** The source evicts keys at its limit, but has never had to. */
+  /** The server evicts keys at its limit, but has never had to. */
   #isBeforeFirstEviction = false;
   #primarySilenceSeconds = 0;
 
-  /** Takes a reply to INFO, which may be an error. @throws UsageError if the source is a stale replica. */
+  constructor(role: Role) {
+    this.#role = role;
+  }
+
+  /** Takes a reply to INFO, which may be an error. @throws UsageError if the server is a stale replica. */
   update(reply: Reply | undefined): void {
     const info = infoIn(reply);
     const limit = numberIn(info, 'maxmemory');
     if (limit !== undefined) {
-      this.#headroomBytes = headroomBytesOf(info, limit);
-      this.windowBytes = Math.max(WINDOW_BYTES_MIN, Math.floor(this.#headroomBytes * HEADROOM_SHARE));
+      this.headroomBytes = headroomBytesOf(info, limit);
+      this.windowBytes = Math.max(WINDOW_BYTES_MIN, Math.floor(this.headroomBytes * HEADROOM_SHARE));
     }
     const total = numberIn(info, 'evicted_keys');
     if (total !== undefined) this.#countEvictions(total);
+    this.isReplica = /^role:slave/m.test(info);
+    if (this.isReplica && this.#role === 'target') throw replicaError();
     // A replica ignores its limit by default. INFO does not show that setting, so the window still applies.
-    const canEvict = /^maxmemory_policy:(volatile|allkeys)/m.test(info) && !/^role:slave/m.test(info);
+    const canEvict = /^maxmemory_policy:(volatile|allkeys)/m.test(info) && !this.isReplica;
     this.#isBeforeFirstEviction = canEvict && total === 0;
     this.#primarySilenceSeconds = numberIn(info, 'master_last_io_seconds_ago') ?? 0;
     if (/^master_link_status:down/m.test(info)) throw staleError();
   }
 
-  /** Whether a reply could cost the source its first keys, even with no other in flight. */
+  /** Whether a reply could cost the server its first keys, even with no other in flight. */
   risksFirstEviction(replyBytes: number): boolean {
-    return this.#isBeforeFirstEviction && replyBytes > this.#headroomBytes * SINGLE_REPLY_SHARE;
+    return this.#isBeforeFirstEviction && replyBytes > this.headroomBytes * SINGLE_REPLY_SHARE;
   }
 
   /** For the end of a run. */
@@ -56,11 +65,11 @@ export class SourceCondition {
     const warnings: string[] = [];
     if (this.hasDeniedPieces)
       warnings.push(
-        'the source refused WATCH or MULTI, so large values could not be read in pieces; give its user the rules +watch +multi +exec',
+        `the ${this.#role} refused WATCH or MULTI, so large values could not be read in pieces; give its user the rules +watch +multi +exec`,
       );
     if (this.evicted)
       warnings.push(
-        `the source evicted ${plural(this.evicted, 'key')} during the run; unless it is a cache, raise its maxmemory`,
+        `the ${this.#role} evicted ${plural(this.evicted, 'key')} during the run; unless it is a cache, raise its maxmemory`,
       );
     if (this.#primarySilenceSeconds > PRIMARY_SILENCE_SECONDS_MAX)
       warnings.push(
@@ -77,12 +86,16 @@ export class SourceCondition {
   }
 }
 
-/** Takes a reply to ROLE, and returns false if the source refused it. @throws UsageError if it is a stale replica. */
+/** Takes a reply to ROLE, and returns false if the server refused it. @throws UsageError if it is a stale replica. */
 export function checkRole(reply: Reply | undefined): boolean {
   if (reply?.type !== 'array') return false;
   const [role, , , link] = reply.items;
   if (stringIn(role) === 'slave' && stringIn(link) !== 'connected') throw staleError();
   return true;
+}
+
+export function replicaError(): UsageError {
+  return new UsageError('the target is a replica', { advice: 'export to its primary' });
 }
 
 export function staleError(): UsageError {
@@ -94,9 +107,9 @@ export function staleError(): UsageError {
   );
 }
 
-/** The text of a reply to INFO; empty if the source refused it. */
+/** The text of a reply to INFO; empty if the server refused it. */
 export function infoIn(reply: Reply | undefined): string {
-  return reply?.type === 'string' ? stringIn(reply) : '';
+  return reply?.type === 'string' || reply?.type === 'verbatim' ? stringIn(reply) : '';
 }
 
 export function numberIn(info: string, field: string): number | undefined {
@@ -104,7 +117,7 @@ export function numberIn(info: string, field: string): number | undefined {
   return digits === undefined ? undefined : Number(digits);
 }
 
-/** The policy does not matter: a source that may not evict refuses its applications' writes instead. */
+/** The policy does not matter: a server that may not evict refuses its applications' writes instead. */
 function headroomBytesOf(info: string, limit: number): number {
   if (limit === 0) return Number.POSITIVE_INFINITY;
   const used = (numberIn(info, 'used_memory') ?? limit) - (numberIn(info, 'mem_not_counted_for_evict') ?? 0);

@@ -39,20 +39,14 @@ export class ConsistentReads {
    * Runs `read`, which may send many commands, under WATCH. Resolves with the key's TTL in ms.
    * @throws KeyChanged or KeyProblem
    */
-  async watched(
-    key: StoreKey,
-    read: () => Promise<void>,
-    { allowsChanges = false } = {},
-  ): Promise<number | Obstacle> {
+  async watched(key: StoreKey, read: () => Promise<void>): Promise<number | Obstacle> {
     if (!this.#source.survey.hasTransactions) return 'denied';
     return this.#transactions.run(EXCLUSIVE, async () => {
       const [watch] = await this.#source.send(key.database, [['WATCH', key.name]]);
       if (watch?.type === 'error') return 'denied';
       // EXEC must end the WATCH after a failed read too.
       const [contents] = await Promise.allSettled([read()]);
-      const results = await this.#transact(key, [], 0).catch((error: unknown) =>
-        allowsChanges && error instanceof KeyChanged ? this.#transact(key, [], 0) : Promise.reject(error),
-      );
+      const results = await this.#transact(key, [], 0);
       if (contents.status === 'rejected') throw contents.reason;
       return results === undefined ? 'out of memory' : integerIn(results[0]);
     });

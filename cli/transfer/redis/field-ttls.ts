@@ -14,14 +14,17 @@ export async function requireNoFieldTtl(
   key: StoreKey,
   pairs: readonly Reply[],
 ): Promise<void> {
-  if (!source.survey.hasFieldTtls) return;
+  if (!source.checksFieldTtls) return;
   for (const fields of fieldPieces(source, pairs)) {
     const [reply] = await source.send(key.database, [
       ['HPTTL', key.name, 'FIELDS', String(fields.length), ...fields],
     ]);
     const ttls = itemsIn(accepted(reply)).map(integerIn);
     if (ttls.some((ttlMs) => ttlMs >= 0))
-      throw new KeyProblem('field-ttl', 'Quoral cannot store a hash whose fields have TTLs');
+      throw new KeyProblem(
+        'field-ttl',
+        'Quoral cannot store TTLs of fields; --drop-field-ttls copies the hash without them',
+      );
     // A field that is gone may have had one.
     if (ttls.includes(TTL_ABSENT)) throw new KeyChanged();
   }

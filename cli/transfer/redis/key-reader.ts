@@ -1,5 +1,5 @@
 /**
- * Reads one key of the source: first its type and size, so that the source never has to send a value that cannot be
+ * Reads one key of a Redis server: first its type and size, so that the server never has to send a value that cannot be
  * stored, and then its contents and TTL together. Many keys are read at once, which fills the pipeline. A large collection
  * is read in pieces, which are sorted in temporary files.
  */
@@ -9,10 +9,11 @@ import { formatBytes, formatCount, plural } from '../../../src/base/quantity.js'
 import { Semaphore } from '../../../src/base/semaphore.js';
 import { type CollectionType, VALUE_TYPES, type ValueType } from '../../../src/collections/collection.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import type { OnBytes } from '../../output/large-values.js';
 import { nextTurn, type Session } from '../../session.js';
 import { CollectionSorter } from '../large/collection-sorter.js';
 import { type AnyValue, closeValue } from '../large/spooled-collection.js';
-import { KeyProblem } from '../migration/findings.js';
+import { KeyBusy, KeyProblem } from '../migration/findings.js';
 import type { KeyState, StoreKey } from '../migration/store.js';
 import { ConsistentReads, type Obstacle } from './consistent-reads.js';
 import { requireNoFieldTtl } from './field-ttls.js';
@@ -21,13 +22,13 @@ import { PIECE_BYTES, type Piece, PieceReader, type Shape } from './piece-reader
 import { collectionPieces, stringPieces } from './pieces.js';
 import { bytesIn, type Command, integerIn, itemsIn, stringIn } from './pipeline.js';
 import type { RedisServer } from './server.js';
-import { groupProgress } from './stream-pieces.js';
+import { groupPieces, groupProgress } from './stream-pieces.js';
 import { COMMANDS, collectionOf } from './types.js';
 
 export interface ReaderOptions {
   readonly collectionBytesMax: number;
-  /** The values are only checked, so the pieces of a large collection need not be of one instant. */
-  readonly isDryRun: boolean;
+  /** The caller can wait until the writers of a large collection have stopped, so one scan of it is enough. */
+  readonly canWait: boolean;
 }
 
 const BYTES_IN_FLIGHT_MAX = 32 * 1024 * 1024;
@@ -40,9 +41,13 @@ const SAMPLES = 1000;
 /** What a reply adds to the stored bytes of an element: its framing, and the digits of a number. */
 const FRAMING_BYTES = 32;
 const REPLY_ELEMENTS_MAX = 2_000_000;
+/** A guess at a reply that describes the groups of a stream. */
+const GROUPS_BYTES = 16 * 1024;
 const ATTEMPTS_MAX = 10;
 /** For a collection that cannot be read whole, where each attempt is a long scan. */
 const LARGE_ATTEMPTS_MAX = 3;
+/** Up to this size, a collection that has changed during its scan is read with one command, if the server has the memory. */
+const LARGE_REPLY_BYTES_MAX = 64 * 1024 * 1024;
 const TTL_NONE = -1;
 
 interface Size {
@@ -53,19 +58,28 @@ interface Size {
   readonly bytes: number;
 }
 
+/** The attempts to read one key. */
+interface Reading {
+  readonly key: StoreKey;
+  readonly onBytes: OnBytes | undefined;
+  attempt: number;
+  /** What the last complete scan found. Unlike an estimate, it can justify a large reply. */
+  scanned?: Size;
+}
+
 export class KeyReader {
   readonly #source: RedisServer;
   readonly #session: Session;
-  readonly #isDryRun: boolean;
+  readonly #canWait: boolean;
   readonly #collectionBytesMax: number;
   readonly #budget = new Semaphore(BYTES_IN_FLIGHT_MAX);
   readonly #reads: ConsistentReads;
   #hasMemoryUsage = true;
 
-  constructor(source: RedisServer, session: Session, { collectionBytesMax, isDryRun }: ReaderOptions) {
+  constructor(source: RedisServer, session: Session, { collectionBytesMax, canWait }: ReaderOptions) {
     this.#source = source;
     this.#session = session;
-    this.#isDryRun = isDryRun;
+    this.#canWait = canWait;
     this.#reads = new ConsistentReads(source, session.clock);
     this.#collectionBytesMax = collectionBytesMax;
   }
@@ -75,30 +89,50 @@ export class KeyReader {
    * @returns false if the key no longer exists.
    * @throws KeyProblem; UsageError if the connection has failed.
    */
-  async read(key: StoreKey, use: (found: KeyState) => Promise<void>): Promise<boolean> {
-    for (let attempt = 1, attemptsMax = ATTEMPTS_MAX; ; attempt++) {
+  async read(key: StoreKey, use: (found: KeyState) => Promise<void>, onBytes?: OnBytes): Promise<boolean> {
+    for (const reading: Reading = { key, onBytes, attempt: 1 }; ; reading.attempt++) {
+      let size: Size | undefined;
+      const type = await this.#typeOf(key);
+      if (type === undefined) return false;
       try {
-        const type = await this.#typeOf(key);
-        if (type === undefined) return false;
-        const size = type === 'string' ? await this.#measureString(key) : await this.#measure(key, type);
-        if (!fitsOneReply(size)) attemptsMax = LARGE_ATTEMPTS_MAX;
-        return await this.#budget.run(memoryOf(size), async () => {
-          const found = await this.#fetch(key, size, attempt);
-          if (found === undefined) return false;
-          try {
-            this.#requireSize(found.value);
-            await use(found);
-            return true;
-          } finally {
-            closeValue(found.value);
-          }
-        });
+        size = type === 'string' ? await this.#measureString(key) : await this.#measure(key, type);
+        return await this.#fetchAndUse(reading, size, use);
       } catch (error) {
         if (!(error instanceof KeyChanged)) throw error;
-        if (attempt >= attemptsMax)
-          throw new KeyProblem('source', `it changed during each of ${attempt} attempts to read it`);
+        const isLarge = size !== undefined && !fitsOneReply(size);
+        if (reading.attempt >= (isLarge ? (this.#canWait ? 1 : LARGE_ATTEMPTS_MAX) : ATTEMPTS_MAX))
+          throw new KeyBusy(reading.attempt, reading.scanned ?? size ?? { type, bytes: 0 });
       }
     }
+  }
+
+  /** Reads a stream without its entries, and not at one instant. Undefined if the key is no such stream. */
+  async readGroups(key: StoreKey): Promise<AnyValue | undefined> {
+    const reader = new PieceReader(this.#source, key, { type: 'stream', count: 1, bytes: GROUPS_BYTES });
+    const sorter = new CollectionSorter('stream');
+    try {
+      for await (const piece of groupPieces(reader)) sorter.add((await piece.convert())!);
+      return await sorter.finish(() => nextTurn(this.#session));
+    } catch (error) {
+      if (error instanceof KeyChanged || error instanceof KeyProblem) return undefined;
+      throw error;
+    } finally {
+      sorter.close();
+    }
+  }
+
+  #fetchAndUse(reading: Reading, size: Size, use: (found: KeyState) => Promise<void>): Promise<boolean> {
+    return this.#budget.run(memoryOf(size), async () => {
+      const found = await this.#fetch(reading, size);
+      if (found === undefined) return false;
+      try {
+        this.#requireSize(found.value);
+        await use(found);
+        return true;
+      } finally {
+        closeValue(found.value);
+      }
+    });
   }
 
   async #typeOf(key: StoreKey): Promise<ValueType | undefined> {
@@ -155,30 +189,32 @@ export class KeyReader {
    * so a retry does that, unless it is too large or could cost the source its first keys. A reply that exceeds the window is
    * read alone.
    */
-  async #fetch(key: StoreKey, size: Size, attempt: number): Promise<KeyState | undefined> {
+  async #fetch(reading: Reading, size: Size): Promise<KeyState | undefined> {
     const { condition } = this.#source;
-    const { type } = size;
-    const replyBytes = size.bytes + size.items * FRAMING_BYTES;
+    const [{ key, attempt, scanned }, { type }] = [reading, size];
+    if (scanned?.type === type && fitsLargeReply(scanned) && replyBytesOf(scanned) <= condition.windowBytes)
+      return this.#whole(key, type, replyBytesOf(scanned));
+    const replyBytes = replyBytesOf(size);
     const exceedsWindow = replyBytes > condition.windowBytes;
     const risksEviction = exceedsWindow && condition.risksFirstEviction(replyBytes);
     const lacksRoom = exceedsWindow || memoryOf(size) > BYTES_IN_FLIGHT_MAX;
     if (!fitsOneReply(size) || risksEviction || (lacksRoom && attempt === 1)) {
       const found = await (type === 'string'
         ? this.#stringInPieces(key, size)
-        : this.#collectionInPieces(key, { ...size, type }));
+        : this.#collectionInPieces(reading, { ...size, type }));
       if (typeof found !== 'string') return found;
       if (found === 'denied') condition.hasDeniedPieces = true;
       if (!fitsOneReply(size)) {
         const cause = found === 'denied' ? 'refused them' : 'is out of memory';
         throw new KeyProblem(
           'source',
-          `a ${type} of this size needs WATCH and MULTI, but the source ${cause}`,
+          `a ${type} of this size needs WATCH and MULTI, but the ${this.#source.role} ${cause}`,
         );
       }
       if (found === 'denied' && risksEviction)
         throw new KeyProblem(
           'source',
-          'without WATCH and MULTI, reading it could make the source evict keys',
+          `without WATCH and MULTI, reading it could make the ${this.#source.role} evict keys`,
         );
     }
     return this.#whole(key, type, replyBytes);
@@ -207,23 +243,26 @@ export class KeyReader {
     return ttlMs === TTL_ABSENT ? undefined : { endsAtMs: this.#endOf(ttlMs), value: Buffer.concat(pieces) };
   }
 
-  async #collectionInPieces(key: StoreKey, shape: Size & Shape): Promise<KeyState | Obstacle | undefined> {
+  async #collectionInPieces(reading: Reading, shape: Size & Shape): Promise<KeyState | Obstacle | undefined> {
     const sorter = new CollectionSorter(shape.type);
-    const allowsChanges = this.#isDryRun && !fitsOneReply(shape);
+    const { key, onBytes } = reading;
     const unwatchedState = async () =>
-      shape.type === 'stream' && !allowsChanges
-        ? groupProgress(new PieceReader(this.#source, key, shape))
-        : '';
+      shape.type === 'stream' ? groupProgress(new PieceReader(this.#source, key, shape)) : '';
     const read = async () => {
       const before = await unwatchedState();
+      const total = { ...shape, items: shape.count, bytes: 0 };
       for await (const piece of this.#pieces(key, shape)) {
         const collection = await piece.convert();
         if (collection !== undefined) sorter.add(collection);
+        total.bytes += piece.bytesMin;
+        total.items += piece.nestedItems;
+        onBytes?.('read', total.bytes, Math.max(total.bytes, shape.bytes));
       }
+      reading.scanned = total;
       if ((await unwatchedState()) !== before) throw new KeyChanged();
     };
     try {
-      const ttlMs = await this.#reads.watched(key, read, { allowsChanges });
+      const ttlMs = await this.#reads.watched(key, read);
       if (typeof ttlMs === 'string') return ttlMs;
       if (ttlMs === TTL_ABSENT) return undefined;
       return { endsAtMs: this.#endOf(ttlMs), value: await sorter.finish(() => nextTurn(this.#session)) };
@@ -254,6 +293,14 @@ export class KeyReader {
 
 function fitsOneReply({ bytes, items }: Size): boolean {
   return bytes <= VALUE_BYTES_MAX && items <= REPLY_ELEMENTS_MAX;
+}
+
+function fitsLargeReply({ bytes, items }: Size): boolean {
+  return bytes <= LARGE_REPLY_BYTES_MAX && items <= REPLY_ELEMENTS_MAX;
+}
+
+function replyBytesOf({ bytes, items }: Size): number {
+  return bytes + items * FRAMING_BYTES;
 }
 
 function memoryOf({ bytes, items }: Size): number {

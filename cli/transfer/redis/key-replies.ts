@@ -1,4 +1,4 @@
-/** Converts the source's error replies about one key into exceptions that do not stop the run. */
+/** Converts Redis's error replies about one key into exceptions that do not stop the run. */
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { KeyProblem } from '../migration/findings.js';
 import { errorOf } from './pipeline.js';
@@ -9,11 +9,11 @@ export const TTL_ABSENT = -2;
 /** The key changed between two commands in a way that invalidates the read. */
 export class KeyChanged extends Error {}
 
-/** @throws KeyChanged or KeyProblem if the reply is an error. */
+/** @throws KeyChanged or KeyProblem if the reply is an error. `RedisStore` corrects the reason for a target. */
 export function accepted(reply: Reply | undefined): Reply {
   const error = errorOf(reply);
   if (error === undefined) return reply!;
   throw /^(WRONGTYPE|NOGROUP|ERR no such key)/.test(error)
     ? new KeyChanged()
-    : new KeyProblem('source', `the source replied with ${error}`);
+    : new KeyProblem('source', `Redis replied with ${error}`);
 }

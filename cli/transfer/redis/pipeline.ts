@@ -1,5 +1,5 @@
 /**
- * A pipelined connection to the source. Commands sent in one turn of the event loop go out in one write. The connection
+ * A pipelined connection to Redis. Commands sent in one turn of the event loop go out in one write. The connection
  * is never reopened: a SCAN cursor means nothing to a server that has restarted or failed over, and keys would be missed.
  */
 import { latin1 } from '../../../src/base/bytes.js';
@@ -13,12 +13,17 @@ import { UsageError } from '../../usage-error.js';
 /** A command's name and arguments, with one character per byte (Latin-1). */
 export type Command = readonly string[];
 
+/** Redis is the source of an import, and the target of an export. Messages and the names of options use this word. */
+export type Role = 'source' | 'target';
+
 export interface PipelineOptions {
+  readonly role: Role;
   readonly address: string;
   readonly isTls: boolean;
   readonly network: Network;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  readonly onPush?: (push: Reply) => void;
 }
 
 interface Waiter {
@@ -28,20 +33,24 @@ interface Waiter {
   readonly reject: (error: UsageError) => void;
 }
 
-/** The source has failed if it owes a reply and sends nothing for this long. */
+/** The server has failed if it owes a reply and sends nothing for this long. */
 const SILENCE_MS_MAX = 30_000;
 /** The largest collection has one element per byte. */
 const LIMITS = { ...REPLY_LIMITS, itemsMax: 32 * 1024 * 1024 };
 
 /** The first match applies. */
-const CONNECT_ADVICE: readonly (readonly [RegExp, string])[] = [
-  [/does not use TLS/, 'use redis:// and no --source-tls options'],
-  [/not signed by a trusted authority/, "pass the source's CA certificate with --source-tls-ca FILE"],
-  [/TLS/, 'check the host name and the --source-tls options'],
-  [/^/, 'check the URL, and that the source is running'],
+const CONNECT_ADVICE: readonly (readonly [RegExp, (role: Role) => string])[] = [
+  [/does not use TLS/, (role) => `use redis:// and no --${role}-tls options`],
+  [
+    /not signed by a trusted authority/,
+    (role) => `pass the ${role}'s CA certificate with --${role}-tls-ca FILE`,
+  ],
+  [/TLS/, (role) => `check the host name and the --${role}-tls options`],
+  [/^/, (role) => `check the URL, and that the ${role} is running`],
 ];
 
 export class Pipeline implements ConnectionHandler {
+  readonly role: Role;
   readonly #options: PipelineOptions;
   readonly #reader = new ReplyReader(LIMITS);
   readonly #waiters: Waiter[] = [];
@@ -50,11 +59,12 @@ export class Pipeline implements ConnectionHandler {
   #failure: UsageError | undefined;
   #timer: Timer | undefined;
   #hasReplied = false;
-  /** When the source last sent data, or began to owe a reply (monotonic). */
+  /** When the server last sent data, or began to owe a reply (monotonic). */
   #heardAtMs = 0;
   readonly #onInterrupt = () => this.#fail(new UsageError('interrupted'));
 
   constructor(options: PipelineOptions) {
+    this.role = options.role;
     this.#options = options;
     options.signal.addEventListener('abort', this.#onInterrupt);
     if (options.signal.aborted) this.#onInterrupt();
@@ -73,7 +83,7 @@ export class Pipeline implements ConnectionHandler {
     return new Promise((resolve, reject) => this.#enqueue(commands, resolve, reject));
   }
 
-  /** Sends a command on which all later ones depend. If the source refuses it, none of them gets its reply. */
+  /** Sends a command on which all later ones depend. If the server refuses it, none of them gets its reply. */
   require(command: Command): void {
     const onReplies = ([reply]: Reply[]) => {
       if (reply?.type === 'error') this.#failWith(`refused ${command.join(' ')}: ${errorOf(reply)}`);
@@ -100,7 +110,7 @@ export class Pipeline implements ConnectionHandler {
     if (this.#connection === undefined) {
       // The dialler's own advice names kvd's options.
       const cause = error === undefined ? 'the connection was refused' : messageOf(error).split(';')[0]!;
-      const advice = CONNECT_ADVICE.find(([pattern]) => pattern.test(cause))![1];
+      const advice = CONNECT_ADVICE.find(([pattern]) => pattern.test(cause))![1](this.role);
       return this.#failWith(`cannot be reached: ${cause}`, advice);
     }
     this.#failWith('closed the connection', this.#adviceOnSilence());
@@ -127,6 +137,7 @@ export class Pipeline implements ConnectionHandler {
 
   #onReply(reply: Reply): void {
     this.#hasReplied = true;
+    if (reply.type === 'push') return this.#options.onPush?.(reply);
     const waiter = this.#waiters[0];
     if (waiter === undefined) return this.#failWith(`sent ${errorOf(reply) ?? 'a reply'} unasked`);
     if (waiter.replies.push(reply) < waiter.count) return;
@@ -146,12 +157,12 @@ export class Pipeline implements ConnectionHandler {
   #adviceOnSilence(): string {
     if (this.#hasReplied) return 'check its log, then run the command again';
     return this.#options.isTls
-      ? 'if it requires a client certificate, pass --source-tls-cert FILE and --source-tls-key FILE'
+      ? `if it requires a client certificate, pass --${this.role}-tls-cert FILE and --${this.role}-tls-key FILE`
       : 'if it requires TLS, use rediss://';
   }
 
   #failWith(predicate: string, advice?: string): void {
-    const message = `the source ${this.#options.address} ${predicate}`;
+    const message = `the ${this.role} ${this.#options.address} ${predicate}`;
     this.#fail(new UsageError(message, advice === undefined ? {} : { advice }));
   }
 
@@ -175,7 +186,7 @@ export function errorOf(reply: Reply | undefined): string | undefined {
 
 /** @throws UsageError, as do the functions below, if the reply has another type. */
 export function bytesIn(reply: Reply | undefined): Uint8Array {
-  if (reply?.type === 'string' || reply?.type === 'status') return reply.bytes;
+  if (reply?.type === 'string' || reply?.type === 'status' || reply?.type === 'verbatim') return reply.bytes;
   throw unexpected(reply);
 }
 
@@ -194,7 +205,5 @@ export function itemsIn(reply: Reply | undefined): readonly Reply[] {
 }
 
 function unexpected(reply: Reply | undefined): UsageError {
-  return new UsageError(
-    `the source replied with ${errorOf(reply) ?? `an unexpected ${reply?.type ?? 'reply'}`}`,
-  );
+  return new UsageError(`Redis replied with ${errorOf(reply) ?? `an unexpected ${reply?.type ?? 'reply'}`}`);
 }

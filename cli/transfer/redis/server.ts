@@ -1,66 +1,93 @@
-/** A running Redis or Valkey whose keys are read. Nothing in this folder sends it a command that writes. */
+/** A connection to a running Redis or Valkey, which keeps the requests and replies in flight within the server's free memory. */
 
 import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
 import { Semaphore } from '../../../src/base/semaphore.js';
-import type { Clock } from '../../../src/ports/clock.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
 import type { StoreKey } from '../migration/store.js';
-import { checkRole, infoIn, SourceCondition } from './condition.js';
-import { type Command, errorOf, itemsIn, Pipeline, type PipelineOptions, stringIn } from './pipeline.js';
+import { checkRole, infoIn, ServerCondition } from './condition.js';
+import {
+  type Command,
+  errorOf,
+  itemsIn,
+  Pipeline,
+  type PipelineOptions,
+  type Role,
+  stringIn,
+} from './pipeline.js';
 import { type Login, logIn, type Survey, type SurveyOptions, survey } from './survey.js';
 
-export interface SourceOptions extends PipelineOptions, SurveyOptions {
+export interface ServerOptions extends PipelineOptions, SurveyOptions {
   readonly login: Login | undefined;
+  /** The user accepts that the fields of a hash lose their TTLs. */
+  readonly dropsFieldTtls: boolean;
 }
 
-/** The memory that the source needs for one word of a request or reply, beside its bytes. */
+/** The memory that the server needs for one word of a request or reply, beside its bytes. */
 export const WORD_BYTES = 32;
 const SCAN_COUNT_MAX = 500;
 const INFO_BYTES = 8 * 1024;
 const CHECK_INTERVAL_MS = 250;
 
+export function bytesOfCommands(commands: readonly Command[]): number {
+  let bytes = 0;
+  for (const command of commands) for (const word of command) bytes += word.length + WORD_BYTES;
+  return bytes;
+}
+
 export class RedisServer {
+  readonly role: Role;
+  /** The databases that are known to have had keys. The owner adds to them. */
+  readonly databases: Set<number>;
   readonly survey: Survey;
-  readonly condition: SourceCondition;
+  readonly checksFieldTtls: boolean;
+  readonly condition: ServerCondition;
   readonly #pipeline: Pipeline;
-  readonly #clock: Clock;
+  readonly #options: ServerOptions;
   readonly #window: Semaphore;
+  readonly #selectable = new Map<number, Promise<boolean>>();
   #checkedAtMs: number;
   /** The database that the commands sent so far leave selected. */
   #selected = 0;
 
-  private constructor(pipeline: Pipeline, clock: Clock, found: Pick<RedisServer, 'survey' | 'condition'>) {
+  private constructor(
+    pipeline: Pipeline,
+    options: ServerOptions,
+    found: Pick<RedisServer, 'survey' | 'condition'>,
+  ) {
+    this.role = pipeline.role;
+    this.databases = new Set(found.survey.databases.map(({ number }) => number));
     this.#pipeline = pipeline;
-    this.#clock = clock;
+    this.#options = options;
+    this.checksFieldTtls = found.survey.hasFieldTtls && !options.dropsFieldTtls;
     this.survey = found.survey;
     this.condition = found.condition;
     this.#window = new Semaphore(found.condition.windowBytes);
-    this.#checkedAtMs = clock.monotonicMs();
+    this.#checkedAtMs = options.clock.monotonicMs();
   }
 
   /** The caller must close the result. @throws UsageError */
-  static async open(options: SourceOptions): Promise<RedisServer> {
+  static async open(options: ServerOptions): Promise<RedisServer> {
     const pipeline = new Pipeline(options);
     try {
       await logIn(pipeline, options.login);
       const [info] = await pipeline.send([['INFO']]);
-      const condition = new SourceCondition();
+      const condition = new ServerCondition(options.role);
       condition.update(info);
       const found = await survey(pipeline, infoIn(info), options);
       // Refused only if the survey could not leave database 0 either.
       const error = errorOf((await pipeline.send([['SELECT', '0']]))[0]);
       if (error !== undefined && !/^(NOPERM|ERR) /.test(error))
-        throw new UsageError(`the source refused SELECT: ${error}`, { advice: 'try again' });
+        throw new UsageError(`the ${options.role} refused SELECT: ${error}`, { advice: 'try again' });
       const other = found.databases.find(({ number }) => number !== 0);
       if (error !== undefined && other !== undefined)
         throw new UsageError(
-          `the source has keys in database ${other.number}, but refused SELECT: ${error}`,
+          `the ${options.role} has keys in database ${other.number}, but refused SELECT: ${error}`,
           {
             advice: 'allow SELECT, or copy database 0 only with redis://HOST/0',
           },
         );
-      return new RedisServer(pipeline, options.clock, { survey: found, condition });
+      return new RedisServer(pipeline, options, { survey: found, condition });
     } catch (error) {
       pipeline.close();
       throw error;
@@ -68,32 +95,56 @@ export class RedisServer {
   }
 
   /**
-   * Runs the commands back to back in one database, once they and `replyBytes` fit the source's window. Redis evicts
+   * Runs the commands back to back in one database, once they and `replyBytes` fit the server's window. Redis evicts
    * before each command, so commands that exceed the window run alone, and only the last may have a large reply.
    * @throws UsageError if the connection has failed.
    */
   send(database: number, commands: readonly Command[], replyBytes = 0): Promise<Reply[]> {
-    let bytes = replyBytes;
-    for (const command of commands) for (const word of command) bytes += word.length + WORD_BYTES;
-    return this.#window.run(bytes, () => {
+    return this.#window.run(replyBytes + bytesOfCommands(commands), () => {
       if (database !== this.#selected) this.#pipeline.require(['SELECT', String(database)]);
       this.#selected = database;
       return this.#pipeline.send(commands);
     });
   }
 
-  /** Updates the condition. @throws UsageError if the source has become stale, or the connection has failed. */
+  /** Opens another connection with the same login. The caller must close it. @throws UsageError */
+  async connectAgain(onPush: (push: Reply) => void): Promise<Pipeline> {
+    const pipeline = new Pipeline({ ...this.#options, onPush });
+    await logIn(pipeline, this.#options.login).catch((error: unknown) => {
+      pipeline.close();
+      throw error;
+    });
+    return pipeline;
+  }
+
+  /** Whether {@link send} may use this database. */
+  async canSelect(database: number): Promise<boolean> {
+    if (database === 0 || this.databases.has(database)) return true;
+    if (!this.#selectable.has(database)) {
+      const probe = this.send(0, [
+        ['SELECT', String(database)],
+        ['SELECT', '0'],
+      ]);
+      this.#selectable.set(
+        database,
+        probe.then(([reply]) => reply?.type !== 'error'),
+      );
+    }
+    return this.#selectable.get(database)!;
+  }
+
+  /** Updates the condition. @throws UsageError if the server has become stale, or the connection has failed. */
   async check(): Promise<void> {
-    this.#checkedAtMs = this.#clock.monotonicMs();
+    this.#checkedAtMs = this.#options.clock.monotonicMs();
     if (this.survey.usesRole) checkRole((await this.send(this.#selected, [['ROLE']]))[0]);
-    // Each denied command would count in the source's ACL log.
+    // Each denied command would count in the server's ACL log.
     if (!this.survey.hasInfo) return;
     this.condition.update((await this.send(this.#selected, [['INFO']], INFO_BYTES))[0]);
     this.#window.resize(this.condition.windowBytes);
   }
 
   async checkIfDue(): Promise<void> {
-    if (this.#clock.monotonicMs() - this.#checkedAtMs >= CHECK_INTERVAL_MS) await this.check();
+    if (this.#options.clock.monotonicMs() - this.#checkedAtMs >= CHECK_INTERVAL_MS) await this.check();
   }
 
   /**
@@ -101,7 +152,7 @@ export class RedisServer {
    * while it resizes its table.
    */
   async *pages(): AsyncGenerator<StoreKey[]> {
-    for (const { number: database } of this.survey.databases) {
+    for (const database of this.databases) {
       let next: Promise<Reply[]> | undefined = this.#scan(database, '0', KEY_BYTES_MAX);
       while (next !== undefined) {
         const [position, names] = itemsIn((await next)[0]);

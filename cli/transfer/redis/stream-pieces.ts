@@ -22,6 +22,17 @@ export async function* streamPieces(reader: PieceReader): AsyncGenerator<Piece> 
   const head = await readHead(reader);
   yield pieceOf(head);
   yield* otherEntries(reader, head);
+  yield* otherPending(reader, head);
+}
+
+/** The same without the entries, except the first. */
+export async function* groupPieces(reader: PieceReader): AsyncGenerator<Piece> {
+  const head = await readHead(reader);
+  yield pieceOf(head);
+  yield* otherPending(reader, head);
+}
+
+async function* otherPending(reader: PieceReader, head: StreamDescription): AsyncGenerator<Piece> {
   for (const first of head.pending) {
     const holder = head.holders.get(first.group);
     yield* holder === undefined ? pendingAfter(reader, first) : releasedAfter(reader, first, holder);

@@ -70,7 +70,7 @@ export function rowsIn(items: readonly Reply[]): StreamDescription {
   const [state, length] = [stateIn(stream), countIn(stream.get('length'))];
   if (length > state.entriesAdded)
     throw new KeyProblem(
-      'cluster',
+      'type',
       'the stream has more entries than were added; correct that with XSETID ENTRIESADDED',
     );
   const groups = itemsIn(stream.get('groups')).map((group) => describeGroup(fieldsOf(itemsIn(group))));
@@ -123,7 +123,7 @@ export function builderOf({
   const [builder, check] = [new FragmentBuilder(), new StreamCheck(ALWAYS_BALANCED)];
   const add = (section: number, strings: readonly string[]) => {
     builder.addAll(section, strings);
-    failAs('cluster', () => check.add(section, strings));
+    failAs('type', () => check.add(section, strings));
   };
   failAs('size', () => {
     add(SECTION.state, state === undefined ? [] : encodeState(state));
@@ -132,7 +132,7 @@ export function builderOf({
     add(SECTION.pending, pending.flatMap(encodePending));
     add(SECTION.entries, entries.flatMap(encodeEntry));
   });
-  if (state !== undefined) failAs('cluster', () => check.finish());
+  if (state !== undefined) failAs('type', () => check.finish());
   return builder;
 }
 

@@ -1,13 +1,12 @@
 /**
- * Logs in to the source and finds out what it holds and what it permits. Hosted services and ACLs disable INFO and other
+ * Logs in to a Redis server and finds out what it holds and what it permits. Hosted services and ACLs disable INFO and other
  * commands, so a fact has a second way to learn it where Redis offers one, and CONFIG is never needed.
  */
 import { latin1 } from '../../../src/base/bytes.js';
-import { plural } from '../../../src/base/quantity.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
-import { checkRole, numberIn, staleError } from './condition.js';
-import { errorOf, integerIn, itemsIn, type Pipeline, stringIn } from './pipeline.js';
+import { checkRole, numberIn, replicaError, staleError } from './condition.js';
+import { errorOf, integerIn, type Pipeline, type Role, stringIn } from './pipeline.js';
 
 export interface Login {
   /** Undefined for the default user. */
@@ -22,15 +21,15 @@ export interface SurveyOptions {
   readonly isShard: boolean;
 }
 
-export interface SourceDatabase {
+export interface Database {
   readonly number: number;
-  /** Undefined if the source does not tell. */
+  /** Undefined if the server does not tell. */
   readonly keys: number | undefined;
 }
 
 export interface Survey {
   /** The databases to read. Those known to be empty are left out. */
-  readonly databases: readonly SourceDatabase[];
+  readonly databases: readonly Database[];
   readonly hasInfo: boolean;
   /** Whether only ROLE shows the state of replication. */
   readonly usesRole: boolean;
@@ -38,10 +37,20 @@ export interface Survey {
   readonly hasTransactions: boolean;
   /** Whether the fields of a hash can have TTLs, as in Redis 7.4 and Valkey 9. */
   readonly hasFieldTtls: boolean;
+  /** Of Redis, such as 7.2. Undefined if the server does not tell. */
+  readonly version: number | undefined;
+  /** Differs after a restart or a failover. Undefined if the server does not tell. */
+  readonly runId: string | undefined;
+  /** The server is a node of a Quoral cluster. */
+  readonly isNode: boolean;
+  readonly functionLibraries: number;
   readonly warnings: readonly string[];
 }
 
-const PASSWORD_ADVICE = 'pass --source-password-file FILE, or set $QUORAL_SOURCE_PASSWORD';
+export const PERMISSIONS: Readonly<Record<Role, string>> = {
+  source: '~* +@read +select +multi +exec +watch +info +readonly',
+  target: '~* +@read +@write +select +multi +exec +watch +info',
+};
 const LINK_WARNING = 'cannot check whether the source is a stale replica; allow INFO, or use the primary';
 /** A server that accepts more database numbers than this probably ignores SELECT. */
 const DATABASES_PROBED_MAX = 1024;
@@ -53,21 +62,24 @@ export async function logIn(pipeline: Pipeline, login: Login | undefined): Promi
   const error = errorOf((await pipeline.send([['AUTH', ...words.map((word) => latin1(word))]]))[0]);
   if (error === undefined) return;
   if (/no password is set|without any password/.test(error))
-    throw new UsageError('the source has no password', { advice: 'give none, or name a user in the URL' });
+    throw new UsageError(`the ${pipeline.role} has no password`, {
+      advice: 'give none, or name a user in the URL',
+    });
   // The rest of the reply could quote the password.
-  throw new UsageError(`the source refused the login (${/^[A-Z]*/.exec(error)![0]})`, {
+  throw new UsageError(`the ${pipeline.role} refused the login (${/^[A-Z]*/.exec(error)![0]})`, {
     advice: 'check the user in the URL, and the password',
   });
 }
 
-/** Leaves any database selected. @throws UsageError if the source cannot be copied completely. */
+/** Leaves any database selected. @throws UsageError if the server cannot be copied completely, or take a copy. */
 export async function survey(pipeline: Pipeline, info: string, options: SurveyOptions): Promise<Survey> {
   const [scan] = await pipeline.send([['SCAN', '0', 'COUNT', '1']]);
-  requireScan(errorOf(scan));
+  requireScan(pipeline.role, errorOf(scan));
   const [hello, fieldTtl, functions] = await pipeline.send([['HELLO', '2'], ['HPTTL'], ['FUNCTION', 'LIST']]);
   const isCluster = /^cluster_enabled:1/m.test(info) || fieldIn(hello, 'mode') === 'cluster';
-  if (isCluster && !options.isShard) throw clusterError();
+  if (isCluster && !options.isShard) throw clusterError(pipeline.role);
   const role = /^role:(\w+)/m.exec(info)?.[1] ?? fieldIn(hello, 'role');
+  if (pipeline.role === 'target' && /slave|replica/.test(role ?? '')) throw replicaError();
   if (options.isShard) await allowReplicaReads(pipeline, isCluster && /slave|replica/.test(role ?? ''));
   const isLinkInInfo = /^(role:master|master_link_status:)/m.test(info);
   const usesRole = !isLinkInInfo && checkRole((await pipeline.send([['ROLE']]))[0]);
@@ -79,54 +91,64 @@ export async function survey(pipeline: Pipeline, info: string, options: SurveyOp
     hasTransactions: await hasTransactions(pipeline),
     // Without arguments, a server that has the command reports a wrong number of them, or a missing permission.
     hasFieldTtls: /wrong number|^NOPERM/i.test(errorOf(fieldTtl) ?? ''),
-    warnings: [
-      ...functionWarnings(functions, info),
-      ...memoryWarnings(info),
-      ...(isLinkKnown ? [] : [LINK_WARNING]),
-    ],
+    version:
+      Number.parseFloat(/^redis_version:(.*)/m.exec(info)?.[1] ?? fieldIn(hello, 'version') ?? '') ||
+      undefined,
+    runId: /^run_id:(\w+)/m.exec(info)?.[1],
+    functionLibraries:
+      functions?.type === 'array' ? functions.items.length : (numberIn(info, 'number_of_libraries') ?? 0),
+    isNode: /^server_name:quoral/im.test(info),
+    warnings:
+      pipeline.role === 'target' ? [] : [...memoryWarnings(info), ...(isLinkKnown ? [] : [LINK_WARNING])],
   };
 }
 
-function requireScan(error: string | undefined): void {
+function requireScan(role: Role, error: string | undefined): void {
   if (error === undefined) return;
   if (error.startsWith('NOAUTH'))
-    throw new UsageError('the source requires a password', { advice: PASSWORD_ADVICE });
-  if (error.startsWith('MASTERDOWN')) throw staleError();
+    throw new UsageError(`the ${role} requires a password`, {
+      advice: `pass --${role}-password-file FILE, or set $QUORAL_${role.toUpperCase()}_PASSWORD`,
+    });
+  if (error.startsWith('MASTERDOWN')) throw role === 'source' ? staleError() : replicaError();
   const advice = error.startsWith('NOPERM')
-    ? 'give its user the rules ~* +@read +select +multi +exec +watch +info +readonly'
+    ? `give its user the rules ${PERMISSIONS[role]}`
     : 'name a server that holds the data and has loaded it, not a proxy or a Sentinel';
-  throw new UsageError(`the source refused SCAN: ${error}`, { advice });
+  throw new UsageError(`the ${role} refused SCAN: ${error}`, { advice });
 }
 
-function clusterError(): UsageError {
+function clusterError(role: Role): UsageError {
+  if (role === 'target')
+    return new UsageError('the target is a node of a Redis Cluster', {
+      advice: 'export to a standalone Redis, and load that with "redis-cli --cluster import"',
+    });
   return new UsageError('the source is a node of a Redis Cluster, and has only a part of the keys', {
     advice:
       'list the primaries with "redis-cli CLUSTER NODES", and import from each with --shard while no slots are moving',
   });
 }
 
-async function databasesOf(
-  pipeline: Pipeline,
-  info: string,
-  options: SurveyOptions,
-): Promise<SourceDatabase[]> {
-  if (options.database === undefined && /^# Keyspace/m.test(info))
-    return [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].map(([, number, keys]) => ({
-      number: Number(number),
-      keys: Number(keys),
-    }));
+/** The databases that have keys, according to INFO. */
+export function databasesIn(info: string): Database[] {
+  return [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].map(([, number, keys]) => ({
+    number: Number(number),
+    keys: Number(keys),
+  }));
+}
+
+async function databasesOf(pipeline: Pipeline, info: string, options: SurveyOptions): Promise<Database[]> {
+  if (options.database === undefined && /^# Keyspace/m.test(info)) return databasesIn(info);
   if (options.database === undefined) return probeDatabases(pipeline, options);
   const found = await probeDatabase(pipeline, options.database);
   if (typeof found === 'string')
-    throw new UsageError(`the source refused SELECT ${options.database}: ${found}`);
+    throw new UsageError(`the ${pipeline.role} refused SELECT ${options.database}: ${found}`);
   // A server without INFO and HELLO reveals that it is part of a cluster only in this way.
   if (!options.isShard && /cluster mode/.test(errorOf((await pipeline.send([['SELECT', '1']]))[0]) ?? ''))
-    throw clusterError();
+    throw clusterError(pipeline.role);
   return [found];
 }
 
-async function probeDatabases(pipeline: Pipeline, { isShard }: SurveyOptions): Promise<SourceDatabase[]> {
-  const databases: SourceDatabase[] = [];
+async function probeDatabases(pipeline: Pipeline, { isShard }: SurveyOptions): Promise<Database[]> {
+  const databases: Database[] = [];
   let cause = 'SELECT accepts any number';
   for (let number = 0; number < DATABASES_PROBED_MAX; number++) {
     const found = await probeDatabase(pipeline, number);
@@ -134,18 +156,21 @@ async function probeDatabases(pipeline: Pipeline, { isShard }: SurveyOptions): P
       if (found.keys !== 0) databases.push(found);
       continue;
     }
-    if (/cluster mode/.test(found) && !isShard) throw clusterError();
+    if (/cluster mode/.test(found) && !isShard) throw clusterError(pipeline.role);
     if (/out of range|invalid DB index|cluster mode/i.test(found)) return databases;
     cause = `SELECT fails with ${found}`;
     break;
   }
-  throw new UsageError(`cannot list the databases of the source: INFO is unavailable, and ${cause}`, {
-    advice: 'allow INFO or SELECT, or name one database in the URL, as in redis://HOST/0',
-  });
+  throw new UsageError(
+    `cannot list the databases of the ${pipeline.role}: INFO is unavailable, and ${cause}`,
+    {
+      advice: 'allow INFO or SELECT, or name one database in the URL, as in redis://HOST/0',
+    },
+  );
 }
 
 /** Resolves with the error if the database cannot be selected. Database 0 must come first. */
-async function probeDatabase(pipeline: Pipeline, number: number): Promise<SourceDatabase | string> {
+async function probeDatabase(pipeline: Pipeline, number: number): Promise<Database | string> {
   const error = number === 0 ? undefined : errorOf((await pipeline.send([['SELECT', String(number)]]))[0]);
   if (error !== undefined) return error;
   const [size] = await pipeline.send([['DBSIZE']]);
@@ -154,15 +179,6 @@ async function probeDatabase(pipeline: Pipeline, number: number): Promise<Source
 
 async function hasTransactions(pipeline: Pipeline): Promise<boolean> {
   return (await pipeline.send([['MULTI'], ['EXEC']])).every((reply) => reply.type !== 'error');
-}
-
-function functionWarnings(list: Reply | undefined, info: string): string[] {
-  const count = list?.type === 'array' ? itemsIn(list).length : (numberIn(info, 'number_of_libraries') ?? 0);
-  if (count === 0) return [];
-  const libraries = plural(count, 'function library', 'function libraries');
-  return [
-    `the source has ${libraries} (FUNCTION LIST); functions are not copied, so load them with FUNCTION LOAD`,
-  ];
 }
 
 function memoryWarnings(info: string): string[] {

@@ -65,6 +65,6 @@ export function collectionOf(type: CollectionType, items: readonly Reply[]): Col
 
 function scoreIn(reply: Reply | undefined): number {
   const score = Number(stringIn(reply).replace('inf', 'Infinity'));
-  if (Number.isNaN(score)) throw new UsageError('the source replied with a score that is not a number');
+  if (Number.isNaN(score)) throw new UsageError('Redis replied with a score that is not a number');
   return score;
 }

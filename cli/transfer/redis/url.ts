@@ -1,9 +1,10 @@
 /**
- * Parses the URL of a source: `redis[s]://[USER][:PASSWORD@]HOST[:PORT][/DATABASE]`. No error quotes any part of it,
+ * Parses the URL of a Redis server: `redis[s]://[USER][:PASSWORD@]HOST[:PORT][/DATABASE]`. No error quotes any part of it,
  * because in a malformed URL the password can be anywhere.
  */
 import { percentDecoded } from '../../../src/client/options/url.js';
 import { UsageError } from '../../usage-error.js';
+import type { Role } from './pipeline.js';
 
 export interface RedisUrl {
   /** As `host:port`. */
@@ -27,33 +28,33 @@ export function isRedisUrl(text: string): boolean {
 }
 
 /** @throws UsageError */
-export function parseRedisUrl(text: string): RedisUrl {
+export function parseRedisUrl(text: string, role: Role = 'source'): RedisUrl {
   const { secure, credentials, host = '', path = '' } = URL_PATTERN.exec(text.trim())?.groups ?? {};
-  if (secure === undefined) throw malformed('it must start with redis:// or rediss://');
+  if (secure === undefined) throw malformed(role, 'it must start with redis:// or rediss://');
   // With an `@` in it, the rest of such a password would be taken for the host.
-  if (/[?&]password=/i.test(text)) throw malformed('the password must come before the host');
+  if (/[?&]password=/i.test(text)) throw malformed(role, 'the password must come before the host');
   const { name, port = PORT_DEFAULT } = HOST_PATTERN.exec(host)?.groups ?? {};
   if (name === undefined || Number(port) < 1 || Number(port) > 65_535)
-    throw malformed('the host is not HOST or HOST:PORT');
-  if (!/^(\/\d{0,9})?$/.test(path)) throw malformed('only a database number may follow the host');
+    throw malformed(role, 'the host is not HOST or HOST:PORT');
+  if (!/^(\/\d{0,9})?$/.test(path)) throw malformed(role, 'only a database number may follow the host');
   return {
     address: `${name}:${port}`,
     isTls: secure !== '',
-    credentials: credentials ? credentials.split(/:(.*)/s, 2).map(decoded) : [],
+    credentials: credentials ? credentials.split(/:(.*)/s, 2).map((word) => decoded(role, word)) : [],
     database: path.length > 1 ? Number(path.slice(1)) : undefined,
   };
 }
 
-function decoded(text: string): Uint8Array {
+function decoded(role: Role, text: string): Uint8Array {
   try {
     return percentDecoded(text);
   } catch {
-    throw malformed('a % in the user name or password must be written as %25');
+    throw malformed(role, 'a % in the user name or password must be written as %25');
   }
 }
 
-function malformed(cause: string): UsageError {
-  return new UsageError(`invalid source URL: ${cause}`, {
+function malformed(role: Role, cause: string): UsageError {
+  return new UsageError(`invalid ${role} URL: ${cause}`, {
     advice: 'expected redis://USER:PASSWORD@HOST:PORT/DATABASE, where all but the host is optional',
   });
 }

@@ -140,6 +140,7 @@ t.test('a stream of Redis 6 has no counters, and one that vanishes is no failure
   const group = map({
     name: bulk('g'),
     'last-delivered-id': bulk('0-0'),
+    'pel-count': ':0\r\n',
     pending: array(),
     consumers: array(),
   });

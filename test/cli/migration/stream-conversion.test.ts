@@ -113,7 +113,7 @@ await t.test('what the cluster would refuse fails the conversion', async (t) => 
   for (const [recorded, edited, message] of cases)
     for (const read of [readWhole, readInPieces])
       await t.rejects(read(serverWith((reply) => reply.replace(recorded, edited))), {
-        reason: 'cluster',
+        reason: 'type',
         message,
       });
 });

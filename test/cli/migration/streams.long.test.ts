@@ -125,17 +125,24 @@ await testWith(t, ['redis-server'], 'streams of any size', async (t) => {
     t.matchStrict(await problems(0), /^new: the name of a group .*$/);
   });
 
-  await t.test('a large one is not copied while it has deliveries, which WATCH misses', async (t) => {
-    const consumer = await RespClient.open(t, source);
-    await consumer.command('SELECT', 1);
-    let isReading = true;
-    const reads = (async () => {
-      while (isReading)
-        await consumer.command('XREADGROUP', 'GROUP', 'g', 'first', 'COUNT', 1, 'STREAMS', 'large', 0);
-    })();
-    const outcome = await problems(1);
-    isReading = false;
-    await reads;
-    t.equal(outcome, 'large: it changed during each of 3 attempts to read it');
-  });
+  await t.test(
+    'a large one with deliveries, which WATCH misses, is read whole if the source has the memory',
+    async (t) => {
+      const consumer = await RespClient.open(t, source);
+      await consumer.command('SELECT', 1);
+      let isReading = true;
+      const reads = (async () => {
+        while (isReading)
+          await consumer.command('XREADGROUP', 'GROUP', 'g', 'first', 'COUNT', 1, 'STREAMS', 'large', 0);
+      })();
+      const withMemory = await problems(1);
+      await send(source, [['CONFIG', 'SET', 'maxmemory', '60mb']]);
+      const without = [await problems(1, ['--dry-run']), await problems(1)];
+      isReading = false;
+      await reads;
+      const busy =
+        'large: it changed during each of 3 attempts to read it; stop its writers, or use --follow';
+      t.strictSame([withMemory, ...without], ['', busy, busy]);
+    },
+  );
 });

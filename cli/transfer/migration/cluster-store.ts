@@ -1,0 +1,215 @@
+/** The cluster's side of a migration: which keys and expiries it accepts, and how Redis's databases map to its own. */
+import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
+import { DATABASE_COUNT, databaseOf, storedKey, storedLengthProblem } from '../../../src/base/databases.js';
+import { KvError } from '../../../src/base/errors.js';
+import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.js';
+import { Semaphore } from '../../../src/base/semaphore.js';
+import { isSystemKey } from '../../../src/base/system-keys.js';
+import type { StoreLimits } from '../../../src/client/requests/store-limits.js';
+import { COLLECTIONS_LEVEL, STREAMS_LEVEL } from '../../../src/membership/config/feature-level.js';
+import type { CliClient, RequestOptions } from '../../client.js';
+import { errorLine, viewError } from '../../output/error-view.js';
+import type { OnBytes } from '../../output/large-values.js';
+import { readOptions, type Session, writeOptions } from '../../session.js';
+import { clientKey, type Retries, scanCluster, withAttempts } from '../cluster-keys.js';
+import { readWhole, storeValue } from '../cluster-values.js';
+import { closeValue, typeOfAny } from '../large/spooled-collection.js';
+import { KeyProblem } from './findings.js';
+import { ClusterFeed } from './follow/cluster-feed.js';
+import {
+  type ChangeFeed,
+  covers,
+  type Guard,
+  type KeyState,
+  type Scope,
+  type StoreKey,
+  type Target,
+} from './store.js';
+
+export interface ClusterOptions {
+  /** Received just now. */
+  readonly limits: StoreLimits;
+  readonly scope: Scope;
+  readonly retries: Retries;
+}
+
+/** For a dry run without a cluster. */
+export const DEFAULT_LIMITS: StoreLimits = {
+  anyType: true,
+  parts: true,
+  collectionBytesMax: undefined,
+  nowMs: undefined,
+};
+
+const BYTES_IN_FLIGHT_MAX = 32 * 1024 * 1024;
+/** A value's size is known only once it has been read, so a read counts as the largest recent value, which fades by this factor. */
+const ESTIMATE_DECAY = 0.9;
+const PAGE_KEYS = 500;
+/** The two clocks drift apart in a run of days. */
+const CLOCK_INTERVAL_MS = 60_000;
+const DELETE_ATTEMPTS_MAX = 10;
+
+export class ClusterStore implements Target {
+  readonly name = 'the cluster';
+  readonly replaces = true;
+  readonly keyCount = undefined;
+  readonly runId = undefined;
+  readonly #session: Session;
+  readonly #options: ClusterOptions;
+  readonly #budget = new Semaphore(BYTES_IN_FLIGHT_MAX);
+  #estimateBytes = BYTES_IN_FLIGHT_MAX;
+  /** The cluster's clock minus kvcli's monotonic one. */
+  #clockOffsetMs: number;
+  #clockReadAtMs: number;
+
+  constructor(session: Session, options: ClusterOptions) {
+    const { clock } = session;
+    this.#session = session;
+    this.#options = options;
+    this.#clockReadAtMs = clock.monotonicMs();
+    this.#clockOffsetMs = (options.limits.nowMs ?? clock.wallMs()) - this.#clockReadAtMs;
+  }
+
+  /** The database that stands for a database of Redis. */
+  databaseFor(inRedis: number): number {
+    return this.#session.db ?? inRedis;
+  }
+
+  async *pages(): AsyncGenerator<StoreKey[]> {
+    const { scope, retries } = this.#options;
+    const prefix = scope.prefix === '' ? {} : { prefix: latin1Bytes(scope.prefix) };
+    const page: StoreKey[] = [];
+    for await (const { db = 0, key } of scanCluster(this.#session, retries, prefix)) {
+      const found = this.#inScope(db, latin1(key));
+      if (found !== undefined && page.push(found) === PAGE_KEYS) yield page.splice(0);
+    }
+    yield page;
+  }
+
+  async has(key: StoreKey): Promise<boolean> {
+    const bytes = this.#locate(key);
+    if (bytes instanceof KeyProblem) return false;
+    return this.#ask('reads', (client) => client.exists(bytes, this.#readOptions()));
+  }
+
+  async read(key: StoreKey, use: (state: KeyState) => Promise<void>, onBytes?: OnBytes): Promise<boolean> {
+    const bytes = this.#locate(key);
+    if (bytes instanceof KeyProblem) return false;
+    return this.#budget.run(this.#estimateBytes, async () => {
+      const entry = await this.#ask('reads', (client) =>
+        readWhole(client, bytes, this.#readOptions(), onBytes),
+      );
+      this.#estimateBytes = Math.max(
+        entry?.value.length ?? 0,
+        Math.floor(this.#estimateBytes * ESTIMATE_DECAY),
+      );
+      if (entry === null) return false;
+      const endsAtMs = (entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - this.#clockOffsetMs;
+      await use({ value: entry.value, endsAtMs }).finally(() => closeValue(entry.value));
+      return true;
+    });
+  }
+
+  async requireStorable(key: StoreKey, { value, endsAtMs }: KeyState): Promise<void> {
+    const { parts, anyType } = this.#options.limits;
+    this.#require(key);
+    if (typeOfAny(value) === 'stream' && !parts) throw levelProblem('streams', STREAMS_LEVEL);
+    if (!(value instanceof Uint8Array) && !anyType) throw levelProblem('collections');
+    if (!Number.isFinite(endsAtMs) || endsAtMs + this.#clockOffsetMs <= EXPIRY_MS_MAX) return;
+    const latest = new Date(EXPIRY_MS_MAX).toISOString().slice(0, 10);
+    throw new KeyProblem('expiry', `it expires after ${latest}; shorten or remove its TTL`);
+  }
+
+  async write(
+    key: StoreKey,
+    { value, endsAtMs }: KeyState,
+    _guard: Guard,
+    onBytes?: OnBytes,
+  ): Promise<'written'> {
+    const write = { key: this.#require(key), value };
+    await this.#ask('writes', (client) => {
+      const ttlMs = Math.max(1, Math.ceil(endsAtMs - this.#session.clock.monotonicMs()));
+      return storeValue(this.#session, client, Number.isFinite(ttlMs) ? { ...write, ttlMs } : write, onBytes);
+    });
+    return 'written';
+  }
+
+  async delete(key: StoreKey, guard: Guard): Promise<'written' | 'refused'> {
+    const bytes = this.#require(key);
+    const options = writeOptions({ ...this.#session.settings, w: undefined });
+    for (let attempt = 0; attempt < DELETE_ATTEMPTS_MAX; attempt++) {
+      const header = await this.#ask('reads', (client) => client.getHeader(bytes, this.#readOptions()));
+      if (header === null) return 'written';
+      if (!(await guard())) return 'refused';
+      if (await this.#ask('writes', (client) => client.compareAndDelete(bytes, header.version, options)))
+        return 'written';
+    }
+    return 'refused';
+  }
+
+  async check(): Promise<void> {
+    const { clock } = this.#session;
+    const isDue = clock.monotonicMs() - this.#clockReadAtMs >= CLOCK_INTERVAL_MS;
+    if (!isDue || this.#options.limits.nowMs === undefined) return;
+    const askedAtMs = clock.monotonicMs();
+    this.#clockReadAtMs = askedAtMs;
+    // The requests on keys report a cluster that is down.
+    const limits = await (await this.#session.client()).storeLimits().catch(() => undefined);
+    if (limits?.nowMs === undefined) return;
+    // A slow reply only bounds the offset.
+    const [low, high] = [limits.nowMs - clock.monotonicMs(), limits.nowMs - askedAtMs];
+    if (this.#clockOffsetMs < low || this.#clockOffsetMs > high) this.#clockOffsetMs = low;
+  }
+
+  openFeed(): Promise<ChangeFeed> {
+    return ClusterFeed.open(this.#session, (database, name) => this.#inScope(database, name));
+  }
+
+  /** Converts a key of the cluster. Undefined if the migration does not cover it. */
+  #inScope(database: number, name: string): StoreKey | undefined {
+    const { scope } = this.#options;
+    const key = { database: scope.database ?? database, name };
+    return this.databaseFor(key.database) === database && covers(scope, key) ? key : undefined;
+  }
+
+  /** The key to give to the client, or why the cluster cannot have it. */
+  #locate({ database: inRedis, name }: StoreKey): Uint8Array | KeyProblem {
+    const [database, key] = [this.databaseFor(inRedis), latin1Bytes(name)];
+    if (database >= DATABASE_COUNT) {
+      const remedy = `copy it into another with redis://HOST/${inRedis} and --db`;
+      return new KeyProblem('database', `Quoral has databases 0 to ${DATABASE_COUNT - 1} only; ${remedy}`);
+    }
+    if (database !== 0 && !this.#options.limits.anyType) return levelProblem('databases other than 0');
+    const stored = storedKey(database, key);
+    const problem = storedLengthProblem(database, stored.length);
+    if (problem !== undefined) return new KeyProblem('key', problem.message);
+    if (isSystemKey(stored) || databaseOf(stored) !== database)
+      return new KeyProblem('key', 'the key starts with bytes that Quoral reserves');
+    return clientKey(this.#session, database, key);
+  }
+
+  #require(key: StoreKey): Uint8Array {
+    const bytes = this.#locate(key);
+    if (bytes instanceof KeyProblem) throw bytes;
+    return bytes;
+  }
+
+  #readOptions(): RequestOptions {
+    return { timeoutMs: REQUEST_TIMEOUT_MS_MAX, ...readOptions(this.#session.settings) };
+  }
+
+  /** Sends a request, with retries. @throws KeyProblem */
+  async #ask<T>(effect: 'reads' | 'writes', request: (client: CliClient) => Promise<T>): Promise<T> {
+    const client = await this.#session.client();
+    try {
+      return await withAttempts(this.#session, this.#options.retries, () => request(client));
+    } catch (error) {
+      if (!(error instanceof KvError) || error.code === 'ABORTED') throw error;
+      throw new KeyProblem('cluster', errorLine(viewError(error, effect), effect));
+    }
+  }
+}
+
+function levelProblem(features: string, level = COLLECTIONS_LEVEL): KeyProblem {
+  return new KeyProblem('level', `${features} need cluster feature level ${level}`);
+}

@@ -1,0 +1,114 @@
+/** Copies, checks or compares one key, in either direction. Every method throws KeyProblem if it fails for that key. */
+import type { LargeValues, OnBytes } from '../../output/large-values.js';
+import { nextTurn, type Session } from '../../session.js';
+import { type AnyValue, closeValue } from '../large/spooled-collection.js';
+import { differenceOf } from './difference.js';
+import { KeyProblem, type Reason } from './findings.js';
+import type { Guard, KeyState, Sides, StoreKey } from './store.js';
+import { type Summary, summaryOf, UNREADABLE } from './summary.js';
+
+export type Mode = 'copy' | 'dry-run' | 'verify';
+
+export interface CopierParts {
+  readonly session: Pick<Session, 'clock' | 'signal'>;
+  readonly sides: Sides;
+  readonly largeValues: LargeValues;
+  readonly ttlToleranceMs: number;
+}
+
+/** A state of a key in the source, which the target can store. It is valid until the function that receives it ends. */
+export interface Original extends KeyState {
+  readonly onBytes: OnBytes;
+}
+
+/** A read of the target fails for these reasons only if it finds a value that was not copied from the cluster. */
+const UNREADABLE_REASONS: readonly Reason[] = ['type', 'size', 'field-ttl'];
+
+export class Copier {
+  readonly sides: Sides;
+  readonly #parts: CopierParts;
+
+  constructor(parts: CopierParts) {
+    this.sides = parts.sides;
+    this.#parts = parts;
+  }
+
+  /** Resolves with the state that was handled, or with undefined if the key is gone. */
+  run(key: StoreKey, mode: Mode): Promise<KeyState | undefined> {
+    return this.withOriginal(key, async (original) => {
+      if (original === undefined) return undefined;
+      const needsComparison = mode === 'verify' || !this.sides.target.replaces;
+      const copy = needsComparison ? await this.inTarget(key) : undefined;
+      if (mode === 'verify' || copy !== undefined) {
+        const difference = this.differenceOf(await this.summaryOf(original), copy);
+        if (difference === undefined) return original;
+        throw mode === 'verify' ? difference : this.existsProblem(difference);
+      }
+      const isAbsent = async () => !(await this.sides.target.has(key));
+      return mode === 'dry-run' || (await this.write(key, original, isAbsent)) ? original : undefined;
+    });
+  }
+
+  /** For a key of the target. */
+  async requireInSource(key: StoreKey): Promise<void> {
+    if (await this.sides.source.has(key)) return;
+    const difference = this.differenceOf(undefined, await this.inTarget(key));
+    if (difference !== undefined) throw difference;
+  }
+
+  /** Passes undefined if the source lacks the key. */
+  withOriginal<T>(key: StoreKey, use: (original: Original | undefined) => Promise<T>): Promise<T> {
+    const { source, target } = this.sides;
+    return this.#parts.largeValues.track(2, async (onBytes) => {
+      let result: T | undefined;
+      const onState = async (state: KeyState) => {
+        await target.requireStorable(key, state);
+        result = await use({ ...state, onBytes });
+      };
+      return (await source.read(key, onState, onBytes)) ? (result as T) : use(undefined);
+    });
+  }
+
+  /** Undefined if the target lacks the key. */
+  async inTarget(key: StoreKey): Promise<Summary | undefined> {
+    let summary: Summary | undefined;
+    const onState = async (state: KeyState) => {
+      summary = await this.summaryOf(state);
+    };
+    try {
+      await this.#parts.largeValues.track(1, (onBytes) => this.sides.target.read(key, onState, onBytes));
+      return summary;
+    } catch (error) {
+      if (error instanceof KeyProblem && UNREADABLE_REASONS.includes(error.reason)) return UNREADABLE;
+      throw error;
+    }
+  }
+
+  /** Resolves with false, and writes nothing, if the original has expired. */
+  async write(key: StoreKey, original: Original, guard: Guard): Promise<boolean> {
+    if (original.endsAtMs <= this.#parts.session.clock.monotonicMs()) return false;
+    if ((await this.sides.target.write(key, original, guard, original.onBytes)) === 'written') return true;
+    throw this.existsProblem(undefined);
+  }
+
+  summaryOf(state: KeyState): Promise<Summary> {
+    return summaryOf(state, this.sides.precision, () => nextTurn(this.#parts.session));
+  }
+
+  /** Closes the stream. */
+  async groupsDigestOf(stream: AnyValue): Promise<bigint | undefined> {
+    const summary = this.summaryOf({ value: stream, endsAtMs: Number.POSITIVE_INFINITY });
+    return (await summary.finally(() => closeValue(stream))).groupsDigest;
+  }
+
+  differenceOf(original: Summary | undefined, copy: Summary | undefined): KeyProblem | undefined {
+    const { session, sides, ttlToleranceMs: toleranceMs } = this.#parts;
+    const names = { sourceName: sides.source.name, targetName: sides.target.name };
+    return differenceOf(original, copy, { ...names, nowMs: session.clock.monotonicMs(), toleranceMs });
+  }
+
+  existsProblem(difference: KeyProblem | undefined): KeyProblem {
+    const detail = difference?.message ?? `another client has written it in ${this.sides.target.name}`;
+    return new KeyProblem('exists', `${detail}; --replace overwrites it`);
+  }
+}

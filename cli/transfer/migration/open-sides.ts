@@ -1,0 +1,133 @@
+/** Connects to Redis and to the cluster, and makes one the source and the other the target. */
+import { toBytes } from '../../../src/base/bytes.js';
+import { DATABASE_COUNT } from '../../../src/base/databases.js';
+import { KvError } from '../../../src/base/errors.js';
+import { COLLECTION_BYTES_MAX_DEFAULT } from '../../../src/base/limits.js';
+import { VALUE_TYPES } from '../../../src/collections/collection.js';
+import { readPassword, resolveTls, type TlsFlags } from '../../access.js';
+import type { Session } from '../../session.js';
+import { UsageError } from '../../usage-error.js';
+import { levelError, type Retries } from '../cluster-keys.js';
+import { type Role, stringIn } from '../redis/pipeline.js';
+import { RedisStore } from '../redis/redis-store.js';
+import { RedisTarget } from '../redis/redis-target.js';
+import { RedisServer, type ServerOptions } from '../redis/server.js';
+import { type Login, PERMISSIONS } from '../redis/survey.js';
+import type { RedisUrl } from '../redis/url.js';
+import { ClusterStore, DEFAULT_LIMITS } from './cluster-store.js';
+import type { Mode } from './copier.js';
+import type { Scope, Sides } from './store.js';
+
+export interface SidesOptions {
+  /** Of Redis. */
+  readonly role: Role;
+  readonly url: RedisUrl;
+  readonly passwordFile: string | undefined;
+  readonly tls: TlsFlags;
+  readonly mode: Mode;
+  readonly scope: Scope;
+  readonly isShard: boolean;
+  readonly follows: boolean;
+  readonly dropsFieldTtls: boolean;
+  /** An export may overwrite the keys of the target. */
+  readonly replaces: boolean;
+  readonly retries: Retries;
+}
+
+export interface OpenSides extends Sides {
+  readonly redis: RedisServer;
+  /** False only in the dry run of an import, which then assumes the default limits. */
+  readonly hasCluster: boolean;
+}
+
+/** The caller must close the result. @throws UsageError or KvError, before anything is written. */
+export async function openSides(session: Session, options: SidesOptions): Promise<OpenSides> {
+  const { role, mode, scope, follows, retries, replaces } = options;
+  const servers: RedisServer[] = [];
+  const close = () => {
+    for (const server of servers) server.close();
+  };
+  try {
+    const serverOptions = await serverOptionsOf(session, options);
+    const connect = async () => servers[servers.push(await RedisServer.open(serverOptions)) - 1]!;
+    const redis = await connect();
+    const limits = await limitsOf(session, role === 'source' && mode === 'dry-run');
+    const cluster = new ClusterStore(session, { limits, scope, retries });
+    const collectionBytesMax = limits.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
+    const reading = { scope, collectionBytesMax, canWait: follows };
+    const common = { redis, hasCluster: limits !== DEFAULT_LIMITS, close };
+    if (role === 'source') {
+      if (mode === 'copy' && !limits.anyType) await requirePlainSource(redis, cluster);
+      const precision = { hasStreamCounters: true, hasDeliveryTimes: true };
+      return { ...common, source: new RedisStore(session, redis, reading), target: cluster, precision };
+    }
+    if (mode !== 'verify' && !redis.survey.hasTransactions)
+      throw new UsageError('the target refused MULTI', {
+        advice: `give its user the rules ${PERMISSIONS.target}`,
+      });
+    const target = new RedisTarget(session, redis, { ...reading, replaces, writer: await connect() });
+    // Redis replaces a delivery time that its own clock has not reached.
+    const precision = { hasStreamCounters: target.hasStreamCounters, hasDeliveryTimes: false };
+    return { ...common, source: cluster, target, precision };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+async function serverOptionsOf(session: Session, options: SidesOptions): Promise<ServerOptions> {
+  const { clock, signal, env } = session;
+  const { role, url, scope, isShard, dropsFieldTtls } = options;
+  const tls = await resolveTls(options.tls, url.isTls, `--${role}-tls`);
+  const fromFile = options.passwordFile === undefined ? undefined : await readPassword(options.passwordFile);
+  const fromVariable = role === 'source' ? env.QUORAL_SOURCE_PASSWORD : env.QUORAL_TARGET_PASSWORD;
+  return {
+    role,
+    address: url.address,
+    database: scope.database,
+    isShard,
+    dropsFieldTtls,
+    login: loginOf(url, fromFile, fromVariable || undefined),
+    isTls: tls !== undefined,
+    network: session.network(tls),
+    clock,
+    signal,
+  };
+}
+
+/** A single word before the `@` is the user if a password comes from elsewhere, and otherwise the password, as in redis-cli. */
+function loginOf({ credentials }: RedisUrl, fromFile?: string, fromVariable?: string): Login | undefined {
+  const isLonePassword = credentials.length === 1 && (fromFile ?? fromVariable) === undefined;
+  const [user, inUrl] = (isLonePassword ? [undefined, ...credentials] : credentials).map((word) =>
+    word?.length ? word : undefined,
+  );
+  const password = fromFile ?? inUrl ?? fromVariable;
+  if (password === undefined && user === undefined) return undefined;
+  // A user with the rule `nopass` accepts any password.
+  return { username: user, password: toBytes(password ?? '') };
+}
+
+async function limitsOf(session: Session, isClusterOptional: boolean): Promise<typeof DEFAULT_LIMITS> {
+  try {
+    return await (await session.client()).storeLimits();
+  } catch (error) {
+    if (isClusterOptional && error instanceof KvError && error.code === 'CONNECT_FAILED')
+      return DEFAULT_LIMITS;
+    throw error;
+  }
+}
+
+/** @throws UsageError if the source has more than strings of database 0. */
+async function requirePlainSource(source: RedisServer, cluster: ClusterStore): Promise<void> {
+  for await (const page of source.pages()) {
+    const database = page[0]?.database;
+    if (database === undefined || cluster.databaseFor(database) >= DATABASE_COUNT) continue;
+    if (cluster.databaseFor(database) !== 0) throw levelError('the source');
+    const replies = await source.send(
+      database,
+      page.map(({ name }) => ['TYPE', name]),
+    );
+    const types = replies.filter(({ type }) => type !== 'error').map(stringIn);
+    if (VALUE_TYPES.some((type) => type !== 'string' && types.includes(type))) throw levelError('the source');
+  }
+}

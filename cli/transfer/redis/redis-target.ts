@@ -1,0 +1,132 @@
+/**
+ * Writes keys to Redis, each atomically. A small value is built within its transaction. Any other is built under a temporary
+ * name first, with short commands, and then renamed.
+ */
+import { randomUUID } from 'node:crypto';
+import type { Clock } from '../../../src/ports/clock.js';
+import type { OnBytes } from '../../output/large-values.js';
+import type { Session } from '../../session.js';
+import { type AnyValue, typeOfAny } from '../large/spooled-collection.js';
+import { KeyProblem } from '../migration/findings.js';
+import type { Guard, KeyState, StoreKey, Target } from '../migration/store.js';
+import { type Command, integerIn } from './pipeline.js';
+import { RedisStore, type RedisStoreOptions } from './redis-store.js';
+import { bytesOfCommands, type RedisServer } from './server.js';
+import { commandsToBuild } from './value-commands.js';
+import { requireNoError, WriteBatches } from './write-batches.js';
+
+export interface RedisTargetOptions extends RedisStoreOptions {
+  /** A second connection, because the transaction of a read would end the WATCH of a write. */
+  readonly writer: RedisServer;
+  readonly replaces: boolean;
+}
+
+const TEMPORARY_PREFIX = 'quoral-export:';
+/** A temporary key outlives a killed export by this time. */
+const TEMPORARY_TTL_MS = '600000';
+const STEP_BYTES = 256 * 1024;
+/** XGROUP CREATECONSUMER and XTRIM MINID. */
+const STREAMS_VERSION_MIN = 6.2;
+const STREAM_COUNTERS_VERSION_MIN = 7;
+
+export class RedisTarget extends RedisStore implements Target {
+  readonly replaces: boolean;
+  readonly hasStreamCounters: boolean;
+  readonly #version: number;
+  readonly #clock: Clock;
+  readonly #writer: RedisServer;
+  readonly #batches: WriteBatches;
+
+  constructor(session: Session, server: RedisServer, options: RedisTargetOptions) {
+    super(session, server, options);
+    this.replaces = options.replaces;
+    this.#version = server.survey.version ?? STREAM_COUNTERS_VERSION_MIN;
+    this.hasStreamCounters = this.#version >= STREAM_COUNTERS_VERSION_MIN;
+    this.#clock = session.clock;
+    this.#writer = options.writer;
+    this.#batches = new WriteBatches(options.writer, session.clock);
+  }
+
+  async requireStorable({ database }: StoreKey, { value }: KeyState): Promise<void> {
+    if (typeOfAny(value) === 'stream' && this.#version < STREAMS_VERSION_MIN)
+      throw new KeyProblem('type', `a stream needs Redis ${STREAMS_VERSION_MIN} or later`);
+    if (await this.server.canSelect(database)) return;
+    const remedy = `copy it into another with --db ${database} and redis://HOST/DATABASE`;
+    throw new KeyProblem('database', `the target refused SELECT ${database}; ${remedy}`);
+  }
+
+  async write(
+    key: StoreKey,
+    state: KeyState,
+    guard: Guard,
+    onBytes?: OnBytes,
+  ): Promise<'written' | 'refused'> {
+    const { value } = state;
+    this.server.databases.add(key.database);
+    const commit = (building: readonly Command[]) =>
+      this.#batches.add({
+        key,
+        guard: this.replaces ? undefined : guard,
+        bytes: bytesOfCommands(building),
+        commands: () => [['UNLINK', key.name], ...building, this.#expiryOf(key, state)],
+      });
+    // A transaction does not undo its earlier commands if one fails, as those of a stream can.
+    if (value instanceof Uint8Array || (value.length <= STEP_BYTES && value.type !== 'stream'))
+      return commit([...commandsToBuild(key.name, value, this)]);
+    const temporary = { database: key.database, name: TEMPORARY_PREFIX + randomUUID() };
+    let outcome: 'written' | 'refused' | undefined;
+    try {
+      await this.#build(temporary, value, onBytes);
+      outcome = await commit([['RENAME', temporary.name, key.name]]);
+      return outcome;
+    } finally {
+      if (outcome !== 'written')
+        await this.#writer.send(key.database, [['UNLINK', temporary.name]]).catch(() => {});
+    }
+  }
+
+  delete(key: StoreKey, guard: Guard): Promise<'written' | 'refused'> {
+    return this.#batches.add({ key, guard, bytes: key.name.length, commands: () => [['UNLINK', key.name]] });
+  }
+
+  override async check(isForced = false): Promise<void> {
+    await super.check(isForced);
+    await this.#writer.checkIfDue();
+  }
+
+  protected override covers(key: StoreKey): boolean {
+    return super.covers(key) && !key.name.startsWith(TEMPORARY_PREFIX);
+  }
+
+  #expiryOf({ name }: StoreKey, { endsAtMs }: KeyState): Command {
+    const ttlMs = Math.ceil(endsAtMs - this.#clock.monotonicMs());
+    return Number.isFinite(ttlMs) ? ['PEXPIRE', name, String(ttlMs)] : ['PERSIST', name];
+  }
+
+  /** Each step is a transaction that first checks for the earlier ones, because the key could have expired or been evicted. */
+  async #build({ database, name }: StoreKey, value: AnyValue, onBytes: OnBytes | undefined): Promise<void> {
+    let [doneBytes, isFirst] = [0, true];
+    for (const step of stepsOf(commandsToBuild(name, value, this))) {
+      const commands = [['EXISTS', name], ...step, ['PEXPIRE', name, TEMPORARY_TTL_MS]];
+      const results = await this.#batches.runUnwatched(database, commands);
+      requireNoError(results);
+      if (!isFirst && integerIn(results[0]) === 0)
+        throw new KeyProblem('target', 'the target lost the value while it was written; raise its maxmemory');
+      isFirst = false;
+      doneBytes += step.reduce((sum, words) => words.reduce((bytes, { length }) => bytes + length, sum), 0);
+      onBytes?.('written', doneBytes, value.length);
+    }
+  }
+}
+
+function* stepsOf(commands: Iterable<Command>): Generator<Command[]> {
+  let [step, bytes]: [Command[], number] = [[], 0];
+  for (const command of commands) {
+    step.push(command);
+    bytes += bytesOfCommands([command]);
+    if (bytes < STEP_BYTES) continue;
+    yield step;
+    [step, bytes] = [[], 0];
+  }
+  if (step.length > 0) yield step;
+}
