@@ -1,7 +1,7 @@
 /** The rules of `src/docs/tracking.md` are sufficient in their model, and each one is necessary. */
 import t from 'tap';
 import { search } from './search.js';
-import { TRACKING_RULES, trackingModel } from './tracking.js';
+import { SYNC_RULES, syncModel, TRACKING_RULES, trackingModel } from './tracking.js';
 
 for (const mode of ['keys', 'broadcast'] as const)
   for (const rule of [undefined, ...TRACKING_RULES[mode]]) {
@@ -9,3 +9,9 @@ for (const mode of ['keys', 'broadcast'] as const)
     const name = rule === undefined ? mode : `${mode} without "${rule}"`;
     t.equal(violation, rule && 'stale', `${name} (${states} states)`, { trace });
   }
+
+for (const rule of [undefined, ...SYNC_RULES]) {
+  const { states, violation, trace } = search(syncModel(rule));
+  const name = rule === undefined ? 'sync' : `sync without "${rule}"`;
+  t.equal(violation, rule && 'missed', `${name} (${states} states)`, { trace });
+}

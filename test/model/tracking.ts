@@ -1,6 +1,7 @@
 /**
  * One write to one key with three replicas, and one client that caches the key (`src/docs/tracking.md`). Versions are 0 and 1.
  * The writer may stop at any point, and a subscription may end once, losing its notification.
+ * {@link syncModel} adds one `QUORAL TRACKING SYNC` to the broadcast mode.
  */
 import { includes, type Model } from './search.js';
 
@@ -97,4 +98,131 @@ export function trackingModel(mode: Mode, without?: Rule): Model<State> {
   }
 
   return { initial: INITIAL, steps, violation };
+}
+
+export const SYNC_RULES = [
+  'drain the replicas',
+  'drain a majority',
+  'drain every replica that has answered a read',
+  'look at the silent replicas again after the checks',
+  'wait for the checks',
+  'wait for the checks that those cause',
+  'wait for a gap to be reported',
+] as const;
+
+const SYNC_INITIAL = {
+  /** Sets of replicas, as above. Those that are not subscribed and have not `answered` are silent. */
+  stored: 0,
+  subscribed: 3,
+  notifying: 0,
+  answered: 0,
+  hasFailed: false,
+  hasGap: false,
+  /** The client has heard nothing since the write began, or has since read version 0 through this node. */
+  isOld: true,
+  entry: 0,
+  isDue: false,
+  /** The result of the check in flight, and the replicas whose answers are on their way. */
+  checked: NONE,
+  answering: 0,
+  phase: 'before' as 'before' | 'draining' | 'checks' | 'ending' | 'done',
+  drained: 0,
+  /** The check that is in flight or due must end before the next phase. */
+  isWaiting: false,
+};
+type SyncState = typeof SYNC_INITIAL;
+type SyncStep = readonly [string, Partial<SyncState>];
+
+/** SYNC starts once the write has completed. When it replies, the client must have dropped the old version. */
+export function syncModel(without?: (typeof SYNC_RULES)[number]): Model<SyncState> {
+  const has = (rule: typeof without) => rule !== without;
+  const hasMajority = (replicas: number) => MAJORITIES.some((quorum) => includes(replicas, quorum));
+  const store = (s: SyncState, replicas: number) => ({
+    stored: s.stored | replicas,
+    notifying: s.notifying | (replicas & ~s.stored & s.subscribed),
+  });
+  const hasCheck = (s: SyncState) => s.checked !== NONE || s.isDue;
+
+  function isDrained(s: SyncState): boolean {
+    const needed = has('drain every replica that has answered a read') ? s.subscribed | s.answered : 0;
+    return (
+      includes(s.drained, needed) &&
+      (hasMajority(s.drained) || !has('drain a majority')) &&
+      (!s.hasGap || !has('wait for a gap to be reported'))
+    );
+  }
+
+  function* replicaSteps(s: SyncState, replica: number): Iterable<SyncStep> {
+    const others = (replicas: number) => replicas & ~replica;
+    yield [`store ${replica}`, store(s, replica)];
+    if (includes(s.notifying, replica))
+      yield [`notify ${replica}`, { notifying: others(s.notifying), isDue: s.isDue || s.entry === 0 }];
+    if (!includes(s.subscribed, replica))
+      yield [`confirm ${replica}`, { subscribed: s.subscribed | replica, hasGap: true }];
+    else if (s.phase === 'draining' && !(includes(s.notifying, replica) && has('drain the replicas')))
+      yield [`drain ${replica}`, { drained: s.drained | replica }];
+    if (!s.hasFailed && includes(s.subscribed | s.answered, replica))
+      yield [
+        `end ${replica}`,
+        {
+          subscribed: others(s.subscribed),
+          notifying: others(s.notifying),
+          answered: others(s.answered),
+          drained: others(s.drained),
+          hasFailed: true,
+          hasGap: true,
+        },
+      ];
+  }
+
+  function* checkSteps(s: SyncState): Iterable<SyncStep> {
+    const ended = { checked: NONE, answering: 0, isWaiting: false };
+    if (s.checked !== NONE) {
+      const answered = s.answered | (s.answering & ~s.subscribed);
+      yield ['checked', { ...ended, answered, ...(s.checked > s.entry && { entry: 1, isOld: false }) }];
+    } else if (s.isDue)
+      for (const quorum of MAJORITIES) {
+        const found = (s.stored & quorum) === 0 ? { checked: 0 } : { checked: 1, ...store(s, quorum) };
+        yield [`check ${quorum}`, { ...found, answering: quorum, isDue: false }];
+      }
+    if (hasCheck(s)) yield ['give up', { ...ended, isDue: false, isOld: false }];
+  }
+
+  function syncStep(s: SyncState): Partial<SyncState> | undefined {
+    if (s.isWaiting) return undefined;
+    switch (s.phase) {
+      case 'before':
+        return hasMajority(s.stored) ? { phase: 'draining' } : undefined;
+      case 'draining':
+        if (!isDrained(s)) return undefined;
+        return has('wait for the checks') ? { phase: 'checks', isWaiting: hasCheck(s) } : { phase: 'ending' };
+      case 'checks':
+        return { phase: 'ending', isWaiting: has('wait for the checks that those cause') && hasCheck(s) };
+      case 'ending':
+        return isDrained(s) || !has('look at the silent replicas again after the checks')
+          ? { phase: 'done' }
+          : { phase: 'draining' };
+      case 'done':
+        return undefined;
+    }
+  }
+
+  function* steps(s: SyncState): Iterable<SyncStep> {
+    // No read can return the old version after the write has completed.
+    if (s.phase === 'done' || (!s.isOld && hasMajority(s.stored))) return;
+    for (const replica of REPLICAS) yield* replicaSteps(s, replica);
+    yield* checkSteps(s);
+    if (s.hasGap) yield ['reset', { hasGap: false, isOld: s.stored === 0 }];
+    for (const quorum of MAJORITIES)
+      if ((s.stored & quorum) === 0)
+        yield [`read ${quorum}`, { isOld: true, answered: s.answered | (quorum & ~s.subscribed) }];
+    const next = syncStep(s);
+    if (next !== undefined) yield [`sync: ${next.phase}`, next];
+  }
+
+  return {
+    initial: SYNC_INITIAL,
+    steps,
+    violation: (s) => (s.phase === 'done' && s.isOld ? 'missed' : undefined),
+  };
 }
