@@ -14,6 +14,7 @@ import type { Version } from '../../version/version.js';
 import type { Placement } from '../peer.js';
 import type { Stragglers } from '../stragglers.js';
 import { Channel, type ChannelOwner, type WatchMember } from './channel.js';
+import { Drain } from './drain.js';
 import type { Notification } from './rpcs.js';
 import { type Target, TargetIndex } from './target-index.js';
 
@@ -94,6 +95,17 @@ export class Subscriptions implements ChannelOwner {
     }
     this.reportGap(prefix);
     return false;
+  }
+
+  drain(prefixes: readonly Target[]): Drain {
+    return new Drain(
+      {
+        channels: this.#channels,
+        placement: () => this.#placement,
+        hasGap: (target) => this.#gaps.has(target),
+      },
+      prefixes,
+    );
   }
 
   onConfirmed(target: Target): void {

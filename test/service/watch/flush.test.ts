@@ -1,4 +1,4 @@
-/** When a flush lets a new watcher of a prefix start without a scan. One real notifier serves the subscriptions. */
+/** When a flush lets a new watcher of a prefix start without a scan, and when a drain is complete. One real notifier serves the subscriptions. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
@@ -16,7 +16,8 @@ import { callLocally } from '../../../src/wire/peer-rpc.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 
 const PREFIX = { text: 'k', isPrefix: true };
-const PLACEMENT = { epoch: 1 } as Placement;
+const OWNERS = [{ name: 'a' }];
+const PLACEMENT = { epoch: 1, owners: () => OWNERS, previousOwners() {} } as unknown as Placement;
 
 async function rig() {
   const replica = { epoch: 1 };
@@ -57,14 +58,15 @@ async function rig() {
         notifier.onStored({ bytes, start: 0, length: bytes.length } as KeyRef, 1, 1);
       }
     },
-    connectSilentMember(): void {
+    connectSilentMember(isLive = false): WatchMember {
       members.push({
         name: 'b',
-        isLive: false,
+        isLive,
         replyTimes: { isStalled: false },
         call: () => new Promise(() => {}),
       });
       subscriptions.onClusterChange();
+      return members.at(-1)!;
     },
   };
 }
@@ -93,3 +95,35 @@ for (const [name, arrange] of Object.entries(OBSTACLES))
       if (when === 'during') arrange(parts);
       t.strictSame([await flushed, parts.seen.gaps], [false, 1]);
     });
+
+t.test('a drain goes on while notifications remain, and causes no gap', async (t) => {
+  const { subscriptions, store, seen } = await rig();
+  const drain = subscriptions.drain([PREFIX]);
+  store(2 * BATCH_ITEMS_MAX + 1);
+  await drain.advance();
+  t.notOk(drain.isComplete());
+  await drain.advance();
+  t.ok(drain.isComplete());
+  t.strictSame(seen, { stored: 2 * BATCH_ITEMS_MAX + 1, gaps: 0 });
+});
+
+t.test('a drain is incomplete if the member has a newer configuration', async (t) => {
+  const { subscriptions, replica } = await rig();
+  const drain = subscriptions.drain([PREFIX]);
+  replica.epoch++;
+  await drain.advance();
+  t.notOk(drain.isComplete());
+});
+
+t.test('a drain does without a silent member, until it answers a read or a gap waits for it', async (t) => {
+  const { subscriptions, connectSilentMember } = await rig();
+  const { replyTimes } = connectSilentMember(true);
+  const drain = subscriptions.drain([PREFIX]);
+  await drain.advance();
+  t.ok(drain.isComplete());
+  replyTimes.hasReplied = true;
+  t.notOk(drain.isComplete());
+  replyTimes.hasReplied = false;
+  subscriptions.reportGap(PREFIX);
+  t.notOk(drain.isComplete());
+});
