@@ -7,10 +7,19 @@ import { DATABASE_COUNT, storedKey } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { RecencyMap } from '../../base/recency-map.js';
 import { UNKNOWN_VERSION } from '../../ops/key-view.js';
+import { pause, within } from '../../ports/pause.js';
 import { type Target, TargetIndex } from '../../replication/watch/target-index.js';
 import { isAbove, type Version } from '../../version/version.js';
 import { CheckedKey, type CheckOwner, Checks } from './checks.js';
-import { ENTRY_BYTES, HOLDER_BYTES, PREFIXES_SHARE, RECENT_SHARE, TARGET_BYTES } from './limits.js';
+import {
+  ENTRY_BYTES,
+  HOLDER_BYTES,
+  PREFIXES_SHARE,
+  RECENT_SHARE,
+  SYNC_MS_MAX,
+  SYNC_RETRY_MS,
+  TARGET_BYTES,
+} from './limits.js';
 import type { Cache, OwnWrite, TrackingParts } from './parts.js';
 
 interface Prefix {
@@ -78,6 +87,33 @@ export class Broadcasts implements CheckOwner<CheckedKey> {
     if (this.#prefixes.size === 0) for (const entry of this.#recent.values()) this.#drop(entry);
   }
 
+  /**
+   * Resolves once every write under the prefixes that has completed so far has been reported, or covered by a reset.
+   * @param texts prefixes that the client has added.
+   * @throws KvError after {@link SYNC_MS_MAX}, or if the client has deleted them.
+   */
+  async sync(cache: Cache, texts: readonly string[]): Promise<void> {
+    const { clock, subscriptions } = this.#parts;
+    const prefixes = texts.map((text) => this.#prefixes.get(text)!);
+    const drain = subscriptions.drain(prefixes.flatMap(({ targets }) => targets));
+    const deadlineMs = clock.monotonicMs() + SYNC_MS_MAX;
+    const attempt = async (): Promise<boolean> => {
+      await drain.advance();
+      if (!drain.isComplete()) return false;
+      await this.#checks.settle();
+      // A member that was silent may have answered one of the checks.
+      return drain.isComplete();
+    };
+    while (clock.monotonicMs() < deadlineMs && prefixes.every(({ caches }) => caches.has(cache))) {
+      if (await within(clock, deadlineMs - clock.monotonicMs(), attempt())) return this.#reset();
+      await pause(clock, SYNC_RETRY_MS);
+    }
+    throw definite(
+      'QUORUM_TIMEOUT',
+      `this node could not collect the changes from enough replicas within ${SYNC_MS_MAX / 1000} s; try again, or use another node`,
+    );
+  }
+
   /** @param silent the writer, if it does not want to hear of its own changes. */
   onOwnWrite({ key, effect, version }: OwnWrite, silent: Cache | undefined): void {
     if (this.size === 0 || this.#index.covering(latin1Bytes(key)).length === 0) return;
@@ -86,6 +122,7 @@ export class Broadcasts implements CheckOwner<CheckedKey> {
       if (!isAbove(version, entry.version)) return;
       entry.version = version;
       // Only a check learns the expiry.
+      entry.expiryMs = 0;
       this.#checks.request(entry);
     }
     // A partial change may build on another client's write, which this report then stands for too.
@@ -107,10 +144,10 @@ export class Broadcasts implements CheckOwner<CheckedKey> {
     this.onStored(key);
   }
 
-  onChecked(entry: CheckedKey, version: Version): void {
+  onChecked(entry: CheckedKey, version: Version, isRenewed: boolean): void {
     const isCollected = version.time === 0 && entry.version.time !== 0;
-    if (!isCollected && !isAbove(version, entry.version)) return;
-    entry.version = version;
+    if (isCollected || isAbove(version, entry.version)) entry.version = version;
+    else if (!isRenewed) return;
     this.#report(entry.key);
   }
 
@@ -149,6 +186,7 @@ export class Broadcasts implements CheckOwner<CheckedKey> {
     return prefix;
   }
 
+  /** Sends the resets that are due, if any. */
   #reset(): void {
     const all = new Set([...this.#gaps].flatMap(({ caches }) => [...caches]));
     this.#gaps.clear();

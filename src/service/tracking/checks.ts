@@ -35,7 +35,8 @@ export class CheckedKey implements Expiring {
 }
 
 export interface CheckOwner<Entry> {
-  onChecked(entry: Entry, version: Version): void;
+  /** @param isRenewed the expiry has changed under a kept version, as when a lease is renewed. */
+  onChecked(entry: Entry, version: Version, isRenewed: boolean): void;
   /** The key's state is unknown. The owner must drop the entry. */
   onUnchecked(entry: Entry): void;
   onExpired(key: string): void;
@@ -47,10 +48,20 @@ export interface CheckParts {
 }
 
 interface Check<Entry> {
+  /** Checks start in the order of their ids. */
+  readonly id: number;
   readonly entry: Entry;
   /** Monotonic. */
   readonly deadlineMs: number;
   next: Check<Entry> | undefined;
+}
+
+interface Found {
+  readonly version: Version;
+  readonly expiryMs: number;
+  /** The record has been rewritten under its old version. */
+  readonly isKept: boolean;
+  readonly hasContents: boolean;
 }
 
 export class Checks<Entry extends CheckedKey> {
@@ -59,6 +70,9 @@ export class Checks<Entry extends CheckedKey> {
   readonly #expiries: Expiries;
   readonly #inFlight = new Set<Check<Entry>>();
   readonly #onExpired = (key: string): void => this.#owner.onExpired(key);
+  /** Each waits for the checks up to an id. Oldest first. */
+  readonly #waiters: { readonly lastId: number; readonly resolve: () => void }[] = [];
+  #lastId = 0;
   #first: Check<Entry> | undefined;
   #last: Check<Entry> | undefined;
   #isScheduled = false;
@@ -75,11 +89,19 @@ export class Checks<Entry extends CheckedKey> {
     if (entry.state === 'reading') entry.wanted = version;
     if (entry.state !== 'idle') return;
     entry.state = 'queued';
-    const check = { entry, deadlineMs: this.#parts.clock.monotonicMs() + CHECK_MS_MAX, next: undefined };
+    const deadlineMs = this.#parts.clock.monotonicMs() + CHECK_MS_MAX;
+    const check = { id: ++this.#lastId, entry, deadlineMs, next: undefined };
     if (this.#last === undefined) this.#first = check;
     else this.#last.next = check;
     this.#last = check;
     this.#schedule();
+  }
+
+  /** Resolves once the owner has the outcome of every request so far, however many follow. */
+  async settle(): Promise<void> {
+    await this.#untilEnded();
+    // A request during a read has caused its check only now.
+    await this.#untilEnded();
   }
 
   drop(entry: Entry): void {
@@ -90,6 +112,25 @@ export class Checks<Entry extends CheckedKey> {
   onTick(nowMs: number): void {
     for (const { entry, deadlineMs } of this.#inFlight) if (deadlineMs <= nowMs) this.#giveUp(entry);
     this.#schedule();
+    this.#wakeWaiters();
+  }
+
+  /** Waits for the checks that are queued or in flight. */
+  #untilEnded(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiters.push({ lastId: this.#lastId, resolve });
+      this.#wakeWaiters();
+    });
+  }
+
+  #wakeWaiters(): void {
+    const waiters = this.#waiters;
+    while (waiters.length > 0 && waiters[0]!.lastId < this.#oldestId()) waiters.shift()!.resolve();
+  }
+
+  #oldestId(): number {
+    for (const { id, entry } of this.#inFlight) if (entry.state !== 'dropped') return id;
+    return this.#first?.id ?? Number.POSITIVE_INFINITY;
   }
 
   #schedule(): void {
@@ -98,6 +139,7 @@ export class Checks<Entry extends CheckedKey> {
     this.#parts.clock.defer(() => {
       this.#isScheduled = false;
       this.#advance();
+      this.#wakeWaiters();
     });
   }
 
@@ -124,12 +166,19 @@ export class Checks<Entry extends CheckedKey> {
       .read(latin1Bytes(entry.key), (state) => ({
         version: state.version,
         expiryMs: state.expiryMs,
+        isKept: state.keptVersion !== undefined,
         hasContents: entry.contents !== undefined && contentsOf(state) === entry.contents,
       }))
       .catch(requireKvError);
     this.#inFlight.delete(check);
     this.#schedule();
-    if (found instanceof Error || entry.state !== 'reading') return this.#giveUp(entry);
+    if (found instanceof Error || entry.state !== 'reading') this.#giveUp(entry);
+    else this.#onFound(entry, found);
+    this.#wakeWaiters();
+  }
+
+  #onFound(entry: Entry, found: Found): void {
+    const isRenewed = found.isKept && found.expiryMs !== entry.expiryMs;
     const { wanted } = entry;
     entry.state = 'idle';
     entry.wanted = undefined;
@@ -137,7 +186,7 @@ export class Checks<Entry extends CheckedKey> {
     entry.contents = undefined;
     entry.expiryMs = found.expiryMs;
     this.#expiries.set(entry, this.#onExpired);
-    this.#owner.onChecked(entry, found.version);
+    this.#owner.onChecked(entry, found.version, isRenewed);
     if (wanted !== undefined) this.request(entry, wanted);
   }
 

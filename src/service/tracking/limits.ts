@@ -6,6 +6,10 @@ export const CHECKS_IN_FLIGHT_MAX = 1024;
 /** Work on many keys continues in the next event-loop turn after this many. */
 export const KEYS_PER_TURN = 2048;
 
+/** A sync outlasts the failure of a member, which takes a poll's timeout, a tick and a gap's wait. */
+export const SYNC_MS_MAX = 8000;
+export const SYNC_RETRY_MS = 20;
+
 /** Shares of the memory budget: for the tracked keys, and within that for their subscriptions. */
 export const TABLE_SHARE = 1 / 4;
 export const KEY_TARGETS_SHARE = 1 / 32;

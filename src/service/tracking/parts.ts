@@ -5,7 +5,7 @@ import type { Version } from '../../version/version.js';
 import type { CheckParts } from './checks.js';
 
 export interface TrackingParts extends CheckParts {
-  readonly subscriptions: Pick<Subscriptions, 'add' | 'delete'>;
+  readonly subscriptions: Pick<Subscriptions, 'add' | 'delete' | 'drain'>;
   readonly memory: Pick<MemoryBudget, 'ledger' | 'addTracked'>;
 }
 
