@@ -31,7 +31,7 @@ export const HARMLESS = examples(`
   pubsub channels, pubsub numsub c, pubsub numpat, pubsub shardchannels, pubsub shardnumsub c, pubsub help
   role, sentinel get-master-addr-by-name mymaster, sentinel master mymaster, sentinel masters, sentinel help
   sentinel sentinels mymaster, sentinel replicas mymaster, sentinel slaves mymaster
-  quoral level 1 1, quoral pipeline strict, quoral multikey atomic
+  quoral level 1 1, quoral pipeline strict, quoral multikey atomic, quoral tracking sync
   quoral get k R 1, quoral owners k, quoral status, quoral help`).concat(onCollections(true));
 
 /** Harmless too, but a RESP2 connection can run little else afterwards. */

@@ -134,6 +134,19 @@ t.test('a client that is far behind gets one reset in place of many keys', async
   t.strictSame((await say()).slice(10), [ALL]);
 });
 
+for (const action of ['SYNC', 'DATABASES'])
+  t.test(`the invalidations that wait for a slow client precede the reply to ${action}`, async (t) => {
+    const { cluster, client, writer, say } = await rig('BCAST PREFIX k', { nodes: ['a'] });
+    await writer.run('SET', 'large', 'x'.repeat(1 << 20));
+    client.stopReading();
+    await say(...new Array(10).fill('GET large'));
+    await writer.lines('SET k 1');
+    await say(`QUORAL TRACKING ${action}`);
+    client.readOn();
+    await cluster.eventually(() => client.replies.length === 12);
+    t.strictSame(client.replies.slice(10), [invalidation('k'), '+OK']);
+  });
+
 t.test('a script on the worker invalidates everything after its reply', async (t) => {
   const { cluster, client } = await rig('', { nodes: ['a'] });
   await client.run('EVAL', "for i = 1, 6e6 do end return redis.call('get', 'k')", '0');

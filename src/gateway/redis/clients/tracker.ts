@@ -1,6 +1,6 @@
 /** A connection with CLIENT TRACKING on: decides which of its reads count, and where their invalidations go (`src/docs/tracking.md`). */
 import { latin1, latin1Bytes } from '../../../base/bytes.js';
-import { userKey } from '../../../base/databases.js';
+import { databaseOf, userKey } from '../../../base/databases.js';
 import { UNKNOWN_VERSION } from '../../../ops/key-view.js';
 import type { Grants } from '../../../service/access/grants.js';
 import type { ServiceSession } from '../../../service/session.js';
@@ -44,6 +44,7 @@ export class Tracker implements Cache, KeyObserver {
   /** By reply index. */
   readonly #pending = new Map<number, PendingRead>();
   #grants: Grants | undefined;
+  #showsDatabases = false;
 
   /** No command of the client may be in flight. @throws KvError */
   constructor(client: TrackedClient, tracking: Tracking) {
@@ -73,6 +74,19 @@ export class Tracker implements Cache, KeyObserver {
     const added = prefixes.filter((prefix) => !this.prefixes.has(prefix));
     for (const prefix of added) this.prefixes.add(prefix);
     return Promise.all(added.map((prefix) => this.#tracking.broadcasts.add(this, prefix)));
+  }
+
+  /** Resolves once the invalidations of all completed writes are in the outbox. No other command may be in flight. @throws KvError */
+  async sync(): Promise<void> {
+    await this.#tracking.broadcasts.sync(this, [...this.prefixes]);
+    this.#checkGrants();
+    this.#client.invalidations?.flush();
+  }
+
+  /** From now on, each key follows its database and a colon. No other command may be in flight. */
+  showDatabases(): void {
+    this.#client.invalidations?.flush();
+    this.#showsDatabases = true;
   }
 
   close(): void {
@@ -189,7 +203,13 @@ export class Tracker implements Cache, KeyObserver {
         this.isRedirectBroken = true;
         Invalidations.of(client).sendBrokenRedirect(redirect.id);
       } else if (redirect !== undefined || client.protocol === 3)
-        Invalidations.of(redirect ?? client).send(key && latin1(userKey(latin1Bytes(key))));
+        Invalidations.of(redirect ?? client).send(key && this.#nameOf(key));
     });
+  }
+
+  #nameOf(key: string): string {
+    const stored = latin1Bytes(key);
+    const name = latin1(userKey(stored));
+    return this.#showsDatabases ? `${databaseOf(stored)}:${name}` : name;
   }
 }

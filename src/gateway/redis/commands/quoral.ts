@@ -11,6 +11,7 @@ import { SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { OK, type Reply } from '../replies.js';
 import { containerCommand, helpCommand } from './container.js';
+import { QUORAL_TRACKING, QUORAL_TRACKING_HELP } from './quoral-tracking.js';
 import { EXPIRY_SYNTAX, set } from './set.js';
 
 const QUORUM_ERROR = `ERR a quorum must be an integer from 1 to ${REPLICAS_MAX}, or 0 for the cluster default`;
@@ -58,6 +59,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
             context.session.multiKeyMode = mode;
           }),
       },
+      QUORAL_TRACKING,
       {
         name: 'get',
         syntax: 'key <R r:integer>',
@@ -101,6 +103,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
           'MULTIKEY [INDEPENDENT | ATOMIC]',
           'Set or return whether MSET, DEL and UNLINK are atomic on this connection.',
         ],
+        ...QUORAL_TRACKING_HELP,
         ['GET <key> R <n>', 'Like GET, with a read quorum of n.'],
         [
           'SET <key> <value> [EX seconds | PX ms | EXAT time | PXAT ms-time] W <n>',

@@ -1,0 +1,38 @@
+/** QUORAL TRACKING: extensions of BCAST for a client that follows all changes, such as a copier. */
+import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { keywordAt } from '../arguments.js';
+import { SYNTAX_ERROR } from '../errors.js';
+import type { CommandContext } from '../execution/command-context.js';
+import { OK } from '../replies.js';
+import type { Subcommand } from './container.js';
+
+export const QUORAL_TRACKING: Subcommand = {
+  name: 'tracking',
+  syntax: '<action: SYNC|DATABASES>',
+  categories: ['connection'],
+  summary:
+    'With BCAST, waits for the invalidations of all completed writes, or adds the database to each invalidated key.',
+  // No earlier reply is then outstanding, so the reply takes its place among the invalidations when it is written.
+  order: 'alone',
+  begin: tracking,
+};
+
+export const QUORAL_TRACKING_HELP = [
+  ['TRACKING SYNC', 'With BCAST, reply after the invalidations of all writes that have completed.'],
+  ['TRACKING DATABASES', 'With BCAST, write each invalidated key as <db>:<name> from now on.'],
+] as const;
+
+function tracking(context: CommandContext, args: RequestArguments): void {
+  const action = keywordAt(args, 2);
+  if (action !== 'SYNC' && action !== 'DATABASES') return context.fail(SYNTAX_ERROR);
+  const { tracker, protocol } = context.session;
+  if (tracker?.settings.mode !== 'bcast')
+    return context.fail(`ERR QUORAL TRACKING ${action} needs CLIENT TRACKING ON BCAST on this connection`);
+  if (protocol !== 3 || tracker.settings.redirect !== undefined)
+    return context.fail(
+      `ERR QUORAL TRACKING ${action} needs the invalidations on this connection; use HELLO 3 and no REDIRECT`,
+    );
+  if (action === 'SYNC') return context.replyWith(tracker.sync().then(() => OK));
+  tracker.showDatabases();
+  context.reply(OK);
+}
