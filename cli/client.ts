@@ -62,7 +62,7 @@ export interface RingInfo
   readonly members: readonly RingMember[];
 }
 
-export interface CliClient extends Pick<KvClient, 'readParts' | 'writeParts' | 'compareAndExpire'> {
+export interface CliClient extends Pick<KvClient, 'readParts' | 'writeParts' | 'compareAndExpire' | 'pinTo'> {
   /** The default timeout of an operation. */
   readonly timeoutMs: number;
   getAny(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;

@@ -74,6 +74,8 @@ export interface DispatcherOptions {
 }
 
 export class Dispatcher implements NodeListener {
+  /** If set, the node that takes every new operation. */
+  pinned: ClientNode | undefined = undefined;
   readonly timeouts: Timeouts;
   readonly #clock: Clock;
   readonly #random: Random;
@@ -140,6 +142,7 @@ export class Dispatcher implements NodeListener {
     const { signal } = request;
     const problem = enterDatabase(request, this.#settings.db);
     if (problem !== undefined) return this.#reject(request, problem);
+    if (this.pinned !== undefined && !request.background) request.pinned ??= this.pinned;
     if ((this.#onDrained !== undefined && request.followUp === undefined) || signal?.aborted) {
       this.#reject(request, signal?.aborted ? abortedError(request) : closedError(request));
       return;

@@ -391,6 +391,11 @@ export class KvClient extends MessagingClient {
     return this.#run(() => restoreRequest(body, options));
   }
 
+  /** Sends all new operations to one node, or routes them again. For kvcli, not for applications: it may change between releases. */
+  pinTo(node: string | undefined): void {
+    this.#dispatcher.pinned = node === undefined ? undefined : this.#nodeOf(node);
+  }
+
   /** Begins a `kvcli backup`. Not for applications: it may change between releases. */
   beginBackup(): Promise<RunningBackup> {
     return beginBackup(this.#dispatcher);

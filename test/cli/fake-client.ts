@@ -67,6 +67,7 @@ export class FakeClient implements CliClient {
   compareAndExpire = needsRealNodes;
   readParts = needsRealNodes;
   writeParts = needsRealNodes;
+  pinTo = needsRealNodes;
   inFlight = 0;
   inFlightPeak = 0;
   isClosed = false;

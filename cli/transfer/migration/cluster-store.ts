@@ -31,6 +31,7 @@ export interface ClusterOptions {
   readonly limits: StoreLimits;
   readonly scope: Scope;
   readonly retries: Retries;
+  readonly isSource: boolean;
 }
 
 /** For a dry run without a cluster. */
@@ -57,6 +58,8 @@ export class ClusterStore implements Target {
   readonly #session: Session;
   readonly #options: ClusterOptions;
   readonly #budget = new Semaphore(BYTES_IN_FLIGHT_MAX);
+  readonly #retries: Retries;
+  #feed: ClusterFeed | undefined;
   #estimateBytes = BYTES_IN_FLIGHT_MAX;
   /** The cluster's clock minus kvcli's monotonic one. */
   #clockOffsetMs: number;
@@ -66,6 +69,11 @@ export class ClusterStore implements Target {
     const { clock } = session;
     this.#session = session;
     this.#options = options;
+    const onRetry = (error: unknown) => {
+      options.retries.onRetry(error);
+      this.#feed?.onRequestFailed(error);
+    };
+    this.#retries = { ...options.retries, onRetry };
     this.#clockReadAtMs = clock.monotonicMs();
     this.#clockOffsetMs = (options.limits.nowMs ?? clock.wallMs()) - this.#clockReadAtMs;
   }
@@ -76,10 +84,10 @@ export class ClusterStore implements Target {
   }
 
   async *pages(): AsyncGenerator<StoreKey[]> {
-    const { scope, retries } = this.#options;
+    const { scope } = this.#options;
     const prefix = scope.prefix === '' ? {} : { prefix: latin1Bytes(scope.prefix) };
     const page: StoreKey[] = [];
-    for await (const { db = 0, key } of scanCluster(this.#session, retries, prefix)) {
+    for await (const { db = 0, key } of scanCluster(this.#session, this.#retries, prefix)) {
       const found = this.#inScope(db, latin1(key));
       if (found !== undefined && page.push(found) === PAGE_KEYS) yield page.splice(0);
     }
@@ -161,8 +169,10 @@ export class ClusterStore implements Target {
     if (this.#clockOffsetMs < low || this.#clockOffsetMs > high) this.#clockOffsetMs = low;
   }
 
-  openFeed(): Promise<ChangeFeed> {
-    return ClusterFeed.open(this.#session, (database, name) => this.#inScope(database, name));
+  async openFeed(): Promise<ChangeFeed> {
+    this.#feed = await ClusterFeed.open(this.#session, (database, name) => this.#inScope(database, name));
+    if (this.#options.isSource) this.#feed.pin(await this.#session.client());
+    return this.#feed;
   }
 
   /** Converts a key of the cluster. Undefined if the migration does not cover it. */
@@ -202,7 +212,7 @@ export class ClusterStore implements Target {
   async #ask<T>(effect: 'reads' | 'writes', request: (client: CliClient) => Promise<T>): Promise<T> {
     const client = await this.#session.client();
     try {
-      return await withAttempts(this.#session, this.#options.retries, () => request(client));
+      return await withAttempts(this.#session, this.#retries, () => request(client));
     } catch (error) {
       if (!(error instanceof KvError) || error.code === 'ABORTED') throw error;
       throw new KeyProblem('cluster', errorLine(viewError(error, effect), effect));

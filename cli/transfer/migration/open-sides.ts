@@ -4,6 +4,7 @@ import { DATABASE_COUNT } from '../../../src/base/databases.js';
 import { KvError } from '../../../src/base/errors.js';
 import { COLLECTION_BYTES_MAX_DEFAULT } from '../../../src/base/limits.js';
 import { VALUE_TYPES } from '../../../src/collections/collection.js';
+import { effectiveReplicas, majority, quorumOf } from '../../../src/membership/config/cluster-config.js';
 import { readPassword, resolveTls, type TlsFlags } from '../../access.js';
 import type { Session } from '../../session.js';
 import { UsageError } from '../../usage-error.js';
@@ -52,10 +53,12 @@ export async function openSides(session: Session, options: SidesOptions): Promis
     const connect = async () => servers[servers.push(await RedisServer.open(serverOptions)) - 1]!;
     const redis = await connect();
     const limits = await limitsOf(session, role === 'source' && mode === 'dry-run');
-    const cluster = new ClusterStore(session, { limits, scope, retries });
+    const hasCluster = limits !== DEFAULT_LIMITS;
+    const reader = follows && hasCluster ? await withMajorityReads(session) : session;
+    const cluster = new ClusterStore(reader, { limits, scope, retries, isSource: role === 'target' });
     const collectionBytesMax = limits.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
     const reading = { scope, collectionBytesMax, canWait: follows };
-    const common = { redis, hasCluster: limits !== DEFAULT_LIMITS, close };
+    const common = { redis, hasCluster, close };
     if (role === 'source') {
       if (mode === 'copy' && !limits.anyType) await requirePlainSource(redis, cluster);
       const precision = { hasStreamCounters: true, hasDeliveryTimes: true };
@@ -115,6 +118,16 @@ async function limitsOf(session: Session, isClusterOptional: boolean): Promise<t
       return DEFAULT_LIMITS;
     throw error;
   }
+}
+
+/** A read of fewer replicas could return the old value after the last notification. */
+async function withMajorityReads(session: Session): Promise<Session> {
+  const ring = await (await session.client()).ring();
+  const replicas = effectiveReplicas(ring);
+  const r = majority(replicas);
+  return (session.settings.r ?? quorumOf(ring.readQuorum, replicas)) >= r
+    ? session
+    : { ...session, settings: { ...session.settings, r } };
 }
 
 /** @throws UsageError if the source has more than strings of database 0. */

@@ -1,35 +1,38 @@
 /** The changes of the cluster, from `CLIENT TRACKING … BCAST` on one of its nodes. */
+import { type ErrorCode, KvError } from '../../../../src/base/errors.js';
 import type { Reply } from '../../../../src/wire/resp/reply-reader.js';
+import type { CliClient } from '../../../client.js';
 import type { RedisConnection } from '../../../redis/connection.js';
 import { errorOfReply } from '../../../redis/error-reply.js';
 import { openSessionRedis } from '../../../redis/open.js';
 import type { Session } from '../../../session.js';
-import { withAttempts } from '../../cluster-keys.js';
 import { type ChangeFeed, type Changes, FeedRefused, type StoreKey } from '../store.js';
 import { ChangedNames } from './changed-names.js';
 
 /** Undefined for a key that the migration does not cover. */
 type KeyOf = (database: number, name: string) => StoreKey | undefined;
 
-const TIMEOUT_MS = 30_000;
-/** A failure costs a comparison of all keys, so it is worth several attempts. */
-const SYNC_RETRIES = { attempts: 8, onRetry: () => {} };
+/** A node gives up a SYNC after 8 seconds. */
+const TIMEOUT_MS = 15_000;
+/** A failure costs a comparison of all keys, so it is worth a second attempt. */
+const SYNC_ATTEMPTS = 2;
+const NODE_FAILURES: readonly ErrorCode[] = ['CONNECT_FAILED', 'CONNECTION_LOST', 'TIMEOUT', 'NOT_A_MEMBER'];
 const RESET_CAUSE = 'the cluster was flushed, or its members changed';
 
 export class ClusterFeed implements ChangeFeed {
-  readonly #session: Session;
   readonly #keyOf: KeyOf;
   readonly #names = new ChangedNames();
   #connection!: RedisConnection;
+  #pinnedClient: CliClient | undefined;
+  #failure: KvError | undefined;
 
-  private constructor(session: Session, keyOf: KeyOf) {
-    this.#session = session;
+  private constructor(keyOf: KeyOf) {
     this.#keyOf = keyOf;
   }
 
   /** The caller must close the result. @throws FeedRefused; KvError if no node responds. */
   static async open(session: Session, keyOf: KeyOf): Promise<ClusterFeed> {
-    const feed = new ClusterFeed(session, keyOf);
+    const feed = new ClusterFeed(keyOf);
     // The node that the user named may fail during the run.
     const { members } = await (await session.client()).ring();
     const hosts = [...new Set([...session.hosts, ...members.map(({ address }) => address)])];
@@ -47,11 +50,34 @@ export class ClusterFeed implements ChangeFeed {
     }
   }
 
+  /**
+   * Sends the client's requests to the feed's node until {@link close}. A read through another node could miss a write that this one
+   * has reported too early, and that then commits on a replica which it cannot hear (`src/docs/tracking.md`).
+   */
+  pin(client: CliClient): void {
+    this.#pinnedClient = client;
+    client.pinTo(this.#connection.host);
+  }
+
+  /** If the node has failed, so has the feed, and the retries need not wait for it. */
+  onRequestFailed(error: unknown): void {
+    if (
+      this.#pinnedClient === undefined ||
+      !(error instanceof KvError) ||
+      !NODE_FAILURES.includes(error.code)
+    )
+      return;
+    this.#failure = error;
+    this.close();
+  }
+
   async next(): Promise<Changes> {
-    await withAttempts(this.#session, SYNC_RETRIES, async () => {
+    if (this.#failure !== undefined) throw this.#failure;
+    for (let attempt = 1; ; attempt++) {
       const reply = await this.#connection.request(['QUORAL', 'TRACKING', 'SYNC'], TIMEOUT_MS);
-      if (reply.type === 'error') throw errorOfReply(reply.bytes);
-    });
+      if (reply.type !== 'error') break;
+      if (attempt === SYNC_ATTEMPTS) throw errorOfReply(reply.bytes);
+    }
     const { names, gap } = this.#names.take(RESET_CAUSE);
     const keys = names.flatMap((name) => {
       const colon = name.indexOf(':');
@@ -62,6 +88,8 @@ export class ClusterFeed implements ChangeFeed {
 
   close(): void {
     this.#connection.close();
+    this.#pinnedClient?.pinTo(undefined);
+    this.#pinnedClient = undefined;
   }
 
   async #start(command: string): Promise<void> {
@@ -70,7 +98,7 @@ export class ClusterFeed implements ChangeFeed {
     const error = errorOfReply(reply.bytes);
     if (!/^(ERR|NOPERM) /.test(Buffer.from(reply.bytes).toString())) throw error;
     throw new FeedRefused(`the node ${this.#connection.host} refused ${command}: ${error.message}`, {
-      advice: 'upgrade it, or use a user that may run CLIENT TRACKING',
+      advice: 'upgrade it, or give the user the rules +client|tracking +quoral|tracking',
     });
   }
 }
