@@ -53,6 +53,7 @@ export class Follower {
   #heardAtMs: number;
   #notedAtMs = Number.NEGATIVE_INFINITY;
   #failures = 0;
+  #isReady = false;
 
   constructor(parts: FollowerParts, options: FollowOptions) {
     this.#parts = parts;
@@ -96,7 +97,7 @@ export class Follower {
     } catch (error) {
       await this.#onFailure(error);
     } finally {
-      this.#rounds = undefined;
+      [this.#rounds, this.#isReady] = [undefined, false];
       await rounds?.close();
     }
     await pause(session.clock, backoffMs(++this.#failures), session.signal);
@@ -105,7 +106,7 @@ export class Follower {
 
   async #follow(rounds: Rounds): Promise<void> {
     const { clock, signal } = this.#parts.session;
-    for (let wasReady = false; ; ) {
+    for (;;) {
       const cutOver = await this.#pollRequest();
       const startedMs = clock.monotonicMs();
       const round = await rounds.run(cutOver !== undefined);
@@ -114,8 +115,7 @@ export class Follower {
       [this.#heardAtMs, this.#failures] = [startedMs, 0];
       this.#counts.changes += round.changed.length;
       const isPassRunning = rounds.pass !== undefined;
-      if (cutOver === undefined && !isPassRunning && !wasReady) this.#announceReady();
-      wasReady = !isPassRunning;
+      if (cutOver === undefined && !isPassRunning && !this.#isReady) this.#announceReady();
       const verdict = cutOver?.onRound({ ...round, isPassRunning }, startedMs, clock.monotonicMs());
       if (verdict === 'done') return;
       if (verdict === 'give up') return this.#giveUp(round);
@@ -131,8 +131,10 @@ export class Follower {
       throw new RunStopped(stopReason(error));
     });
     if (atMs === undefined) return undefined;
-    const isReady = this.#rounds !== undefined && this.#rounds.pass === undefined;
-    this.#lines.announce('finishing', isReady ? 'finishing' : 'finishing, once all keys have been compared');
+    this.#lines.announce(
+      'finishing',
+      this.#isReady ? 'finishing' : 'finishing, once all keys have been compared',
+    );
     this.#cutOver = new CutOver(atMs, this.#options.finishTimeoutMs);
     return this.#cutOver;
   }
@@ -168,12 +170,14 @@ export class Follower {
 
   #onGap(cause: string): void {
     this.#counts.comparisons += 1;
+    this.#isReady = false;
     this.#lines.announce('gap', `${cause}; comparing all keys, so keep the writers running until "ready"`);
   }
 
   #announceReady(): void {
     const { session, request } = this.#parts;
     const { problems } = this.#keys;
+    this.#isReady = true;
     let shown = 0;
     for (const { key, problem } of problems.values()) {
       if (shown++ === KEYS_SHOWN_MAX) break;
@@ -212,7 +216,7 @@ export class Follower {
     // A comparison passes over both sides.
     const total =
       pass?.kind === 'copying' ? this.#source?.keyCount : 2 * Math.max(size, this.#source?.keyCount ?? 0);
-    const phase = this.#cutOver === undefined ? 'following' : 'finishing';
+    const phase = this.#cutOver ? 'finishing' : this.#isReady ? 'following' : 'comparing';
     return {
       phase: this.#rounds === undefined ? 'reconnecting' : (pass?.kind ?? phase),
       percent: pass && total ? Math.min(99, Math.floor((100 * pass.keys) / total)) : null,
