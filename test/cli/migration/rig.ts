@@ -12,6 +12,7 @@ import { encodeCommand, RespClient, type Word } from '../../clients/resp-client.
 import type { Reply } from '../../clients/resp-reply.js';
 import { Tool } from '../../clients/tools.js';
 import { freePorts, HOST } from '../../process/ports.js';
+import { until } from '../../process/program.js';
 import { MemoryOutput } from '../memory-output.js';
 
 export async function scratchDirectory(t: Test): Promise<string> {
@@ -35,7 +36,7 @@ export async function sourceWith(t: Test, commands: readonly Command[], ...args:
 }
 
 export async function kvcli(address: string, args: readonly string[], world: Partial<World> = {}) {
-  const output = new MemoryOutput();
+  const output = (world.output as MemoryOutput | undefined) ?? new MemoryOutput();
   const exitCode = await runKvcli(['-h', address, '--timeout', '10s', ...args], {
     connect,
     network: (tls) => new TcpNetwork({ tls }),
@@ -50,6 +51,31 @@ export async function kvcli(address: string, args: readonly string[], world: Par
   });
   const json = () => output.json[0] as Record<string, unknown> & { failures: Record<string, unknown>[] };
   return { exitCode, text: output.text, notes: output.notes.join('\n'), json };
+}
+
+/** Starts a run with `--follow`, which the test interrupts at its end. */
+export function following(t: Test, address: string, args: readonly string[]) {
+  const [output, input, interrupt] = [new MemoryOutput(), new PassThrough(), new AbortController()];
+  const result = kvcli(address, [...args, '--follow', '--json'], { output, input, signal: interrupt.signal });
+  t.teardown(() => {
+    interrupt.abort();
+    return result;
+  });
+  let seen = 0;
+  /** Waits for the next such event, and resolves with it. */
+  const event = (name: string, accepts = (_event: Record<string, unknown>) => true) =>
+    until(`kvcli reports "${name}"`, async () => {
+      while (seen < output.notes.length) {
+        const found = JSON.parse(output.notes[seen++]!);
+        if (found.event === name && accepts(found)) return found;
+      }
+      return undefined;
+    });
+  const finish = () => {
+    input.write('finish\n');
+    return result;
+  };
+  return { event, finish, result, interrupt: () => interrupt.abort() };
 }
 
 /** A world whose cluster reports these limits. */

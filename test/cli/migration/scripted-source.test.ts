@@ -12,14 +12,14 @@ const array = (...items: string[]) => `*${items.length}\r\n${items.join('')}`;
 const scanOf = (cursor: string, ...keys: string[]) => array(bulk(cursor), array(...keys.map(bulk)));
 
 /** A reply is chosen by the command's first two words, or else its name. A list of replies is used up in order. */
-async function dryRun(replies: Replies, url = 'redis://source/0') {
+async function dryRun(replies: Replies, url = 'redis://source/0', ...args: string[]) {
   const source = new FakeRedis(([name = '', ...args]) => {
     const reply = [replies[`${name} ${args[0]}`], replies[name]].find((each) => each !== undefined);
     if (reply === undefined) return `-ERR unknown command '${name}', with args beginning with: ${args}\r\n`;
     return Array.isArray(reply) ? reply.shift()! : reply;
   });
   const connect = () => Promise.reject(definite('CONNECT_FAILED', 'refused'));
-  const run = await kvcli('node:1', ['import', url, '--dry-run', '--json'], {
+  const run = await kvcli('node:1', ['import', url, '--dry-run', '--json', ...args], {
     network: () => source,
     connect,
   });
@@ -27,7 +27,7 @@ async function dryRun(replies: Replies, url = 'redis://source/0') {
 }
 
 t.test('module types and hashes with field TTLs are listed', async (t) => {
-  const { exitCode, json } = await dryRun({
+  const replies = {
     SCAN: scanOf('0', 'document', 'plain', 'volatile'),
     'TYPE document': '+ReJSON-RL\r\n',
     TYPE: '+hash\r\n',
@@ -39,10 +39,13 @@ t.test('module types and hashes with field TTLs are listed', async (t) => {
     // The field is gone at first, so it may have had a TTL.
     'HPTTL volatile': [array(':-2\r\n'), array(':5000\r\n')],
     HPTTL: "-ERR wrong number of arguments for 'hpttl' command\r\n",
-  });
+  };
+  const { exitCode, json } = await dryRun(replies);
   const failures = json().failures.map(({ key, reason }) => `${key} ${reason}`);
   t.strictSame([exitCode, json().storable, failures], [1, 1, ['volatile field-ttl', 'document type']]);
   t.matchStrict(String(json().warnings), /cannot connect to the cluster .* default limits/);
+  t.matchStrict(json().failures[0]!.message, /--drop-field-ttls/);
+  t.equal((await dryRun(replies, undefined, '--drop-field-ttls')).json().storable, 2);
 });
 
 t.test('without MULTI, a key is read again if its TTL changes meanwhile', async (t) => {

@@ -1,0 +1,263 @@
+/** `--follow` between a real Redis and a node in this process, for each gap of CLIENT TRACKING. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import t, { type Test } from 'tap';
+import { startCluster, startNode } from '../../../cli/embed.js';
+import { RespClient } from '../../clients/resp-client.js';
+import { testWith } from '../../clients/tools.js';
+import { until } from '../../process/program.js';
+import {
+  type Command,
+  differingKeys,
+  dump,
+  following,
+  kvcli,
+  SAMPLE,
+  scratchDirectory,
+  send,
+  sourceWith,
+  startSource,
+  wordsOf,
+} from './rig.js';
+
+const MANUAL = await readFile(new URL('../../../../cli/docs/migrate.md', import.meta.url), 'utf8');
+const RULES = /\*\*Permissions:\*\* `(.+?)`.*?`--follow` needs `(.+?)`/
+  .exec(MANUAL)!
+  .slice(1)
+  .join(' ')
+  .split(' ');
+
+const node = await startNode();
+t.teardown(() => node.close());
+
+function test(name: string, body: (t: Test) => Promise<void>): Promise<void> {
+  return testWith(t, ['redis-server'], name, async (t) => {
+    await send(node.address, [['FLUSHALL']]);
+    await body(t);
+  });
+}
+
+const lines = (...commands: string[]): Command[] => commands.map((line) => line.split(' '));
+const differences = async (redis: string) => differingKeys(await dump(redis), await dump(node.address));
+const listed = (json: { failures: Record<string, unknown>[] }) =>
+  json.failures.map(({ key, reason }) => `${reason} ${key}`);
+const get = async (address: string, key: string) => (await dump(address, [0])).contents.get(`0/${key}`);
+
+/** Repeats the command until the result is called. */
+async function keepWriting(t: Test, address: string, command: Command): Promise<() => Promise<void>> {
+  const client = await RespClient.open(t, address);
+  let isWriting = true;
+  const writes = (async () => {
+    while (isWriting) await Promise.all([client.command(...command), delay(5)]);
+  })();
+  return () => {
+    isWriting = false;
+    return writes;
+  };
+}
+
+const CHANGES = lines(
+  'SET text changed',
+  'DEL hash',
+  'PERSIST list',
+  'EXPIRE numbers 900',
+  'SET brief 1 PX 50',
+  'RENAME scores list:2',
+  'MOVE empty 15',
+  'SELECT 1',
+  'DEL text',
+  'SET long:set string',
+);
+
+await test("writes, deletes and TTLs carry over in every database, with the manual's rules", async (t) => {
+  const source = await sourceWith(t, [...SAMPLE, ['ACL', 'SETUSER', 'reader', 'on', '>pw', ...RULES]]);
+  const run = following(t, node.address, ['import', `redis://reader:pw@${source}`]);
+  await run.event('ready');
+  await send(source, CHANGES);
+  const { exitCode, json } = await run.finish();
+  t.strictSame([exitCode, await differences(source), json().warnings, json().comparisons], [0, [], [], 1]);
+  t.equal(json().stored, (await dump(source)).contents.size);
+  t.strictSame(
+    wordsOf((await send(source, [['ACL', 'LOG']]))[0]).filter(
+      (word) => /^(client|info|hello)/.test(word) && word !== 'client-info',
+    ),
+    [],
+  );
+});
+
+await test('the export follows the cluster likewise, and keeps what another client has written', async (t) => {
+  const target = await startSource(t);
+  await send(node.address, [...SAMPLE, ...lines('SELECT 0', 'MSET taken 1 kept 1')]);
+  const run = following(t, node.address, ['export', `redis://${target}`]);
+  await run.event('ready');
+  await send(target, lines('MSET taken foreign kept foreign'));
+  await send(node.address, [...lines('SET taken 2', 'DEL kept'), ...CHANGES]);
+  const { exitCode, json } = await run.finish();
+  t.strictSame(
+    [exitCode, listed(json()), (await differences(target)).sort()],
+    [2, ['exists taken', 'extra kept'], ['0/kept', '0/taken']],
+  );
+  for (const key of ['taken', 'kept']) t.matchStrict(await get(target, key), /foreign/);
+});
+
+await test('the changes to consumer groups that Redis does not report are found at the cut-over', async (t) => {
+  const silent = [
+    'XACK # g 1',
+    'XREADGROUP GROUP g c STREAMS # >',
+    'XCLAIM # g d 0 2',
+    'XAUTOCLAIM # g c 0 2',
+    'XSETID # 99',
+    'XGROUP SETID # g 0',
+    'XGROUP CREATE # h 0',
+    'XGROUP DELCONSUMER # g c',
+  ];
+  const onOwnKey = (commands: string[], i: number) =>
+    lines(...commands.map((line) => line.replace('#', `s${i}`)));
+  const setUp = [
+    'XADD # 1 a 1',
+    'XADD # 2 a 2',
+    'XADD # 3 a 3',
+    'XGROUP CREATE # g 0',
+    'XREADGROUP GROUP g c COUNT 2 STREAMS # >',
+  ];
+  const source = await sourceWith(
+    t,
+    silent.flatMap((_, i) => onOwnKey(setUp, i)),
+  );
+  const run = following(t, node.address, ['import', `redis://${source}`]);
+  await run.event('ready');
+  await send(
+    source,
+    silent.flatMap((line, i) => onOwnKey([line], i)),
+  );
+  const { exitCode, json } = await run.finish();
+  t.strictSame([exitCode, json().changes, await differences(source)], [0, silent.length, []]);
+});
+
+await test('all keys are compared after SWAPDB, a flush or a lost connection', async (t) => {
+  const source = await sourceWith(t, SAMPLE);
+  const run = following(t, node.address, ['import', `redis://${source}`]);
+  await run.event('ready');
+  for (const commands of [
+    lines('SWAPDB 0 2'),
+    lines('MULTI', 'SWAPDB 1 15', 'CONFIG RESETSTAT', 'SWAPDB 2 0', 'EXEC'),
+    lines('MULTI', 'CLIENT KILL TYPE normal', 'DEL hash', 'SET text missed', 'EXEC'),
+    lines('SELECT 15', 'FLUSHDB'),
+  ]) {
+    await send(source, commands);
+    await run.event('gap');
+    await run.event('ready');
+    t.strictSame(await differences(source), [], `${commands}`);
+  }
+  const { exitCode, json } = await run.finish();
+  t.strictSame([exitCode, json().stored], [0, 6]);
+});
+
+await test('a value that the import did not write is listed, and never deleted', async (t) => {
+  const source = await sourceWith(t, lines('MSET replaced 1 altered 1 lost 1'));
+  await send(node.address, lines('SET earlier foreign'));
+  const run = following(t, node.address, ['import', `redis://${source}`]);
+  t.matchStrict((await run.event('ready')).message, /except for 1 key/);
+  await send(node.address, lines('MSET replaced foreign altered foreign', 'DEL lost'));
+  await send(source, lines('DEL replaced'));
+  const { exitCode, json } = await run.finish();
+  t.strictSame([exitCode, listed(json())], [1, ['extra earlier', 'extra replaced', 'other-value altered']]);
+  t.strictSame((await differences(source)).sort(), ['0/altered', '0/earlier', '0/replaced']);
+});
+
+await test('a writer that does not stop is named, and fails the run', async (t) => {
+  const source = await sourceWith(t, lines('SET quiet 1'));
+  const stop = await keepWriting(t, source, ['INCR', 'counter']);
+  const run = following(t, node.address, ['import', `redis://${source}`, '--finish-timeout', '500ms']);
+  const { exitCode, json, notes } = await run.finish();
+  await stop();
+  t.strictSame([exitCode, listed(json())], [1, ['changing counter']]);
+  t.matchStrict(notes, /a writer has not stopped.*counter/);
+});
+
+await testWith(
+  t,
+  ['redis-server'],
+  'the export reads through the node of its feed, and survives its loss',
+  async (t) => {
+    const [cluster, target] = await Promise.all([startCluster({ nodes: 3 }), startSource(t)]);
+    t.teardown(() => cluster.close());
+    const [first, second] = cluster.nodes;
+    const writes = (value: string) => Array.from({ length: 50 }, (_, i) => ['SET', `k${i}`, value]);
+    await send(second!.address, writes('old'));
+    const readsOf = async ({ address }: { address: string }) =>
+      Number(
+        / requests reads (\d+)/.exec(wordsOf((await send(address, lines('QUORAL STATUS')))[0]).join(' '))![1],
+      );
+    const run = following(t, first!.address, ['export', `redis://${target}`]);
+    await run.event('ready');
+    t.ok(
+      (await readsOf(first!)) >= 100 && (await readsOf(second!)) < 10,
+      'the first node has read every key twice',
+    );
+    await first!.close();
+    await send(second!.address, writes('new'));
+    await run.event('disconnected');
+    t.strictSame(
+      [(await run.finish()).exitCode, differingKeys(await dump(second!.address), await dump(target))],
+      [0, []],
+    );
+  },
+);
+
+await test('a list of 30 MB that is being written is imported, or left for the pause', async (t) => {
+  const source = await sourceWith(t, [
+    ['EVAL', "for i = 1, 3000 do redis.call('RPUSH', 'list', string.rep('x', 10000) .. i) end", 0],
+  ]);
+  const stop = await keepWriting(t, source, ['LMOVE', 'list', 'list', 'LEFT', 'RIGHT']);
+  const once = (...args: string[]) => kvcli(node.address, ['import', `redis://${source}`, '--json', ...args]);
+  t.strictSame(
+    [(await once()).exitCode, wordsOf((await send(node.address, lines('LLEN list')))[0])],
+    [0, ['3000']],
+  );
+  const dry = await once('--dry-run', '--follow');
+  t.matchStrict(
+    `${dry.exitCode} ${dry.json().warnings}`,
+    /^0 .*"list": the list of .* is copied during the pause/,
+  );
+  const run = following(t, node.address, ['import', `redis://${source}`]);
+  await run.event('ready');
+  await run.event('status', ({ waitingKeys }) => waitingKeys === 1);
+  await stop();
+  const ends = async (address: string) =>
+    (await send(address, lines('LLEN list', 'LINDEX list 0', 'LINDEX list -1'))).flatMap(wordsOf);
+  t.strictSame([(await run.finish()).exitCode, await ends(node.address)], [0, await ends(source)]);
+});
+
+await test('--finish-file finishes a run, unless it exists at the start', async (t) => {
+  const [source, file] = [await sourceWith(t, lines('SET a 1')), join(await scratchDirectory(t), 'finish')];
+  const args = ['import', `redis://${source}`, '--finish-file', file];
+  const run = following(t, node.address, args);
+  await run.event('ready');
+  await writeFile(file, '');
+  t.equal((await run.result).exitCode, 0);
+  t.matchStrict((await kvcli(node.address, [...args, '--follow'])).notes, /exists already/);
+});
+
+await test('a run that cannot follow or finish says so', async (t) => {
+  const source = await sourceWith(t, lines('SET a 1', 'ACL SETUSER u on >pw ~* +@all -client'));
+  const refused = async (url: string, ...args: string[]) => {
+    const { exitCode, notes } = await kvcli(node.address, ['import', `redis://${url}`, '--follow', ...args]);
+    return `${exitCode} ${notes}`;
+  };
+  for (const args of [[], ['--dry-run']])
+    t.matchStrict(
+      await refused(`u:pw@${source}`, ...args),
+      /^2 .*refused CLIENT TRACKING.*\+client\|tracking/,
+    );
+  t.matchStrict(await refused(node.address), /^2 .*is a Quoral node/);
+  t.strictSame(await differences(source), ['0/a']);
+  t.matchStrict(await refused(source), /^2 .*standard input has ended.*--finish-file/s);
+
+  const run = following(t, node.address, ['import', `redis://${source}`]);
+  await until('the key is copied', () => get(node.address, 'a'));
+  run.interrupt();
+  const { exitCode, json } = await run.result;
+  t.strictSame([exitCode, json().stopped], [2, 'interrupted']);
+});
