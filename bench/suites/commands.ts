@@ -14,6 +14,7 @@ import { heavySuite } from './heavy/suite.js';
 import { httpSuite } from './http.js';
 import { newKeysSuite } from './listing/new-keys.js';
 import { listingSuite } from './listing/suite.js';
+import { migrationSuite } from './migration/suite.js';
 import { movingSuite } from './moving/suite.js';
 import { overloadSuite } from './overload/suite.js';
 import { queueSuite } from './queue/suite.js';
@@ -45,6 +46,7 @@ const SUITES = [
   watchSuite,
   steadySuite,
   cacheSuite,
+  migrationSuite,
 ];
 
 export const COMMANDS: readonly Command[] = [...SUITES, ...COMPARISONS];
