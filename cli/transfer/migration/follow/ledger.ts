@@ -40,7 +40,6 @@ export class Ledger {
     const at = table.find(hash);
     if (records.getBigUint64(at + KEY) === 0n) return undefined;
     const flags = records.getUint8(at + FLAGS);
-    records.setUint8(at + FLAGS, flags | USED);
     return {
       type: VALUE_TYPES[flags & TYPE_MASK]!,
       digest: records.getBigUint64(at + DIGEST),
@@ -78,14 +77,21 @@ export class Ledger {
     return (entry?.isOwn && entry.digest === digest) || this.#doubts.get(idOf(key))?.has(digest) === true;
   }
 
-  /** Begins a pass that gets or sets the entry of every key of both sides. */
+  /** Begins a pass that keeps or sets the entry of every key of the target. */
   beginPass(): void {
     for (const { records } of this.#tables)
       for (let at = FLAGS; at < records.byteLength; at += RECORD_BYTES)
         records.setUint8(at, records.getUint8(at) & ~USED);
   }
 
-  /** Drops the other entries. Their keys have left both sides while no change was reported. */
+  keep(key: StoreKey): void {
+    const [table, hash] = this.#locate(key);
+    // This does no harm to a free record, because `set` writes all its flags.
+    const at = table.find(hash) + FLAGS;
+    table.records.setUint8(at, table.records.getUint8(at) | USED);
+  }
+
+  /** Drops the other entries. Their keys have left the target, perhaps while no change was reported. */
   endPass(): void {
     for (const table of this.#tables)
       table.rebuild(table.records.byteLength, (flags) => {

@@ -66,6 +66,7 @@ export class Mirror {
 
   /** For a key that the target lists. Resolves with undefined if the source has it too. */
   async checkTargetKey(key: StoreKey): Promise<Update | undefined> {
+    this.#ledger.keep(key);
     return this.#isOfOtherShard(key) || (await this.#copier.sides.source.has(key))
       ? undefined
       : this.reconcile(key);
