@@ -67,9 +67,12 @@ export class Mirror {
   /** For a key that the target lists. Resolves with undefined if the source has it too. */
   async checkTargetKey(key: StoreKey): Promise<Update | undefined> {
     this.#ledger.keep(key);
-    return this.#isOfOtherShard(key) || (await this.#copier.sides.source.has(key))
-      ? undefined
-      : this.reconcile(key);
+    return this.#isOfOtherShard(key) ? undefined : this.checkRemoved(key);
+  }
+
+  /** For a key that may have left the source. Resolves with undefined if it has not. */
+  async checkRemoved(key: StoreKey): Promise<Update | undefined> {
+    return (await this.#copier.sides.source.has(key)) ? undefined : this.reconcile(key);
   }
 
   async #reconcile(key: StoreKey, original: Original | undefined): Promise<Update> {

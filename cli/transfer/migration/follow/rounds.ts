@@ -146,11 +146,10 @@ export class Rounds {
     keys.ledger.beginPass();
     // Such a key may have left both sides unnoticed.
     const known = [...keys.problems.values(), ...keys.streams.values()].map(({ key }) => key);
-    const check = this.#task((key) => this.#mirror.checkTargetKey(key));
     this.pass = new Pass('comparing', [
       [sides.source, this.#task((key) => this.#mirror.reconcile(key))],
-      [sides.target, check],
-      [{ pages: () => [known] }, check],
+      [sides.target, this.#task((key) => this.#mirror.checkTargetKey(key))],
+      [{ pages: () => [known] }, this.#task((key) => this.#mirror.checkRemoved(key))],
     ]);
   }
 
