@@ -45,10 +45,14 @@ export class KeyStates {
       return this.backlog.add(key);
     }
     this.problems.set(idOf(key), { key, problem: { reason, message } });
-    if (reason === 'source' || reason === 'target' || reason === 'cluster')
-      this.backlog.add(key, RETRY_DELAY_MS);
+    if (isFailure(problem)) this.backlog.add(key, RETRY_DELAY_MS);
     if (this.#isStrict) throw new RunStopped(STRICT_STOP);
     if (this.problems.size > PROBLEMS_MAX)
       throw new RunStopped(`over ${formatCount(PROBLEMS_MAX)} keys have a problem`);
   }
+}
+
+/** Whether a request has failed that may succeed later. */
+export function isFailure({ reason }: Problem): boolean {
+  return reason === 'source' || reason === 'target' || reason === 'cluster';
 }

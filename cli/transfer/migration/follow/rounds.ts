@@ -9,7 +9,7 @@ import { KeyTasks } from '../key-tasks.js';
 import type { MigrationOptions } from '../migration.js';
 import { type ChangeFeed, FeedRefused, idOf, type Sides, type StoreKey } from '../store.js';
 import { GroupWatch } from './group-watch.js';
-import type { KeyStates } from './key-states.js';
+import { isFailure, type KeyStates } from './key-states.js';
 import { Mirror, type Update } from './mirror.js';
 import { Pass } from './pass.js';
 
@@ -162,7 +162,7 @@ export class Rounds {
 
   #onProblem(key: StoreKey, problem: KeyProblem): void {
     if (problem instanceof KeyBusy) this.#round.changed.push(key);
-    else if (problem.reason === 'cluster' || problem.reason === 'target') this.#round.hasFailures = true;
+    else if (isFailure(problem)) this.#round.hasFailures = true;
     this.#parts.keys.onProblem(key, problem);
   }
 }
