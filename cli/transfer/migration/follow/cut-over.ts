@@ -15,7 +15,8 @@ export class CutOver {
   readonly #timeoutMs: number;
   #quietUntilMs = 0;
   #hasCopiedLastWrites = false;
-  /** A comparison of all keys takes as long as it takes, so the timeout counts from the first obstacle after it. */
+  #wasPassRunning = false;
+  /** A comparison of all keys takes as long as it takes, so the timeout starts again when one is complete. */
   #blockedSinceMs: number | undefined;
 
   constructor(requestedAtMs: number, timeoutMs: number) {
@@ -31,9 +32,10 @@ export class CutOver {
       this.#quietUntilMs = Math.max(this.#quietUntilMs, nowMs + QUIET_MS);
     this.#hasCopiedLastWrites = true;
     if (isStillChanging) this.#quietUntilMs = nowMs + QUIET_AFTER_CHANGE_MS;
-    if (round.isPassRunning) this.#blockedSinceMs = undefined;
-    else if ((isStillChanging || round.hasFailures || !round.isComplete) && this.isOverdue(nowMs))
-      return 'give up';
+    if (this.#wasPassRunning && !round.isPassRunning) this.#blockedSinceMs = undefined;
+    this.#wasPassRunning = round.isPassRunning;
+    const isBlocked = isStillChanging || round.hasFailures || !round.isComplete;
+    if (isBlocked && !round.isPassRunning && this.isOverdue(nowMs)) return 'give up';
     if (isStillChanging) return 'still changing';
     return startedMs >= this.#quietUntilMs ? 'done' : 'wait';
   }
