@@ -184,6 +184,6 @@ function progressText(options: Parameters<typeof pace>[0], inTransit: string | u
   const { perSecond, percent, etaMs } = pace(options);
   const parts = [`${formatCount(options.records)} records`, `${formatCount(perSecond)}/s`];
   if (percent !== undefined) parts.unshift(`${Math.min(99, percent)} %`);
-  if (etaMs !== undefined && percent !== 100) parts.push(`${formatDuration(etaMs)} left`);
+  if (etaMs !== undefined && etaMs >= 1) parts.push(`${formatDuration(etaMs)} left`);
   return parts.join(', ') + (inTransit === undefined ? '' : `; a large value: ${inTransit}`);
 }
