@@ -24,10 +24,6 @@ export class Backlog {
     return { keys: sizes.length, bytes: sizes.reduce((sum, bytes) => sum + bytes, 0) };
   }
 
-  has(key: StoreKey): boolean {
-    return this.#keys.has(idOf(key));
-  }
-
   add(key: StoreKey, delayMs = 0): void {
     const id = idOf(key);
     const quietMs = (this.#largeSizes.get(id) ?? 0) / BYTES_PER_QUIET_MS;
