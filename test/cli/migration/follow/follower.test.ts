@@ -1,0 +1,60 @@
+import t from 'tap';
+import { KeyBusy, KeyProblem } from '../../../../cli/transfer/migration/findings.js';
+import { World } from './world.js';
+
+const KEY = { database: 0, name: 'k' };
+
+t.test('a key that is busy during a comparison stays owned, so its delete carries over', async (t) => {
+  const world = new World();
+  const { source, target } = world;
+  source.set(KEY, { text: 'a' });
+  world.at(1000, () => {
+    source.epoch++;
+    source.onRequest = (request) => {
+      if (request === 'read' && source.get(KEY)) throw new KeyBusy(1, { type: 'list', bytes: 1e7 });
+    };
+  });
+  world.at(2000, () => source.delete(KEY));
+  t.strictSame((await world.run(3000)).listed, {});
+  t.equal(target.cells.size, 0);
+});
+
+t.test("the problem of a shard's key ends if the key is deleted during a gap", async (t) => {
+  const world = new World();
+  world.source.set(KEY, { text: 'a', isUnfit: true });
+  world.at(1000, () => world.source.reset([]));
+  t.strictSame((await world.run(2000, { isShard: true })).listed, {});
+});
+
+t.test('the cut-over waits for a source that fails to read a key for a while', async (t) => {
+  const world = new World();
+  const { source, target, clock } = world;
+  world.at(990, () => source.set(KEY, { text: 'a' }));
+  source.onRequest = () => {
+    if (clock.monotonicMs() < 4000) throw new KeyProblem('source', 'BUSY');
+  };
+  t.strictSame((await world.run(1000)).listed, {});
+  t.equal(target.get(KEY)?.content.text, 'a');
+});
+
+t.test('a writer is reported although a long comparison has used up the quiet time', async (t) => {
+  const world = new World();
+  world.source.delayMsMax = 20;
+  for (let i = 0; i < 200; i++) world.source.set({ database: 0, name: `${i}` }, { text: 'a' });
+  const { clock, source } = world;
+  let writes = 0;
+  // The writer pauses until the comparison has reached the target's last key.
+  source.onRequest = (request, { name }) => {
+    if (request === 'has' && name === '199' && writes++ === 0)
+      world.every(700, () => source.set(KEY, { text: `${clock.monotonicMs()}` }));
+  };
+  t.strictSame((await world.run(0)).listed, { '0:k': 'changing' });
+});
+
+t.test('the cut-over gives up if every comparison loses its connection', async (t) => {
+  const world = new World();
+  world.source.delayMsMax = 50;
+  for (let i = 0; i < 200; i++) world.source.set({ database: 0, name: `${i}` }, { text: 'a' });
+  world.every(2000, () => world.source.epoch++);
+  t.ok((await world.run(0)).stopped?.includes('the connection to the source broke'));
+});
