@@ -13,7 +13,7 @@ import { Follower } from '../transfer/migration/follow/follower.js';
 import { Migration, type MigrationOptions, workOf } from '../transfer/migration/migration.js';
 import { type OpenSides, openSides, type SidesOptions } from '../transfer/migration/open-sides.js';
 import { type Outcome, report, type Tally } from '../transfer/migration/report.js';
-import type { Scope } from '../transfer/migration/store.js';
+import type { Scope, StoreKey } from '../transfer/migration/store.js';
 import { parseRedisUrl, type RedisUrl } from '../transfer/redis/url.js';
 import { UsageError } from '../usage-error.js';
 import { checkRejects, type RejectsOptions } from './import.js';
@@ -61,6 +61,7 @@ function scopeOf({ db }: Session, { database }: RedisUrl, { role, prefix }: Migr
 class Run {
   readonly #session: Session;
   readonly #options: MigrateOptions & Omit<SidesOptions, 'retries'>;
+  readonly #leftovers = new Set<StoreKey>();
   readonly #findings: Findings;
   readonly #warnings = new Set<string>();
   /** The last connections. */
@@ -114,7 +115,7 @@ class Run {
 
   async #connect(): Promise<OpenSides> {
     const retries = { attempts: this.#options.attempts, onRetry: () => this.#resent++ };
-    const sides = await openSides(this.#session, { ...this.#options, retries });
+    const sides = await openSides(this.#session, { ...this.#options, retries }, this.#leftovers);
     this.#evicted += this.#sides?.redis.condition.evicted ?? 0;
     this.#sides = sides;
     return sides;

@@ -17,7 +17,7 @@ import { type Login, PERMISSIONS } from '../redis/survey.js';
 import type { RedisUrl } from '../redis/url.js';
 import { ClusterStore, DEFAULT_LIMITS } from './cluster-store.js';
 import type { Mode } from './copier.js';
-import type { Scope, Sides } from './store.js';
+import type { Scope, Sides, StoreKey } from './store.js';
 
 export interface SidesOptions {
   /** Of Redis. */
@@ -41,8 +41,16 @@ export interface OpenSides extends Sides {
   readonly hasCluster: boolean;
 }
 
-/** The caller must close the result. @throws UsageError or KvError, before anything is written. */
-export async function openSides(session: Session, options: SidesOptions): Promise<OpenSides> {
+/**
+ * The caller must close the result.
+ * @param leftovers the same set for all connections of a run; an export keeps its undeleted temporary keys there.
+ * @throws UsageError or KvError, before anything is written.
+ */
+export async function openSides(
+  session: Session,
+  options: SidesOptions,
+  leftovers = new Set<StoreKey>(),
+): Promise<OpenSides> {
   const { role, mode, scope, follows, retries, replaces } = options;
   const servers: RedisServer[] = [];
   const close = () => {
@@ -68,7 +76,12 @@ export async function openSides(session: Session, options: SidesOptions): Promis
       throw new UsageError('the target refused MULTI', {
         advice: `give its user the rules ${PERMISSIONS.target}`,
       });
-    const target = new RedisTarget(session, redis, { ...reading, replaces, writer: await connect() });
+    const target = new RedisTarget(session, redis, {
+      ...reading,
+      replaces,
+      leftovers,
+      writer: await connect(),
+    });
     // Redis replaces a delivery time that its own clock has not reached.
     const precision = { hasStreamCounters: target.hasStreamCounters, hasDeliveryTimes: false };
     return { ...common, source: cluster, target, precision };

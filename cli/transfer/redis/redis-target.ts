@@ -19,6 +19,8 @@ export interface RedisTargetOptions extends RedisStoreOptions {
   /** A second connection, because the transaction of a read would end the WATCH of a write. */
   readonly writer: RedisServer;
   readonly replaces: boolean;
+  /** The temporary keys that a failed connection could not delete. The next connection deletes them. */
+  readonly leftovers: Set<StoreKey>;
 }
 
 const TEMPORARY_PREFIX = 'quoral-export:';
@@ -36,6 +38,7 @@ export class RedisTarget extends RedisStore implements Target {
   readonly #clock: Clock;
   readonly #writer: RedisServer;
   readonly #batches: WriteBatches;
+  readonly #leftovers: Set<StoreKey>;
 
   constructor(session: Session, server: RedisServer, options: RedisTargetOptions) {
     super(session, server, options);
@@ -44,6 +47,7 @@ export class RedisTarget extends RedisStore implements Target {
     this.hasStreamCounters = this.#version >= STREAM_COUNTERS_VERSION_MIN;
     this.#clock = session.clock;
     this.#writer = options.writer;
+    this.#leftovers = options.leftovers;
     this.#batches = new WriteBatches(options.writer, session.clock);
   }
 
@@ -80,8 +84,7 @@ export class RedisTarget extends RedisStore implements Target {
       outcome = await commit([['RENAME', temporary.name, key.name]]);
       return outcome;
     } finally {
-      if (outcome !== 'written')
-        await this.#writer.send(key.database, [['UNLINK', temporary.name]]).catch(() => {});
+      if (outcome !== 'written') await this.#discard(temporary).catch(() => this.#leftovers.add(temporary));
     }
   }
 
@@ -92,10 +95,16 @@ export class RedisTarget extends RedisStore implements Target {
   override async check(isForced = false): Promise<void> {
     await super.check(isForced);
     await this.#writer.checkIfDue();
+    await Promise.all([...this.#leftovers].map((temporary) => this.#discard(temporary)));
   }
 
   protected override covers(key: StoreKey): boolean {
     return super.covers(key) && !key.name.startsWith(TEMPORARY_PREFIX);
+  }
+
+  async #discard(temporary: StoreKey): Promise<void> {
+    await this.#writer.send(temporary.database, [['UNLINK', temporary.name]]);
+    this.#leftovers.delete(temporary);
   }
 
   #expiryOf({ name }: StoreKey, { endsAtMs }: KeyState): Command {
