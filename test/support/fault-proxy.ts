@@ -1,5 +1,6 @@
 /** TCP proxies in front of real nodes, which delay, hold, drop or reset traffic by sender and receiver. */
 import type { DelayedStream } from '../../cli/dev/proxy/delayed-stream.js';
+import type { DiallerOf } from '../../cli/dev/proxy/dialler.js';
 import { type LinkDelay, LinkProxy } from '../../cli/dev/proxy/link-proxy.js';
 
 /** Selects directions of traffic by the names of sender and receiver. */
@@ -18,12 +19,16 @@ export class FaultProxy extends LinkProxy {
   droppedChunks = 0;
   readonly #delays: Set<Delay>;
 
-  /** @param baseMs the delay without faults. */
-  constructor(baseMs: LinkDelay) {
+  /**
+   * @param baseMs the delay without faults.
+   * @param diallerOf for servers of another protocol.
+   */
+  constructor(baseMs: LinkDelay, diallerOf?: DiallerOf) {
     const delays = new Set<Delay>();
     super(
       (from, to) =>
         baseMs(from, to) + Math.max(0, ...[...delays].map(({ route, ms }) => (route(from, to) ? ms : 0))),
+      diallerOf,
     );
     this.#delays = delays;
   }
