@@ -57,6 +57,7 @@ interface PendingString {
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const LINE_END_BYTES = 2;
+const SHORT_LINE_BYTES = 12;
 const NIL: Reply = { type: 'nil' };
 
 const INTEGER = /^[+-]?\d{1,19}$/;
@@ -206,7 +207,7 @@ export class ReplyReader {
   #line(): string | undefined {
     const { bytes, start, end } = this.#buffer;
     const { lineBytesMax } = this.#limits;
-    const found = bytes.subarray(start + this.#scanned, end).indexOf(LINE_FEED);
+    const found = distanceToLineFeed(bytes, start + this.#scanned, end);
     const length = found < 0 ? this.#buffer.length : this.#scanned + found - 1;
     // Check the type byte first, because a server of another protocol may never send a line ending.
     if (this.#scanned === 0 && this.#buffer.length > 0) this.#checkType(bytes[start]!);
@@ -216,7 +217,7 @@ export class ReplyReader {
       this.#scanned = length;
       return undefined;
     }
-    const line = Buffer.from(bytes.buffer, bytes.byteOffset + start, Math.max(length, 0)).toString('latin1');
+    const line = lineAt(bytes, start, Math.max(length, 0));
     if (bytes[start + length] !== CARRIAGE_RETURN || line.includes('\r')) {
       throw this.#fail('line does not end with CRLF, or contains a carriage return');
     }
@@ -290,4 +291,18 @@ const QUOTED_LENGTH_MAX = 40;
 /** Quotes, escapes and truncates text for an error message. */
 function quoted(text: string): string {
   return JSON.stringify(text.length <= QUOTED_LENGTH_MAX ? text : `${text.slice(0, QUOTED_LENGTH_MAX)}…`);
+}
+
+/** Nearly all lines are short, and for those a loop costs less than the views that the built-in methods need. */
+function distanceToLineFeed(bytes: Uint8Array, start: number, end: number): number {
+  for (let at = start; at < end; at++) if (bytes[at] === LINE_FEED) return at - start;
+  return -1;
+}
+
+function lineAt(bytes: Uint8Array, start: number, length: number): string {
+  if (length > SHORT_LINE_BYTES)
+    return Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString('latin1');
+  let line = '';
+  for (let at = start; at < start + length; at++) line += String.fromCharCode(bytes[at]!);
+  return line;
 }
