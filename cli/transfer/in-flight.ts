@@ -2,6 +2,7 @@
  * Limits the number and total size of concurrent tasks, and runs tasks with the same key one at a time in arrival
  * order. As a result, the last line for a key wins, and memory use is independent of the file size.
  */
+import { latin1 } from '../../src/base/bytes.js';
 
 export interface InFlightLimits {
   readonly tasksMax: number;
@@ -30,8 +31,8 @@ export class InFlight {
   }
 
   /** Starts `task` after the earlier tasks with the same key have finished. `task` must not throw. */
-  start(key: Uint8Array, bytes: number, task: () => Promise<void>): void {
-    const name = Buffer.from(key).toString('latin1');
+  start(key: Uint8Array | string, bytes: number, task: () => Promise<void>): void {
+    const name = typeof key === 'string' ? key : latin1(key);
     const earlier = this.#lastOfKey.get(name);
     this.#tasks += 1;
     this.#bytes += bytes;
@@ -45,9 +46,9 @@ export class InFlight {
     this.#lastOfKey.set(name, ended);
   }
 
-  /** Resolves when no task is in flight. */
-  async idle(): Promise<void> {
-    while (this.#tasks > 0) await this.#change();
+  /** Resolves when no task is in flight, or at most so many. */
+  async idle(tasksMax = 0): Promise<void> {
+    while (this.#tasks > tasksMax) await this.#change();
   }
 
   #fits(bytes: number): boolean {

@@ -45,6 +45,7 @@ export const DEFAULT_LIMITS: StoreLimits = {
 const BYTES_IN_FLIGHT_MAX = 32 * 1024 * 1024;
 /** A value's size is known only once it has been read, so a read counts as the largest recent value, which fades by this factor. */
 const ESTIMATE_DECAY = 0.9;
+const ESTIMATE_BYTES_INITIAL = 1024 * 1024;
 const PAGE_KEYS = 500;
 /** The two clocks drift apart in a run of days. */
 const CLOCK_INTERVAL_MS = 60_000;
@@ -57,10 +58,12 @@ export class ClusterStore implements Target {
   readonly runId = undefined;
   readonly #session: Session;
   readonly #options: ClusterOptions;
-  readonly #budget = new Semaphore(BYTES_IN_FLIGHT_MAX);
+  readonly #reads = new Semaphore(1);
   readonly #retries: Retries;
+  readonly #readOptions: RequestOptions;
+  #client: CliClient | undefined;
   #feed: ClusterFeed | undefined;
-  #estimateBytes = BYTES_IN_FLIGHT_MAX;
+  #estimateBytes = ESTIMATE_BYTES_INITIAL;
   /** The cluster's clock minus kvcli's monotonic one. */
   #clockOffsetMs: number;
   #clockReadAtMs: number;
@@ -69,6 +72,7 @@ export class ClusterStore implements Target {
     const { clock } = session;
     this.#session = session;
     this.#options = options;
+    this.#readOptions = { timeoutMs: REQUEST_TIMEOUT_MS_MAX, ...readOptions(session.settings) };
     const onRetry = (error: unknown) => {
       options.retries.onRetry(error);
       this.#feed?.onRequestFailed(error);
@@ -97,20 +101,21 @@ export class ClusterStore implements Target {
   async has(key: StoreKey): Promise<boolean> {
     const bytes = this.#locate(key);
     if (bytes instanceof KeyProblem) return false;
-    return this.#ask('reads', (client) => client.exists(bytes, this.#readOptions()));
+    return this.#ask('reads', (client) => client.exists(bytes, this.#readOptions));
   }
 
   async read(key: StoreKey, use: (state: KeyState) => Promise<void>, onBytes?: OnBytes): Promise<boolean> {
     const bytes = this.#locate(key);
     if (bytes instanceof KeyProblem) return false;
-    return this.#budget.run(this.#estimateBytes, async () => {
+    return this.#reads.run(1, async () => {
       const entry = await this.#ask('reads', (client) =>
-        readWhole(client, bytes, this.#readOptions(), onBytes),
+        readWhole(client, bytes, this.#readOptions, onBytes),
       );
       this.#estimateBytes = Math.max(
         entry?.value.length ?? 0,
         Math.floor(this.#estimateBytes * ESTIMATE_DECAY),
       );
+      this.#reads.resize(BYTES_IN_FLIGHT_MAX / this.#estimateBytes);
       if (entry === null) return false;
       const endsAtMs = (entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - this.#clockOffsetMs;
       await use({ value: entry.value, endsAtMs }).finally(() => closeValue(entry.value));
@@ -146,7 +151,7 @@ export class ClusterStore implements Target {
     const bytes = this.#require(key);
     const options = writeOptions({ ...this.#session.settings, w: undefined });
     for (let attempt = 0; attempt < DELETE_ATTEMPTS_MAX; attempt++) {
-      const header = await this.#ask('reads', (client) => client.getHeader(bytes, this.#readOptions()));
+      const header = await this.#ask('reads', (client) => client.getHeader(bytes, this.#readOptions));
       if (header === null) return 'written';
       if (!(await guard())) return 'refused';
       if (await this.#ask('writes', (client) => client.compareAndDelete(bytes, header.version, options)))
@@ -204,13 +209,10 @@ export class ClusterStore implements Target {
     return bytes;
   }
 
-  #readOptions(): RequestOptions {
-    return { timeoutMs: REQUEST_TIMEOUT_MS_MAX, ...readOptions(this.#session.settings) };
-  }
-
   /** Sends a request, with retries. @throws KeyProblem */
   async #ask<T>(effect: 'reads' | 'writes', request: (client: CliClient) => Promise<T>): Promise<T> {
-    const client = await this.#session.client();
+    this.#client ??= await this.#session.client();
+    const client = this.#client;
     try {
       return await withAttempts(this.#session, this.#retries, () => request(client));
     } catch (error) {

@@ -63,7 +63,7 @@ export class Copier {
       let result: T | undefined;
       const onState = async (state: KeyState) => {
         await target.requireStorable(key, state);
-        result = await use({ ...state, onBytes });
+        result = await use({ value: state.value, endsAtMs: state.endsAtMs, onBytes });
       };
       return (await source.read(key, onState, onBytes)) ? (result as T) : use(undefined);
     });
@@ -103,8 +103,13 @@ export class Copier {
 
   differenceOf(original: Summary | undefined, copy: Summary | undefined): KeyProblem | undefined {
     const { session, sides, ttlToleranceMs: toleranceMs } = this.#parts;
-    const names = { sourceName: sides.source.name, targetName: sides.target.name };
-    return differenceOf(original, copy, { ...names, nowMs: session.clock.monotonicMs(), toleranceMs });
+    const [sourceName, targetName] = [sides.source.name, sides.target.name];
+    return differenceOf(original, copy, {
+      sourceName,
+      targetName,
+      nowMs: session.clock.monotonicMs(),
+      toleranceMs,
+    });
   }
 
   existsProblem(difference: KeyProblem | undefined): KeyProblem {

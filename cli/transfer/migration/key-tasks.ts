@@ -1,17 +1,17 @@
 /** Runs tasks on many keys at once, and in order on each. A problem with one key stops no other, but any other failure does. */
-import { latin1Bytes } from '../../../src/base/bytes.js';
 import { formatCount } from '../../../src/base/quantity.js';
 import { UsageError } from '../../usage-error.js';
 import { InFlight } from '../in-flight.js';
 import { CONSECUTIVE_FAILURES_MAX } from '../retry.js';
 import { KeyProblem } from './findings.js';
-import type { StoreKey } from './store.js';
+import { idOf, type StoreKey } from './store.js';
 
 /** May throw, to stop the run. */
 export type OnProblem = (key: StoreKey, problem: KeyProblem) => void | Promise<void>;
 
 export class KeyTasks {
   readonly #inFlight: InFlight;
+  readonly #concurrency: number;
   readonly #onProblem: OnProblem;
   #failure: { readonly error: unknown } | undefined;
   #consecutiveFailures = 0;
@@ -19,14 +19,16 @@ export class KeyTasks {
   constructor(concurrency: number, onProblem: OnProblem) {
     // The stores bound the bytes.
     this.#inFlight = new InFlight({ tasksMax: concurrency, bytesMax: 0 });
+    this.#concurrency = concurrency;
     this.#onProblem = onProblem;
   }
 
   /** Resolves once the task has started. Supports one caller at a time. @throws the failure of an earlier task. */
   async start(key: StoreKey, task: (key: StoreKey) => Promise<void>): Promise<void> {
-    await this.#inFlight.room(0);
+    // Tasks that start together share their system calls, on all sides.
+    if (this.#inFlight.tasks >= this.#concurrency) await this.#inFlight.idle(this.#concurrency / 2);
     if (this.#failure !== undefined) throw this.#failure.error;
-    this.#inFlight.start(latin1Bytes(key.name), 0, () => this.#run(key, task));
+    this.#inFlight.start(idOf(key), 0, () => this.#run(key, task));
   }
 
   /** Resolves when no task is in flight. @throws the first failure. */

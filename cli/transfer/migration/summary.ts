@@ -1,5 +1,5 @@
 /** Condenses the state of a key into a few numbers, which are equal for equal values however those are split into parts. */
-import { createHash, type Hash } from 'node:crypto';
+import { createHash, type Hash, hash as hashOnce } from 'node:crypto';
 import type { ValueType } from '../../../src/collections/collection.js';
 import { decodeGroup, decodePending, decodeState, SECTION } from '../../../src/collections/stream/layout.js';
 import { type AnyCollection, stringsOf, typeOfAny } from '../large/spooled-collection.js';
@@ -65,13 +65,13 @@ export async function summaryOf(
   pause: () => Promise<void>,
 ): Promise<Summary> {
   const [type, bytes] = [typeOfAny(value), value.length];
-  const hash = createHash('sha256').update(`${type}:`);
+  // The inversion tells a string from a collection that is hashed as the same bytes.
   if (value instanceof Uint8Array)
-    return { type, size: bytes, bytes, digest: digestOf(hash.update(value)), endsAtMs };
+    return { type, size: bytes, bytes, digest: BigInt.asUintN(64, ~digestOf(value)), endsAtMs };
   const groupsDigest = type === 'stream' ? await groupsDigestOf(value, precision, pause) : undefined;
-  hash.update(`${groupsDigest}:`);
+  const hash = createHash('sha256').update(`${type}:${groupsDigest}:`);
   await forEachPart(value, 0, pause, (strings) => addStrings(hash, strings));
-  const summary = { type, size: value.size, bytes, digest: digestOf(hash), endsAtMs };
+  const summary = { type, size: value.size, bytes, digest: firstBits(hash.digest('hex')), endsAtMs };
   return groupsDigest === undefined ? summary : { ...summary, groupsDigest };
 }
 
@@ -90,7 +90,7 @@ async function groupsDigestOf(
       addStrings(hash, rows.map(String));
     });
   }
-  return digestOf(hash);
+  return firstBits(hash.digest('hex'));
 }
 
 async function forEachPart(
@@ -112,6 +112,11 @@ function addStrings(hash: Hash, strings: readonly string[]): void {
   hash.update(text, 'latin1');
 }
 
-export function digestOf(hash: Hash): bigint {
-  return hash.digest().readBigUInt64LE();
+/** For short inputs, this takes a fraction of the time of a `Hash`. */
+export function digestOf(data: Uint8Array | string): bigint {
+  return firstBits(hashOnce('sha256', data));
+}
+
+function firstBits(hex: string): bigint {
+  return BigInt(`0x${hex.slice(0, 16)}`);
 }

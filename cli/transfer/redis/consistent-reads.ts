@@ -35,6 +35,15 @@ export class ConsistentReads {
       : [results[0]!, integerIn(results[1])];
   }
 
+  /** Runs the commands in one transaction. Resolves with no results if the server refuses it. */
+  async together(database: number, commands: readonly Command[], bytes: number): Promise<readonly Reply[]> {
+    const transaction = [['MULTI'], ...commands, ['EXEC']];
+    const results = (
+      await this.#transactions.run(1, () => this.#source.send(database, transaction, bytes))
+    ).at(-1);
+    return results?.type === 'array' ? results.items : [];
+  }
+
   /**
    * Runs `read`, which may send many commands, under WATCH. Resolves with the key's TTL in ms.
    * @throws KeyChanged or KeyProblem

@@ -17,6 +17,7 @@ import { KeyBusy, KeyProblem } from '../migration/findings.js';
 import type { KeyState, StoreKey } from '../migration/store.js';
 import { ConsistentReads, type Obstacle } from './consistent-reads.js';
 import { requireNoFieldTtl } from './field-ttls.js';
+import { FirstReads } from './first-reads.js';
 import { accepted, KeyChanged, TTL_ABSENT } from './key-replies.js';
 import { PIECE_BYTES, type Piece, PieceReader, type Shape } from './piece-reader.js';
 import { collectionPieces, stringPieces } from './pieces.js';
@@ -74,6 +75,7 @@ export class KeyReader {
   readonly #collectionBytesMax: number;
   readonly #budget = new Semaphore(BYTES_IN_FLIGHT_MAX);
   readonly #reads: ConsistentReads;
+  readonly #firstReads: FirstReads;
   #hasMemoryUsage = true;
 
   constructor(source: RedisServer, session: Session, { collectionBytesMax, canWait }: ReaderOptions) {
@@ -81,6 +83,7 @@ export class KeyReader {
     this.#session = session;
     this.#canWait = canWait;
     this.#reads = new ConsistentReads(source, session.clock);
+    this.#firstReads = new FirstReads(source, this.#reads, session.clock);
     this.#collectionBytesMax = collectionBytesMax;
   }
 
@@ -92,7 +95,12 @@ export class KeyReader {
   async read(key: StoreKey, use: (found: KeyState) => Promise<void>, onBytes?: OnBytes): Promise<boolean> {
     for (const reading: Reading = { key, onBytes, attempt: 1 }; ; reading.attempt++) {
       let size: Size | undefined;
-      const type = await this.#typeOf(key);
+      const first = await this.#firstReads.read(key);
+      if ('value' in first) {
+        await use({ value: first.value, endsAtMs: this.#endOf(first.ttlMs) });
+        return true;
+      }
+      const type = typeIn(first.type);
       if (type === undefined) return false;
       try {
         size = type === 'string' ? await this.#measureString(key) : await this.#measure(key, type);
@@ -133,13 +141,6 @@ export class KeyReader {
         closeValue(found.value);
       }
     });
-  }
-
-  async #typeOf(key: StoreKey): Promise<ValueType | undefined> {
-    const name = stringIn(await this.#ask(key, ['TYPE', key.name]));
-    const type = VALUE_TYPES.find((each) => each === name);
-    if (type !== undefined || name === 'none') return type;
-    throw new KeyProblem('type', `Quoral cannot store values of the module type ${JSON.stringify(name)}`);
   }
 
   async #measureString(key: StoreKey): Promise<Size> {
@@ -289,6 +290,14 @@ export class KeyReader {
     const limit = `${formatBytes(this.#collectionBytesMax)} (kvd --max-collection-size)`;
     return new KeyProblem('size', `the ${type} of ${plural(count, 'element')} is larger than ${limit}`);
   }
+}
+
+/** Undefined for an absent key. @throws KeyProblem */
+function typeIn(reply: Reply): ValueType | undefined {
+  const name = stringIn(accepted(reply));
+  const type = VALUE_TYPES.find((each) => each === name);
+  if (type !== undefined || name === 'none') return type;
+  throw new KeyProblem('type', `Quoral cannot store values of the module type ${JSON.stringify(name)}`);
 }
 
 function fitsOneReply({ bytes, items }: Size): boolean {

@@ -74,7 +74,7 @@ export class RedisStore implements Store {
   async #inDatabase(database: number, read: () => Promise<boolean>): Promise<boolean> {
     const { server } = this;
     try {
-      return (await server.canSelect(database)) && (await read());
+      return (server.databases.has(database) || (await server.canSelect(database))) && (await read());
     } catch (error) {
       if (error instanceof KeyProblem && error.reason === 'source' && server.role === 'target')
         throw new KeyProblem('target', error.message);

@@ -35,6 +35,8 @@ export interface Survey {
   readonly usesRole: boolean;
   /** Whether this user may run MULTI and EXEC. */
   readonly hasTransactions: boolean;
+  /** Whether a transaction may also have several keys, which Redis Cluster refuses. */
+  readonly hasSharedTransactions: boolean;
   /** Whether the fields of a hash can have TTLs, as in Redis 7.4 and Valkey 9. */
   readonly hasFieldTtls: boolean;
   /** Of Redis, such as 7.2. Undefined if the server does not tell. */
@@ -84,11 +86,14 @@ export async function survey(pipeline: Pipeline, info: string, options: SurveyOp
   const isLinkInInfo = /^(role:master|master_link_status:)/m.test(info);
   const usesRole = !isLinkInInfo && checkRole((await pipeline.send([['ROLE']]))[0]);
   const isLinkKnown = isLinkInInfo || usesRole || role === 'master';
+  const databases = await databasesOf(pipeline, info, options);
+  const hasTransactions = await permitsTransactions(pipeline);
   return {
     hasInfo: info !== '',
     usesRole,
-    databases: await databasesOf(pipeline, info, options),
-    hasTransactions: await hasTransactions(pipeline),
+    databases,
+    hasTransactions,
+    hasSharedTransactions: hasTransactions && !options.isShard,
     // Without arguments, a server that has the command reports a wrong number of them, or a missing permission.
     hasFieldTtls: /wrong number|^NOPERM/i.test(errorOf(fieldTtl) ?? ''),
     version:
@@ -177,7 +182,7 @@ async function probeDatabase(pipeline: Pipeline, number: number): Promise<Databa
   return { number, keys: size?.type === 'integer' ? integerIn(size) : undefined };
 }
 
-async function hasTransactions(pipeline: Pipeline): Promise<boolean> {
+async function permitsTransactions(pipeline: Pipeline): Promise<boolean> {
   return (await pipeline.send([['MULTI'], ['EXEC']])).every((reply) => reply.type !== 'error');
 }
 

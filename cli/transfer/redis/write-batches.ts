@@ -43,9 +43,9 @@ export class WriteBatches {
   }
 
   /** At most one write of a key may be in flight. @throws KeyProblem; UsageError if the connection has failed. */
-  add(write: Write): Promise<'written' | 'refused'> {
+  add({ key, guard, bytes, commands }: Write): Promise<'written' | 'refused'> {
     return new Promise((resolve, reject) => {
-      this.#queue.push({ ...write, resolve, reject, conflicts: 0 });
+      this.#queue.push({ key, guard, bytes, commands, resolve, reject, conflicts: 0 });
       if (this.#isRunning) return;
       this.#isRunning = true;
       this.#clock.defer(() => void this.#drain());

@@ -2,7 +2,6 @@
  * What a following run has written to each key of the target, or found there equal to the source. It keeps hashes instead of
  * names and values, outside the JavaScript heap: 33 to 67 bytes per key.
  */
-import { createHash } from 'node:crypto';
 import { VALUE_TYPES, type ValueType } from '../../../../src/collections/collection.js';
 import { idOf, type StoreKey } from '../store.js';
 import { digestOf } from '../summary.js';
@@ -17,7 +16,8 @@ export interface LedgerEntry {
 
 /** The offsets in a record. A key hash of 0 marks a free one. */
 const [KEY, DIGEST, ENDS_AT, FLAGS, RECORD_BYTES] = [0, 8, 16, 24, 25];
-const [TYPE_MASK, OWN, USED] = [0b111, 0b1000, 0b1_0000];
+const [TYPE_MASK, OWN, FRESH, KEPT] = [0b111, 0b1000, 0b1_0000, 0b10_0000];
+const USED = FRESH | KEPT;
 /** Each grows by itself, so that growing takes little time and memory. */
 const TABLES = 256;
 const RECORDS_MIN = 16;
@@ -29,6 +29,8 @@ export class Ledger {
   readonly #tables = Array.from({ length: TABLES }, () => new Table());
   /** The digests of writes with an indeterminate outcome, by key. */
   readonly #doubts = new Map<string, Set<bigint>>();
+
+  #last: { readonly key?: StoreKey; readonly hash: bigint } = { hash: 0n };
 
   get size(): number {
     return this.#tables.reduce((sum, { size }) => sum + size, 0);
@@ -54,7 +56,7 @@ export class Ledger {
     const at = table.insert(hash);
     table.records.setBigUint64(at + DIGEST, digest);
     table.records.setFloat64(at + ENDS_AT, endsAtMs);
-    table.records.setUint8(at + FLAGS, VALUE_TYPES.indexOf(type) | (isOwn ? OWN : 0) | USED);
+    table.records.setUint8(at + FLAGS, VALUE_TYPES.indexOf(type) | (isOwn ? OWN : 0) | FRESH);
     this.counts.set(type, (this.counts.get(type) ?? 0) + 1);
   }
 
@@ -84,11 +86,14 @@ export class Ledger {
         records.setUint8(at, records.getUint8(at) & ~USED);
   }
 
-  keep(key: StoreKey): void {
+  /** Returns whether the key has an entry that was set during the pass. */
+  keep(key: StoreKey): boolean {
     const [table, hash] = this.#locate(key);
-    // This does no harm to a free record, because `set` writes all its flags.
-    const at = table.find(hash) + FLAGS;
-    table.records.setUint8(at, table.records.getUint8(at) | USED);
+    const [{ records }, at] = [table, table.find(hash)];
+    if (records.getBigUint64(at + KEY) === 0n) return false;
+    const flags = records.getUint8(at + FLAGS);
+    records.setUint8(at + FLAGS, flags | KEPT);
+    return (flags & FRESH) !== 0;
   }
 
   /** Drops the other entries. Their keys have left the target, perhaps while no change was reported. */
@@ -114,7 +119,9 @@ export class Ledger {
   }
 
   #locate(key: StoreKey): [Table, bigint] {
-    const hash = digestOf(createHash('sha256').update(idOf(key), 'latin1')) || 1n;
+    // One update asks about its key several times in a row.
+    if (this.#last.key !== key) this.#last = { key, hash: digestOf(idOf(key)) || 1n };
+    const { hash } = this.#last;
     return [this.#tables[Number(hash >> 56n)]!, hash];
   }
 }

@@ -66,8 +66,8 @@ export class Mirror {
 
   /** For a key that the target lists. Resolves with undefined if the source has it too. */
   async checkTargetKey(key: StoreKey): Promise<Update | undefined> {
-    this.#ledger.keep(key);
-    return this.#isOfOtherShard(key) ? undefined : this.checkRemoved(key);
+    // The source had it during this pass, so the feed reports any delete.
+    return this.#ledger.keep(key) || this.#isOfOtherShard(key) ? undefined : this.checkRemoved(key);
   }
 
   /** For a key that may have left the source. Resolves with undefined if it has not. */
@@ -89,7 +89,7 @@ export class Mirror {
     const difference = this.#copier.differenceOf(state, copy);
     // An equal value of another client is written again if that is allowed, so that its delete can carry over.
     if (difference === undefined && !(isForeign && replaces)) {
-      this.#ledger.set(key, { ...state, type: state.type!, isOwn: !isForeign });
+      this.#ledger.set(key, entryOf(state, !isForeign));
       return { state, isChange: this.#isChange(entry, state), needsConfirmation: false };
     }
     if (isForeign && difference !== undefined && entry?.digest === state.digest)
@@ -112,7 +112,7 @@ export class Mirror {
       throw error;
     }
     if (!isWritten) return this.#reconcile(key, undefined);
-    this.#ledger.set(key, { ...state, type: state.type!, isOwn: true });
+    this.#ledger.set(key, entryOf(state, true));
     return { state, isChange: this.#isChange(entry, state), needsConfirmation: this.#lasts(state) };
   }
 
@@ -149,6 +149,10 @@ export class Mirror {
   #lasts(state: Pick<Summary, 'endsAtMs'> | undefined): boolean {
     return state !== undefined && state.endsAtMs - this.#parts.clock.monotonicMs() > TRANSIT_MS;
   }
+}
+
+function entryOf({ type, digest, endsAtMs }: Summary, isOwn: boolean): LedgerEntry {
+  return { type: type!, digest, endsAtMs, isOwn };
 }
 
 function isSame(entry: LedgerEntry | undefined, state: Summary | undefined, toleranceMs: number): boolean {

@@ -28,7 +28,11 @@ export class Pass {
     do {
       const step = await this.#steps.next();
       if (step.done) isComplete = true;
-      else for (const key of step.value[0]) await tasks.start(key, step.value[1]).then(() => this.keys++);
+      else {
+        const [page, task] = step.value;
+        for (const key of page) await tasks.start(key, task);
+        this.keys += page.length;
+      }
     } while (!isComplete && clock.monotonicMs() < endMs);
     await tasks.finish();
     return isComplete;

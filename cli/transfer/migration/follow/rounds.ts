@@ -32,8 +32,8 @@ export interface Round {
   readonly hasFailures: boolean;
 }
 
-/** A pass gets at least this much of each round, and at least as much as the changes. */
-const SLICE_MS_MIN = 400;
+/** A pass gets no more of a round however long the changes take. Otherwise each round would leave more of them to the next. */
+const SLICE_MS = 500;
 
 export class Rounds {
   /** Undefined once all keys have been compared. */
@@ -68,13 +68,12 @@ export class Rounds {
 
   /** @param isFinal the writers are said to have stopped, so no key waits. */
   async run(isFinal: boolean): Promise<Round> {
-    const { session, sides, keys } = this.#parts;
-    const startedMs = session.clock.monotonicMs();
+    const { sides, keys } = this.#parts;
     this.#round = { changed: [], hasFailures: false };
     await Promise.all([sides.source.check(), sides.target.check()]);
     await this.#copyChanges(isFinal);
     const hadPass = this.pass !== undefined;
-    await this.#advance(Math.max(SLICE_MS_MIN, session.clock.monotonicMs() - startedMs));
+    await this.#advance();
     await this.#confirmWrites(isFinal);
     return { ...this.#round, isComplete: !hadPass && this.pass === undefined && keys.unconfirmed.size === 0 };
   }
@@ -103,9 +102,9 @@ export class Rounds {
     await this.#tasks.runAll(backlog.take(isFinal), this.#task(copy));
   }
 
-  async #advance(sliceMs: number): Promise<void> {
+  async #advance(): Promise<void> {
     const { pass } = this;
-    if (pass === undefined || !(await pass.advance(this.#tasks, this.#parts.session.clock, sliceMs))) return;
+    if (pass === undefined || !(await pass.advance(this.#tasks, this.#parts.session.clock, SLICE_MS))) return;
     if (pass.kind === 'copying') return this.#beginComparison();
     this.#parts.keys.ledger.endPass();
     this.pass = undefined;
