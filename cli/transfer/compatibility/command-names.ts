@@ -21,9 +21,9 @@ export const COMMAND_NAMES: ReadonlySet<string> = new Set(
   multi object object|encoding object|help persist pexpire pexpireat pexpiretime pfadd pfcount pfmerge
   ping psetex psubscribe pttl publish pubsub pubsub|channels pubsub|help pubsub|numpat pubsub|numsub
   pubsub|shardchannels pubsub|shardnumsub punsubscribe quit quoral quoral|get quoral|help quoral|level
-  quoral|multikey quoral|owners quoral|pipeline quoral|set quoral|status randomkey readonly readwrite
-  rename renamenx reset role rpop rpoplpush rpush rpushx sadd scan scard script script|exists
-  script|flush script|help script|kill script|load sdiff sdiffstore select sentinel
+  quoral|multikey quoral|owners quoral|pipeline quoral|set quoral|status quoral|tracking randomkey
+  readonly readwrite rename renamenx reset role rpop rpoplpush rpush rpushx sadd scan scard script
+  script|exists script|flush script|help script|kill script|load sdiff sdiffstore select sentinel
   sentinel|get-master-addr-by-name sentinel|help sentinel|master sentinel|masters sentinel|replicas
   sentinel|sentinels sentinel|slaves set setbit setex setnx setrange shutdown sinter sintercard
   sinterstore sismember slowlog slowlog|get slowlog|help slowlog|len slowlog|reset smembers smismember
