@@ -109,10 +109,16 @@ async function cutOver(
   await application.closeWithBacklog();
   const before = await dump(source);
   await move.finish(t);
-  t.strictSame(differingKeys(before, await dump(source)), [], 'the cut-over leaves the source as it was');
+  // BullMQ's locks and its marker for the stalled check expire within a minute, perhaps between two dumps.
+  const lasts = (key: string) => (before.expiries.get(key) ?? Number.POSITIVE_INFINITY) > Date.now();
+  t.strictSame(
+    differingKeys(before, await dump(source)).filter(lasts),
+    [],
+    'the cut-over leaves the source as it was',
+  );
   const [original, copy] = [await withPortableStreams(t, source, before), await dump(target)];
   t.strictSame(
-    differingKeys(original, await withPortableStreams(t, target, copy)),
+    differingKeys(original, await withPortableStreams(t, target, copy)).filter(lasts),
     [],
     'the target has the same keys and values',
   );

@@ -42,10 +42,10 @@ t.test('a writer is reported although a long comparison has used up the quiet ti
   world.source.delayMsMax = 20;
   for (let i = 0; i < 200; i++) world.source.set({ database: 0, name: `${i}` }, { text: 'a' });
   const { clock, source } = world;
-  let writes = 0;
-  // The writer pauses until the comparison has reached the target's last key.
+  let reads = 0;
+  // The writer pauses until the comparison has reached the last key.
   source.onRequest = (request, { name }) => {
-    if (request === 'has' && name === '199' && writes++ === 0)
+    if (request === 'read' && name === '199' && ++reads === 2)
       world.every(700, () => source.set(KEY, { text: `${clock.monotonicMs()}` }));
   };
   t.strictSame((await world.run(0)).listed, { '0:k': 'changing' });
