@@ -13,7 +13,7 @@ import { Follower } from '../transfer/migration/follow/follower.js';
 import { Migration, type MigrationOptions, workOf } from '../transfer/migration/migration.js';
 import { type OpenSides, openSides, type SidesOptions } from '../transfer/migration/open-sides.js';
 import { type Outcome, report, type Tally } from '../transfer/migration/report.js';
-import type { Scope, StoreKey } from '../transfer/migration/store.js';
+import type { Scope, Store, StoreKey } from '../transfer/migration/store.js';
 import { parseRedisUrl, type RedisUrl } from '../transfer/redis/url.js';
 import { UsageError } from '../usage-error.js';
 import { checkRejects, type RejectsOptions } from './import.js';
@@ -92,6 +92,7 @@ class Run {
       if (!sides.hasCluster)
         this.#warn(`cannot connect to the cluster at ${hosts.join(', ')}, so the default limits apply`);
       this.#warnOfReplica();
+      if (follows && !this.#options.isShard && sides.hasCluster) await this.#warnOfKeysIn(sides.target);
       const tally = await (request === undefined ? this.#runOnce(sides) : this.#follow(sides, request));
       const compatibility = await this.#checkCompatibility(tally);
       const { condition } = this.#sides!.redis;
@@ -158,6 +159,14 @@ class Run {
     const found = await checkCompatibility((commands) => this.#sides!.redis.send(0, commands), this.#session);
     for (const warning of warningsOf(found)) this.#warn(warning);
     return found;
+  }
+
+  async #warnOfKeysIn(target: Store): Promise<void> {
+    for await (const page of target.pages())
+      if (page.length > 0)
+        return this.#warn(
+          `${target.name} is not empty, and --follow deletes only what it has written; remove any keys of a rehearsal or an earlier move first`,
+        );
   }
 
   #warnOfReplica(): void {

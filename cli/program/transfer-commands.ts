@@ -3,6 +3,7 @@
 import { argument, type Command, integerParser, Option } from '../command-line.js';
 import { exportRecords } from '../commands/export.js';
 import { importRecords } from '../commands/import.js';
+import { writeWarning } from '../output/warning.js';
 import type { ExitCode, Session } from '../session.js';
 import { EXPORT_FORMATS, type ExportFormat } from '../transfer/export-format.js';
 import { FORMATS, type Format } from '../transfer/input/read-items.js';
@@ -119,6 +120,11 @@ function runExport(session: Session, file: string, flags: ExportFlags): Promise<
   const misplaced = givenOption(flags, [...MIGRATION_FLAGS, 'concurrency', 'strict', 'rejects', 'force']);
   if (misplaced !== undefined)
     throw new UsageError(`${misplaced} applies to a redis:// target, not to a file`);
+  if (/^[\w.-]+:\d{4,5}$/.test(file))
+    writeWarning(
+      session,
+      `${file} is taken for a file name; to export to a Redis there, use redis://${file}`,
+    );
   const { prefix, quiet = false, format, attempts } = flags;
   return exportRecords(session, file, { prefix, quiet, format, attempts });
 }

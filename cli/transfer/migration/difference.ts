@@ -45,7 +45,7 @@ export function isSameExpiry(
 }
 
 function typeText({ type }: Summary): string {
-  return type === undefined ? 'a value that Quoral cannot hold' : `a ${type}`;
+  return type === undefined ? 'a value of a module, with field TTLs or of excessive size' : `a ${type}`;
 }
 
 function sizeText({ type, size }: Summary): string {

@@ -158,11 +158,12 @@ await test('a value that the import did not write is listed, and never deleted',
   const source = await sourceWith(t, lines('MSET replaced 1 altered 1 lost 1'));
   await send(node.address, lines('SET earlier foreign'));
   const run = following(t, node.address, ['import', `redis://${source}`]);
-  t.matchStrict((await run.event('ready')).message, /except for 1 key/);
+  t.equal((await run.event('ready')).problems, 1);
   await send(node.address, lines('MSET replaced foreign altered foreign', 'DEL lost'));
   await send(source, lines('DEL replaced'));
   const { exitCode, json } = await run.finish();
   t.strictSame([exitCode, listed(json())], [1, ['extra earlier', 'extra replaced', 'other-value altered']]);
+  t.matchStrict(String(json().warnings), /the cluster is not empty/);
   t.strictSame((await differences(source)).sort(), ['0/altered', '0/earlier', '0/replaced']);
 });
 

@@ -183,8 +183,11 @@ export class Follower {
       if (shown++ === KEYS_SHOWN_MAX) break;
       this.#lines.announce('problem', `${keyText(key, session)}: ${problem.message}`);
     }
-    const except = problems.size === 0 ? '' : `, except for ${plural(problems.size, 'key')} with a problem`;
-    this.#lines.announce('ready', `ready${except}: stop the writers, then ${request.instruction}`);
+    const steps = `stop the writers, then ${request.instruction}`;
+    const failing = `ready, but ${plural(problems.size, 'key')} would fail the run; correct that, or if you can do without them, ${steps}`;
+    this.#lines.announce('ready', problems.size === 0 ? `ready: ${steps}` : failing, {
+      problems: problems.size,
+    });
   }
 
   #announceChanges(changed: readonly StoreKey[]): void {

@@ -46,9 +46,9 @@ export class StatusLines {
     });
   }
 
-  announce(event: Event, message: string): void {
+  announce(event: Event, message: string, fields: Pick<Partial<Status>, 'problems'> = {}): void {
     const { settings, output } = this.#session;
-    output.note(settings.json ? JSON.stringify({ event, message }) : `kvcli: ${message}`);
+    output.note(settings.json ? JSON.stringify({ event, ...fields, message }) : `kvcli: ${message}`);
   }
 
   stop(): void {
