@@ -49,7 +49,7 @@ export interface MigrationRow extends Figures {
 
 export const migrationSuite = defineSuite({
   name: 'migration',
-  summary: 'speed and pause of a live migration from Redis, and back',
+  summary: 'a live migration from Redis, and back',
   about: `
 Runs kvcli import --follow from Redis to three nodes, and then kvcli export --follow to an empty Redis.
 Keys hold 100 bytes; a tenth are hashes, and a seventh have a TTL. A paced writer changes the source
