@@ -43,19 +43,27 @@ await testWith(t, ['redis-server'], 'a sorted set of 18 MB', async (t) => {
     t.hasStrict(watched.json(), { type: 'zset', isTooLarge: true });
   });
 
-  await t.test('is never copied while it changes, but passes a dry run', async (t) => {
-    const writer = await RespClient.open(t, source);
-    await writer.command('SELECT', 1);
-    let isWriting = true;
-    const writes = (async () => {
-      while (isWriting) await writer.command('ZINCRBY', 'z', 1, 'busy');
-    })();
-    const outcomes = [await migrate(), await migrate('--dry-run')];
-    isWriting = false;
-    await writes;
-    t.strictSame(outcomes, ['2 it changed during each of 3 attempts to read it', '0']);
-    await send(source, [['ACL', 'SETUSER', 'default', '-watch']]);
-    t.matchStrict(await migrate(), /^2 a zset of this size needs WATCH/);
-    t.strictSame(await ask('ZCARD', 'z'), [`${MEMBERS}`]);
-  });
+  await t.test(
+    'is copied while it changes only if the source has the memory, as the dry run predicts',
+    async (t) => {
+      const writer = await RespClient.open(t, source);
+      await writer.command('SELECT', 1);
+      let isWriting = true;
+      const writes = (async () => {
+        while (isWriting) await writer.command('ZINCRBY', 'z', 1, 'busy');
+      })();
+      await send(source, [['CONFIG', 'SET', 'maxmemory', '40mb']]);
+      const withoutMemory = [await migrate('--dry-run'), await migrate(), ...(await ask('ZCARD', 'z'))];
+      await send(source, [['CONFIG', 'SET', 'maxmemory', 0]]);
+      const withMemory = [await migrate('--dry-run'), await migrate(), ...(await ask('ZCARD', 'z'))];
+      isWriting = false;
+      await writes;
+      const busy = '2 it changed during each of 3 attempts to read it; stop its writers, or use --follow';
+      t.strictSame(withoutMemory, [busy, busy, `${MEMBERS}`]);
+      t.strictSame(withMemory, ['0', '0', `${MEMBERS + 1}`]);
+      await send(source, [['ACL', 'SETUSER', 'default', '-watch']]);
+      t.matchStrict(await migrate(), /^2 a zset of this size needs WATCH/);
+      t.strictSame(await ask('ZCARD', 'z'), [`${MEMBERS + 1}`]);
+    },
+  );
 });
