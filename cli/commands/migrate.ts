@@ -7,7 +7,7 @@ import { ABSENT, DONE, type ExitCode, FAILED, type Session } from '../session.js
 import { checkCompatibility } from '../transfer/compatibility/check.js';
 import { type Compatibility, warningsOf } from '../transfer/compatibility/compatibility.js';
 import { AtomicFile } from '../transfer/files.js';
-import { DIFFERENCES, Findings } from '../transfer/migration/findings.js';
+import { DIFFERENCES, Findings, isFailure } from '../transfer/migration/findings.js';
 import { FinishRequest } from '../transfer/migration/follow/finish-request.js';
 import { Follower } from '../transfer/migration/follow/follower.js';
 import { Migration, type MigrationOptions, workOf } from '../transfer/migration/migration.js';
@@ -189,7 +189,7 @@ function functionsWarning(count: number): string {
 }
 
 function exitCodeOf({ mode, role, tally, findings: { total, counts }, evicted }: Outcome): ExitCode {
-  const hasFailure = counts.has('source') || counts.has('target') || counts.has('cluster');
+  const hasFailure = [...counts.keys()].some(isFailure);
   // A following run replaces an evicted key, or lists it.
   const hasLostCopies = role === 'target' && mode === 'copy' && tally.follow === undefined && evicted;
   if (tally.stopped !== undefined || hasFailure || hasLostCopies) return FAILED;

@@ -43,6 +43,11 @@ export interface Problem {
   readonly message: string;
 }
 
+/** Whether a request has failed that may succeed later. */
+export function isFailure(reason: Reason): boolean {
+  return reason === 'source' || reason === 'target' || reason === 'cluster';
+}
+
 /** What is wrong with one key. It is thrown, and does not stop the run. */
 export class KeyProblem extends Error implements Problem {
   readonly reason: Reason;

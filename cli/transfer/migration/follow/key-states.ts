@@ -1,7 +1,7 @@
 /** What a following run knows of the keys. It outlasts a connection. */
 import { formatCount } from '../../../../src/base/quantity.js';
 import type { Clock } from '../../../../src/ports/clock.js';
-import { KeyBusy, type KeyProblem, type Problem, STRICT_STOP } from '../findings.js';
+import { isFailure, KeyBusy, type KeyProblem, type Problem, STRICT_STOP } from '../findings.js';
 import { idOf, type StoreKey } from '../store.js';
 import { Backlog } from './backlog.js';
 import type { Streams } from './group-watch.js';
@@ -45,14 +45,9 @@ export class KeyStates {
       return this.backlog.add(key);
     }
     this.problems.set(idOf(key), { key, problem: { reason, message } });
-    if (isFailure(problem)) this.backlog.add(key, RETRY_DELAY_MS);
+    if (isFailure(reason)) this.backlog.add(key, RETRY_DELAY_MS);
     if (this.#isStrict) throw new RunStopped(STRICT_STOP);
     if (this.problems.size > PROBLEMS_MAX)
       throw new RunStopped(`over ${formatCount(PROBLEMS_MAX)} keys have a problem`);
   }
-}
-
-/** Whether a request has failed that may succeed later. */
-export function isFailure({ reason }: Problem): boolean {
-  return reason === 'source' || reason === 'target' || reason === 'cluster';
 }

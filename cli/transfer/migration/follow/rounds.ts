@@ -4,12 +4,12 @@
  */
 import type { Session } from '../../../session.js';
 import { Copier, type CopierParts } from '../copier.js';
-import { KeyBusy, type KeyProblem } from '../findings.js';
+import { isFailure, KeyBusy, type KeyProblem } from '../findings.js';
 import { KeyTasks } from '../key-tasks.js';
 import type { MigrationOptions } from '../migration.js';
 import { type ChangeFeed, FeedRefused, idOf, type Sides, type StoreKey } from '../store.js';
 import { GroupWatch } from './group-watch.js';
-import { isFailure, type KeyStates } from './key-states.js';
+import type { KeyStates } from './key-states.js';
 import { Mirror, type Update } from './mirror.js';
 import { Pass } from './pass.js';
 
@@ -161,7 +161,7 @@ export class Rounds {
 
   #onProblem(key: StoreKey, problem: KeyProblem): void {
     if (problem instanceof KeyBusy) this.#round.changed.push(key);
-    else if (isFailure(problem)) this.#round.hasFailures = true;
+    else if (isFailure(problem.reason)) this.#round.hasFailures = true;
     this.#parts.keys.onProblem(key, problem);
   }
 }
