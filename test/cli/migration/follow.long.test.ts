@@ -154,6 +154,21 @@ await test('all keys are compared after SWAPDB, a flush or a lost connection', a
   t.strictSame([exitCode, json().stored], [0, 6]);
 });
 
+await test('a gap during the cut-over does not ask for running writers', async (t) => {
+  const source = await sourceWith(t, lines('SET a 1'));
+  const run = following(t, node.address, ['import', `redis://${source}`]);
+  await run.event('ready');
+  // The writer holds the cut-over open until the gap has been reported.
+  const stop = await keepWriting(t, source, ['INCR', 'counter']);
+  const result = run.finish();
+  await run.event('finishing');
+  await send(source, lines('SWAPDB 1 2'));
+  const { message } = await run.event('gap');
+  await stop();
+  t.matchStrict(message, /before finishing, so keep the writers stopped$/);
+  t.strictSame([(await result).exitCode, await differences(source)], [0, []]);
+});
+
 await test('a value that the import did not write is listed, and never deleted', async (t) => {
   const source = await sourceWith(t, lines('MSET replaced 1 altered 1 lost 1'));
   await send(node.address, lines('SET earlier foreign'));

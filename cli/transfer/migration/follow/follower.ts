@@ -171,7 +171,10 @@ export class Follower {
   #onGap(cause: string): void {
     this.#counts.comparisons += 1;
     this.#isReady = false;
-    this.#lines.announce('gap', `${cause}; comparing all keys, so keep the writers running until "ready"`);
+    const advice = this.#cutOver
+      ? ' before finishing, so keep the writers stopped'
+      : ', so keep the writers running until "ready"';
+    this.#lines.announce('gap', `${cause}; comparing all keys${advice}`);
   }
 
   #announceReady(): void {
