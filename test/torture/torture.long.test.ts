@@ -32,10 +32,12 @@ for (const args of RUNS)
   });
 
 t.test('R=W=1 is caught', async (t) => {
-  const args = '--seed 1 --faults 2 --read-quorum 1 --write-quorum 1';
+  // Delayed replication makes reads stale for a second. Under other faults they are stale only if they win a race.
+  const args = '--seed 170 --faults 2 --read-quorum 1 --write-quorum 1';
   const { code, output, lastLine } = await torture(t, args);
-  t.equal(code, 1);
-  t.matchStrict(lastLine, /^FAIL torture seed 1: \S+: not linearizable/);
+  t.matchStrict(output, / delay all peer traffic by 1100 ms$/m, 'the seed draws that delay');
+  t.equal(code, 1, lastLine);
+  t.matchStrict(lastLine, /^FAIL torture seed 170: \S+: not linearizable/);
   t.matchStrict(output, /^History of \S+:$/m, 'the history of the key is printed');
   t.ok(output.includes(`To repeat the schedule: npm run torture -- ${args}\n`), 'and the command');
 });
