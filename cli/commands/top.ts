@@ -1,6 +1,12 @@
 /** `top`: shows each member's request rates and resource use. Refreshes on a terminal; otherwise prints once. */
 
-import { byName, isNumber, type NodeReport, numberOf } from '../../src/monitoring/status-fields.js';
+import {
+  byName,
+  clientRequestsOf,
+  isNumber,
+  type NodeReport,
+  numberOf,
+} from '../../src/monitoring/status-fields.js';
 import { writeJson } from '../output/output.js';
 import { Repaint } from '../output/repaint.js';
 import { type MemberRates, renderTop } from '../output/top-view.js';
@@ -50,7 +56,7 @@ function stateOf({ status }: NodeReport): unknown {
 
 function sampleOf({ name, status }: NodeReport, atMs: number): [string, Sample][] {
   if (status === undefined) return [];
-  const { reads, writes, failures } = status.requests ?? {};
+  const { reads, writes, failures } = clientRequestsOf(status);
   const { userUs, systemUs } = status.cpu ?? {};
   const counters = {
     reads: numberOf(reads),

@@ -31,12 +31,7 @@ const SUMMARY: readonly Panel[] = [
 
 const SECTIONS: Readonly<Record<string, readonly Panel[]>> = {
   Requests: [
-    [
-      'Client requests',
-      'reqps',
-      `sum by (op) (${rate('quoral_requests_total{protocol!="node"}')})`,
-      '{{op}}',
-    ],
+    ['Client requests', 'reqps', `sum by (op) (${rate('quoral_client_requests_total')})`, '{{op}}'],
     ['Latency, p50', 's', quantile(0.5, 'quoral_request_duration_seconds', 'op'), '{{op}}'],
     ['Latency, p99', 's', quantile(0.99, 'quoral_request_duration_seconds', 'op'), '{{op}}'],
     ['Errors', 'reqps', `sum by (code) (${rate('quoral_errors_total')})`, '{{code}}'],

@@ -14,6 +14,7 @@ import { releaseOf } from '../../src/monitoring/release.js';
 import {
   byName,
   bytes,
+  clientRequestsOf,
   count,
   duration,
   isNumber,
@@ -70,7 +71,7 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
   ] as const;
   const rows = byName(nodes).map(({ name, address, status }) => {
     if (status === undefined) return [name, address, colour.red('no answer'), ...Array(8).fill(UNKNOWN)];
-    const requests = status.requests ?? {};
+    const requests = clientRequestsOf(status);
     return [
       name,
       address,
@@ -78,7 +79,7 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
       duration(status.uptimeMs),
       count(requests.reads),
       count(requests.writes),
-      count(requests.readRepairs),
+      count(status.requests?.readRepairs),
       count(requests.failures),
       count(status.connections?.clients),
       memoryUse(status.memory),

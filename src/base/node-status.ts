@@ -122,6 +122,8 @@ const STATUS = {
   scheduler: { load: 0, workMs: {} as Readonly<Record<string, number>> },
   work: { ...newCounters(WORK_COUNTERS), waiting: 0 },
   requests: { ...newCounters(REQUEST_COUNTERS), inFlight: 0 },
+  /** As clients have sent them, whereas `requests` counts the coordinator's operations. */
+  clientRequests: { reads: 0, writes: 0, others: 0, failures: 0 },
   connections: { clients: 0, peers: 0 },
   tls: {
     mode: '',

@@ -1,6 +1,10 @@
 /** The dimensions of request metrics: the kind of operation, and the protocol by which it reached the coordinator. */
 export type Operation = 'get' | 'set' | 'delete' | 'atomic';
 
+/** Of a client's request. `get` is any read, `atomic` any write but a plain set or delete, and `other` uses no data. */
+export const REQUEST_KINDS = ['get', 'set', 'delete', 'atomic', 'other'] as const;
+export type RequestKind = (typeof REQUEST_KINDS)[number];
+
 /** An index into {@link ORIGINS}. */
 export type Origin = 0 | 1 | 2 | 3;
 

@@ -180,7 +180,7 @@ export interface Load {
 
 export type TrafficOperation = 'get' | 'set' | 'delete' | 'atomic';
 
-/** The requests of all members over the last 15 minutes, or since the oldest member started. */
+/** The reads and writes of all members' clients over the last 15 minutes, or since the oldest member started. */
 export interface Traffic {
   /** Point `i` of each series covers the step that begins at `startMs + i * stepMs`, in Unix time. */
   readonly startMs: number;

@@ -2,6 +2,7 @@
 import './async-dispose.js';
 import type { BytesLike } from '../base/bytes.js';
 import { definite, KvError } from '../base/errors.js';
+import type { TopReport } from '../base/load-report.js';
 import type { CollectionType } from '../collections/collection.js';
 import type { ChangePlan } from '../membership/changes/change-plan.js';
 import { effectiveReadQuorum, effectiveReplicas, majority } from '../membership/config/cluster-config.js';
@@ -13,7 +14,8 @@ import { SLOT_COUNT } from '../ring/slot.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import { Flusher } from '../wire/outbox.js';
-import { LOG_LEVEL_RPC, OWNERS_RPC, STATUS_RPC } from '../wire/requests/admin.js';
+import { LOG_LEVEL_RPC, OWNERS_RPC, STATUS_RPC, TOP_RPC } from '../wire/requests/admin.js';
+import type { RequestOf } from '../wire/requests/client-rpc.js';
 import { SCAN_RPC } from '../wire/requests/list.js';
 import { beginBackup, type RunningBackup } from './backup.js';
 import { Batch } from './batch.js';
@@ -384,6 +386,16 @@ export class KvClient extends MessagingClient {
    */
   planChange(change: ClusterChange | ImaginedJoin, options: OperationOptions = NONE): Promise<ChangePlan> {
     return this.#run(() => planRequest(change, options));
+  }
+
+  /** The report of `kvcli top --by`, gathered by this node. Not for applications: it may change between releases. */
+  top(node: string, body: RequestOf<typeof TOP_RPC>, options: OperationOptions = NONE): Promise<TopReport> {
+    return this.#run(() => {
+      checkNames(options, 'ask');
+      const request = this.#bodyRequest({ rpc: TOP_RPC, body }, options);
+      request.pinned = this.#nodeOf(node);
+      return request;
+    });
   }
 
   /** One step of `kvcli restore`. Not for applications: the steps may change between releases. */

@@ -51,3 +51,8 @@ export function numberOf(value: unknown): number {
 export function isNumber(value: unknown): value is number {
   return typeof value === 'number' && Number.isFinite(value);
 }
+
+/** The requests of a node's clients. Releases up to 0.4.0 count only their plain reads and writes. */
+export function clientRequestsOf(status: ReportedStatus): NonNullable<ReportedStatus['clientRequests']> {
+  return status.clientRequests ?? status.requests ?? {};
+}

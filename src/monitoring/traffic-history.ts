@@ -1,5 +1,5 @@
 /**
- * One node's requests over the last 15 minutes, so that a chart has a past when it is opened. The node's tick closes a
+ * One node's reads and writes over the last 15 minutes, so that a chart has a past when it is opened. The node's tick closes a
  * step every 10 s, which compares about 400 counters. An idle step takes no memory, and a busy one about 3 kB.
  *
  * A sample holds the increase within its step, not a total, so a restart cannot make a rate negative.
@@ -20,10 +20,7 @@ import {
 
 /** The totals since the node started. The arrays are indexed by origin. */
 export type RequestTotals = Readonly<
-  Record<
-    TrafficOperation,
-    Readonly<Record<'ok' | 'absent' | 'error', Float64Array> & { durations: Histogram }>
-  >
+  Record<TrafficOperation, Readonly<Record<'ok' | 'error', Float64Array> & { durations: Histogram }>>
 >;
 
 export interface TrafficReport {
@@ -77,9 +74,9 @@ export class TrafficHistory {
   #takeIncrease(): SparseSample {
     const now = emptySample();
     for (const [index, name] of OPERATIONS.entries()) {
-      const { ok, absent, error, durations } = this.#totals[name];
+      const { ok, error, durations } = this.#totals[name];
       const start = index * COUNTERS_PER_OPERATION;
-      now[start + REQUESTS] = sum(ok) + sum(absent) + sum(error);
+      now[start + REQUESTS] = sum(ok) + sum(error);
       now[start + ERRORS] = sum(error);
       now.set(durations.counts, start + DURATIONS);
     }

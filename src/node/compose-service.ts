@@ -24,6 +24,8 @@ import { Eviction } from '../service/eviction/eviction.js';
 import { Executor } from '../service/executor.js';
 import { Flushes } from '../service/flush/flushes.js';
 import { Forwarding } from '../service/forwarding.js';
+import { ClientLoad } from '../service/load/client-load.js';
+import { ClusterLoad } from '../service/load/cluster-load.js';
 import { ReplyStreams } from '../service/reads/reply-streams.js';
 import { ReceiptForwarder } from '../service/receipt-forwarder.js';
 import { FunctionLibraries } from '../service/scripts/function-libraries.js';
@@ -93,15 +95,25 @@ export function composeService(context: ServiceContext) {
     pages: coordinator.pages,
     limits: options.watchLimits,
   });
+  const load = new ClientLoad(name, clock);
+  const clusterLoad = new ClusterLoad({
+    name,
+    clock,
+    work: coordinator.work,
+    history: load.history,
+    waits: transactions.waitGraph,
+    peers: () => parts.peers.links(),
+  });
   const monitor = new Monitor({
     name,
     clock,
     parts,
     reads,
+    totals: load.totals,
     address: context.address,
     run: parts.history.run,
     antiEntropy: background.antiEntropy,
-    status: () => statusOf({ ...context, startedMs, repairs, eviction }),
+    status: () => statusOf({ ...context, startedMs, repairs, eviction, load }),
     ownMove: () => background.moving.status(),
     gauges: () => gaugesOf(parts, context.connections().outboxBytes),
     meters: metersOf(context, counts, watches),
@@ -143,7 +155,8 @@ export function composeService(context: ServiceContext) {
     clusterReads: reads,
     functions: new FunctionLibraries(executor, recordSync),
     keyCounts: counts,
-    hotKeys: coordinator.hotKeys,
+    load,
+    clusterLoad,
     pubsub: background.pubsub,
     settings,
     routing: routingOf(context),
@@ -153,6 +166,7 @@ export function composeService(context: ServiceContext) {
   });
   const onTick = (nowMs: number, ownLagMs: number): void => {
     monitor.meters.lags.record(Math.max(0, ownLagMs));
+    load.onTick(nowMs);
     backups.onTick(nowMs);
     eviction.onTick(nowMs);
     transfers.onTick(nowMs);
@@ -166,6 +180,7 @@ export function composeService(context: ServiceContext) {
   };
   return {
     service,
+    clusterLoad,
     monitor,
     watches,
     blocking,

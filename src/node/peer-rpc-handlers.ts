@@ -10,6 +10,7 @@ import type { ReplicaScan } from '../service/cluster/replica-scan.js';
 import type { Eviction } from '../service/eviction/eviction.js';
 import type { Flushes } from '../service/flush/flushes.js';
 import type { Forwarding } from '../service/forwarding.js';
+import type { ClusterLoad } from '../service/load/cluster-load.js';
 import { pagePrefetchHandler } from '../service/reads/prefetch.js';
 import type { SharedScripts } from '../service/scripts/shared-scripts.js';
 import type { RecordSync } from '../service/system/record-sync.js';
@@ -33,6 +34,7 @@ export interface PeerRpcTargets
     >,
     BackgroundTasks {
   readonly blocking: Blocking;
+  readonly clusterLoad: ClusterLoad;
   readonly counts: KeyCounts;
   readonly reads: ClusterReads;
   readonly recordSync: RecordSync;
@@ -53,6 +55,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.antiEntropyHandlers,
     targets.backupViews,
     targets.blocking,
+    targets.clusterLoad,
     targets.collector,
     targets.counts,
     targets.detection.detector,

@@ -14,6 +14,7 @@ import { clockStatus } from '../monitoring/clock-status.js';
 import { securityStatus } from '../monitoring/security-status.js';
 import type { Repairs } from '../service/cluster/repairs.js';
 import type { Eviction } from '../service/eviction/eviction.js';
+import type { ClientLoad } from '../service/load/client-load.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
 import type { NodeParts, NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
@@ -35,6 +36,7 @@ export interface StatusInput {
   readonly connections: () => ConnectionCounts;
   readonly repairs: Repairs;
   readonly eviction: Eviction;
+  readonly load: ClientLoad;
 }
 
 export function statusOf(input: StatusInput): NodeStatus {
@@ -101,6 +103,7 @@ export function statusOf(input: StatusInput): NodeStatus {
     scheduler: parts.scheduler.view(),
     work: parts.coordinator.work.status(),
     requests: { ...parts.coordinator.counters, inFlight: parts.coordinator.inFlight },
+    clientRequests: input.load.status(),
     connections: {
       clients: connections.clients,
       peers: [...parts.peers.links()].filter(({ isUp }) => isUp).length,

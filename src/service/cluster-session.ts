@@ -1,8 +1,8 @@
 /** The part of a caller's session that inspects and administers the cluster. Every method checks the caller's access first. */
 
 import { assert } from '../base/errors.js';
+import type { TopReport } from '../base/load-report.js';
 import { FROM_REDIS } from '../base/origin.js';
-import type { HotKeyView } from '../replication/coordinator/hot-keys.js';
 import type { Body } from '../wire/body.js';
 import type { RING_RPC } from '../wire/requests/admin.js';
 import type { ReplyOf } from '../wire/requests/client-rpc.js';
@@ -14,6 +14,8 @@ import { checkedAdministration, checkedBackups } from './checked-administration.
 import type { Administration } from './cluster/admin.js';
 import type { BackupSteps } from './cluster/backups.js';
 import type { Monitor } from './cluster/monitor.js';
+import type { ClusterLoad } from './load/cluster-load.js';
+import { permissionOfTop, type TopRequest, topReport } from './load/top.js';
 import { RestoreSteps } from './restore/restore-steps.js';
 import type { SlowEntry, SlowLog } from './slow-log.js';
 import type { TransferBackend } from './transfers/transfer-steps.js';
@@ -23,7 +25,7 @@ export interface ClusterBackend extends TransferBackend {
   readonly monitor: Monitor;
   readonly administration: Administration;
   readonly backups: BackupSteps;
-  readonly hotKeys: { top(count: number): HotKeyView };
+  readonly clusterLoad: ClusterLoad;
   readonly slowLog: SlowLog;
 }
 
@@ -59,11 +61,10 @@ export class ClusterSession {
     return this.#backend.monitor;
   }
 
-  /** The busiest keys that the caller may read. @throws KvError if access is denied. */
-  hotKeys(count: number): HotKeyView {
-    this.require(permissions.STATUS);
-    const view = this.#backend.hotKeys.top(Number.POSITIVE_INFINITY);
-    return { ...view, keys: view.keys.filter(({ key }) => this.access.maySee(key)).slice(0, count) };
+  /** Where the load goes, as far as the caller may see it. @throws KvError if access is denied. */
+  async top(request: TopRequest): Promise<TopReport> {
+    this.require(permissionOfTop(request.by));
+    return topReport(this.#backend.clusterLoad, this.access, request);
   }
 
   /** The slow commands, newest first, except those on keys that the caller may not read. @throws KvError if access is denied. */

@@ -18,6 +18,7 @@ export class ResponderGuards {
     guard.origin = responder.origin;
     guard.responder = responder;
     guard.faults = faults;
+    guard.heldMs = 0;
     return guard;
   }
 }
@@ -26,6 +27,8 @@ export class Guard implements Responder {
   origin: Origin = FROM_NODE;
   account: Responder['account'];
   replyIndex = 0;
+  /** How long the service has held the request back, in whole milliseconds. */
+  heldMs = 0;
   isPatient: Responder['isPatient'];
   responder: Responder | undefined;
   faults: FaultBoundary | undefined;
@@ -64,7 +67,7 @@ export class Guard implements Responder {
 
   onElapsed(elapsedMs: number, operation: Operation, key: KeyRef): void {
     try {
-      this.responder!.onElapsed?.(elapsedMs, operation, key);
+      this.responder!.onElapsed?.(this.heldMs === 0 ? elapsedMs : elapsedMs + this.heldMs, operation, key);
     } catch (error) {
       this.faults!.onFault(error);
     }

@@ -18,20 +18,22 @@ import type { ClientRouting } from './cluster/client-routing.js';
 import type { ReadyCheck } from './cluster/readiness.js';
 import type { Collections } from './collections.js';
 import type { FaultBoundary } from './fault-boundary.js';
+import type { ClientLoad } from './load/client-load.js';
 import { programNodeOf } from './program-node.js';
 import type { PubSub } from './pubsub/pubsub.js';
 import type { Reads } from './reads/reads.js';
 import { Reservations } from './reservations.js';
 import { ResponderGuards } from './responder-guards.js';
-import { RuntimeConfig } from './runtime-config.js';
+import type { RuntimeConfig } from './runtime-config.js';
 import { PageValues } from './scan/page-values.js';
 import { type Backend, ServiceSession } from './session.js';
-import { SlowLog } from './slow-log.js';
+import type { SlowLog } from './slow-log.js';
 import type { ClusterSettings } from './system/cluster-settings.js';
 import type { Tracking } from './tracking/tracking.js';
 
 export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pages' | 'programNode'> {
   readonly readiness: () => readonly ReadyCheck[];
+  readonly load: ClientLoad;
   readonly tracking: Tracking;
   readonly pubsub: PubSub;
   readonly routing: ClientRouting;
@@ -39,9 +41,10 @@ export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pa
 }
 
 export class Service {
-  readonly runtimeConfig = new RuntimeConfig();
+  readonly runtimeConfig: RuntimeConfig;
   /** Shared by all protocols. */
-  readonly slowLog = new SlowLog(this.runtimeConfig);
+  readonly slowLog: SlowLog;
+  readonly load: ClientLoad;
   /** Whether this node takes requests, check by check. Probes need no session. */
   readonly readiness: () => readonly ReadyCheck[];
   readonly authenticator: Authenticator;
@@ -59,6 +62,9 @@ export class Service {
   readonly #backend: Backend;
 
   constructor(options: ServiceOptions) {
+    this.load = options.load;
+    this.runtimeConfig = options.load.config;
+    this.slowLog = options.load.slowLog;
     this.#backend = {
       ...options,
       slowLog: this.slowLog,

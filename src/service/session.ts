@@ -55,6 +55,8 @@ import {
   rangeOf,
 } from './listing/request.js';
 import { listPage, listPages, mayReadRange } from './listing/session-listing.js';
+import type { ClientLabel } from './load/load-table.js';
+import { labelOf } from './load/sender.js';
 import type { ProgramNode } from './program-node.js';
 import type { Guard, ResponderGuards } from './responder-guards.js';
 import { repeatWhileHeld } from './scan/held-pages.js';
@@ -114,6 +116,10 @@ export interface Written extends Version {
 export class ServiceSession extends ClusterSession {
   readonly origin: Origin;
   readonly forwarded: Caller['forwarded'];
+  /** Monotonic. */
+  readonly openedMs: number;
+  /** The name that the client has given itself; empty if none. */
+  clientName = '';
   /** Receives what the caller's responders and watch sinks throw. */
   readonly faults: FaultBoundary;
   /** The defaults of the methods that return promises; 0 leaves the choice to the cluster. */
@@ -151,6 +157,7 @@ export class ServiceSession extends ClusterSession {
     this.faults = faults;
     this.origin = caller.forwarded === undefined ? caller.origin : FROM_NODE;
     this.forwarded = caller.forwarded;
+    this.openedMs = backend.executor.clock.monotonicMs();
     this.#backend = backend;
     this.#coordinator = backend.executor.coordinator;
     this.account = this.#coordinator.memory.nodeAccount;
@@ -158,6 +165,10 @@ export class ServiceSession extends ClusterSession {
     this.#gate = new WaiterGate(backend.blocking.barriers, backend.executor.clock);
     this.#checks = new KeyChecks(this.access, this.checksCommands, this.#coordinator);
     this.#wantsVersions = caller.origin !== FROM_REDIS;
+  }
+
+  label(): ClientLabel {
+    return labelOf(this.access, this.clientName);
   }
 
   /** What this caller's programs need of the node. */
@@ -241,13 +252,18 @@ export class ServiceSession extends ClusterSession {
     expiryMs: number,
     w: number,
     timeoutMs: number,
-    responder: Responder,
+    responder: Guard,
     token: number,
   ): void {
     const copy = value && copyBytes(value);
     const length = copy?.length ?? 0;
     const requester = this.#requester();
-    const put = () => this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token);
+    const { clock } = this.#backend.executor;
+    const sinceMs = clock.monotonicMs();
+    const put = (): void => {
+      responder.heldMs = Math.round(clock.monotonicMs() - sinceMs);
+      this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token);
+    };
     const fail = (error: KvError) => responder.onError(token, error.code, error.message, true);
     void this.#gate.put(key, timeoutMs, async () => {
       if (!this.#claims.holdsWrite(key, length)) return put();
@@ -275,8 +291,8 @@ export class ServiceSession extends ClusterSession {
     if (w !== 0 || value === undefined || !this.#coordinator.prefersAtomicWrite(key, wantsVersion))
       return this.#coordinator.put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
     const execution = { requester: this.#requester(), origin: this.origin, timeoutMs, wantsVersion };
-    const write = { key: key.key(), value: value.subarray(start, start + length), expiryMs, execution };
-    putAtomically(this.#backend.forwarding, write, responder, token);
+    const write = { key, value: value.subarray(start, start + length), expiryMs, execution };
+    putAtomically(this.#backend.forwarding, this.#backend.executor.clock, write, responder, token);
   }
 
   /** {@link put} as a promise. */
@@ -387,7 +403,13 @@ export class ServiceSession extends ClusterSession {
     return result.run((memory) => {
       const { transactions } = this.#backend;
       const stored = { ...request, keys, run, timeoutMs: memory.timeoutMs };
-      const caller = { origin: this.origin, access: this.#checks, memory, lister: this.#lister };
+      const caller = {
+        origin: this.origin,
+        access: this.#checks,
+        memory,
+        lister: this.#lister,
+        client: this,
+      };
       if (this.observer === undefined) return transactions.run(stored, caller);
       return observedTransaction(this.observer, stored, (observed) => transactions.run(observed, caller));
     });

@@ -2,8 +2,8 @@
  * The most recent slow commands, for SLOWLOG.
  *
  * Redis measures how long a command occupies its thread. Here a command waits for replicas while others run, so the log
- * measures the time from its arrival until its reply is written. Only the command name and the start of the key are
- * kept, because the other arguments have left the receive buffer by the time a command turns out to be slow.
+ * measures the time from its arrival until its reply is written. Only the command name, its script and the start of its
+ * first key are kept, because the other arguments have left the receive buffer by the time a command turns out to be slow.
  */
 import type { RuntimeConfig } from './runtime-config.js';
 
@@ -14,8 +14,12 @@ export const SLOW_KEY_BYTES_MAX = 128;
 export interface SlowCommand {
   /** The full name, such as `client|list`. */
   readonly command: string;
-  /** The start of the stored key; undefined if the command has none or it is unknown. */
+  /** What a native CHANGE or COMMAND does. */
+  readonly operation?: string | undefined;
+  /** The start of the first stored key; undefined if the command has none or it is unknown. */
   readonly key?: Uint8Array | undefined;
+  /** The SHA-1 of its script, or the name of its function. */
+  readonly script?: string | undefined;
   readonly elapsedMs: number;
   /** When the command finished, in milliseconds since 1970. */
   readonly wallMs: number;
@@ -23,6 +27,7 @@ export interface SlowCommand {
   readonly address: string;
   /** The name that the client set for itself; empty if none. */
   readonly clientName: string;
+  readonly user: string;
 }
 
 export interface SlowEntry extends SlowCommand {

@@ -4,6 +4,7 @@ import { latin1, latin1Bytes } from '../base/bytes.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { Requester } from '../scheduling/memory/account.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
+import type { TransactionClient } from './contention/wait-graph.js';
 import type { Deadline } from './deadline.js';
 import { type JobKeys, NamedKeys } from './job-keys.js';
 import { JobListings } from './job-listings.js';
@@ -30,6 +31,7 @@ export interface JobParts extends RunnerParts {
 
 export interface JobCaller {
   readonly access: ViewAccess;
+  readonly client?: TransactionClient;
   /** Required if a run lists keys. */
   readonly lister?: () => Lister;
   /** Covers the values that the transaction reads and writes, and its result. */
@@ -54,6 +56,9 @@ export class Job<R> {
   readonly inputSize: InputSize;
   readonly memory: ResultMemory | undefined;
   readonly sender: Sender | undefined;
+  /** These two name it in reports. */
+  readonly client: TransactionClient | undefined;
+  readonly script: string | undefined;
   readonly runner: Runner<R>;
   /** Undefined if the transaction must run on this node. */
   program: Program<R> | undefined;
@@ -90,12 +95,14 @@ export class Job<R> {
   constructor(
     number: number,
     request: TransactionRequest<R>,
-    { access, memory, lister }: JobCaller,
+    { access, memory, lister, client }: JobCaller,
     deadline: Deadline,
     parts: JobParts,
   ) {
     this.number = number;
     this.sender = request.sender;
+    this.client = client;
+    this.script = request.script?.functionName ?? request.script?.sha;
     this.program = request.sender === undefined ? request.program : undefined;
     this.memory = memory;
     this.#lister = lister;

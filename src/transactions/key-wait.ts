@@ -52,7 +52,7 @@ export class KeyWait implements IntentWait {
     // The turn before this one probably belonged to the intent's attempt.
     if (precedence.hasWaited && !hadWaited) return;
     if (this.#intents > TURN_AT_INTENT) await precedence.claim([key], false);
-    await contention.waits.behind(resolver.clear(key, holder), this.#deadline, this.#requester, () =>
+    await contention.waits.behind(resolver.clear(key, holder), this.#deadline, this.#requester, key, () =>
       this.end(),
     );
   }
@@ -60,7 +60,7 @@ export class KeyWait implements IntentWait {
   async #takeTurn(scope: 'node' | 'cluster'): Promise<void> {
     const taken = this.#precedence.takeTurn([this.#key], scope);
     try {
-      await this.#parts.contention.waits.behind(taken, this.#deadline, this.#requester);
+      await this.#parts.contention.waits.behind(taken, this.#deadline, this.#requester, this.#key);
     } catch (error) {
       // The turn may still be granted.
       taken.then(() => this.end(), ignore);

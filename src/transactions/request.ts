@@ -37,6 +37,8 @@ export interface TransactionRequest<R> {
   readonly inputSize?: InputSize | undefined;
   /** Lets the transaction be forwarded while nodes contend for its keys, and lets a long run leave the event loop. */
   readonly program?: Program<R> | undefined;
+  /** Its first script, for reports. */
+  readonly script?: { readonly sha: string; readonly functionName?: string | undefined } | undefined;
   /** Set if another member has forwarded it. */
   readonly sender?: Sender | undefined;
   /**

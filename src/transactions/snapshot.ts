@@ -164,6 +164,7 @@ export class Snapshot {
         resolver.clear(key, reading),
         this.#deadline,
         this.#memory?.requester ?? {},
+        key,
         () => {
           this.#isInterrupted = true;
           this.#precedence?.end();

@@ -29,6 +29,7 @@ import { Admission } from './admission.js';
 import type { Claims } from './contention/claims.js';
 import { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
+import type { WaitGraph } from './contention/wait-graph.js';
 import { Deadline } from './deadline.js';
 import { Forwarder } from './forwarding/forwarder.js';
 import { Inquiries } from './forwarding/inquiries.js';
@@ -85,6 +86,7 @@ const LOCK_AFTER_LOADS = 2;
 export class Transactions {
   readonly counters = newCounters(TRANSACTION_COUNTERS);
   readonly claims: Claims;
+  readonly waitGraph: WaitGraph;
   readonly longQueue: LongQueue;
   readonly limits: TransactionLimits;
   /** Also for forwarded atomic operations. */
@@ -131,6 +133,7 @@ export class Transactions {
       roundTrips,
     });
     this.claims = contention.claims;
+    this.waitGraph = contention.waits.graph;
     const admission = new Admission({
       limits: this.limits,
       counters,

@@ -72,9 +72,12 @@ export class Writer {
   async run<R>(job: Job<R>): Promise<Run<R> | undefined> {
     if (job.keys.size > job.limits.keysMax) throw new LimitError('keysMax', job.limits);
     const claimant = new Precedence(this.#parts.contention, job.deadline);
+    const { jobs } = this.#parts.contention.waits.graph;
+    jobs.add(job);
     try {
       return await this.#repeat(job, claimant);
     } finally {
+      jobs.delete(job);
       claimant.end();
     }
   }
@@ -125,7 +128,11 @@ export class Writer {
   /** The arbiter runs no large transaction, and may have used up the time before it returns one. */
   async #forward<R>(job: Job<R>, hashes: readonly number[], target: RemotePeer): Promise<Run<R> | undefined> {
     const { remainingMs } = job.deadline;
+    // Meanwhile the target reports it as waiting or running.
+    const { jobs } = this.#parts.contention.waits.graph;
+    jobs.delete(job);
     const run = await this.#parts.forwarder.run(job, hashes, target);
+    jobs.add(job);
     if (job.isPatient && job.mayBecomeLarge && job.deadline.remainingMs < remainingMs / 2)
       job.deadline.restart();
     return run;

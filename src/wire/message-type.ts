@@ -40,6 +40,7 @@ export const SUBSCRIBE = 0x34;
 export const PARTS = 0x35;
 export const BLOCK = 0x36;
 export const UNBLOCK = 0x37;
+export const TOP = 0x39;
 
 /** Whether this is a client request that nodes do not also send to each other. */
 export function isClientOnly(type: number): boolean {
@@ -151,6 +152,7 @@ const NAMES: Record<number, string> = {
   [STATUS]: 'STATUS',
   [RING]: 'RING',
   [OWNERS]: 'OWNERS',
+  [TOP]: 'TOP',
   [REPAIR]: 'REPAIR',
   [RESTORE]: 'RESTORE',
   [LOG_LEVEL]: 'LOG_LEVEL',

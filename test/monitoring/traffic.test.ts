@@ -11,7 +11,6 @@ const at = (step: number): number => (1000 + step) * STEP_MS;
 function member(startStep: number) {
   const counts = () => ({
     ok: new Float64Array(4),
-    absent: new Float64Array(4),
     error: new Float64Array(4),
     durations: new Histogram(),
   });

@@ -48,6 +48,12 @@ const EXCHANGES: Readonly<Record<string, readonly Exchange[]>> = {
     [{}, { slot: 1, hash: 'ab', owners: [{ name: 'a', address: 'h:1', http: 'h:2', live: true }] }],
   ],
   REPAIR_RPC: [[{ slot: 1 }, { slots: 1, peers: ['b'], missing: ['c'], ...amounts, problems: ['p'] }]],
+  TOP_RPC: [
+    [
+      { by: 'transaction', windowMs: 1000, limit: 5 },
+      { by: 'transaction', rows: [], missing: [] },
+    ],
+  ],
   LOG_LEVEL_RPC: [[{ level: 'warn' }, { level: 'warn' }]],
   CHANGE_CLUSTER_RPC: [
     [{ change: 'pause' }, { epoch: 2 }, 'change'],

@@ -53,6 +53,7 @@ import { EXPIRED_KEYS } from '../../src/service/events/expiry-reports.js';
 import { KEY_AGES } from '../../src/service/eviction/recency.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
 import { CHANGES } from '../../src/service/forwarded-batch.js';
+import { LOAD_TABLE, LOAD_WAITS } from '../../src/service/load/rpcs.js';
 import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
 import { PAGES_PREFETCH } from '../../src/service/reads/prefetch.js';
 import { SCRIPTS } from '../../src/service/scripts/shared-scripts.js';
@@ -292,6 +293,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   FLUSH_FENCE: map(FLUSH_FENCE.type, { step: 'end', id: '7', relays: true }),
   KEY_AGES: map(KEY_AGES.type, { hashes: Buffer.alloc(8, 1) }),
   FLUSH_KEYS: map(FLUSH_KEYS.type, { epoch: 3, time: 4096, keys: [Buffer.of(1)] }),
+  LOAD_TABLE: map(LOAD_TABLE.type, { by: 'key', windowMs: 1000 }),
+  LOAD_WAITS: map(LOAD_WAITS.type, { keys: [] }),
   CONTEND: map(CONTEND.type, { step: 'release', id: '9' }),
   FORWARD: map(FORWARD.type, { call: '7', program: Buffer.of(1), keys: [], watched: [], timeoutMs: 50 }),
   OFFER: map(OFFER.type, { call: '7', id: Buffer.alloc(20), round: 1, result: Buffer.of(1) }),
@@ -319,6 +322,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     PUBLISH.type,
     PUBLISH.request.write({ messages: [{ kind: 'channel', channel: 'news', payload: text('hi') }] }),
   ),
+  TOP: map(type.TOP, { by: 'key' }),
   LOG_LEVEL: map(type.LOG_LEVEL, { level: 'debug' }),
   'RESULT (to LOG_LEVEL)': map(type.RESULT, { level: 'debug' }),
   CHANGE_CLUSTER: map(type.CHANGE_CLUSTER, { change: 'leave', name: 'n2' }),

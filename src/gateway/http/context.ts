@@ -1,15 +1,19 @@
 /** The context passed to a route handler: the request, its parsed parameters and key, and the node that serves it. */
 
 import { latin1 } from '../../base/bytes.js';
-import { parseDatabase, storedKey } from '../../base/databases.js';
+import { parseDatabase } from '../../base/databases.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
+import { FROM_HTTP } from '../../base/origin.js';
 import type { HttpRequest } from '../../ports/http.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import type { Caller } from '../../service/access/principal.js';
 import type { Administration } from '../../service/cluster/admin.js';
 import type { Monitor } from '../../service/cluster/monitor.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
+import type { ClientLabel } from '../../service/load/load-table.js';
+import type { RequestTrace } from '../../service/load/request-trace.js';
+import { labelOf } from '../../service/load/sender.js';
 import type { Service } from '../../service/service.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { GatewayHost } from '../host.js';
@@ -59,8 +63,10 @@ export class HttpContext {
   readonly faults: FaultBoundary;
   /** The path parameters, still percent-encoded. */
   readonly captures: readonly string[];
-  /** The key of a request on one key, for the slow log. Set once the route has read it. */
-  requestKey: Uint8Array | undefined;
+  readonly trace: RequestTrace;
+  readonly origin = FROM_HTTP;
+  /** Reports treat every request as a new connection. */
+  readonly openedMs = Number.POSITIVE_INFINITY;
   #memory: RequestMemory | undefined;
   #service: Service | undefined;
   readonly #query: ReadonlyMap<string, string>;
@@ -72,7 +78,9 @@ export class HttpContext {
     node: HttpNode,
     caller: Caller,
     faults: FaultBoundary,
+    trace: RequestTrace,
   ) {
+    this.trace = trace;
     this.faults = faults;
     this.request = request;
     this.caller = caller;
@@ -168,13 +176,18 @@ export class HttpContext {
     const inQuery = this.param(KEY_BASE64);
     if (pathParam.length > 0 && inQuery !== undefined)
       throw definite('BAD_REQUEST', 'specify the key in the path or in keyBase64, not both');
-    this.requestKey = requireKey(inQuery ?? pathParam);
-    return this.requestKey;
+    const key = requireKey(inQuery ?? pathParam);
+    this.traceKey(key);
+    return key;
   }
 
-  /** The stored form of {@link requestKey}. */
-  get storedRequestKey(): Uint8Array | undefined {
-    return this.requestKey && storedKey(parseDatabase(this.#query.get(DB.name) ?? '') ?? 0, this.requestKey);
+  /** Names the key of a request on one key, for reports. */
+  traceKey(key: Uint8Array): void {
+    this.trace.setKey(parseDatabase(this.#query.get(DB.name) ?? '') ?? 0, key);
+  }
+
+  label(): ClientLabel {
+    return labelOf(this.caller, this.header('user-agent') ?? '');
   }
 
   /** Access to the store for this request's caller, with these quorums and the request's database and timeout. */
@@ -192,6 +205,7 @@ export class HttpContext {
   session(): ServiceSession {
     const session = this.host.service.open(this.caller, this.faults);
     session.account = this.memory.account;
+    session.clientName = this.header('user-agent') ?? '';
     return session;
   }
 

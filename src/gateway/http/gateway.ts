@@ -6,6 +6,7 @@ import type { HttpHandler, HttpRequest, HttpResponse } from '../../ports/http.js
 import type { Log } from '../../ports/log.js';
 import { ANONYMOUS, type Caller, OBSERVER } from '../../service/access/principal.js';
 import { logFault } from '../../service/fault-boundary.js';
+import { RequestTrace } from '../../service/load/request-trace.js';
 import { ConsoleAssets } from './console-assets.js';
 import { HttpContext, type HttpHost, type HttpNode, startingError } from './context.js';
 import { hostNameOf, rejectCrossSite } from './cross-site.js';
@@ -13,12 +14,11 @@ import { reconnectResponse } from './event-stream.js';
 import { logIn } from './login.js';
 import { EVENTS_TYPE } from './negotiation.js';
 import { statusesOf } from './openapi.js';
-import { HttpError, isExpected, problemResponse } from './problem.js';
+import { HttpError, isExpected, isFailure, problemOf, problemResponse } from './problem.js';
 import { RequestBoundary } from './request-boundary.js';
 import type { Route } from './route.js';
 import { Router } from './router.js';
 import { ROUTES } from './routes/all.js';
-import { recordIfSlow } from './slow-requests.js';
 import { parseTarget } from './target.js';
 import { rejectUnsupportedHeaders } from './unsupported-headers.js';
 
@@ -93,13 +93,19 @@ export class HttpGateway implements HttpHandler, HttpNode {
       const caller = await this.#callerOf(request, match.route, query);
       const startMs = host?.clock.monotonicMs() ?? 0;
       const args = { parameters: match.route.parameters, captures: match.captures, query };
-      const context = new HttpContext(request, args, this, caller, faults);
+      const trace = new RequestTrace(`${route.method} ${route.path}`, route.kind ?? 'other');
+      const context = new HttpContext(request, args, this, caller, faults, trace);
+      let status = 500;
       try {
         const response = await faults.wait(Promise.resolve(match.route.run(context)));
+        status = response.status;
         const body = this.host === undefined ? response.body : context.memory.counted(response.body);
         return body instanceof Uint8Array ? response : { ...response, body: faults.guardBody(body) };
+      } catch (error) {
+        if (isExpected(error)) status = problemOf(error).status;
+        throw error;
       } finally {
-        if (host !== undefined) recordIfSlow(host, startMs, context, match.route);
+        host?.service.load.record(trace, context, host.clock.monotonicMs() - startMs, isFailure(status));
       }
     } catch (error) {
       if (!isExpected(error)) faults.onFault(error);

@@ -29,7 +29,7 @@ export class KeyWriter {
   constructor(context: HttpContext, key: Uint8Array) {
     this.#context = context;
     this.#key = key;
-    context.requestKey = key;
+    context.traceKey(key);
     this.#precondition = preconditionOf(context);
     const w = context.quorum(W);
     // A conditional write is an atomic operation, which uses majorities and the cluster's own W.

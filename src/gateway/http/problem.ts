@@ -111,3 +111,8 @@ export function problemResponse(error: unknown, hasErrorField = false): HttpResp
 
 /** The response that a route adds if it needs a string. */
 export const NEEDS_STRING = { 409: 'The key holds a collection.' };
+
+/** Whether a response counts as a failed request. An absent key and an unmet condition are ordinary results. */
+export function isFailure(status: number): boolean {
+  return status >= 400 && status !== 404 && status !== 412;
+}

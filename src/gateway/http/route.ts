@@ -1,6 +1,8 @@
 /**
  * An entry in the route table. Dispatch, the OpenAPI document and the table in `cli/docs/http.md` all derive from it.
  */
+
+import type { RequestKind } from '../../base/origin.js';
 import type { HttpResponse } from '../../ports/http.js';
 import type { HttpContext } from './context.js';
 import { KEY_BASE64, type Parameter } from './parameter.js';
@@ -16,6 +18,8 @@ export interface Route {
   /** Other spellings of a path without parameters. They are not documented. */
   readonly aliases?: readonly string[];
   readonly summary: string;
+  /** How a request is counted. Absent if it uses no data, or its commands are counted one by one. */
+  readonly kind?: RequestKind;
   /** All query parameters, and any Quoral-specific headers. */
   readonly parameters: readonly Parameter<unknown>[];
   /** Response descriptions by status, excluding the common errors in `openapi.ts`. */

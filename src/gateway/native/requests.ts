@@ -6,6 +6,7 @@ import { type OperationName, unknownOperation } from '../../ops/table.js';
 import type { ClientClaims } from '../../service/client-claims.js';
 import { isPartCursor } from '../../service/cluster/backup-trees.js';
 import { type RetryIdentity, replyOf } from '../../service/executor.js';
+import type { RequestTrace } from '../../service/load/request-trace.js';
 import { isCursor } from '../../service/scan/cursor.js';
 import type { ServiceSession } from '../../service/session.js';
 import { type Body, frameBody } from '../../wire/body.js';
@@ -27,6 +28,7 @@ import {
   REPAIR_RPC,
   RING_RPC,
   STATUS_RPC,
+  TOP_RPC,
 } from '../../wire/requests/admin.js';
 import { BACKUP_RPC } from '../../wire/requests/backup.js';
 import { CHANGE_RPC, LEGACY_CHANGE } from '../../wire/requests/change.js';
@@ -47,6 +49,7 @@ import { list } from './list.js';
 import { longWrite, needsTransaction, whenToGiveUp } from './long-writes.js';
 import { operationFrom } from './operations.js';
 import { publish } from './publish.js';
+import { traceBody } from './request-trace.js';
 import { scan } from './scan.js';
 import { transact } from './transact.js';
 
@@ -69,6 +72,8 @@ export interface NativeRequest {
   readonly claims: ClientClaims;
   /** Valid only until the handler first awaits. */
   readonly frame: Frame;
+  /** Filled in when the handler reads the body. */
+  readonly trace: RequestTrace;
   /** Monotonic arrival time. If the connection was paused, the earliest time at which the frame may have arrived. */
   readonly arrivedMs: number;
   readonly knowsStreams: boolean;
@@ -106,14 +111,15 @@ export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
   serve(OWNERS_RPC, (_request, { store, frame }) => store.owners(copyBytes(frame.key()))),
   serve(RING_RPC, ring),
   serve(STATUS_RPC, status),
+  serve(TOP_RPC, (request, { store }) => store.top(request)),
   serve(REPAIR_RPC, ({ slot }, { store }) => store.admin().repair(slot)),
   serve(LOG_LEVEL_RPC, ({ level }, { store }) => store.admin().logLevel(level)),
   // These read their own requests, because the body selects the declaration, or the access check comes first.
   [CHANGE, change],
-  [TRANSACT, async ({ host, store, claims, frame }) => transact(host, store, claims, bodyOf(frame))],
+  [TRANSACT, async (context) => transact(context.host, context.store, context.claims, tracedBody(context))],
   [BACKUP, backup],
   [RESTORE, async ({ store, frame }) => store.restore(bodyOf(frame))],
-  [PARTS, async ({ store, frame }) => store.transfer(copyBytes(frame.key()), bodyOf(frame))],
+  [PARTS, async (context) => context.store.transfer(copyBytes(context.frame.key()), tracedBody(context))],
   [CHANGE_CLUSTER, async ({ store, frame }) => store.admin().changeCluster(bodyOf(frame))],
 ]);
 
@@ -124,7 +130,7 @@ function serve<Q, R>(
 ): [number, Handler] {
   return [
     rpc.type,
-    async (context) => rpc.reply.write(await run(requestIn(context.frame, rpc), context)) as Body,
+    async (context) => rpc.reply.write(await run(tracedRequest(context, rpc), context)) as Body,
   ];
 }
 
@@ -137,6 +143,23 @@ export function requestIn<Q>(frame: Frame, declaration: ClientRequest<Q>): Q {
 export function bodyOf(frame: Frame): Body {
   const body = frameBody(frame);
   if (body === undefined) throw definite('BAD_REQUEST', `malformed ${typeName(frame.type)} request`);
+  return body;
+}
+
+/** {@link requestIn}, which also traces the request. */
+export function tracedRequest<Q>(
+  { host, frame, trace }: Pick<NativeRequest, 'host' | 'frame' | 'trace'>,
+  declaration: ClientRequest<Q>,
+): Q {
+  const body = frameBody(frame);
+  if (body !== undefined) traceBody(trace, host, frame, body);
+  return readClientRequest(declaration, body);
+}
+
+/** {@link bodyOf}, which also traces the request. */
+function tracedBody({ host, frame, trace }: NativeRequest): Body {
+  const body = bodyOf(frame);
+  traceBody(trace, host, frame, body);
   return body;
 }
 
@@ -155,8 +178,9 @@ async function status({ overview }: RequestOf<typeof STATUS_RPC>, { store }: Nat
   return overview === undefined ? monitor.status() : monitor.overviews.extendedStatus(overview);
 }
 
-async function change({ host, store, frame, arrivedMs, knowsLongWrites }: NativeRequest): Promise<Body> {
-  const [key, body] = [frame.key(), bodyOf(frame)];
+async function change(context: NativeRequest): Promise<Body> {
+  const { host, store, frame, arrivedMs, knowsLongWrites } = context;
+  const [key, body] = [frame.key(), tracedBody(context)];
   if (!CHANGE_OPERATIONS.has(body.op)) throw unknownOperation(body);
   const operation = operationFrom(host, body);
   const hasLegacyId = body.id !== undefined;

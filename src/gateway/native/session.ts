@@ -5,7 +5,7 @@
  * requests in flight or {@link UNREAD_BYTES_MAX} of unread responses, or fewer while the node's memory budget is full.
  */
 
-import { copyBytes, toBytes } from '../../base/bytes.js';
+import { toBytes } from '../../base/bytes.js';
 import { definite, type ErrorCode, requireKvError, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
@@ -18,6 +18,7 @@ import type { CallerAccess } from '../../service/access/caller-access.js';
 import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
 import type { ClientClaims } from '../../service/client-claims.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
+import type { RequestTrace } from '../../service/load/request-trace.js';
 import type { Responder, ServiceSession } from '../../service/session.js';
 import { WriteOrder } from '../../service/write-order.js';
 import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
@@ -38,7 +39,6 @@ import type { FrameConnection, FrameConsumer } from '../../wire/frame-connection
 import { CLIENT_HELLO, CREDENTIALS } from '../../wire/handshake-messages.js';
 import {
   BLOCK,
-  CHANGE,
   DELETE,
   FLAG_ANY_TYPE,
   FLAG_EXISTED,
@@ -51,7 +51,6 @@ import {
   RESULT,
   SET,
   SUBSCRIBE,
-  typeName,
   UNBLOCK,
   UNWATCH,
   WATCH,
@@ -61,8 +60,10 @@ import { parse } from '../../wire/schema.js';
 import { ConnectionMemory } from '../connection-memory.js';
 import { getAnyType } from './any-type-get.js';
 import { block, command } from './command.js';
+import { CountedResponder } from './counted-responder.js';
 import { streamRefusal } from './older-clients.js';
-import { NATIVE_REQUESTS, type NativeHost, requestIn } from './requests.js';
+import { newTrace } from './request-trace.js';
+import { NATIVE_REQUESTS, type NativeHost, tracedRequest } from './requests.js';
 import { NativeSubscriptions } from './subscriptions.js';
 import { WaitingNotices } from './waiting-notices.js';
 import { NativeWaits } from './waits.js';
@@ -92,6 +93,9 @@ export class NativeSession implements FrameConsumer, Responder {
   readonly #onOtherFrame: OtherFrames;
   readonly #notices: WaitingNotices;
   readonly #key = new KeyRef();
+  readonly #gets: CountedResponder;
+  readonly #sets: CountedResponder;
+  readonly #deletes: CountedResponder;
   /** The first WATCH or SUBSCRIBE decides, because the memory budget treats their events differently. */
   #streams: NativeWatches | NativeSubscriptions | undefined;
   #inFlight = 0;
@@ -112,6 +116,9 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#host = host;
     this.#store = host.service.open(host.service.newCaller(FROM_FRAME, channel.connection.remote), faults);
     this.#claims = host.service.openClaims(this.#store);
+    this.#gets = new CountedResponder(host.service.load, 'get', this.#store, this);
+    this.#sets = new CountedResponder(host.service.load, 'set', this.#store, this);
+    this.#deletes = new CountedResponder(host.service.load, 'delete', this.#store, this);
     const { connection, outbox } = channel;
     const disconnect = (): void => {
       if (this.#streams instanceof NativeSubscriptions) host.service.pubsub.counters.slowSubscribers++;
@@ -219,12 +226,15 @@ export class NativeSession implements FrameConsumer, Responder {
     if (this.#hasEnded) return this.refuse(frame, 'ABORTED', 'a half-closed connection cannot wait');
     const { id } = frame;
     try {
-      const request = requestIn(frame, BLOCK_RPC);
+      const trace = newTrace(frame);
+      const request = tracedRequest({ host: this.#host, frame, trace }, BLOCK_RPC);
       const reply = this.waits.add(id, () => block(this.#store, request));
       if (reply === undefined)
-        return this.respond(frame, () => command(this.#host, this.#store, request, false));
+        return this.respond(frame, () => command(this.#host, this.#store, request, false), trace);
       this.#writeOutcome(id, reply)
-        .then(() => {
+        .then((hasFailed) => {
+          // The wait does not count as latency.
+          this.#host.service.load.record(trace, this.#store, 0, hasFailed);
           this.waits.remove(id);
           this.#endIfDone();
         })
@@ -240,12 +250,13 @@ export class NativeSession implements FrameConsumer, Responder {
     if (handle === undefined) return this.#onOtherFrame(this, frame);
     if (this.#refuseWithoutLogin(frame)) return;
     const arrivedMs = Math.min(this.#heldSinceMs, this.#host.clock.monotonicMs());
-    this.respond(frame, () =>
+    this.respond(frame, (trace) =>
       handle({
         host: this.#host,
         store: this.#store,
         claims: this.#claims,
         frame,
+        trace,
         arrivedMs,
         knowsStreams: this.#knowsStreams,
         knowsPieces: this.#knowsPieces,
@@ -304,29 +315,33 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   /** Responds with the result or the error of `run`. */
-  respond(frame: Frame, run: () => Promise<Body>): void {
-    const { id, type } = frame;
-    const { clock } = this.#host;
+  respond(frame: Frame, run: (trace: RequestTrace) => Promise<Body>, trace = newTrace(frame)): void {
+    const { id } = frame;
+    const { clock, service } = this.#host;
     const startMs = clock.monotonicMs();
-    const key = type === CHANGE ? copyBytes(frame.key()) : undefined;
     this.#inFlight++;
     const requestBytes = frame.bodyLength > UNRESERVED_BYTES_MAX ? frame.bodyLength : 0;
     if (requestBytes > 0) this.memory.account.addRunning(requestBytes);
-    this.#writeOutcome(id, run())
-      .then(() => {
+    this.#writeOutcome(id, run(trace))
+      .then((hasFailed) => {
         if (requestBytes > 0) this.memory.account.addRunning(-requestBytes);
-        this.#logIfSlow(clock.monotonicMs() - startMs, typeName(type).toLowerCase(), key);
+        service.load.record(trace, this.#store, clock.monotonicMs() - startMs, hasFailed);
         this.#onResponded();
       })
       .catch(this.#store.faults.onFault);
   }
 
-  #writeOutcome(id: number, outcome: Promise<Body>): Promise<void> {
+  /** @returns whether the outcome was an error. */
+  #writeOutcome(id: number, outcome: Promise<Body>): Promise<boolean> {
     return outcome.then(
-      (result) => writeBody(this.channel.outbox, RESULT, id, result),
+      (result) => {
+        writeBody(this.channel.outbox, RESULT, id, result);
+        return false;
+      },
       (error: unknown) => {
         const known = requireKvError(error);
         this.#writeError(id, known.code, known.message, known.definite);
+        return true;
       },
     );
   }
@@ -390,21 +405,9 @@ export class NativeSession implements FrameConsumer, Responder {
     else writeError(outbox, id, 'BAD_REQUEST', `${message}; ${UPGRADE_ADVICE}`, definite);
   }
 
-  onElapsed(elapsedMs: number, operation: string, key: KeyRef): void {
-    if (this.#host.service.slowLog.wants(elapsedMs)) this.#logIfSlow(elapsedMs, operation, key.key());
-  }
-
-  /** Adds the request to the slow log, if it qualifies. */
-  #logIfSlow(elapsedMs: number, command: string, key?: Uint8Array): void {
-    const { clock, service } = this.#host;
-    const { slowLog } = service;
-    if (!slowLog.wants(elapsedMs) || !slowLog.hasRoom(clock.monotonicMs())) return;
-    const address = this.channel.connection.remote;
-    slowLog.add({ command, key, elapsedMs, wallMs: clock.wallMs(), address, clientName: '' });
-  }
-
   /** Responds with a definite error. */
   refuse(frame: Frame, code: ErrorCode, message: string): void {
+    this.#host.service.load.totals[newTrace(frame).kind].count(FROM_FRAME, true);
     writeError(this.channel.outbox, frame.id, code, message, true);
   }
 
@@ -415,8 +418,8 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#inFlight++;
     const r = readQuorumField(frame);
     const timeoutMs = readTimeoutField(frame);
-    if (flags === FLAG_ANY_TYPE) getAnyType(this.#store, { key: this.#key, r, timeoutMs, token }, this);
-    else this.#store.get(this.#key, r, timeoutMs, this, token);
+    if (flags === FLAG_ANY_TYPE) getAnyType(this.#store, { key: this.#key, r, timeoutMs, token }, this.#gets);
+    else this.#store.get(this.#key, r, timeoutMs, this.#gets, token);
   }
 
   #onSet(frame: Frame): void {
@@ -443,7 +446,7 @@ export class NativeSession implements FrameConsumer, Responder {
       expiryMs,
       readQuorumField(frame),
       readTimeoutField(frame),
-      this,
+      this.#sets,
       frame.id,
     );
   }
@@ -452,7 +455,7 @@ export class NativeSession implements FrameConsumer, Responder {
     if (!this.#parseKey(frame, REQUEST_BODY_BYTES, false)) return;
     const w = readQuorumField(frame);
     this.#inFlight++;
-    this.#store.put(this.#key, undefined, 0, 0, 0, w, readTimeoutField(frame), this, frame.id);
+    this.#store.put(this.#key, undefined, 0, 0, 0, w, readTimeoutField(frame), this.#deletes, frame.id);
   }
 
   /** The expiry of a SET as Unix time in ms, or 0 for none. */

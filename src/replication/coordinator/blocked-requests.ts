@@ -4,6 +4,7 @@
  */
 import { copyBytes } from '../../base/bytes.js';
 import { asKvError, definite, type KvError } from '../../base/errors.js';
+import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Requester } from '../../scheduling/memory/account.js';
 import { recordValue } from '../../version/record.js';
@@ -25,6 +26,7 @@ export interface IntentWait {
 export type IntentHandler = (key: Uint8Array, deadlineMs: number, requester: Requester) => IntentWait;
 
 export interface BlockedRequestsOptions {
+  readonly clock: Clock;
   readonly read: (key: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number) => void;
   readonly execute: (key: KeyRef, operation: AtomicOperation, timeoutMs: number) => void;
   /** Counts a read that failed while it was blocked. */
@@ -58,8 +60,11 @@ export class BlockedRequests {
     const own = key.copy();
     // A single replica may keep a resolved intent until it is repaired.
     const quorum = r > 1 ? r : AT_LEAST_MAJORITY;
+    const { clock } = this.#options;
+    const sinceMs = clock.monotonicMs();
+    const onElapsed = () => responder.onElapsed?.(clock.monotonicMs() - sinceMs, 'get', own);
     const restart: Restart = (timeoutMs, done) =>
-      this.#options.read(own, quorum, timeoutMs, readStandIn(responder, done), token);
+      this.#options.read(own, quorum, timeoutMs, readStandIn(responder, onElapsed, done), token);
     this.#serve(
       own,
       copyBytes(recordValue(bytes, start, length)),
@@ -68,6 +73,7 @@ export class BlockedRequests {
       restart,
       (error) => {
         this.#options.onReadFailed(responder, error);
+        onElapsed();
         responder.onError(token, error.code, error.message, true);
       },
     );
@@ -118,18 +124,24 @@ export class BlockedRequests {
   }
 }
 
-function readStandIn(responder: Responder, done: (intent?: Uint8Array) => void): Responder {
+function readStandIn(
+  responder: Responder,
+  onElapsed: () => void,
+  done: (intent?: Uint8Array) => void,
+): Responder {
   return {
     origin: responder.origin,
     account: responder.account,
     replyIndex: responder.replyIndex,
     onIntent: (_token, bytes, start, length) => done(copyBytes(recordValue(bytes, start, length))),
     onRead(token, bytes, start, length) {
+      onElapsed();
       responder.onRead(token, bytes, start, length);
       done();
     },
     onWritten() {},
     onError(token, code, message, isDefinite) {
+      onElapsed();
       responder.onError(token, code, message, isDefinite);
       done();
     },

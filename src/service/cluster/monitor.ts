@@ -60,6 +60,7 @@ export class Monitor {
   readonly gauges: MonitorOptions['gauges'];
   readonly meters: Meters;
   readonly requests: RequestMeter;
+  readonly clientRequests: MonitorOptions['totals'];
   readonly overviews: Overviews;
   readonly #options: MonitorOptions;
 
@@ -69,6 +70,7 @@ export class Monitor {
     this.gauges = options.gauges;
     this.meters = options.meters;
     this.requests = options.parts.coordinator.meter;
+    this.clientRequests = options.totals;
     this.overviews = new Overviews(options);
   }
 

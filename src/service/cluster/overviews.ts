@@ -13,6 +13,7 @@ import { TrafficHistory } from '../../monitoring/traffic-history.js';
 import type { Clock } from '../../ports/clock.js';
 import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
 import type { Body } from '../../wire/body.js';
+import type { ClientLoad } from '../load/client-load.js';
 import { type ClusterReads, notAMember } from './cluster-reads.js';
 import type { ClusterParts } from './parts.js';
 
@@ -24,6 +25,7 @@ export interface OverviewsOptions {
   readonly clock: Clock;
   readonly parts: ClusterParts;
   readonly reads: ClusterReads;
+  readonly totals: ClientLoad['totals'];
   /** This node's status. */
   readonly status: () => NodeStatus;
 }
@@ -45,7 +47,7 @@ export class Overviews {
   constructor(options: OverviewsOptions) {
     const { clock, parts, reads } = options;
     this.#options = options;
-    this.#history = new TrafficHistory(parts.coordinator.meter.operations, clock.wallMs());
+    this.#history = new TrafficHistory(options.totals, clock.wallMs());
     this.#poller = new StatusPoller(clock, async (name) => {
       const request = { overview: this.#requestFor(name) };
       return this.#takeTraffic(name, await parts.statusAt(reads.peer(name).address, name, request));

@@ -52,6 +52,11 @@ export class ScriptCache {
     return this.#pools.loaded.use(sha) ?? this.#pools.evaluated.use(sha);
   }
 
+  /** Does not count as a use. */
+  sourceOf(sha: string): Uint8Array | undefined {
+    return (this.#pools.loaded.scripts.get(sha) ?? this.#pools.evaluated.scripts.get(sha))?.source;
+  }
+
   /** @param script of at most {@link SCRIPT_BYTES_MAX} bytes. */
   add(script: CachedScript, name: PoolName): void {
     const { sha, source } = script;

@@ -2,6 +2,8 @@
  * The claims in force on this node. A transaction that keeps losing to other writes *claims* its keys on all members,
  * which then hold back their clients' single-key writes to those keys for a moment.
  */
+
+import { copyBytes } from '../../base/bytes.js';
 import { KEY_HELD } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
@@ -66,11 +68,12 @@ export class Claims {
    */
   async released(key: KeyRef, bytes: number, timeoutMs: number, requester: Requester): Promise<void> {
     const ends = this.#endsOf(key);
+    const waited = copyBytes(key.key());
     const atMs = this.#clock.monotonicMs() + (timeoutMs || this.#roundTrips.requestTimeoutMs);
     const deadline = new Deadline(this.#clock, atMs, KEY_HELD, this.#roundTrips);
     this.#heldBytes += bytes + WRITE_OVERHEAD_BYTES;
     try {
-      for (const ended of ends) await this.#waits.behind(ended, deadline, requester);
+      for (const ended of ends) await this.#waits.behind(ended, deadline, requester, waited);
     } finally {
       this.#heldBytes -= bytes + WRITE_OVERHEAD_BYTES;
     }

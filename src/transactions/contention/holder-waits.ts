@@ -10,6 +10,7 @@ import { isPatient, type Requester } from '../../scheduling/memory/account.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
 import { droppedError, type Presence } from '../../scheduling/presence.js';
 import type { Deadline } from '../deadline.js';
+import { WaitGraph } from './wait-graph.js';
 
 /** Below the time after which the library suspects a silent node, and a forwarding node its target. */
 const LONG_MS = 250;
@@ -26,11 +27,13 @@ export interface HolderWaitsOptions {
 }
 
 interface Wait {
+  readonly key: Uint8Array | undefined;
   resolve(): void;
   reject(error: unknown): void;
 }
 
 export class HolderWaits {
+  readonly graph: WaitGraph;
   readonly #options: HolderWaitsOptions;
   /** A promise cannot forget a callback, and may outlast any number of requests. */
   readonly #byPending = new WeakMap<Promise<unknown>, Set<Wait>>();
@@ -42,6 +45,7 @@ export class HolderWaits {
 
   constructor(options: HolderWaitsOptions) {
     this.#options = options;
+    this.graph = new WaitGraph(options.clock);
   }
 
   /** A wait is long after this time. */
@@ -52,6 +56,7 @@ export class HolderWaits {
   /**
    * Waits until the holder is out of the way. A deadline that was suspended starts afresh.
    * @param pending should be shared by all requests that wait for the same event.
+   * @param key the key that it waits for. A writer names none, because the graph has its job.
    * @param onLong must give up whatever the request holds that others need, such as a turn.
    * @throws KvError, which is definite unless `pending` throws it.
    */
@@ -59,6 +64,7 @@ export class HolderWaits {
     pending: Promise<unknown>,
     deadline: Deadline,
     requester: Requester,
+    key?: Uint8Array,
     onLong?: () => void,
   ): Promise<void> {
     const { clock } = this.#options;
@@ -68,7 +74,7 @@ export class HolderWaits {
     let isOver = false;
     try {
       await new Promise<void>((resolve, reject) => {
-        const wait = { resolve, reject };
+        const wait = { key, resolve, reject };
         const lengthen = (): void => {
           if (isOver) return;
           if (this.#isClosed) return reject(stoppingError());
@@ -80,8 +86,10 @@ export class HolderWaits {
         const ordinaryMs = Math.max(0, Math.min(this.longMs, deadline.remainingMs));
         const timer = clock.setTimer(ordinaryMs, () => clock.defer(lengthen));
         waits.add(wait);
+        this.graph.requests.add(wait);
         undo.push(
           () => waits.delete(wait),
+          () => this.graph.requests.delete(wait),
           () => clock.clearTimer(timer),
         );
       });

@@ -5,6 +5,7 @@
 import { latin1 } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { RecencyMap } from '../../base/recency-map.js';
+import { sharedCall } from '../../base/shared-call.js';
 import type { Clock } from '../../ports/clock.js';
 import { pause, within } from '../../ports/pause.js';
 import type { RemotePeer } from '../../replication/peer.js';
@@ -76,14 +77,14 @@ export class Running {
     const name = latin1(id);
     if (coordinator === this.#members.ownName)
       return this.#own.get(name)?.ended.then(() => !this.#releasing.has(name)) ?? Promise.resolve(false);
-    return shared(this.#awaited, name, () => this.#poll(id, coordinator));
+    return sharedCall(this.#awaited, name, () => this.#poll(id, coordinator));
   }
 
   /** Whether some member runs the attempt, or releases its keys. Nobody waits for the answer, so it bears a long silence. */
   async isRunningAnywhere(id: TransactionId): Promise<boolean> {
     const name = latin1(id);
     if (this.#own.has(name) || this.#isReleasing(name) || this.#isReserved(id)) return true;
-    return shared(this.#sought, name, async () => {
+    return sharedCall(this.#sought, name, async () => {
       const isAtWork = async (peer: RemotePeer): Promise<boolean> => {
         const reply = await this.#ask(peer, id);
         if (reply === undefined) return this.#maySimplyBeBusy(peer, name, REQUEST_TIMEOUT_MS_MAX);
@@ -138,14 +139,4 @@ export class Running {
     if (long?.peer !== peer || peer.replyTimes.unansweredMs >= silenceMsMax) return false;
     return this.#clock.monotonicMs() - long.heardMs < REQUEST_TIMEOUT_MS_MAX;
   }
-}
-
-/** Concurrent callers share one call of `start`. */
-function shared<T>(calls: Map<string, Promise<T>>, name: string, start: () => Promise<T>): Promise<T> {
-  let call = calls.get(name);
-  if (call === undefined) {
-    call = start().finally(() => calls.delete(name));
-    calls.set(name, call);
-  }
-  return call;
 }

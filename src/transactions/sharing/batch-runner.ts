@@ -44,6 +44,7 @@ export class BatchRunner {
       const id = await lanes.take(batch.deadline.step());
       const ended = this.#attempt(batch, id);
       contention.running.add(id, ended);
+      contention.waits.graph.addAttempt(batch, ended);
       await ended;
     } catch (error) {
       for (const each of batch.participants()) each.leave({ kind: 'failed', error: asKvError(error) });

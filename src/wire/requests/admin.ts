@@ -3,7 +3,8 @@
  * caller's access, because they also arrive over HTTP.
  */
 import { ROUND_TRIP_MS_MAX } from '../../base/limits.js';
-import { CHANGE_CLUSTER, LOG_LEVEL, OWNERS, REPAIR, RING, STATUS } from '../message-type.js';
+import { TOP_VIEWS, type TopReport, WINDOW_MS_MAX } from '../../base/load-report.js';
+import { CHANGE_CLUSTER, LOG_LEVEL, OWNERS, REPAIR, RING, STATUS, TOP } from '../message-type.js';
 import * as s from '../schema.js';
 import { names } from './fields.js';
 
@@ -11,6 +12,24 @@ export const STATUS_RPC = {
   type: STATUS,
   request: s.fallback(s.map({ overview: s.lenient(s.opaqueMap) }), {}),
   reply: s.opaqueMap,
+};
+
+export const TOP_RPC = {
+  type: TOP,
+  request: s.map({
+    by: s.oneOf(...TOP_VIEWS),
+    windowMs: s.optional(s.integer(1, WINDOW_MS_MAX)),
+    limit: s.optional(s.integer(1)),
+  }),
+  // kvcli passes the rows on, with any fields that a later release adds.
+  reply: s.map({
+    by: s.oneOf(...TOP_VIEWS),
+    windowMs: s.optional(s.count),
+    requestsPerSecond: s.optional(s.number),
+    isSampled: s.optional(s.boolean),
+    rows: s.array(s.opaqueMap as s.Schema<object>),
+    missing: s.array(s.map({ name: s.string, problem: s.string })),
+  }) as s.Schema<TopReport>,
 };
 
 const ring = s.fallback(s.map({ limits: s.flag }), {});

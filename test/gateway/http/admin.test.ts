@@ -138,7 +138,7 @@ t.test('the slow log covers every protocol', async (t) => {
   t.matchStrict(entries, [
     { command: 'POST /redis' },
     { command: 'config|set' },
-    { command: 'change', key: 'c', clientName: '' },
+    { command: 'change', operation: 'append', key: 'c', clientName: '' },
     { command: 'set', key: 'b', client: String },
     { id: 0, command: 'PUT /v1/kv/{key}', key: 'a/1', client: '127.0.0.1:50000', clientName: 'tests' },
   ]);

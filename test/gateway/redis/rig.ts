@@ -41,6 +41,7 @@ import type { Monitor } from '../../../src/service/cluster/monitor.js';
 import { Collections } from '../../../src/service/collections.js';
 import { Executor } from '../../../src/service/executor.js';
 import type { Forwarding } from '../../../src/service/forwarding.js';
+import { ClientLoad } from '../../../src/service/load/client-load.js';
 import { PubSub } from '../../../src/service/pubsub/pubsub.js';
 import { Service } from '../../../src/service/service.js';
 import { MISSING } from '../../../src/storage/record-store.js';
@@ -266,7 +267,8 @@ export class Rig {
         barriers: { isEmpty: true } as never,
       },
       log: this.log,
-      hotKeys: { top: () => ({ requestsPerSecond: 0, keys: [] }) },
+      load: new ClientLoad('n1', this.clock),
+      clusterLoad: {} as never,
       authenticator: new Authenticator({
         executor,
         crypto: { ...systemCrypto, scrypt: async (password) => password },

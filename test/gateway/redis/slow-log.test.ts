@@ -9,7 +9,15 @@ import {
 import { Rig } from './rig.js';
 
 function slow(command: string, extra: Partial<SlowCommand> = {}): SlowCommand {
-  return { command, elapsedMs: 12.3456, wallMs: 5_999, address: 'a:1', clientName: '', ...extra };
+  return {
+    command,
+    elapsedMs: 12.3456,
+    wallMs: 5_999,
+    address: 'a:1',
+    clientName: '',
+    user: 'default',
+    ...extra,
+  };
 }
 
 function setUp() {

@@ -114,6 +114,8 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
     (client) => client.call(type.SUBSCRIBE, { channels: [key] }),
     (client) => client.call(type.SUBSCRIBE, { patterns: [key] }),
   ],
+  TOP: ['read', false, (client) => client.call(type.TOP, { by: 'key' })],
+  'TOP of clients': ['more', false, (client) => client.call(type.TOP, { by: 'client' })],
   REPAIR: ['more', false, (client) => client.call(type.REPAIR, { slot: 0 })],
   RESTORE: ['more', true, (client) => client.call(type.RESTORE, { step: 'inspect' })],
   LOG_LEVEL: [
@@ -218,6 +220,11 @@ const HTTP: Record<string, [need: Need, hasKey: boolean, target: string, body?: 
   'GET /v1/overview/events': [['read', false, '/v1/overview/events']],
   'GET /v1/overview/links': [['read', false, '/v1/overview/links']],
   'GET /v1/slots': [['read', false, '/v1/slots']],
+  'GET /v1/top': [
+    ['read', false, '/v1/top?by=command'],
+    ['more', false, '/v1/top?by=script'],
+    ['more', false, '/v1/top?by=transaction'],
+  ],
   'GET /v1/hotkeys': [['read', false, '/v1/hotkeys']],
   'GET /get': [['read', true, '/get?key=k']],
   'GET /GET': [['read', true, '/GET', '{"Key":"k"}']],

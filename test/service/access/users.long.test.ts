@@ -188,10 +188,9 @@ t.test('no request, scan or count reaches the system keyspace', async (t) => {
   t.equal(await rig.outcome(session.write(USERS_KEY, undefined)), 'BAD_REQUEST');
   t.strictSame((await scanAll(rig, session, 1000)).keys, ['k']);
   t.equal((await cluster.until(session.countKeys())).keys, 1);
-  t.strictSame(
-    session.hotKeys(100).keys.filter(({ key }) => key[0] === 0xff),
-    [],
-  );
+  const headers = { authorization: 'Bearer app:one' };
+  await rig.http.ask(`GET /v1/kv/?keyBase64=${Buffer.from(USERS_KEY).toString('base64url')}`, { headers });
+  t.strictSame((await cluster.until(session.top({ by: 'key' }))).rows, []);
   t.equal(await rig.tryLogIn('app', 'one', 'b'), 'ok');
 });
 
@@ -229,7 +228,7 @@ t.test('scans, their cursors, hot keys and the slow log show only readable keys'
   }
   await cluster.run(120_000);
   for (const key of ['m:1', 'a-secret:0']) {
-    for (let i = 0; i < 200; i++) await cluster.until(read(root, key));
+    await rig.http.ask(`GET /v1/kv/${key}`, { headers: { authorization: `Bearer ${PASSWORD}` } });
     rig.service().slowLog.add({
       command: 'get',
       key: toBytes(key),
@@ -237,15 +236,21 @@ t.test('scans, their cursors, hot keys and the slow log show only readable keys'
       wallMs: 0,
       address: '',
       clientName: '',
+      user: 'default',
     });
   }
-  const shown = (each: ServiceSession) =>
-    [each.hotKeys(2).keys, each.slowCommands()].map((list) => list.map(({ key }) => latin1(key!)).sort());
-  t.strictSame(shown(root), [
+  const shown = async (each: ServiceSession) => [
+    (await cluster.until(each.top({ by: 'key' }))).rows.map(({ key }) => key).sort(),
+    each
+      .slowCommands()
+      .map(({ key }) => latin1(key!))
+      .sort(),
+  ];
+  t.strictSame(await shown(root), [
     ['a-secret:0', 'm:1'],
     ['a-secret:0', 'm:1'],
   ]);
-  t.strictSame(shown(session), [['m:1'], ['m:1']]);
+  t.strictSame(await shown(session), [['m:1'], ['m:1']]);
 });
 
 t.test('a flood of other names does not reset the guess limit', async (t) => {
@@ -277,10 +282,7 @@ t.test('polling the users does not count towards the hot keys', async (t) => {
   const rig = await AccessRig.formed({ nodes: ['a'] });
   await rig.setUser('app', 'on nopass +@all ~*');
   const session = await rig.logIn('app', '');
-  await rig.cluster.run(10_000);
-  await rig.cluster.until(read(session, 'k'));
-  t.strictSame(
-    session.hotKeys(10).keys.map(({ share }) => share),
-    [1],
-  );
+  await rig.cluster.run(20_000);
+  await rig.http.ask('GET /v1/kv/k', { headers: { authorization: `Bearer ${PASSWORD}` } });
+  t.matchStrict((await rig.cluster.until(session.top({ by: 'key' }))).rows, [{ key: 'k', share: 1 }]);
 });

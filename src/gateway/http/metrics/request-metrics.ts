@@ -1,8 +1,8 @@
-/** Request metrics. They are counted at the coordinator, so they cover all protocols. */
+/** Request metrics. The gateways count the `client_` series, and the coordinator the others. */
 
 import { REQUEST_COUNTERS } from '../../../base/counters.js';
 import type { ErrorCode } from '../../../base/errors.js';
-import { ORIGINS } from '../../../base/origin.js';
+import { FROM_NODE, ORIGINS, REQUEST_KINDS } from '../../../base/origin.js';
 import { counterMetrics, type Metric, samplesOf } from './metric.js';
 
 /** `atomic` covers every read-modify-write operation, such as INCR. */
@@ -30,10 +30,39 @@ const ERROR_CODES: readonly ErrorCode[] = [
 
 export const REQUEST_METRICS: readonly Metric[] = [
   {
+    name: 'client_requests_total',
+    type: 'counter',
+    labels: ['op', 'protocol', 'outcome'],
+    help: 'Requests as clients have sent them. Op "get" is any read, "atomic" any write but a set or delete, and "other" uses no data.',
+    read: ({ monitor }) =>
+      REQUEST_KINDS.flatMap((op) =>
+        ORIGINS.slice(0, FROM_NODE).flatMap((protocol, origin) =>
+          samplesOf(
+            ['ok', 'error'] as const,
+            (outcome) => ({ op, protocol, outcome }),
+            (outcome) => monitor.clientRequests[op][outcome][origin],
+          ),
+        ),
+      ),
+  },
+  {
+    name: 'client_request_duration_seconds',
+    type: 'histogram',
+    labels: ['op'],
+    isCoarse: true,
+    help: 'Time from the start of a client request to its reply, without the wait of a blocking command.',
+    read: ({ monitor }) =>
+      samplesOf(
+        REQUEST_KINDS,
+        (op) => ({ op }),
+        (op) => monitor.clientRequests[op].durations,
+      ),
+  },
+  {
     name: 'requests_total',
     type: 'counter',
     labels: ['op', 'protocol', 'outcome'],
-    help: 'Requests by outcome; a multi-key command counts once per key. Protocol "frame" is the native protocol, and "node" covers forwarded and internal requests.',
+    help: 'Operations that this node has coordinated, by outcome; a multi-key command counts once per key, and a transaction or pipelined batch once. Protocol "frame" is the native protocol, and "node" covers forwarded and internal requests.',
     read: ({ monitor }) =>
       OPERATIONS.flatMap((op) =>
         ORIGINS.flatMap((protocol, origin) =>

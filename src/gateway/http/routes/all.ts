@@ -10,7 +10,6 @@ import { COMPATIBILITY_ROUTES } from './compatibility.js';
 import { CONSOLE_ROUTES } from './console.js';
 import { EVENTS_ROUTE } from './events.js';
 import { HEALTH_ROUTES } from './health.js';
-import { HOT_KEYS_ROUTE } from './hot-keys.js';
 import { KV_ROUTES } from './kv.js';
 import { LISTING_ROUTE } from './listing.js';
 import { METRICS_ROUTE } from './metrics.js';
@@ -19,6 +18,7 @@ import { OVERVIEW_ROUTES } from './overview.js';
 import { REDIS_ROUTES } from './redis.js';
 import { SHORT_ROUTES } from './short.js';
 import { SLOW_LOG_ROUTE } from './slow-log.js';
+import { TOP_ROUTES } from './top.js';
 import { TRANSACTION_ROUTE } from './transaction.js';
 import { WATCH_ROUTE } from './watch.js';
 import { WHOAMI_ROUTE } from './whoami.js';
@@ -46,7 +46,7 @@ export const ROUTES: readonly Route[] = [
   EVENTS_ROUTE,
   ...OVERVIEW_ROUTES,
   SLOW_LOG_ROUTE,
-  HOT_KEYS_ROUTE,
+  ...TOP_ROUTES,
   OPENAPI_ROUTE,
   WHOAMI_ROUTE,
   ...CONSOLE_ROUTES,

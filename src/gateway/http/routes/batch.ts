@@ -4,6 +4,7 @@ import { latin1 } from '../../../base/bytes.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import { isCollection } from '../../../collections/collection.js';
 import type { HttpResponse } from '../../../ports/http.js';
+import { RequestTrace } from '../../../service/load/request-trace.js';
 import type { ServiceSession } from '../../../service/session.js';
 import { versionText } from '../../../version/version-text.js';
 import type { GatewayHost } from '../../host.js';
@@ -16,7 +17,7 @@ import { type JsonObject, largeBytesOf, linePieces } from '../json-pieces.js';
 import { streamOf } from '../json-stream.js';
 import { LINES_TYPE } from '../negotiation.js';
 import { DB, R, TIMEOUT, W } from '../parameter.js';
-import { problemOf } from '../problem.js';
+import { isFailure, problemOf } from '../problem.js';
 import type { Route } from '../route.js';
 import { TEXT } from '../schema.js';
 import { setOperation } from '../set-operation.js';
@@ -83,7 +84,7 @@ function* nextItems(items: Iterator<BatchItem>): Generator<void, BatchItem[]> {
 function startAll(
   items: readonly BatchItem[],
   firstIndex: number,
-  { host, store }: Batch,
+  { context, host, store }: Batch,
 ): Promise<JsonObject>[] {
   /** The end of the latest operation on each key. Operations on the same key run in order. */
   const last = new Map<string, Promise<void>>();
@@ -91,7 +92,15 @@ function startAll(
     const id = latin1(item.key);
     const outcome = (last.get(id) ?? Promise.resolve()).then(async () => {
       store.replyIndex = firstIndex + i;
+      const startMs = host.clock.monotonicMs();
       const result = await run(item, host, store).catch((error) => ({ ...problemOf(error) }));
+      const trace = new RequestTrace(item.op, item.op).setKey(store.database, item.key);
+      host.service.load.record(
+        trace,
+        context,
+        host.clock.monotonicMs() - startMs,
+        isFailure(Number(result.status)),
+      );
       store.account.addReordered(largeBytesOf([result]), firstIndex + i);
       return result;
     });

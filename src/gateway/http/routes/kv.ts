@@ -72,6 +72,7 @@ export const KV_ROUTES: readonly Route[] = [
   {
     method: 'GET',
     path: PATH,
+    kind: 'get',
     summary: 'Returns the value of a key as raw bytes, or as JSON with `Accept: application/json`.',
     parameters: [DB, R, TIMEOUT, OFFSET, ELEMENTS_LIMIT, REDIRECT, KEY_BASE64],
     responses: {
@@ -88,6 +89,7 @@ export const KV_ROUTES: readonly Route[] = [
   {
     method: 'PUT',
     path: PATH,
+    kind: 'set',
     summary: 'Stores the body as the value of a key.',
     parameters: [
       DB,
@@ -114,6 +116,7 @@ export const KV_ROUTES: readonly Route[] = [
   {
     method: 'DELETE',
     path: PATH,
+    kind: 'delete',
     summary: 'Deletes a key.',
     parameters: [DB, W, TIMEOUT, REDIRECT, KEY_BASE64],
     responses: {
@@ -127,6 +130,7 @@ export const KV_ROUTES: readonly Route[] = [
   {
     method: 'POST',
     path: `${PATH}/incr`,
+    kind: 'atomic',
     summary: 'Atomically adds to a number and returns the sum. An absent key counts as 0.',
     parameters: [DB, BY, TIMEOUT, REDIRECT, KEY_BASE64],
     responses: { 200: 'The sum.', ...REDIRECTS, ...NEEDS_STRING, ...CONDITIONAL_WRITE },

@@ -39,6 +39,7 @@ export const VALUES: Parameter<boolean> = flag('values', 'include the values');
 export const LISTING_ROUTE: Route = {
   method: 'GET',
   path: '/v1/kv',
+  kind: 'get',
   summary: 'Lists keys, one JSON object per line. The last line has an end marker or a cursor.',
   parameters: [DB, PREFIX, VALUES, LIMIT, CURSOR, R],
   responses: { 200: 'The keys, in any order.' },

@@ -46,6 +46,7 @@ export const ORDERED_KEYS_ROUTES: readonly Route[] = [
   {
     method: 'GET',
     path: '/v1/keys',
+    kind: 'get',
     summary: 'Lists a range of keys in order, with their versions.',
     parameters: [DB, PREFIX, FROM, TO, AFTER, REVERSE, DELIMITER, VALUES, LIMIT, CURSOR],
     responses: { 200: 'The keys and folders, in byte order.' },
@@ -56,6 +57,7 @@ export const ORDERED_KEYS_ROUTES: readonly Route[] = [
   {
     method: 'GET',
     path: '/v1/keys/count',
+    kind: 'get',
     summary: 'Counts the keys in a range.',
     parameters: [DB, PREFIX, FROM, TO],
     responses: { 200: 'The number of keys.' },

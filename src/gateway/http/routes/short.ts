@@ -43,6 +43,7 @@ const ROUTES: readonly Route[] = [
   {
     method: 'GET',
     path: '/get',
+    kind: 'get',
     summary: 'Returns the value of a key.',
     parameters: [DB, KEY, REDIRECT],
     responses: { ...VALUE_RESPONSES, ...REDIRECTS },
@@ -52,6 +53,7 @@ const ROUTES: readonly Route[] = [
   {
     method: 'GET',
     path: '/get/key={key}',
+    kind: 'get',
     summary: 'Returns the value of a key.',
     parameters: [DB, REDIRECT],
     responses: { ...VALUE_RESPONSES, ...REDIRECTS },
@@ -62,6 +64,7 @@ const ROUTES: readonly Route[] = [
     (method): Route => ({
       method,
       path: '/set',
+      kind: 'set',
       summary: 'Stores a value.',
       parameters: [DB, KEY, VALUE, REDIRECT],
       responses: { ...DONE, ...REDIRECTS },
@@ -75,6 +78,7 @@ const ROUTES: readonly Route[] = [
   {
     method: 'POST',
     path: '/set/{key}/{value}',
+    kind: 'set',
     summary: 'Stores a value.',
     parameters: [DB, REDIRECT],
     responses: { ...DONE, ...REDIRECTS },
@@ -84,6 +88,7 @@ const ROUTES: readonly Route[] = [
   {
     method: 'DELETE',
     path: '/delete',
+    kind: 'delete',
     summary: 'Deletes a key.',
     parameters: [DB, KEY, REDIRECT],
     responses: { ...DONE, ...REDIRECTS },
@@ -102,6 +107,7 @@ const ROUTES: readonly Route[] = [
     ([path, ...names]): Route => ({
       method: 'PUT',
       path,
+      kind: 'set',
       summary: `Stores the key and value in a body such as \`${JSON.stringify({ [names[0]]: 'a', [names[1]]: 'b' })}\`.`,
       parameters: [DB],
       responses: DONE,
@@ -116,6 +122,7 @@ const ROUTES: readonly Route[] = [
   {
     method: 'GET',
     path: '/GET',
+    kind: 'get',
     summary: 'Takes a body such as `{"Key":"a"}` and returns the value as a JSON string.',
     parameters: [DB],
     responses: { ...VALUE_RESPONSES, 406: 'The value is not valid UTF-8.' },
@@ -157,7 +164,7 @@ async function readString(
   context: HttpContext,
   key: Uint8Array,
 ): Promise<{ value: Uint8Array; version: Version }> {
-  context.requestKey = key;
+  context.traceKey(key);
   const { value, version } = await readEntry(context.store(), key, { contentsMax: 0 });
   if (!isCollection(value)) return { value, version };
   throw definite('WRONG_TYPE', `the key holds a ${value.type}, not a string; read it at /v1/kv/KEY`);

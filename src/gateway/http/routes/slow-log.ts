@@ -22,12 +22,15 @@ export const SLOW_LOG_ROUTE: Route = {
       fields({
         id: { type: 'integer' },
         command: TEXT,
+        'operation?': TEXT,
+        'script?': TEXT,
         'db?': { type: 'integer' },
         ...bytesFields('key'),
         elapsedMs: { type: 'number' },
         at: { type: 'integer', description: 'Completion time, in milliseconds since 1970.' },
         client: TEXT,
         clientName: TEXT,
+        user: TEXT,
       }),
     ),
   }),
@@ -39,14 +42,19 @@ function slowLog(context: HttpContext): HttpResponse {
     .session()
     .slowCommands()
     .slice(0, Math.min(context.param(LIMIT), ENTRIES_DEFAULT));
-  const entries = latest.map(({ id, command, key, elapsedMs, wallMs, address, clientName }) => ({
-    id,
-    command,
-    ...(key === undefined ? {} : { ...databaseField(key), ...jsonBytes('key', userKey(key)) }),
-    elapsedMs: Math.round(elapsedMs * 1000) / 1000,
-    at: Math.round(wallMs),
-    client: address,
-    clientName,
-  }));
+  const entries = latest.map(
+    ({ id, command, operation, script, key, elapsedMs, wallMs, address, clientName, user }) => ({
+      id,
+      command,
+      operation,
+      script,
+      ...(key === undefined ? {} : { ...databaseField(key), ...jsonBytes('key', userKey(key)) }),
+      elapsedMs: Math.round(elapsedMs * 1000) / 1000,
+      at: Math.round(wallMs),
+      client: address,
+      clientName,
+      user,
+    }),
+  );
   return jsonResponse({ entries });
 }

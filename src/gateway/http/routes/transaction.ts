@@ -2,6 +2,7 @@
 
 import { REQUEST_TIMEOUT_MS_MAX, VALUE_BYTES_MAX } from '../../../base/limits.js';
 import { encodedBytesMax } from '../../../ops/sequence.js';
+import { accessOf } from '../../../ops/table.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { runConditional } from '../../../service/conditional-transaction.js';
 import type { HttpContext } from '../context.js';
@@ -44,6 +45,7 @@ const RESULT = fields({
 export const TRANSACTION_ROUTE: Route = {
   method: 'POST',
   path: '/v1/txn',
+  kind: 'atomic',
   summary: 'Runs `operations` on any keys as one transaction, if all `conditions` hold.',
   parameters: [
     DB,
@@ -65,6 +67,10 @@ export const TRANSACTION_ROUTE: Route = {
 async function transact(context: HttpContext): Promise<HttpResponse> {
   const [store, host] = [context.store(), context.host];
   const transaction = parseTransaction(await context.memory.readBody(VALUE_BYTES_MAX), host);
+  const steps = [...transaction.operations, ...transaction.conditions];
+  context.trace.setKeys(store.database, steps.length, (i) => steps[i]!.key);
+  if (transaction.operations.every(({ operation }) => accessOf(operation) === 'read'))
+    context.trace.kind = 'get';
   const outcome = await runConditional(store, transaction, store.timeoutMs);
   if ('failed' in outcome) throw new FailedCondition(outcome.failed);
   const results = transaction.operations.map(({ key, type }, i) => type.resultJson(outcome.results[i]!, key));

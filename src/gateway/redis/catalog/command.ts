@@ -4,6 +4,7 @@
  */
 
 import { fitsAllDatabases } from '../../../base/databases.js';
+import type { RequestKind } from '../../../base/origin.js';
 import { streamKeyRange } from '../../../collections/key-positions.js';
 import type { CollectionGroup } from '../../../ops/collections/command.js';
 import type { ArgumentDoc, KeyPositions } from '../../../ops/syntax.js';
@@ -169,6 +170,8 @@ export interface KnownCommand<Context = never>
   readonly batching: 'leads' | 'joins' | 'script' | 'never';
   /** Reads or writes keys, directly or through a transaction, or publishes a message that may announce a write. */
   readonly usesData: boolean;
+  /** How it is counted. That of an EXEC follows from the queued commands. */
+  readonly kind: RequestKind;
   /** Looks up its subcommands. */
   readonly table: CommandTable<KnownCommand<Context>> | undefined;
 }

@@ -1,5 +1,6 @@
 /** Builds the command table from definitions. All its commands have one object shape, which keeps the hot path monomorphic. */
 
+import type { RequestKind } from '../../../base/origin.js';
 import { type ArgumentDoc, parseSyntax } from '../../../ops/syntax.js';
 import { READ, READ_WRITE } from '../../../service/access/key-access.js';
 import { categoriesOf } from './acl-categories.js';
@@ -45,6 +46,7 @@ function compile<Context>(command: Definition<Context>, container?: Definition):
     isPlainRead: isRead && command.hasOwnQuorum !== true && !needsView,
     batching: batchingOf(command),
     usesData: isRead || isWrite || keys !== undefined || order === 'publish' || abort !== undefined,
+    kind: kindOf(command, keys !== undefined),
     table,
     subcommands: table?.commands,
     flags,
@@ -60,6 +62,15 @@ function compile<Context>(command: Definition<Context>, container?: Definition):
           ? docs
           : withOwnFirstKey(docs),
   };
+}
+
+/** A script counts as a write unless it is called as read-only, and so does a published message. */
+function kindOf({ name, flags, group, order, isPlainWrite }: Definition, hasKeys: boolean): RequestKind {
+  if (flags.includes('readonly')) return 'get';
+  if (name === 'del' || name === 'unlink') return 'delete';
+  if (isPlainWrite === true) return 'set';
+  if (flags.includes('write') || order === 'publish' || (group === 'scripting' && hasKeys)) return 'atomic';
+  return hasKeys ? 'get' : 'other';
 }
 
 function withOwnFirstKey(docs: readonly ArgumentDoc[]): ArgumentDoc[] {

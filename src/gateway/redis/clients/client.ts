@@ -50,7 +50,6 @@ export abstract class Client {
   /** The address of the node's sentinel port, if the client has connected to that. */
   sentinelAddress: string | undefined;
   protocol: 2 | 3 = 2;
-  name = '';
   libraryName = '';
   libraryVersion = '';
   isNoEvict = false;
@@ -97,6 +96,14 @@ export abstract class Client {
     this.store.account = this.memory.account;
     this.connectedMs = host.clock.monotonicMs();
     this.lastCommandMs = this.connectedMs;
+  }
+
+  get name(): string {
+    return this.store.clientName;
+  }
+
+  set name(name: string) {
+    this.store.clientName = name;
   }
 
   /** Stops accepting requests, ends a wait, and closes the connection once those in flight are answered. */

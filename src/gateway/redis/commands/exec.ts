@@ -45,6 +45,7 @@ import type { Keys } from '../execution/key-writes.js';
 import { KeylessWork } from '../execution/keyless-work.js';
 import { listProgram } from '../execution/list-program.js';
 import { OperationRunner, transactCounted } from '../execution/operation-runner.js';
+import type { Prepared } from '../execution/preparation.js';
 import type { Reply } from '../replies.js';
 
 /** Redis's reply when a watched key has changed. */
@@ -366,11 +367,13 @@ async function runTransaction(
   const checked: PlacedCommand[] = [];
   const names = new Set<string>();
   let isReadOnly = true;
+  let script: Prepared['script'];
   await session.host.service.work.forEachOfMany(commands, (queued) => {
     const refusal = refusalNow(session, queued);
     checked.push(refusal === undefined ? queued : { ...queued, refusal });
     if (refusal !== undefined) return;
     isReadOnly &&= isRead(queued);
+    script ??= (queued.command.begin as Prepared).script;
     for (const name of queued.keys) names.add(name);
   });
   const areMany = names.size > session.host.service.transactionLimits.small.keysMax;
@@ -388,6 +391,7 @@ async function runTransaction(
         watched,
         isReadOnly,
         inputSize,
+        script,
         run: runAll,
         program: listProgram(session, list),
       }),

@@ -1,6 +1,7 @@
 /** SLOWLOG: the most recent slow commands. */
 
 import { userKey } from '../../../base/databases.js';
+import { DEFAULT_PRINCIPAL } from '../../../service/access/principal.js';
 import type { SlowEntry } from '../../../service/slow-log.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -67,16 +68,19 @@ function get(context: CommandContext, args: RequestArguments): void {
 }
 
 function replyEntry(reply: ReplyWriter, entry: SlowEntry): void {
-  const { id, wallMs, elapsedMs, command, address, clientName } = entry;
+  const { id, wallMs, elapsedMs, command, script, address, clientName, user } = entry;
   const key = entry.key && userKey(entry.key);
-  const nameParts = command.split('|');
+  const nameParts = command.split('|').concat(script ?? []);
+  // Clients expect exactly six fields, so the user follows the arguments.
+  const notes = user === DEFAULT_PRINCIPAL.name ? [] : [`(user ${user})`];
   reply.array(6);
   reply.integer(id);
   reply.integer(Math.floor(wallMs / 1000));
   reply.integer(Math.round(elapsedMs * 1000));
-  reply.array(nameParts.length + (key === undefined ? 0 : 1));
+  reply.array(nameParts.length + (key === undefined ? 0 : 1) + notes.length);
   for (const part of nameParts) reply.text(part);
   if (key !== undefined) reply.bulk(key, 0, key.length);
+  for (const note of notes) reply.text(note);
   reply.text(address);
   reply.text(clientName);
 }

@@ -3,6 +3,7 @@
  * EXEC. Requests wait while the pipeline is full, or the client leaves too many replies unread.
  */
 
+import { FROM_REDIS } from '../../../base/origin.js';
 import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.js';
 import type { Connection, ConnectionHandler } from '../../../ports/network.js';
 import type { Caller } from '../../../service/access/principal.js';
@@ -146,7 +147,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     if (subcommands === undefined || args.count < 2) return this.#run(container, args);
     const command = subcommands.find(args.bytes, args.start(1), args.length(1));
     if (command !== undefined) return this.#run(command, args);
-    return this.#refuse(unknownSubcommand(container, args, this.store.access.isLoggedIn), container.name);
+    return this.#refuse(unknownSubcommand(container, args, this.store.access.isLoggedIn), container);
   }
 
   onProtocolError(message: string): void {
@@ -207,10 +208,10 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
 
   #run(command: RunnableCommand, args: RequestArguments): boolean {
     const name = command.fullName;
-    if (!takesArguments(command, args.count)) return this.#refuse(wrongArguments(name), name);
+    if (!takesArguments(command, args.count)) return this.#refuse(wrongArguments(name), command);
     const { access, database } = this.store;
     const refusal = refusalOf(access, command, args, database) ?? this.subscriptions?.refusalOf(name);
-    if (refusal !== undefined) return this.#refuse(refusal, name);
+    if (refusal !== undefined) return this.#refuse(refusal, command);
     if (this.transaction.queues(name)) return this.#queue(command, args);
     const started = this.#pipeline.start(command, args);
     if (typeof started !== 'boolean') return this.#refuse(errorTextOf(started));
@@ -229,9 +230,11 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   }
 
   /** Rejects a request with an error, in reply order. */
-  #refuse(text: string, name = ''): boolean {
+  #refuse(text: string, command?: RunnableCommand): boolean {
     if (this.#pipeline.replies.isFull) return this.#wait();
     const context = this.#pipeline.startWithoutCommand();
+    const name = command?.fullName ?? '';
+    this.host.service.load.totals[command?.kind ?? 'other'].count(FROM_REDIS, true);
     if (name !== '') this.host.statistics.onCommand(name, 0, 'rejected');
     context.fail(this.transaction.onRefused(text, name));
     this.tracker?.onRefused();

@@ -62,7 +62,7 @@ export interface ViewRequest<R> {
   /** Must be pure, because it may run several times. If it throws, it writes nothing. */
   readonly run: (view: TransactionView) => R;
   /** Set if it runs a script. */
-  readonly script?: ScriptCall;
+  readonly script?: ScriptCall | undefined;
 }
 
 /** "The key" is that of a command with exactly one. */

@@ -1,27 +1,26 @@
-/** Records a finished command in the statistics, the slow log and the latency monitor. */
-import { storedKey } from '../../../base/databases.js';
+/** Records a finished command in the Redis statistics, the latency monitor and the node's load. */
+import { FROM_REDIS } from '../../../base/origin.js';
+import { RequestTrace } from '../../../service/load/request-trace.js';
 import type { Session } from '../execution/command-context.js';
 import type { PipelineEntry } from './pipeline-entry.js';
 
 export function recordCommand(session: Session, entry: PipelineEntry, failed: boolean): void {
-  const { flags, fullName } = entry.command!;
+  const { flags, fullName, kind } = entry.command!;
   const { clock, statistics, service, latency } = session.host;
-  const { slowLog } = service;
-  const nowMs = clock.monotonicMs();
-  const elapsedMs = nowMs - entry.startMs;
+  const { load } = service;
+  const elapsedMs = clock.monotonicMs() - entry.startMs;
   statistics.onCommand(fullName, elapsedMs, failed ? 'failed' : 'done');
-  if (slowLog.wants(elapsedMs) && slowLog.hasRoom(nowMs)) {
-    const key = entry.slowLogKey;
-    slowLog.add({
-      command: fullName,
-      key: key && storedKey(session.store.database, key),
-      elapsedMs,
-      wallMs: clock.wallMs(),
-      address: session.connection.remote,
-      clientName: session.name,
-    });
-  }
+  const totals = load.totals[entry.trace?.kind ?? kind];
+  totals.count(FROM_REDIS, failed);
+  if (load.time(totals, elapsedMs))
+    load.attribute(entry.trace ?? lateTrace(session, entry), session.store, elapsedMs);
+  entry.trace = undefined;
   if (latency.wants(elapsedMs)) {
     latency.add(flags.includes('fast') ? 'fast-command' : 'command', elapsedMs, clock.wallMs());
   }
+}
+
+function lateTrace({ store }: Session, entry: PipelineEntry): RequestTrace {
+  const trace = new RequestTrace(entry.command!.fullName, entry.command!.kind);
+  return entry.hasKey ? trace.setKey(store.database, entry.copiedKey) : trace;
 }

@@ -2,6 +2,7 @@
 
 import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { KeyRef } from '../../../ring/key-ref.js';
+import type { RequestTrace } from '../../../service/load/request-trace.js';
 import type { ReplyStream } from '../../../service/reads/reply-stream.js';
 import { type ReadOwner, SharedRead } from '../../../service/reads/shared-read.js';
 import type { Responder } from '../../../service/session.js';
@@ -15,8 +16,8 @@ import type { Role } from './pipeline-rule.js';
 import type { StrictReads } from './strict-reads.js';
 import type { UnknownOutcome } from './unknown-outcomes.js';
 
-/** The longest key prefix kept for the slow log. */
-const SLOW_LOG_KEY_BYTES_MAX = 64;
+/** Up to this length, a loop copies a key fastest. */
+const SHORT_KEY_BYTES_MAX = 64;
 
 /** A command that was admitted for a batch, from then until it ends. */
 export interface BatchMember {
@@ -57,6 +58,8 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
   readonly key = new KeyRef();
   command: RunnableCommand | undefined;
   hasKey = false;
+  /** Set unless the command and {@link key} describe the request. */
+  trace: RequestTrace | undefined;
   role: Role = 'alone';
   variant = 0;
   usesData = false;
@@ -89,7 +92,7 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
   /** The last command that shares its read. */
   #lastSharer: PipelineEntry | undefined;
   /** A copy of the key, which outlives `begin`. */
-  #keyCopy = new Uint8Array(SLOW_LOG_KEY_BYTES_MAX);
+  #keyCopy = new Uint8Array(SHORT_KEY_BYTES_MAX);
 
   constructor(session: Session, owner: EntryOwner) {
     this.#session = session;
@@ -111,7 +114,7 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
     this.key.set(bytes, start, length, hashHi, hashLo);
     this.hasKey = true;
     if (length > this.#keyCopy.length) this.#keyCopy = new Uint8Array(length);
-    if (length > SLOW_LOG_KEY_BYTES_MAX) this.#keyCopy.set(bytes.subarray(start, start + length));
+    if (length > SHORT_KEY_BYTES_MAX) this.#keyCopy.set(bytes.subarray(start, start + length));
     else for (let i = 0; i < length; i++) this.#keyCopy[i] = bytes[start + i]!;
   }
 
@@ -132,11 +135,9 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
     return true;
   }
 
-  /** A prefix of the key, for the slow log. */
-  get slowLogKey(): Uint8Array | undefined {
-    return this.hasKey
-      ? this.#keyCopy.slice(0, Math.min(this.key.length, SLOW_LOG_KEY_BYTES_MAX))
-      : undefined;
+  /** Valid until the command has ended. */
+  get copiedKey(): Uint8Array {
+    return this.#keyCopy.subarray(0, this.key.length);
   }
 
   readInOrder(responder: Responder): void {

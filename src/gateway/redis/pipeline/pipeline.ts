@@ -13,6 +13,7 @@ import type { CommandContext, RunnableCommand, Session } from '../execution/comm
 import { KeylessWork } from '../execution/keyless-work.js';
 import { BlockedCommand, type BlockedInput } from './blocked-command.js';
 import { recordCommand } from './command-timing.js';
+import { traceCommand } from './command-trace.js';
 import { HeldCommands } from './held-commands.js';
 import { KeyBatches } from './key-batches.js';
 import { type EntryOwner, PipelineEntry } from './pipeline-entry.js';
@@ -108,6 +109,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     }
     entry.leader = decision === 'share' ? this.order.leader : undefined;
     this.#session.lastCommand = command.fullName;
+    if (entry.role === 'alone' || command.needsView) entry.trace = traceCommand(this.#session, command, args);
     this.#enqueue(entry);
     this.#session.tracker?.onStart(entry.replyIndex, command, args);
     // EXEC takes over the queued commands.

@@ -153,6 +153,7 @@ export class ScriptBatches implements BatchRule {
     const replies = await transactCounted(session, {
       keys: batch.flatMap((script) => (this.#prepared.get(script) as Prepared).writableKeys!),
       timeoutMs: REQUEST_TIMEOUT_MS_MAX,
+      script: (this.#prepared.get(batch[0]!) as Prepared).script,
       staysSmall: batch.length > 1,
       program: listProgram(session, list),
       run: (view) => runList(session, view, list),

@@ -42,6 +42,11 @@ export class Scripts {
     return this.#compile(copyBytes(source), (script) => cache.add(script, 'evaluated'));
   }
 
+  /** Undefined if the script is too large to run. */
+  shaOf(source: Uint8Array): string | undefined {
+    return source.length > SCRIPT_BYTES_MAX ? undefined : this.engine.shaOf(source);
+  }
+
   /** @param sha in lower case. @throws ReplyError */
   fromSha(sha: string): Script | Promise<Script> {
     const cached = this.shared.cache.get(sha);

@@ -1,0 +1,50 @@
+/** Counts the GETs, SETs or DELETEs of one connection as their results pass to it. Only a sampled or slow request allocates. */
+import type { ErrorCode } from '../../base/errors.js';
+import { FROM_FRAME, type Operation } from '../../base/origin.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import type { ClientLoad, RequestTotals } from '../../service/load/client-load.js';
+import { RequestTrace } from '../../service/load/request-trace.js';
+import type { Sender } from '../../service/load/sender.js';
+import type { Responder } from '../../service/session.js';
+
+export class CountedResponder implements Responder {
+  readonly origin = FROM_FRAME;
+  readonly #load: ClientLoad;
+  readonly #totals: RequestTotals;
+  readonly #sender: Sender;
+  readonly #responder: Responder;
+
+  constructor(load: ClientLoad, operation: Operation, sender: Sender, responder: Responder) {
+    this.#load = load;
+    this.#totals = load.totals[operation];
+    this.#sender = sender;
+    this.#responder = responder;
+  }
+
+  onElapsed(elapsedMs: number, operation: Operation, key: KeyRef): void {
+    if (this.#load.time(this.#totals, elapsedMs)) this.#attribute(elapsedMs, operation, key);
+  }
+
+  onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
+    this.#totals.ok[FROM_FRAME]!++;
+    this.#responder.onRead(token, bytes, start, length);
+  }
+
+  onWritten(token: number, time: number, node: number, existed: boolean): void {
+    this.#totals.ok[FROM_FRAME]!++;
+    this.#responder.onWritten(token, time, node, existed);
+  }
+
+  onError(token: number, code: ErrorCode, message: string, definite: boolean): void {
+    this.#totals.error[FROM_FRAME]!++;
+    this.#responder.onError(token, code, message, definite);
+  }
+
+  #attribute(elapsedMs: number, operation: Operation, key: KeyRef): void {
+    this.#load.attribute(
+      new RequestTrace(operation, operation).setKey(0, key.key()),
+      this.#sender,
+      elapsedMs,
+    );
+  }
+}
