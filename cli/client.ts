@@ -62,7 +62,8 @@ export interface RingInfo
   readonly members: readonly RingMember[];
 }
 
-export interface CliClient extends Pick<KvClient, 'readParts' | 'writeParts' | 'compareAndExpire' | 'pinTo'> {
+export interface CliClient
+  extends Pick<KvClient, 'readParts' | 'writeParts' | 'compareAndExpire' | 'pinTo' | 'top'> {
   /** The default timeout of an operation. */
   readonly timeoutMs: number;
   getAny(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;

@@ -1,4 +1,13 @@
 /** Defines the operator commands: `status`, `members`, `repair` and others. */
+
+import {
+  TOP_ROWS_DEFAULT,
+  TOP_ROWS_MAX,
+  TOP_VIEWS,
+  type TopView,
+  WINDOW_MS_DEFAULT,
+  WINDOW_MS_MAX,
+} from '../../src/base/load-report.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import { argument, type Command, integerParser, Option } from '../command-line.js';
 import { owners, ring } from '../commands/cluster.js';
@@ -9,6 +18,7 @@ import { repair } from '../commands/repair.js';
 import { repairKey } from '../commands/repair-key.js';
 import { status } from '../commands/status.js';
 import { top } from '../commands/top.js';
+import { type TopByOptions, topBy } from '../commands/top-by.js';
 import { parseDurationMs } from '../text/duration.js';
 import { UsageError } from '../usage-error.js';
 import type { ActionMaker } from './action.js';
@@ -64,9 +74,31 @@ export function addClusterCommands(program: Command, action: ActionMaker): void 
     );
   program
     .command('top')
-    .description('show live request rates, CPU and memory per member; prints once if redirected')
+    .description('show the live load per member, or --by key, script or client; prints once if redirected')
     .addOption(timeOption('--every <time>', 'refresh interval').default(WATCH_MS_DEFAULT, '1s'))
-    .action(action<{ every: number }>('reads', (session, _, { every }) => top(session, every)));
+    .option(
+      '--by <what>',
+      'key, command, script, client, or transaction (those that others wait for)',
+      argument(parseView),
+    )
+    .option(
+      '--window <time>',
+      `with --by: the time to average over (default: ${WINDOW_MS_DEFAULT / 1000}s)`,
+      argument(parseWindow),
+    )
+    .option(
+      '--limit <n>',
+      `with --by: the number of rows (default: ${TOP_ROWS_DEFAULT})`,
+      integerParser(1, TOP_ROWS_MAX),
+    )
+    .action(
+      action<Omit<TopByOptions, 'by'> & { by?: TopView }>('reads', (session, _, { by, ...options }) => {
+        if (by !== undefined) return topBy(session, { ...options, by });
+        if ((options.window ?? options.limit) !== undefined)
+          throw new UsageError('--window and --limit need --by');
+        return top(session, options.every);
+      }),
+    );
   program
     .command('ring')
     .description("show the cluster configuration and each member's share")
@@ -108,6 +140,18 @@ export function addClusterCommands(program: Command, action: ActionMaker): void 
         logLevel(session, level, { all: all ?? false }),
       ),
     );
+}
+
+function parseView(text: string): TopView {
+  const view = TOP_VIEWS.find((name) => name === text.trim().toLowerCase().replace(/s$/, ''));
+  if (view !== undefined) return view;
+  throw new UsageError(`Expected one of ${TOP_VIEWS.join(', ')}.`);
+}
+
+function parseWindow(text: string): number {
+  const windowMs = parseDurationMs(text, 's', 'The window');
+  if (windowMs >= 1000 && windowMs <= WINDOW_MS_MAX) return Math.round(windowMs);
+  throw new UsageError(`Expected 1 to ${WINDOW_MS_MAX / 1000} seconds.`);
 }
 
 function timeOption(flags: string, description: string): Option {

@@ -16,6 +16,7 @@ import type {
 } from '../../cli/client.js';
 import { definite, type KvError, wrongType } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import type { TopReport } from '../../src/base/load-report.js';
 import type { Entry, ScanOptions, SetOptions } from '../../src/client/index.js';
 import type { OwnersView, RepairView, StatusView } from '../../src/client/requests/views.js';
 import {
@@ -253,6 +254,13 @@ export class FakeClient implements CliClient {
   async ring(): Promise<RingInfo> {
     if (this.ringInfo === undefined) throw definite('CONNECT_FAILED', 'no node');
     return this.ringInfo;
+  }
+
+  /** The last one repeats. */
+  topReports: TopReport[] = [];
+
+  async top(): Promise<TopReport> {
+    return this.topReports.length > 1 ? this.topReports.shift()! : this.topReports[0]!;
   }
 
   async status(address?: string): Promise<StatusView> {
