@@ -125,6 +125,24 @@ await consoleTest(t, 'reading keys', { count: 1, isSecure: true }, async (t, rig
       if (tab !== 'Slow log') await rig.check(t, page);
     }
     await rig.screenshot(page, 'keys-slow-open');
+  });
+
+  await t.test('the Load view shows keys, scripts and clients as text, and opens a key', async (t) => {
+    await page.getByRole('link', { name: 'Load', exact: true }).click();
+    for (const [tab, text] of [
+      ['Waits', 'No request is waiting'],
+      ['Clients', 'e.g.'],
+      ['Scripts', `return '${TAG}'`],
+      ['Keys', TAG],
+    ] as const) {
+      await rig.nodes.redis('EVAL', `return '${TAG}'`, '1', TAG);
+      await keys.tab(tab).click();
+      await page.getByRole('tabpanel').getByText(text).first().waitFor();
+      t.equal(await page.locator('main img').count(), 0);
+      if (tab === 'Scripts') await rig.check(t, page);
+    }
+    await keys.link(TAG).first().click();
+    await keys.isOpen(TAG);
     await rig.closePages(t);
   });
 

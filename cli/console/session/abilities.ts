@@ -11,6 +11,7 @@ const ABILITIES = {
   expire: { permission: 'pexpireat', action: 'set a TTL' },
   persist: { permission: 'persist', action: 'remove a TTL' },
   slowLog: { permission: 'slowlog|get', action: 'read the slow log' },
+  clients: { permission: 'slowlog|get', action: 'see the requests of other clients' },
   repair: { permission: 'quoral|repair', action: 'run a repair' },
   changeCluster: { permission: 'quoral|change-cluster', action: 'change the cluster' },
 } as const;

@@ -3,6 +3,7 @@ import type { ComponentType } from 'preact';
 import type { ViewName } from '../route.js';
 import type { Ability } from '../session/abilities.js';
 import { KeysView } from '../views/keys/keys-view.js';
+import { LoadView } from '../views/load/load-view.js';
 import { MembersView } from '../views/members/members-view.js';
 import { OperationsView } from '../views/operations/operations-view.js';
 import { OverviewView } from '../views/overview/overview-view.js';
@@ -21,6 +22,7 @@ export const VIEWS: readonly View[] = [
   { name: 'overview', title: 'Overview', Content: OverviewView, needs: 'status' },
   { name: 'members', title: 'Members', Content: MembersView, needs: 'status' },
   { name: 'ring', title: 'Ring', Content: RingView, needs: 'status' },
+  { name: 'load', title: 'Load', Content: LoadView, needs: 'status' },
   { name: 'keys', title: 'Keys', Content: KeysView },
   { name: 'operations', title: 'Operations', Content: OperationsView, needs: 'status' },
 ];

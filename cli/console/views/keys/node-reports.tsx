@@ -1,18 +1,12 @@
 /** The serving node's hot keys and slow log. */
 
-import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
 import { storedKey } from '../../../../src/base/databases.js';
 import { SLOW_KEY_BYTES_MAX } from '../../../../src/service/slow-log.js';
-import { requestJson } from '../../api/client.js';
-import { type Resource, useResource } from '../../api/use-resource.js';
 import { formatShare } from '../../format.js';
-import type { Ability } from '../../session/abilities.js';
-import { useDenial, useIdentity } from '../../session/session.js';
-import { Button } from '../../ui/button.js';
+import { LiveReport, type ReportProps } from '../../live/live-report.js';
+import { useIdentity } from '../../session/session.js';
 import { BytesText } from '../../ui/bytes-text.js';
-import { Card } from '../../ui/card.js';
-import { Empty, ErrorNotice, ErrorState, Loading, NotPermitted } from '../../ui/states.js';
+import { Empty } from '../../ui/states.js';
 import { type Column, Table } from '../../ui/table.js';
 import { escapeKey } from './escapes.js';
 import { KeyLink } from './key-name.js';
@@ -30,9 +24,10 @@ interface SlowEntry extends KeyFields {
   readonly elapsedMs: number;
   readonly at: number;
   readonly client: string;
+  readonly user: string;
+  readonly operation?: string;
+  readonly script?: string;
 }
-
-const EVERY_MS = 2000;
 
 const HOT_COLUMNS: readonly Column<HotKey>[] = [
   { header: 'Key', cell: (hot) => <KeyLink bytes={keyOf(hot)} db={hot.db ?? 0} /> },
@@ -42,8 +37,18 @@ const HOT_COLUMNS: readonly Column<HotKey>[] = [
 
 const SLOW_COLUMNS: readonly Column<SlowEntry>[] = [
   { header: 'Key', cell: (entry) => <SlowKey bytes={keyOf(entry)} db={entry.db ?? 0} /> },
-  { header: 'Request', isOptional: true, cell: ({ command }) => <BytesText value={command} isTruncated /> },
-  { header: 'Client', isOptional: true, cell: ({ client }) => <BytesText value={client} isTruncated /> },
+  {
+    header: 'Request',
+    isOptional: true,
+    cell: ({ command, operation = command, script = '' }) => (
+      <BytesText value={`${operation} ${script}`.trim()} isTruncated />
+    ),
+  },
+  {
+    header: 'Client',
+    isOptional: true,
+    cell: ({ client, user }) => <BytesText value={`${user}@${client}`} isTruncated />,
+  },
   {
     header: 'Took',
     isNumeric: true,
@@ -59,9 +64,9 @@ export function HotKeys() {
   return (
     <Report<{ keys: HotKey[] }>
       title={`Hot keys on ${node}`}
-      note="Estimated over about the last minute"
+      note="Averages over the last minute"
       needs="status"
-      path="v1/hotkeys?limit=25"
+      path="v1/hotkeys?limit=25&window=60"
     >
       {({ keys }) => (
         <Table
@@ -101,57 +106,20 @@ export function SlowLog() {
   );
 }
 
-interface ReportProps<T> {
-  readonly title: string;
-  readonly note: string;
-  readonly needs: Ability;
-  readonly path: string;
-  readonly children: (data: T) => ComponentChildren;
-}
-
-/** Can be paused, because a link is hard to hit in rows that move. */
-function Report<T>({ title, note, needs, path, children }: ReportProps<T>) {
-  const denial = useDenial(needs);
+function Report<T>({ children, ...props }: ReportProps<T>) {
   const { node, allKeys } = useIdentity();
-  const [frozen, setFrozen] = useState<T>();
-  const isIdle = denial !== undefined || frozen !== undefined;
-  const report = useResource(
-    async (signal) => (isIdle ? frozen : requestJson<T>(path, { signal })),
-    [denial],
-    isIdle ? undefined : EVERY_MS,
-  );
-  const pause = report.data !== undefined && (
-    <Button isSmall onClick={() => setFrozen(frozen === undefined ? report.data : undefined)}>
-      {frozen === undefined ? 'Pause' : 'Resume'}
-    </Button>
-  );
   return (
-    <Card title={title} note={note} actions={pause} isFlush>
-      {denial === undefined ? <Loaded report={report}>{children}</Loaded> : <NotPermitted reason={denial} />}
-      <p class="keys-strip keys-foot muted small">
-        Covers only the requests that {node} handled
-        {!allKeys.read && ', and only keys that you may read'}. Each member's console shows its own.
-      </p>
-    </Card>
-  );
-}
-
-function Loaded<T>({
-  report,
-  children,
-}: { report: Resource<T | undefined> } & Pick<ReportProps<T>, 'children'>) {
-  const { data, error, reload } = report;
-  if (data === undefined)
-    return error === undefined ? <Loading /> : <ErrorState error={error} onRetry={reload} />;
-  return (
-    <>
-      {error !== undefined && (
-        <div class="keys-strip">
-          <ErrorNotice error={error} />
-        </div>
+    <LiveReport<T> {...props}>
+      {(data) => (
+        <>
+          <div class="keys-table">{children(data)}</div>
+          <p class="report-strip report-foot muted small">
+            Covers only the requests that {node} handled
+            {!allKeys.read && ', and only keys that you may read'}. The Load view covers all members.
+          </p>
+        </>
       )}
-      <div class="keys-table">{children(data)}</div>
-    </>
+    </LiveReport>
   );
 }
 

@@ -12,10 +12,10 @@ type Operation = keyof Traffic['series'];
 
 const OPERATIONS: Readonly<Record<Operation, string>> = {
   all: 'All operations',
-  get: 'Get',
-  set: 'Set',
-  delete: 'Delete',
-  atomic: 'Atomic',
+  get: 'Reads',
+  set: 'Sets',
+  delete: 'Deletes',
+  atomic: 'Other writes',
 };
 
 /** A young cluster's history fills the chart sooner if the axis starts this short. */

@@ -1,0 +1,62 @@
+/** A card whose report refreshes itself. It can be paused, because a link is hard to hit in rows that move. */
+import './live-report.css';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { requestJson } from '../api/client.js';
+import { type Resource, useResource } from '../api/use-resource.js';
+import type { Ability } from '../session/abilities.js';
+import { useDenial } from '../session/session.js';
+import { Button } from '../ui/button.js';
+import { Card } from '../ui/card.js';
+import { ErrorNotice, ErrorState, Loading, NotPermitted } from '../ui/states.js';
+
+const EVERY_MS = 2000;
+
+export interface ReportProps<T> {
+  readonly title: string;
+  readonly note: string;
+  readonly needs: Ability;
+  readonly path: string;
+  readonly everyMs?: number | undefined;
+  readonly children: (data: T) => ComponentChildren;
+}
+
+export function LiveReport<T>({ title, note, needs, path, everyMs = EVERY_MS, children }: ReportProps<T>) {
+  const denial = useDenial(needs);
+  const [frozen, setFrozen] = useState<T>();
+  const isIdle = denial !== undefined || frozen !== undefined;
+  const report = useResource(
+    async (signal) => (isIdle ? frozen : requestJson<T>(path, { signal })),
+    [denial],
+    isIdle ? undefined : everyMs,
+  );
+  const pause = report.data !== undefined && (
+    <Button isSmall onClick={() => setFrozen(frozen === undefined ? report.data : undefined)}>
+      {frozen === undefined ? 'Pause' : 'Resume'}
+    </Button>
+  );
+  return (
+    <Card title={title} note={note} actions={pause} isFlush>
+      {denial === undefined ? <Loaded report={report}>{children}</Loaded> : <NotPermitted reason={denial} />}
+    </Card>
+  );
+}
+
+function Loaded<T>({
+  report,
+  children,
+}: { report: Resource<T | undefined> } & Pick<ReportProps<T>, 'children'>) {
+  const { data, error, reload } = report;
+  if (data === undefined)
+    return error === undefined ? <Loading /> : <ErrorState error={error} onRetry={reload} />;
+  return (
+    <>
+      {error !== undefined && (
+        <div class="report-strip">
+          <ErrorNotice error={error} />
+        </div>
+      )}
+      {children(data)}
+    </>
+  );
+}

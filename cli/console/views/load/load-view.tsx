@@ -1,0 +1,96 @@
+/** The Load view: the cluster's busiest keys, commands, scripts and clients, and the transactions that others wait for. */
+import './load.css';
+import { useRef } from 'preact/hooks';
+import type { HolderReport, LoadReport, TopReport, TopView } from '../../../../src/base/load-report.js';
+import { emptyText, missingTexts, summaryText } from '../../../text/attribution.js';
+import { LiveReport } from '../../live/live-report.js';
+import { navigate, useRoute } from '../../route.js';
+import { Empty, Notice } from '../../ui/states.js';
+import { Table } from '../../ui/table.js';
+import { Tabs } from '../../ui/tabs.js';
+import { HOLDER_COLUMNS, LOAD_COLUMNS, rowKeyOf } from './load-columns.js';
+
+const TABS: readonly { id: TopView; label: string; title: string }[] = [
+  { id: 'key', label: 'Keys', title: 'Keys with the most requests' },
+  { id: 'command', label: 'Commands', title: 'Commands that take the most time' },
+  { id: 'script', label: 'Scripts', title: 'Scripts that take the most time' },
+  { id: 'client', label: 'Clients', title: 'Clients that take the most time' },
+  { id: 'transaction', label: 'Waits', title: 'Transactions that others wait for' },
+];
+const ROWS = 25;
+/** Not a round number, so that the snapshots do not keep missing a periodic job. */
+const WAITS_EVERY_MS = 700;
+
+export function LoadView() {
+  const by = useRoute().params.get('by');
+  const { id, title } = TABS.find((tab) => tab.id === by) ?? TABS[0]!;
+  return (
+    <Tabs label="Load by" tabs={TABS} selected={id} onSelect={(next) => navigate('load', { by: next })}>
+      <LiveReport<TopReport>
+        key={id}
+        title={title}
+        note="All members"
+        needs={id === 'key' || id === 'command' ? 'status' : 'clients'}
+        path={`v1/top?by=${id}&limit=${ROWS}`}
+        everyMs={id === 'transaction' ? WAITS_EVERY_MS : undefined}
+      >
+        {(report) => (
+          <div class="load">
+            {missingTexts(report).map((text) => (
+              <div key={text} class="report-strip">
+                <Notice tone="warn">{text}</Notice>
+              </div>
+            ))}
+            {report.by === 'transaction' ? (
+              <Holders report={report} />
+            ) : (
+              <Rows title={title} report={report} />
+            )}
+          </div>
+        )}
+      </LiveReport>
+    </Tabs>
+  );
+}
+
+function Rows({ title, report }: { title: string; report: LoadReport }) {
+  return (
+    <>
+      <Table
+        label={`Table: ${title}`}
+        columns={LOAD_COLUMNS[report.by]}
+        rows={report.rows}
+        rowKey={rowKeyOf}
+        empty={<Empty title={emptyText(report)} />}
+      />
+      <p class="report-strip report-foot muted small">
+        {summaryText(report)}. Time is the share of all requests' durations, including their waits for other
+        requests.
+      </p>
+    </>
+  );
+}
+
+/** Keeps the last waits on the screen, because most end before they can be read. */
+function Holders({ report }: { report: HolderReport }) {
+  const seen = useRef({ rows: report.rows, at: new Date() });
+  if (report.rows.length > 0 && report.rows !== seen.current.rows)
+    seen.current = { rows: report.rows, at: new Date() };
+  const { rows, at } = seen.current;
+  return (
+    <>
+      <Table
+        label="Awaited transactions"
+        columns={HOLDER_COLUMNS}
+        rows={rows}
+        rowKey={rowKeyOf}
+        empty={<Empty title={emptyText(report)} />}
+      />
+      {rows.length > 0 && (
+        <p class="report-strip report-foot muted small">
+          Seen at {at.toLocaleTimeString()}. {report.rows.length === 0 && `${emptyText(report)} now.`}
+        </p>
+      )}
+    </>
+  );
+}
