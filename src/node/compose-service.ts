@@ -158,6 +158,7 @@ export function composeService(context: ServiceContext) {
     load,
     clusterLoad,
     pubsub: background.pubsub,
+    feed: background.feed,
     settings,
     routing: routingOf(context),
     readiness: () => readinessOf(parts, credentials.passwords.length > 0),

@@ -61,6 +61,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.detection.detector,
     targets.expiryReports,
     targets.eviction.recency,
+    targets.feed,
     targets.flushes,
     targets.forwarding,
     targets.hintReceiver,

@@ -17,6 +17,7 @@ import { ClientClaims } from './client-claims.js';
 import type { ClientRouting } from './cluster/client-routing.js';
 import type { ReadyCheck } from './cluster/readiness.js';
 import type { Collections } from './collections.js';
+import type { CommandFeed } from './command-feed/command-feed.js';
 import type { FaultBoundary } from './fault-boundary.js';
 import type { ClientLoad } from './load/client-load.js';
 import { programNodeOf } from './program-node.js';
@@ -36,6 +37,7 @@ export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pa
   readonly load: ClientLoad;
   readonly tracking: Tracking;
   readonly pubsub: PubSub;
+  readonly feed: CommandFeed;
   readonly routing: ClientRouting;
   readonly settings: ClusterSettings;
 }
@@ -50,6 +52,7 @@ export class Service {
   readonly authenticator: Authenticator;
   readonly blocking: Pick<Blocking, 'counts' | 'isStopping'>;
   readonly collections: Collections;
+  readonly feed: CommandFeed;
   readonly functions: Backend['functions'];
   readonly memory: MemoryBudget;
   readonly pubsub: PubSub;
@@ -76,6 +79,7 @@ export class Service {
     this.blocking = options.blocking;
     this.tracking = options.tracking;
     this.collections = options.collections;
+    this.feed = options.feed;
     this.functions = options.functions;
     this.pubsub = options.pubsub;
     this.routing = options.routing;

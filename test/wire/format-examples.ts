@@ -49,6 +49,7 @@ import { SERVE_WAITERS, WAITED_KEYS } from '../../src/service/blocking/rpcs.js';
 import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.js';
 import { SENTINEL_STATE } from '../../src/service/cluster/common-master.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
+import { MONITOR_INTEREST, MONITOR_LINES } from '../../src/service/command-feed/rpcs.js';
 import { EXPIRED_KEYS } from '../../src/service/events/expiry-reports.js';
 import { KEY_AGES } from '../../src/service/eviction/recency.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
@@ -314,6 +315,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   SENTINEL_STATE: map(SENTINEL_STATE.type, { rank: 5 }),
   CLIENT_LIST: map(CLIENT_LIST.type, { after: 0 }),
   CLIENT_END: map(CLIENT_END.type, { step: 'kill', id: 9 }),
+  MONITOR_INTEREST: map(MONITOR_INTEREST.type, { wanted: true }),
+  MONITOR_LINES: map(MONITOR_LINES.type, MONITOR_LINES.request.write({ lines: '1.0 [0 c:1] "PING"' })),
   INTEREST: map(
     INTEREST.type,
     INTEREST.request.write({ topics: [{ kind: 'channel', name: 'news', count: 2 }] }),

@@ -17,6 +17,7 @@ import { VersionAudit } from '../../replication/recovery/version-audit.js';
 import { fetchRange } from '../../replication/remote-range.js';
 import { TombstoneCollector } from '../../replication/tombstones/tombstone-collector.js';
 import { hashedKey } from '../../ring/key-ref.js';
+import { CommandFeed } from '../../service/command-feed/command-feed.js';
 import { ExpiryReports } from '../../service/events/expiry-reports.js';
 import { PubSub } from '../../service/pubsub/pubsub.js';
 import { keyOfEngineKey } from '../../storage/keyspace.js';
@@ -57,6 +58,7 @@ export interface BackgroundTasks {
   readonly moving: SlotMoves;
   readonly levelUpgrade: LevelUpgrade;
   readonly pubsub: PubSub;
+  readonly feed: CommandFeed;
   readonly expiryReports: ExpiryReports;
   readonly sweeper: TransactionSweeper;
   readonly watchLinks: WatchLinks;
@@ -138,6 +140,13 @@ export function createBackgroundTasks(
     links: () => peers.links(),
     placement: () => parts.coordinator.placement,
   });
+  const feed = new CommandFeed({
+    name,
+    clock,
+    log,
+    flusher: parts.links.flusher,
+    links: () => peers.links(),
+  });
   const expiryReports = new ExpiryReports({ ...parts, name, counters: pubsub.counters });
   const moving = new SlotMoves(parts, ports, name, verifier);
   const levelUpgrade = new LevelUpgrade({
@@ -161,6 +170,7 @@ export function createBackgroundTasks(
     collector,
     hintReceiver: handoff.receiver,
     pubsub,
+    feed,
     expiryReports,
     moving,
     levelUpgrade,
@@ -186,6 +196,7 @@ export function createBackgroundTasks(
       moving,
       levelUpgrade,
       pubsub,
+      feed,
       expiryReports,
       parts.diskWatch,
       parts.backupViews,

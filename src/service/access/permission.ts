@@ -60,6 +60,7 @@ export const SET_CONFIG = permission('config|set', 'admin', 'slow', 'dangerous')
 export const LOAD_FUNCTION = permission('function|load', 'write', 'slow', 'scripting');
 export const SET_USER = permission('acl|setuser', 'admin', 'slow', 'dangerous');
 export const RESTORE = permission('quoral|restore', 'admin', 'slow', 'dangerous');
+export const MONITOR = permission('monitor', 'admin', 'slow', 'dangerous');
 export const SHUTDOWN = permission('shutdown', 'admin', 'slow', 'dangerous');
 export const REPAIR = permission('quoral|repair', 'admin', 'slow', 'dangerous');
 export const CHANGE_CLUSTER = permission('quoral|change-cluster', 'admin', 'slow', 'dangerous');

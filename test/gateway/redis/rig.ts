@@ -39,6 +39,7 @@ import type { ClusterReads } from '../../../src/service/cluster/cluster-reads.js
 import type { KeyCount } from '../../../src/service/cluster/key-counts.js';
 import type { Monitor } from '../../../src/service/cluster/monitor.js';
 import { Collections } from '../../../src/service/collections.js';
+import { CommandFeed } from '../../../src/service/command-feed/command-feed.js';
 import { Executor } from '../../../src/service/executor.js';
 import type { Forwarding } from '../../../src/service/forwarding.js';
 import { ClientLoad } from '../../../src/service/load/client-load.js';
@@ -257,6 +258,13 @@ export class Rig {
         flusher: new Flusher(this.clock),
         links: () => [],
         placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),
+      }),
+      feed: new CommandFeed({
+        name: 'a',
+        clock: this.clock,
+        log: this.log,
+        flusher: new Flusher(this.clock),
+        links: () => [],
       }),
       routing: {} as never,
       watches: {} as never,

@@ -1,0 +1,189 @@
+/**
+ * The feed behind MONITOR. A gateway adds each request where it arrives from its client, so reruns and forwarding add nothing. At the
+ * end of the turn, the lines go to this node's monitors, and to the peers that have announced one on their current connection.
+ *
+ * No request waits for the feed. Lines that exceed a bound are skipped, and the monitors are told how many.
+ */
+import { definite, type KvError } from '../../base/errors.js';
+import { handle } from '../../wire/peer-rpc.js';
+import { type MonitoredCommand, monitorLine } from '../../wire/resp/monitor-line.js';
+import type { CallerAccess } from '../access/caller-access.js';
+import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from '../pubsub/link.js';
+import { feedProblem } from './access.js';
+import { MONITOR_INTEREST, MONITOR_LINES } from './rpcs.js';
+
+/** Per node. */
+export const MONITORS_MAX = 16;
+export const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
+/** Bounds the time that one turn spends on formatting. */
+const TURN_BYTES_MAX = 512 * 1024;
+/** Far below the limit of pub/sub, because quorum messages wait behind these lines. */
+const LINK_BACKLOG_BYTES_MAX = 1024 * 1024;
+
+/** One monitor. Its methods must not throw. */
+export interface FeedReader {
+  readonly access: CallerAccess;
+  readonly unreadBytes: number;
+  /** @param lines separated by line feeds. */
+  onLines(lines: string): void;
+  /** The feed has dropped this reader, which is too slow or has lost its access. */
+  onEnd(error: KvError): void;
+}
+
+export interface CommandFeedOptions extends LinkPorts {
+  readonly name: string;
+  readonly links: () => Iterable<Link>;
+}
+
+export class CommandFeed {
+  readonly handlers = [
+    handle(MONITOR_INTEREST, ({ wanted }, link: Link) => {
+      this.#setInterest(link, wanted && !link.isClosed);
+      return {};
+    }),
+    handle(MONITOR_LINES, ({ lines }) => {
+      this.#deliver(lines);
+      return {};
+    }),
+  ];
+  /** Whether any node has a monitor. Otherwise a request touches nothing but this field. */
+  isActive = false;
+  readonly #options: CommandFeedOptions;
+  readonly #readers = new Set<FeedReader>();
+  /** The peers with a monitor, and the number of skipped commands that each has yet to learn of. */
+  readonly #peers = new Map<Link, number>();
+  #turn = newTurn();
+
+  constructor(options: CommandFeedOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Resolves when all responding peers send their commands too. It never rejects.
+   * @throws KvError if access is denied, or the node has too many monitors.
+   */
+  open(reader: FeedReader): Promise<unknown> {
+    const problem = feedProblem(reader.access);
+    if (problem !== undefined) throw problem;
+    if (this.#readers.size >= MONITORS_MAX)
+      throw definite(
+        'BUSY',
+        `this node already has ${MONITORS_MAX} monitors; close one, or use another node`,
+      );
+    reader.access.audit('monitor');
+    this.#readers.add(reader);
+    this.#updateActive();
+    return this.#announce(this.#options.links());
+  }
+
+  close(reader: FeedReader): void {
+    if (!this.#readers.delete(reader) || this.#readers.size > 0) return;
+    this.#updateActive();
+    void this.#announce(this.#options.links());
+  }
+
+  /** @param describe called at once, unless the command is skipped. Its result must hold no credentials. */
+  add(client: string, describe: () => MonitoredCommand): void {
+    const turn = this.#turn;
+    if (turn.bytes >= TURN_BYTES_MAX) {
+      turn.skipped++;
+      return;
+    }
+    const line = monitorLine(this.#options.clock.wallMs(), client, describe());
+    turn.bytes += line.length;
+    if (turn.lines.push(line) === 1) this.#options.flusher.beforeFlush(() => this.#flush());
+  }
+
+  /** Revocations and skipped commands must be reported on an idle cluster too. */
+  onTick(): void {
+    if (!this.isActive) return;
+    this.#reviewReaders();
+    this.#flush();
+  }
+
+  onLinkUp(link: Link): void {
+    if (this.#readers.size > 0) void this.#announce([link]);
+  }
+
+  onLinkDown(link: Link): void {
+    this.#setInterest(link, false);
+  }
+
+  /** A closed link goes down only when its peer closes the connection too. */
+  onClusterChange(): void {
+    for (const link of this.#peers.keys()) if (link.isClosed) this.onLinkDown(link);
+  }
+
+  #setInterest(link: Link, isWanted: boolean): void {
+    if (isWanted) this.#peers.set(link, this.#peers.get(link) ?? 0);
+    else this.#peers.delete(link);
+    this.#updateActive();
+  }
+
+  #updateActive(): void {
+    this.isActive = this.#readers.size + this.#peers.size > 0;
+  }
+
+  /** A link that is down, or leads to an older release, rejects the call without sending it. */
+  #announce(links: Iterable<Link>): Promise<unknown> {
+    const request = { wanted: this.#readers.size > 0 };
+    return Promise.all(
+      Array.from(links, (link) => {
+        const done = link.call(MONITOR_INTEREST, request, ACKNOWLEDGE_TIMEOUT_MS).catch(() => {});
+        return isResponding(link, this.#options.clock) ? done : undefined;
+      }),
+    );
+  }
+
+  #flush(): void {
+    const { lines, skipped } = this.#turn;
+    this.#turn = newTurn();
+    const text = (skipped === 0 ? lines : [...lines, this.#skipNotice(skipped)]).join('\n');
+    if (text !== '') this.#deliver(text);
+    for (const [link, missed] of this.#peers) {
+      if (!link.isUp || link.outbox.pendingBytes > LINK_BACKLOG_BYTES_MAX) {
+        this.#peers.set(link, missed + lines.length + skipped);
+        continue;
+      }
+      this.#peers.set(link, 0);
+      if (missed > 0) send(link, this.#skipNotice(missed));
+      if (text !== '') send(link, text);
+    }
+  }
+
+  /** It has the form of a command from `host:port`, because clients parse every line. */
+  #skipNotice(count: number): string {
+    const { clock, name } = this.#options;
+    return monitorLine(clock.wallMs(), `${name}:0`, { database: 0, words: ['(skipped)', String(count)] });
+  }
+
+  #deliver(lines: string): void {
+    this.#reviewReaders();
+    for (const reader of this.#readers) reader.onLines(lines);
+  }
+
+  #reviewReaders(): void {
+    for (const reader of this.#readers) {
+      const problem = reader.unreadBytes > UNREAD_BYTES_MAX ? tooSlow() : feedProblem(reader.access);
+      if (problem === undefined) continue;
+      this.#options.log.warn('disconnected a monitor', {
+        from: reader.access.address,
+        reason: problem.message,
+      });
+      this.close(reader);
+      reader.onEnd(problem);
+    }
+  }
+}
+
+function newTurn(): { readonly lines: string[]; bytes: number; skipped: number } {
+  return { lines: [], bytes: 0, skipped: 0 };
+}
+
+function send(link: Link, lines: string): void {
+  link.call(MONITOR_LINES, { lines }, ACKNOWLEDGE_TIMEOUT_MS).catch(() => {});
+}
+
+function tooSlow(): KvError {
+  return definite('BUSY', 'the monitor is not reading its lines fast enough; write them to a file');
+}
