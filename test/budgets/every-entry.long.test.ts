@@ -29,6 +29,9 @@ const PEAK_BYTES_MAX = 2.5 * LIMIT + CONNECTIONS * 32 * 1024;
 /** Their size is fixed and does not scale down with the budget, so fewer clients ask for them. Only one repair runs at a time. */
 const FEWER_CLIENTS: Readonly<Record<string, number>> = {
   'command docs': 16,
+  // A node refuses further monitors.
+  monitor: 16,
+  '/v1/monitor/events': 16,
   '/v1/slots': 4,
   '/v1/openapi.json': 4,
   '/v1/repair': 1,

@@ -240,8 +240,8 @@ t.test('a command without a reply fails as "may have happened"', async (t) => {
 });
 
 t.test('a node that keeps sending: its first reply, and what it pushed before', async (t) => {
-  const monitor = await run(() => '+OK\r\n+1\r\n+2\r\n', ['redis', 'MONITOR']);
-  t.strictSame([monitor.exitCode, monitor.text], [0, 'OK\n']);
+  const chatty = await run(() => '+OK\r\n+1\r\n+2\r\n', ['redis', 'X']);
+  t.strictSame([chatty.exitCode, chatty.text], [0, 'OK\n']);
   const subscribed = await run(() => '>1\r\n+a\r\n>1\r\n+b\r\n:1\r\n', ['redis', '--resp3', 'X']);
   t.strictSame([subscribed.exitCode, subscribed.text], [0, 'a\nb\n1\n']);
 });

@@ -41,7 +41,7 @@ const ADMINISTRATION: Advice = {
 const ADVICE: readonly (readonly [RegExp, Advice])[] = [
   [anyOf('mset'), MSET],
   [
-    anyOf(`save bgsave bgrewriteaof lastsave monitor debug lolwut pfdebug pfselftest config|.* acl|.* memory|.* module|.*
+    anyOf(`save bgsave bgrewriteaof lastsave debug lolwut pfdebug pfselftest config|.* acl|.* memory|.* module|.*
       client|(un)?pause script|(debug|show) commandlog.* hotkeys.* latency|.* slowlog|.*`),
     ADMINISTRATION,
   ],

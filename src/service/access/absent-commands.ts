@@ -14,7 +14,7 @@ const NAMES = `
   command|getkeysandflags delex delifeq digest dump failover function|dump function|restore hexpire hexpireat
   hexpiretime hgetdel hgetex hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop hpersist
   hpexpire hpexpireat hpexpiretime hpttl hsetex httl increx lastsave lolwut memory|doctor memory|malloc-stats
-  memory|purge memory|stats migrate module module|help module|list module|load module|loadex module|unload monitor
+  memory|purge memory|stats migrate module module|help module|list module|load module|loadex module|unload
   msetex object|freq object|idletime object|refcount pfdebug pfselftest psync replconf replicaof restore
   restore-asking save script|debug script|show slaveof stralgo sync trimslots vadd vcard vdim vemb vgetattr vinfo
   vismember vlinks vrandmember vrange vrem vsetattr vsim wait waitaof xack xackdel xadd xautoclaim xcfgset xclaim xdel

@@ -123,11 +123,7 @@ t.test('each difference is reported once, with its evidence and remedy', async (
     [ran('waitaof'), 'commands/WAITAOF', /--fsync always/],
     [ran('JSON.SET json.get'), 'modules/JSON.*', /JSON.GET .*JSON.SET .*no modules/],
     [ran('VADD VSIM'), 'modules/vector sets', /VADD/],
-    [
-      ran('bgsave monitor client|pause debug'),
-      'administration/tools',
-      /BGSAVE.*CLIENT PAUSE.*DEBUG.*MONITOR/,
-    ],
+    [ran('bgsave lolwut client|pause debug'), 'administration/tools', /BGSAVE.*CLIENT PAUSE.*DEBUG.*LOLWUT/],
     [info('module:name=cell,ver=1'), 'modules/cell', /loaded the module cell/],
     [info('db16:keys=1'), 'databases/databases', /also uses 16; .*HOST\/16/],
     [info('cluster_enabled:1'), 'cluster-mode/clients', /standalone/],

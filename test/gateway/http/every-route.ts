@@ -80,6 +80,7 @@ export const EXAMPLES: readonly Example[] = [
   { line: 'GET /v1/status?all', status: 200, answer: /^\[(?:{"name":.*"state":"serving".*){3}\]\n$/ },
   { line: 'GET /v1/cluster', status: 200, answer: /"epoch":\d+.*"live":\[/ },
   { line: 'GET /v1/cluster/events', status: 200, answer: /^event: cluster\ndata: {.*}\n\n/, isEndless: true },
+  { line: 'GET /v1/monitor/events', status: 200, answer: /^retry: 1000\n/, isEndless: true },
   { line: 'GET /v1/watch?key=a', status: 200, answer: /^retry: 1000\n/, isEndless: true },
   { line: 'GET /v1/overview', status: 200, answer: /"text":"3 of 3 members serving".*"tolerates":1/ },
   {

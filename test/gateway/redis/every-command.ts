@@ -51,7 +51,7 @@ export const WRITES = examples(`
 );
 
 export const ADMINISTRATIVE = examples(`
-  client list, client kill type normal, client unblock 999, client no-evict on, debug sleep 0, shutdown
+  client list, client kill type normal, client unblock 999, client no-evict on, debug sleep 0, shutdown, monitor
   latency latest, latency history command, latency reset, latency histogram, latency graph command, latency doctor
   slowlog get, slowlog len, slowlog reset, config get *, config set slowlog-max-len 1, config resetstat, config rewrite
   acl setuser reader +@all, acl getuser reader, acl deluser reader, acl list, acl users, acl dryrun reader get k

@@ -216,6 +216,7 @@ const HTTP: Record<string, [need: Need, hasKey: boolean, target: string, body?: 
   'GET /v1/cluster': [['read', false, '/v1/cluster']],
   'GET /v1/cluster/moves': [['read', false, '/v1/cluster/moves']],
   'GET /v1/cluster/events': [['read', false, '/v1/cluster/events']],
+  'GET /v1/monitor/events': [['more', true, '/v1/monitor/events']],
   'GET /v1/overview': [['read', false, '/v1/overview']],
   'GET /v1/overview/events': [['read', false, '/v1/overview/events']],
   'GET /v1/overview/links': [['read', false, '/v1/overview/links']],

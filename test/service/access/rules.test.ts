@@ -49,8 +49,8 @@ t.test('the last matching command rule decides', async (t) => {
 });
 
 t.test('a line from Redis or Valkey may deny commands that Quoral lacks', async (t) => {
-  const user = await userWith('on alldbs +@all -MONITOR -save -client|pause -@json -json.set -monitor -del');
-  t.equal(describeCommands(user).join(' '), '+@all -save -client|pause -@json -monitor -del');
+  const user = await userWith('on alldbs +@all -LOLWUT -save -client|pause -@json -json.set -lolwut -del');
+  t.equal(describeCommands(user).join(' '), '+@all -save -client|pause -@json -lolwut -del');
   const grants = new Grants(user);
   t.strictSame([grants.allows(permissions.SET), grants.allows(permissions.DEL)], [true, false]);
 });
@@ -126,7 +126,7 @@ t.test('an invalid rule is refused, and a possible password is not quoted', asyn
   const cases: [string, RegExp][] = [
     ['+nosuch', /'\+nosuch': Unknown command/],
     ['+@nosuch', /Unknown command or category/],
-    ...['-flushal', '-config|sett', '-config.set', '-@admn', '-get|k', '+monitor', '+json.get'].map(
+    ...['-flushal', '-config|sett', '-config.set', '-@admn', '-get|k', '+lolwut', '+json.get'].map(
       (rule): [string, RegExp] => [rule, /Unknown command/],
     ),
     ['db=0,1', /Database rules are not supported/],

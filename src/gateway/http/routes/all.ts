@@ -13,6 +13,7 @@ import { HEALTH_ROUTES } from './health.js';
 import { KV_ROUTES } from './kv.js';
 import { LISTING_ROUTE } from './listing.js';
 import { METRICS_ROUTE } from './metrics.js';
+import { MONITOR_ROUTE } from './monitor.js';
 import { ORDERED_KEYS_ROUTES } from './ordered-keys.js';
 import { OVERVIEW_ROUTES } from './overview.js';
 import { REDIS_ROUTES } from './redis.js';
@@ -44,6 +45,7 @@ export const ROUTES: readonly Route[] = [
   ...ADMIN_ROUTES,
   CHANGES_ROUTE,
   EVENTS_ROUTE,
+  MONITOR_ROUTE,
   ...OVERVIEW_ROUTES,
   SLOW_LOG_ROUTE,
   ...TOP_ROUTES,

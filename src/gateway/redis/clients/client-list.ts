@@ -59,8 +59,16 @@ export function memoryOfClient({ pendingBytes, unreadBytes, transaction }: Clien
   return pendingBytes + unreadBytes + transaction.bytes;
 }
 
-function flagsOf({ isNoEvict, isNoTouch, transaction, subscriptions, waiting, tracker }: Client): string {
-  const flags = `${subscriptions?.isActive === true ? 'P' : ''}${transaction.isOpen ? 'x' : ''}${waiting ? 'b' : ''}${trackingFlagsOf(tracker)}${isNoEvict ? 'e' : ''}${isNoTouch ? 'T' : ''}`;
+function flagsOf({
+  isNoEvict,
+  isNoTouch,
+  transaction,
+  subscriptions,
+  waiting,
+  tracker,
+  monitor,
+}: Client): string {
+  const flags = `${monitor ? 'O' : ''}${subscriptions?.isActive === true ? 'P' : ''}${transaction.isOpen ? 'x' : ''}${waiting ? 'b' : ''}${trackingFlagsOf(tracker)}${isNoEvict ? 'e' : ''}${isNoTouch ? 'T' : ''}`;
   return flags === '' ? 'N' : flags;
 }
 

@@ -9,6 +9,7 @@ import { type Flusher, Outbox } from '../../../wire/outbox.js';
 import { ConnectionMemory, type ConnectionMemoryOptions } from '../../connection-memory.js';
 import type { GatewayHost } from '../../host.js';
 import type { Invalidations } from './invalidations.js';
+import type { MonitorOutput } from './monitor-output.js';
 import type { Subscriptions } from './subscriptions.js';
 import type { Tracker } from './tracker.js';
 import type { Transaction } from './transaction.js';
@@ -59,6 +60,8 @@ export abstract class Client {
   hasRequestedShutdown = false;
   /** Undefined until the connection first subscribes. */
   subscriptions: Subscriptions | undefined;
+  /** Set from MONITOR until RESET. */
+  monitor: MonitorOutput | undefined;
   /** Set while CLIENT TRACKING is on. */
   tracker: Tracker | undefined;
   /** Undefined until the connection first receives one. */

@@ -119,6 +119,7 @@ function reset(session: Session): void {
   session.isNoTouch = false;
   session.transaction.end();
   session.subscriptions?.clear();
+  session.monitor?.close();
   session.tracker?.close();
 }
 

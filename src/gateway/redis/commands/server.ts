@@ -10,6 +10,7 @@ import { OK, type Reply } from '../replies.js';
 import { infoSections, infoText, needsKeyCount } from './info.js';
 import { LATENCY_COMMANDS } from './latency.js';
 import { MEMORY_COMMANDS } from './memory.js';
+import { MONITOR } from './monitor.js';
 import { SLOW_LOG_COMMANDS } from './slow-log.js';
 
 const SLEEP_SECONDS_MAX = 60;
@@ -79,6 +80,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
     order: 'alone',
     begin: shutdown,
   },
+  MONITOR,
   ...MEMORY_COMMANDS,
   ...LATENCY_COMMANDS,
   ...SLOW_LOG_COMMANDS,

@@ -188,6 +188,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     this.#input.stop();
     this.waiting?.unblock(cause);
     this.subscriptions?.clear();
+    this.monitor?.close();
   }
 
   /**

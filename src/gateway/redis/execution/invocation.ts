@@ -79,7 +79,9 @@ export class Invocation implements CommandContext {
 
   /** A message must fall between two whole replies. */
   get pieceBytes(): number | undefined {
-    const mayStream = this.#exchange.stream !== undefined && this.session.subscriptions?.isActive !== true;
+    const { subscriptions, monitor } = this.session;
+    const mayStream =
+      this.#exchange.stream !== undefined && subscriptions?.isActive !== true && monitor === undefined;
     return mayStream ? this.host.service.reads.streams?.pieceBytes : undefined;
   }
 
