@@ -12,6 +12,7 @@ import { HttpContext, type HttpHost, type HttpNode, startingError } from './cont
 import { hostNameOf, rejectCrossSite } from './cross-site.js';
 import { reconnectResponse } from './event-stream.js';
 import { logIn } from './login.js';
+import { feedRequest } from './monitored.js';
 import { EVENTS_TYPE } from './negotiation.js';
 import { statusesOf } from './openapi.js';
 import { HttpError, isExpected, isFailure, problemOf, problemResponse } from './problem.js';
@@ -96,6 +97,7 @@ export class HttpGateway implements HttpHandler, HttpNode {
       const trace = new RequestTrace(`${route.method} ${route.path}`, route.kind ?? 'other');
       const context = new HttpContext(request, args, this, caller, faults, trace);
       let status = 500;
+      if (host?.service.feed.isActive) feedRequest(context, match.route);
       try {
         const response = await faults.wait(Promise.resolve(match.route.run(context)));
         status = response.status;

@@ -61,6 +61,7 @@ import { ConnectionMemory } from '../connection-memory.js';
 import { getAnyType } from './any-type-get.js';
 import { block, command } from './command.js';
 import { CountedResponder } from './counted-responder.js';
+import { feedFrame } from './monitored.js';
 import { streamRefusal } from './older-clients.js';
 import { newTrace } from './request-trace.js';
 import { NATIVE_REQUESTS, type NativeHost, tracedRequest } from './requests.js';
@@ -181,6 +182,7 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   #dispatch(frame: Frame): void {
+    if (this.#host.service.feed.isActive) feedFrame(this.#host.service.feed, this.access, frame);
     switch (frame.type) {
       case GET:
         return this.#onGet(frame);

@@ -15,6 +15,7 @@ import { expiryMsOf } from '../expiry.js';
 import { bodyText } from '../json-fields.js';
 import { type JsonObject, largeBytesOf, linePieces } from '../json-pieces.js';
 import { streamOf } from '../json-stream.js';
+import { feedStep } from '../monitored.js';
 import { LINES_TYPE } from '../negotiation.js';
 import { DB, R, TIMEOUT, W } from '../parameter.js';
 import { isFailure, problemOf } from '../problem.js';
@@ -89,6 +90,7 @@ function startAll(
   /** The end of the latest operation on each key. Operations on the same key run in order. */
   const last = new Map<string, Promise<void>>();
   return items.map((item, i) => {
+    if (host.service.feed.isActive) feedStep(context, item.op, item.key);
     const id = latin1(item.key);
     const outcome = (last.get(id) ?? Promise.resolve()).then(async () => {
       store.replyIndex = firstIndex + i;

@@ -8,6 +8,7 @@ import { runConditional } from '../../../service/conditional-transaction.js';
 import type { HttpContext } from '../context.js';
 import { listPieces } from '../json-pieces.js';
 import { streamedResponse, streamOf } from '../json-stream.js';
+import { feedStep } from '../monitored.js';
 import { JSON_TYPE } from '../negotiation.js';
 import { DB, EXPIRES_AT, TIMEOUT } from '../parameter.js';
 import { FailedCondition } from '../problem.js';
@@ -71,6 +72,8 @@ async function transact(context: HttpContext): Promise<HttpResponse> {
   context.trace.setKeys(store.database, steps.length, (i) => steps[i]!.key);
   if (transaction.operations.every(({ operation }) => accessOf(operation) === 'read'))
     context.trace.kind = 'get';
+  if (host.service.feed.isActive)
+    for (const { key, operation } of transaction.operations) feedStep(context, operation.op, key);
   const outcome = await runConditional(store, transaction, store.timeoutMs);
   if ('failed' in outcome) throw new FailedCondition(outcome.failed);
   const results = transaction.operations.map(({ key, type }, i) => type.resultJson(outcome.results[i]!, key));

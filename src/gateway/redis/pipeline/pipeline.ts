@@ -16,6 +16,7 @@ import { recordCommand } from './command-timing.js';
 import { traceCommand } from './command-trace.js';
 import { HeldCommands } from './held-commands.js';
 import { KeyBatches } from './key-batches.js';
+import { feedCommand } from './monitored.js';
 import { type EntryOwner, PipelineEntry } from './pipeline-entry.js';
 import { type Decision, type LookAhead, PipelineOrder } from './pipeline-order.js';
 import { roleOf } from './pipeline-rule.js';
@@ -110,6 +111,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     entry.leader = decision === 'share' ? this.order.leader : undefined;
     this.#session.lastCommand = command.fullName;
     if (entry.role === 'alone' || command.needsView) entry.trace = traceCommand(this.#session, command, args);
+    if (this.#session.host.service.feed.isActive) feedCommand(this.#session, command, args);
     this.#enqueue(entry);
     this.#session.tracker?.onStart(entry.replyIndex, command, args);
     // EXEC takes over the queued commands.
