@@ -3,6 +3,7 @@ import { argument, type Command, integerParser, Option } from '../command-line.j
 import { compareAndDelete, compareAndSet } from '../commands/atomic.js';
 import { get, set, showType, ttl } from '../commands/data.js';
 import { type ListCommandOptions, list } from '../commands/list.js';
+import { monitor } from '../commands/monitor.js';
 import { exists, getMany, remove, setMany } from '../commands/multi-key.js';
 import { scan } from '../commands/scan.js';
 import { type WatchCommandOptions, watch } from '../commands/watch.js';
@@ -108,4 +109,9 @@ export function addDataCommands(program: Command, action: ActionMaker): void {
     .option('--no-values', 'omit the values')
     .option('--limit <n>', 'stop after this many events', integerParser(1, Number.MAX_SAFE_INTEGER))
     .action(action<WatchCommandOptions>('reads', (session, [key], options) => watch(session, key, options)));
+  program
+    .command('monitor')
+    .description('print the commands that all nodes receive, until Ctrl-C')
+    .option('--limit <n>', 'stop after this many commands', integerParser(1, Number.MAX_SAFE_INTEGER))
+    .action(action<{ limit?: number }>('reads', (session, _, { limit }) => monitor(session, limit)));
 }

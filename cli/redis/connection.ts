@@ -198,7 +198,7 @@ export class RedisConnection implements ConnectionHandler {
   }
 
   #onReply(reply: Reply): void {
-    if (reply.type === 'push' || (this.#isSubscriber && reply.type === 'array')) {
+    if (reply.type === 'push' || (this.#isSubscriber && reply.type !== 'error')) {
       this.#pushes++;
       this.#options.onPush(reply);
     } else if (this.#pending === undefined) this.#extra++;

@@ -1,12 +1,19 @@
-/** Shows the messages of SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE until the user interrupts it. */
+/** Shows the messages of SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE or MONITOR until the user interrupts it. */
 import { definite, KvError } from '../../src/base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import type { Reply } from '../../src/wire/resp/reply-reader.js';
 import type { Session } from '../session.js';
 import { openSessionRedis } from './open.js';
 
+interface Following {
+  readonly resp3: boolean;
+  readonly show: (push: Reply) => Promise<void>;
+  /** Ends the subscription like an interrupt, once it returns true. */
+  readonly isDone?: () => boolean;
+}
+
 export function isSubscription([name = '']: readonly string[]): boolean {
-  return /^[ps]?subscribe$/i.test(name);
+  return /^([ps]?subscribe|monitor)$/i.test(name);
 }
 
 /**
@@ -16,7 +23,7 @@ export function isSubscription([name = '']: readonly string[]): boolean {
 export async function followSubscription(
   session: Session,
   args: readonly string[],
-  { resp3, show }: { readonly resp3: boolean; readonly show: (push: Reply) => Promise<void> },
+  { resp3, show, isDone }: Following,
 ): Promise<Reply | undefined> {
   let shown = Promise.resolve();
   let unshown = 0;
@@ -24,8 +31,10 @@ export async function followSubscription(
   const onPush = (push: Reply): void => {
     if (unshown++ === 0) connection.pause();
     shown = shown.then(async () => {
+      if (isDone?.()) return;
       await show(push);
-      if (--unshown === 0) connection.resume();
+      if (isDone?.()) connection.close();
+      else if (--unshown === 0) connection.resume();
     });
     shown.catch(() => connection.close());
   };
@@ -38,7 +47,7 @@ export async function followSubscription(
     // A stalled peer delays the confirmation, so the usual timeout leaves too little time.
     return await connection.subscribe(args, session.settings.timeoutMs ?? REQUEST_TIMEOUT_MS_MAX);
   } catch (error) {
-    if (session.signal.aborted) return undefined;
+    if (session.signal.aborted || isDone?.()) return undefined;
     if (!(error instanceof KvError && error.code === 'CONNECTION_LOST')) throw error;
     throw definite(error.code, 'the node closed the connection, which ends the subscription', error);
   } finally {
