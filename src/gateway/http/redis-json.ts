@@ -4,7 +4,7 @@
  */
 
 import { definite, type KvError } from '../../base/errors.js';
-import { textOf } from '../../base/text-bytes.js';
+import { fromBase64, textOf } from '../../base/text-bytes.js';
 import { spendOnScan } from '../../base/work-meter.js';
 import type { CommandArgs } from './redis-run.js';
 
@@ -15,21 +15,21 @@ const NUMBER = /-?(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?/iy;
 const EXACT_EXPONENT = 290;
 
 /** Parses `["SET","a",1]`. @throws KvError `BAD_REQUEST` */
-export function parseCommand(body: Uint8Array): CommandArgs {
-  return argsOf(textOf(body) ?? '');
+export function parseCommand(body: Uint8Array, isBase64 = false): CommandArgs {
+  return argsOf(textOf(body) ?? '', isBase64);
 }
 
 /** Parses an array of commands, one at a time. @throws KvError `BAD_REQUEST` */
-export function* parseCommands(body: Uint8Array): Generator<CommandArgs> {
-  for (const command of elementsOf(textOf(body) ?? '')) yield argsOf(command);
+export function* parseCommands(body: Uint8Array, isBase64 = false): Generator<CommandArgs> {
+  for (const command of elementsOf(textOf(body) ?? '')) yield argsOf(command, isBase64);
 }
 
 /** Arguments are converted as they are used, because each would take many times its size as an array. */
-function argsOf(json: string): CommandArgs {
+function argsOf(json: string, isBase64: boolean): CommandArgs {
   requireJson(json);
   let length = 0;
   for (const _ of elementsOf(json)) length++;
-  return { length, [Symbol.iterator]: () => argumentsIn(json) };
+  return { length, [Symbol.iterator]: () => (isBase64 ? base64ArgumentsIn(json) : argumentsIn(json)) };
 }
 
 /** @param json valid. */
@@ -37,6 +37,21 @@ function* argumentsIn(json: string): Generator<Uint8Array> {
   for (const element of elementsOf(json)) {
     const arg = element.trim();
     yield Buffer.from(arg.startsWith('"') ? JSON.parse(arg) : compact(arg));
+  }
+}
+
+/** @param json valid. */
+function* base64ArgumentsIn(json: string): Generator<Uint8Array> {
+  let index = 0;
+  for (const element of elementsOf(json)) {
+    const bytes = element.trimStart().startsWith('"') ? fromBase64(JSON.parse(element)) : undefined;
+    if (bytes === undefined)
+      throw definite(
+        'BAD_REQUEST',
+        `item ${index} of a command is not a padded base64 string; encode the name and every argument`,
+      );
+    yield bytes;
+    index++;
   }
 }
 

@@ -14,7 +14,7 @@ import type { HttpContext } from '../context.js';
 import { unescapeBytes } from '../escapes.js';
 import { chunksOf, heldResponse, streamedResponse } from '../json-stream.js';
 import { JSON_TYPE } from '../negotiation.js';
-import { DB, TOKEN } from '../parameter.js';
+import { DB, flag, TOKEN } from '../parameter.js';
 import { HttpError, problemOf } from '../problem.js';
 import { parseCommand, parseCommands } from '../redis-json.js';
 import { INCOMPLETE } from '../redis-result.js';
@@ -44,11 +44,13 @@ const AWAITED = Symbol('awaited');
 type Pieces = Generator<string | typeof INCOMPLETE | typeof AWAITED, void>;
 
 const COMMON = { parameters: [DB, TOKEN], hasOwnErrors: true } as const;
+const BASE64 = flag('base64', "each command's name and arguments are in base64, so they can have any bytes");
+const WITH_JSON_BODY = { ...COMMON, parameters: [DB, BASE64, TOKEN] } as const;
 
 /** Clients append to the configured URL, which may end in a slash. */
 const BODY_ROUTES: readonly Route[] = [
   {
-    ...COMMON,
+    ...WITH_JSON_BODY,
     method: 'POST',
     path: '/redis',
     aliases: ['/redis/'],
@@ -56,10 +58,11 @@ const BODY_ROUTES: readonly Route[] = [
     responses: RESPONSES,
     result: RESULT,
     consumes: { type: JSON_TYPE, schema: COMMAND },
-    run: (context) => runCommands(context, async () => [parseCommand(await bodyOf(context))]),
+    run: (context) =>
+      runCommands(context, async () => [parseCommand(await bodyOf(context), context.param(BASE64))]),
   },
   {
-    ...COMMON,
+    ...WITH_JSON_BODY,
     method: 'POST',
     path: '/redis/pipeline',
     aliases: ['/redis//pipeline', '/redis/pipeline/'],
@@ -67,10 +70,11 @@ const BODY_ROUTES: readonly Route[] = [
     responses: { 200: 'A list of `{"result":…}` and `{"error":"ERR …"}`.' },
     result: { anyOf: [listOf(RESULT), RESULT] },
     consumes: { type: JSON_TYPE, schema: { ...listOf(COMMAND), minItems: 1 } },
-    run: (context) => runCommands(context, async () => parseCommands(await bodyOf(context)), true),
+    run: (context) =>
+      runCommands(context, async () => parseCommands(await bodyOf(context), context.param(BASE64)), true),
   },
   {
-    ...COMMON,
+    ...WITH_JSON_BODY,
     method: 'POST',
     path: '/redis/multi-exec',
     aliases: ['/redis//multi-exec', '/redis/multi-exec/'],
@@ -135,7 +139,7 @@ function* checked(commands: Iterable<CommandArgs>): Generator<CommandArgs> {
 
 function transaction(context: HttpContext): Promise<HttpResponse> {
   return withOwnErrors(async () => {
-    const run = await runRedis(context, inMulti(parseCommands(await bodyOf(context))));
+    const run = await runRedis(context, inMulti(parseCommands(await bodyOf(context), context.param(BASE64))));
     const { results } = run;
     // MULTI, each queued command and a failed EXEC have replies of one line.
     for (let i = 1; await run.awaitReply(); i++) {
