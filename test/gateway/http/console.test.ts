@@ -116,7 +116,9 @@ t.test('whoami reports what the rules allow', async (t) => {
   const { permissions, allKeys } = await whoami('reader:r');
   t.strictSame(allKeys, { read: true, write: false });
   t.strictSame(
-    ['scan', 'quoral|status', 'set', 'quoral|repair'].map((name) => (permissions as string[]).includes(name)),
-    [true, true, false, false],
+    ['scan', 'quoral|status', 'hscan', 'set', 'quoral|repair', 'hset', 'eval'].map((name) =>
+      (permissions as string[]).includes(name),
+    ),
+    [true, true, true, false, false, false, false],
   );
 });

@@ -1,11 +1,16 @@
 /** `/v1/whoami`: the caller's user and permissions, so that a client can offer only what will succeed. */
+import { latin1Bytes } from '../../../base/bytes.js';
 import type { Identity } from '../../../base/identity.js';
+import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
 import { READ, WRITE } from '../../../service/access/key-access.js';
 import * as permission from '../../../service/access/permission.js';
+import { COMMANDS } from '../../redis/commands/all.js';
 import type { HttpContext } from '../context.js';
 import { jsonResponse } from '../responses.js';
 import type { Route } from '../route.js';
 import { fields, listOf, TEXT } from '../schema.js';
+
+const EVAL = latin1Bytes('eval');
 
 const REPORTED = [
   ...new Set([
@@ -18,6 +23,8 @@ const REPORTED = [
     permission.SET_CONFIG,
     permission.REPAIR,
     permission.CHANGE_CLUSTER,
+    ...[...COLLECTION_COMMANDS.values()].map(permission.permissionOfCommand),
+    COMMANDS.find(EVAL, 0, EVAL.length)!.permission,
   ]),
 ];
 
@@ -29,7 +36,7 @@ export const WHOAMI_ROUTE: Route = {
   summary: "Returns the name of this node, and the caller's user and permissions.",
   parameters: [],
   responses: {
-    200: '`permissions` covers operations on keys, monitoring and cluster administration. `allKeys` says whether one rule grants an access to every key. `hasLogins` is false if the node ignores credentials.',
+    200: '`permissions` covers operations on keys, commands on collections, `eval`, monitoring and cluster administration. `allKeys` says whether one rule grants an access to every key. `hasLogins` is false if the node ignores credentials.',
   },
   result: fields({
     node: TEXT,
