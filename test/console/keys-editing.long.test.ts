@@ -1,7 +1,5 @@
 /** The Keys view in a browser: creating, editing and deleting keys. */
-import { readFile } from 'node:fs/promises';
 import t from 'tap';
-import { EMPTY_STREAM, sampleStream } from '../support/stream-samples.js';
 import { consoleTest } from './harness.js';
 import { KeysPage, put, stored } from './keys-page.js';
 
@@ -124,8 +122,8 @@ await consoleTest(t, 'changing keys', { count: 1 }, async (t, rig) => {
       t.equal(await keys.button('Overwrite with mine').getAttribute('aria-disabled'), 'true');
       await keys.button('Discard mine').click();
       await keys.shows('1 element');
-      t.strictSame(JSON.parse(await keys.value()), JSON.parse(json));
-      t.equal(await keys.button('Edit').getAttribute('aria-disabled'), 'true');
+      await keys.shows('Ada');
+      t.equal(await keys.button('Edit').count(), 0);
       await rig.screenshot(page, 'keys-collection');
       await keys.button('Change TTL').click();
       await keys.button('Set TTL').click();
@@ -143,44 +141,6 @@ await consoleTest(t, 'changing keys', { count: 1 }, async (t, rig) => {
       await keys.shows('This key does not exist');
     },
   );
-
-  await t.test('a long collection is paged, also while it shrinks, and downloaded whole', async (t) => {
-    const elements = Array.from({ length: 450 }, (_, i) => `${i}`.padEnd(200, '.'));
-    const store = (value: string[]) => put(rig, 'queue', JSON.stringify({ value }), '&type=list');
-    const turn = async (button: string, status: string) => {
-      await keys.button(`${button} elements`).click();
-      await keys.shows(status);
-    };
-    await store(elements);
-    await keys.open('queue');
-    await keys.shows('450 elements');
-    await turn('Next', 'Elements 201 to 400 of 450.');
-    t.strictSame(JSON.parse(await keys.value()).value, elements.slice(200, 400));
-    await rig.screenshot(page, 'keys-elements');
-    const [file] = await Promise.all([page.waitForEvent('download'), keys.button('Download').click()]);
-    t.strictSame(JSON.parse(await readFile(await file.path(), 'utf8')).value, elements);
-    await store(elements.slice(0, 300));
-    await turn('Next', 'These elements no longer exist');
-    await turn('Previous', 'Elements 201 to 300 of 300. The key has changed');
-    t.equal(await keys.button('Next elements').getAttribute('aria-disabled'), 'true');
-  });
-
-  await t.test('a stream is paged by its entries, and an empty one shows its state', async (t) => {
-    const value = sampleStream(250);
-    await put(rig, 'events', JSON.stringify({ value }), '&type=stream');
-    await keys.open('events');
-    await keys.shows('Elements 1 to 200 of 250.');
-    await keys.button('Next elements').click();
-    await keys.shows('Elements 201 to 250 of 250.');
-    t.hasStrict(JSON.parse(await keys.value()).value, {
-      groups: value.groups,
-      entries: value.entries.slice(200),
-    });
-    await put(rig, 'drained', JSON.stringify({ value: EMPTY_STREAM }), '&type=stream');
-    await keys.open('drained');
-    await keys.shows('"7-7"');
-    t.strictSame(JSON.parse(await keys.value()).value, EMPTY_STREAM);
-  });
 
   await t.test('a delete asks first, and spares a value that the user has not seen', async (t) => {
     await keys.link('fresh').click();

@@ -21,13 +21,23 @@ export function unreachableError(): ApiError {
   return new ApiError(0, 'UNREACHABLE', 'the node did not respond; check that it is running', false);
 }
 
-/** The error that a response describes. Its body is `application/problem+json`, unless a proxy wrote it. */
+/** The error that a response describes. Its body is `application/problem+json`, unless `/redis` or a proxy wrote it. */
 export function responseError(status: number, body: string): ApiError {
-  const { code, detail, definite } = parseObject(body);
+  const { code, detail, definite, error } = parseObject(body);
+  if (typeof error === 'string' && /^[A-Z_]+ /.test(error)) return redisError(status, error);
   if (typeof code === 'string' && typeof detail === 'string')
     return new ApiError(status, code, detail, definite === true);
   const message = `a proxy responded with status ${status} instead of the node; check the proxy and the node`;
   return new ApiError(status, 'UNREACHABLE', message, false);
+}
+
+/** @param reply such as `ERR syntax error`. */
+export function redisError(status: number, reply: string): ApiError {
+  const [code = ''] = reply.split(' ', 1);
+  const text = reply.slice(code.length + 1);
+  const message = text.replace(/; it may have happened$/, '');
+  const isDefinite = message === text && status !== 500;
+  return new ApiError(status, code === 'NOPERM' ? 'PERMISSION_DENIED' : code, message, isDefinite);
 }
 
 export function hasCode(error: unknown, ...codes: readonly string[]): error is ApiError {

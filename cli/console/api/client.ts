@@ -46,6 +46,24 @@ export async function requestJson<T>(path: string, options: RequestOptions = {})
   return orUnreachable((await request(path, options)).json(), options);
 }
 
+/** Like {@link requestJson}, but gives up on a response above `bytesMax`, and then resolves with undefined. */
+export async function requestJsonUpTo<T>(
+  bytesMax: number,
+  path: string,
+  options: RequestOptions,
+): Promise<T | undefined> {
+  const reader = (await request(path, options)).body!.getReader();
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
+  for (let bytes = 0; bytes <= bytesMax; ) {
+    const { value } = await orUnreachable(reader.read(), options);
+    if (value === undefined) return orUnreachable(new Response(new Blob(chunks)).json(), options);
+    chunks.push(value);
+    bytes += value.length;
+  }
+  await orUnreachable(reader.cancel(), options);
+  return undefined;
+}
+
 function urlOf(path: string, query: NonNullable<RequestOptions['query']>): string {
   const pairs = Object.entries(query).flatMap(([name, value]) =>
     value === undefined ? [] : [[name, String(value)] as [string, string]],

@@ -19,8 +19,19 @@ const ABILITIES = {
 export type Ability = keyof typeof ABILITIES;
 
 /** A sentence that says why the user may not do this; undefined if the user may. */
-export function denialOf({ user, permissions }: Identity, ability: Ability): string | undefined {
+export function denialOf(identity: Identity, ability: Ability): string | undefined {
   const { permission, action } = ABILITIES[ability];
-  if (permissions.includes(permission)) return undefined;
-  return `The user ${user} may not ${action}: that needs the permission ${permission}.`;
+  return denialOfAction(identity, action, [permission]);
+}
+
+/** Like {@link denialOf}, for an action whose permissions depend on the data. */
+export function denialOfAction(
+  { user, permissions }: Identity,
+  action: string,
+  needed: readonly string[],
+): string | undefined {
+  const missing = needed.filter((permission) => !permissions.includes(permission));
+  if (missing.length === 0) return undefined;
+  const noun = missing.length === 1 ? 'permission' : 'permissions';
+  return `The user ${user} may not ${action}: that needs the ${noun} ${missing.join(', ')}.`;
 }

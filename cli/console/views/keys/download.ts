@@ -18,7 +18,7 @@ export async function download(key: Uint8Array, shown: Entry): Promise<string | 
 }
 
 /** The fixed type and extension keep a stored page or program from being opened as one. */
-function save(name: string, { type, value }: Entry): void {
+export function save(name: string, { type, value }: Pick<Entry, 'type' | 'value'>): void {
   const href = URL.createObjectURL(new Blob([value], { type: 'application/octet-stream' }));
   const file = `${name.replace(/[^\w-]+/g, '_').slice(0, 100)}.${type === 'string' ? 'bin' : 'json'}`;
   Object.assign(document.createElement('a'), { href, download: file }).click();

@@ -16,6 +16,9 @@ export interface Draft {
   readonly hasBom?: boolean;
 }
 
+/** A text area with more than this responds too slowly. */
+export const EDITABLE_BYTES_MAX = 256 * 1024;
+
 const BOM = '\ufeff';
 const HEX_BYTES_PER_LINE = 16;
 

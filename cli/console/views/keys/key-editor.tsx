@@ -2,9 +2,10 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { equalBytes } from '../../../../src/base/bytes.js';
 import { Button } from '../../ui/button.js';
-import { Field, TextField } from '../../ui/field.js';
+import { TextField } from '../../ui/field.js';
 import { ErrorNotice, Notice } from '../../ui/states.js';
-import { bytesOfDraft, convertDraft, type Draft, type Notation } from './draft.js';
+import { bytesOfDraft } from './draft.js';
+import { DraftFields } from './draft-fields.js';
 import { parseKey } from './escapes.js';
 import { TtlFields } from './expiry.js';
 import { ESCAPES_HINT } from './key-name.js';
@@ -74,11 +75,6 @@ export function KeyEditor({ edit, onEdit, isNew = false, onSaved, onCancel }: Ke
     setFailure(await save());
     setBusy(false);
   };
-  const onNotation = (notation: Notation): void => {
-    const converted = convertDraft(draft, notation);
-    if (converted.problem === undefined) change({ draft: converted.value });
-    else setFailure({ value: converted.problem });
-  };
 
   const expiresAt = base?.expiresAtMs && new Date(base.expiresAtMs).toLocaleString();
   return (
@@ -95,41 +91,21 @@ export function KeyEditor({ edit, onEdit, isNew = false, onSaved, onCancel }: Ke
             onValue={(text) => change({ name: text })}
           />
         )}
-        <Field label="Value" hint={hintOf(draft)} error={failure.value}>
-          {(control) => (
-            <textarea
-              {...control}
-              class="key-input mono"
-              rows={10}
-              dir="ltr"
-              autocapitalize="off"
-              spellcheck={false}
-              value={draft.text}
-              onInput={(event) => change({ draft: { ...draft, text: event.currentTarget.value } })}
-            />
-          )}
-        </Field>
-        <div class="key-options">
-          <Field label="Edit as">
-            {(control) => (
-              <select
-                {...control}
-                value={draft.notation}
-                onChange={(event) => onNotation(event.currentTarget.value as Notation)}
-              >
-                <option value="text">Plain text</option>
-                <option value="escaped">Escaped text</option>
-                <option value="hex">Hex</option>
-              </select>
-            )}
-          </Field>
+        <DraftFields
+          label="Value"
+          rows={10}
+          draft={draft}
+          error={failure.value}
+          onDraft={(next) => change({ draft: next })}
+          onProblem={(value) => setFailure({ value })}
+        >
           <TtlFields
             choice={ttl}
             onChoice={(choice) => change({ ttl: choice })}
             keepLabel={expiresAt ? `Keep: until ${expiresAt}` : undefined}
             error={failure.ttl}
           />
-        </div>
+        </DraftFields>
       </fieldset>
       {hasConflict && !isBusy && <Conflict edit={edit} />}
       {failure.error !== undefined && (
@@ -179,11 +155,4 @@ function Conflict({ edit: { base, draft } }: { edit: Edit }) {
       {base !== null && <ValueView label="Current value" value={base.value} />}
     </>
   );
-}
-
-function hintOf({ notation, hasCrlf, hasBom }: Draft): string | undefined {
-  if (notation === 'hex') return 'Two digits per byte. White space is ignored.';
-  if (notation === 'escaped') return ESCAPES_HINT;
-  const notes = [hasCrlf && 'Lines are saved with CRLF endings.', hasBom && 'The byte order mark is kept.'];
-  return notes.filter(Boolean).join(' ') || undefined;
 }

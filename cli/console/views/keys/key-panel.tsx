@@ -8,8 +8,9 @@ import { announce } from '../../ui/announce.js';
 import { Button } from '../../ui/button.js';
 import { Card } from '../../ui/card.js';
 import { Empty, ErrorState, Loading, Notice } from '../../ui/states.js';
-import { CollectionView } from './collection-view.js';
 import { download } from './download.js';
+import { EDITABLE_BYTES_MAX } from './draft.js';
+import { CollectionView } from './elements/collection-view.js';
 import { escapeKey } from './escapes.js';
 import { TimeLeft } from './expiry.js';
 import { DeleteDialog, TtlDialog } from './key-dialogs.js';
@@ -33,14 +34,11 @@ interface Outcome {
   readonly text: string;
 }
 
-/** A text area with more than this responds too slowly. */
-const EDITABLE_BYTES_MAX = 256 * 1024;
-
 export function KeyPanel({ bytes, listing, onFocusLost, onClose }: KeyPanelProps) {
   const name = escapeKey(bytes);
   // Each new object discards the entry and reads it again, so that no action starts from a replaced version.
   const [last, setLast] = useState<{ outcome?: Outcome | undefined }>({});
-  const { data: entry, error } = useResource((signal) => readKey(bytes, { signal }), [last]);
+  const { data: entry, error, reload } = useResource((signal) => readKey(bytes, { signal }), [last]);
   const [edit, setEdit] = useEdit(name);
   const writeDenial = useDenial('set');
   useEffect(() => {
@@ -91,6 +89,7 @@ export function KeyPanel({ bytes, listing, onFocusLost, onClose }: KeyPanelProps
               entry={entry}
               onEdit={() => setEdit(newEdit(name, entry))}
               onOutcome={finish}
+              onChanged={reload}
             />
           )}
         </div>
@@ -103,10 +102,12 @@ interface StoredProps {
   readonly bytes: Uint8Array;
   readonly entry: Entry;
   readonly onEdit: () => void;
+  /** An element has changed, and with it the size and the version. */
+  readonly onChanged: () => void;
   readonly onOutcome: (outcome: Outcome) => void;
 }
 
-function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
+function Stored({ bytes, entry, onEdit, onChanged, onOutcome }: StoredProps) {
   const { type, value, expiresAtMs } = entry;
   const isString = type === 'string';
   const size = isString ? formatBytes(value.length) : plural(entry.elements, 'element');
@@ -117,8 +118,7 @@ function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
   const [dialog, setDialog] = useState<'ttl' | 'delete'>();
   const [writeDenial, deleteDenial] = [useDenial('set'), useDenial('delete')];
   const tooLarge = `A value above ${formatBytes(EDITABLE_BYTES_MAX)} cannot be edited here. Replace it with kvcli set.`;
-  const notString = `A ${type} cannot be edited here. Change it with kvcli redis.`;
-  const obstacle = !isString ? notString : value.length > EDITABLE_BYTES_MAX ? tooLarge : undefined;
+  const obstacle = isString && value.length > EDITABLE_BYTES_MAX ? tooLarge : undefined;
   const editDenial = writeDenial ?? obstacle;
   const reasons = [editDenial, deleteDenial].filter(Boolean).join(' ');
   const dialogProps = (done: string, notDone: string) => ({
@@ -155,11 +155,17 @@ function Stored({ bytes, entry, onEdit, onOutcome }: StoredProps) {
           <dd class="mono">{entry.etag.replaceAll('"', '')}</dd>
         </div>
       </dl>
-      {isString ? <ValueView label="Value" value={value} /> : <CollectionView bytes={bytes} first={entry} />}
+      {isString ? (
+        <ValueView label="Value" value={value} />
+      ) : (
+        <CollectionView key={type} bytes={bytes} entry={entry} onChanged={onChanged} />
+      )}
       <div class="row">
-        <Button variant="primary" disabledReason={editDenial} onClick={onEdit}>
-          Edit
-        </Button>
+        {isString && (
+          <Button variant="primary" disabledReason={editDenial} onClick={onEdit}>
+            Edit
+          </Button>
+        )}
         <Button disabledReason={writeDenial} onClick={() => setDialog('ttl')}>
           Change TTL
         </Button>

@@ -3,7 +3,7 @@
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../../src/base/limits.js';
 import { hasCode, unreachableError } from '../../api/api-error.js';
 import { request, requestJson } from '../../api/client.js';
-import { toBase64 } from '../../format.js';
+import { fromBase64, toBase64 } from '../../format.js';
 import { hexByte } from './escapes.js';
 import { DELIMITERS } from './folders.js';
 import type { KeyPage, ListedKey } from './key-search.js';
@@ -52,12 +52,12 @@ interface ReadOptions {
 }
 
 const PATH = 'v1/kv/';
-const PAGE_ELEMENTS = 200;
+export const PAGE_ELEMENTS = 50;
 
 /** Empty if the fields have no key. */
 export function keyOf({ key, keyBase64 = '' }: KeyFields): Uint8Array {
   if (key !== undefined) return new TextEncoder().encode(key);
-  return Uint8Array.from(atob(keyBase64), (unit) => unit.charCodeAt(0));
+  return fromBase64(keyBase64);
 }
 
 /** One page of keys and folders in key order, or else of a scan. */

@@ -55,11 +55,3 @@ export function startOf(value: Uint8Array, bytesMax: number): Uint8Array {
   while (end > bytesMax - 3 && (value[end] ?? 0) >> 6 === 0b10) end--;
   return value.subarray(0, end);
 }
-
-/** The number of elements in the JSON form of a collection. */
-export function elementCount(json: Uint8Array): number {
-  const { type, value, valueBase64 } = JSON.parse(textOf(json) ?? '');
-  const elements = value ?? valueBase64;
-  if (type === 'stream') return elements.entries.length;
-  return (Array.isArray(elements) ? elements : Object.keys(elements)).length;
-}

@@ -19,15 +19,14 @@ const SHOWN_BYTES_MAX = 32 * 1024;
 interface ValueViewProps {
   readonly label: string;
   readonly value: Uint8Array;
-  readonly bytesMax?: number;
 }
 
-export function ValueView({ label, value, bytesMax = SHOWN_BYTES_MAX }: ValueViewProps) {
+export function ValueView({ label, value }: ValueViewProps) {
   const json = useMemo(() => jsonTextOf(value), [value]);
-  const isText = useMemo(() => textOf(startOf(value, bytesMax)) !== undefined, [value]);
+  const isText = useMemo(() => textOf(startOf(value, SHOWN_BYTES_MAX)) !== undefined, [value]);
   const [chosen, setChosen] = useState<Format>();
   const format = chosen ?? (/^\s*[[{]/.test(json ?? '') ? 'json' : isText ? 'text' : 'hex');
-  const shown = useMemo(() => render(format, { value, json }, bytesMax), [format, value, json]);
+  const shown = useMemo(() => render(format, { value, json }, SHOWN_BYTES_MAX), [format, value, json]);
   return (
     <Tabs label={`${label}: format`} tabs={FORMATS} selected={format} onSelect={setChosen}>
       {value.length === 0 ? (

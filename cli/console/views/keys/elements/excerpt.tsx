@@ -1,0 +1,28 @@
+/** The start of an element's name or value, on one line. */
+import { formatBytes } from '../../../format.js';
+import { escapeKey } from '../escapes.js';
+import { startOf } from '../value-formats.js';
+import type { Element } from './element.js';
+
+export const EXCERPT_BYTES_MAX = 160;
+
+export function Excerpt({ bytes }: { bytes: Uint8Array }) {
+  if (bytes.length === 0) return <i class="muted">empty</i>;
+  return (
+    <span class="excerpt">
+      <bdi dir="ltr" class="mono">
+        {excerptOf(bytes)}
+      </bdi>
+      {bytes.length > EXCERPT_BYTES_MAX && <span class="muted small">{formatBytes(bytes.length)}</span>}
+    </span>
+  );
+}
+
+export function excerptOf(bytes: Uint8Array): string {
+  return `${escapeKey(startOf(bytes, EXCERPT_BYTES_MAX))}${bytes.length > EXCERPT_BYTES_MAX ? '…' : ''}`;
+}
+
+/** What identifies an element: its name, or else its index. */
+export function titleOf({ name, rank }: Element): string {
+  return name === undefined ? String(rank) : excerptOf(name);
+}
