@@ -83,6 +83,13 @@ function evictionWarnings({ state, resource }: ReportedPart<'eviction'> = {}): s
   ];
 }
 
+/** While all its peers are faulty, no probe can lower a node's score, which then says nothing about the present. */
+function isRunningSlowly({ health, members = [] }: ReportedStatus): boolean {
+  const peers = members.filter(({ state }) => state !== 'self');
+  const isCutOff = peers.length > 0 && peers.every(({ state }) => state === 'faulty');
+  return numberOf(health) >= HEALTH_WARNING && !isCutOff;
+}
+
 function ownWarnings(status: ReportedStatus): string[] {
   const lines: string[] = [];
   if (status.state === 'storage-failed')
@@ -106,7 +113,7 @@ function ownWarnings(status: ReportedStatus): string[] {
   const { corruptRecords } = status.storage ?? {};
   if (isNumber(corruptRecords) && corruptRecords > 0)
     lines.push(`${plural(corruptRecords, 'corrupt record')} found on disk`);
-  if (isNumber(status.health) && status.health >= HEALTH_WARNING)
+  if (isRunningSlowly(status))
     lines.push(`running slowly (health ${text(status.health)}, 1 is best); probe timeouts are extended`);
   const { peer, problem } = status.antiEntropy?.lastRound ?? {};
   if (problem) lines.push(`last anti-entropy exchange with ${text(peer)}: ${problem}`);

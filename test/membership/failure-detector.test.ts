@@ -291,3 +291,12 @@ t.test('a faulty member is probed as soon as its link is up, and all members lea
   t.equal(rig.state('b'), 'alive', 'it answered with a higher incarnation');
   t.equal(rig.count(GOSSIP.name) < 40, true);
 });
+
+t.test('a node without peers regains its health after stalls', async (t) => {
+  const { detector, clock } = new Rig([]);
+  for (let i = 0; i < 3; i++) detector.health.onLate();
+  await clock.advanceAsync(1000);
+  t.equal(detector.health.multiplier, 3, 'one step per probe interval');
+  await clock.advanceAsync(10_000);
+  t.equal(detector.health.multiplier, 1);
+});

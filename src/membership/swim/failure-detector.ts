@@ -256,6 +256,7 @@ export class FailureDetector {
   // Probing.
 
   #probeNext(now: number): void {
+    if (this.#view.names().length === 0) this.health.onAlone();
     this.#nextProbeMs = now + timing.probeIntervalMs(this.health.multiplier);
     // Skip faulty and new members without a link. The link keeps redialing, and reports when it is up.
     const needsLink = (name: string) =>

@@ -17,6 +17,11 @@ export class LocalHealth {
     this.#add(-1);
   }
 
+  /** A probe was due, but this node is the only member. No ack will ever make up for its stalls. */
+  onAlone(): void {
+    this.#add(-1);
+  }
+
   /** A direct probe timed out, and no helper was available. */
   onMissedAck(): void {
     this.#add(1);
