@@ -33,7 +33,7 @@ export function slotsToCopy({ slotsLeft, slotsLater }: MoveProgress): number {
 export function recoveryLine({ slots, slotsLeft, etaMs, problem }: ReportedPart<'sync'> = {}): string {
   const done = isNumber(slots) && isNumber(slotsLeft) ? slots - slotsLeft : undefined;
   const eta = isNumber(etaMs) ? `, about ${formatDuration(etaMs)} left` : '';
-  const reason = problem ? `; blocked: ${problem}` : '';
+  const reason = problem ? `; ${problem}` : '';
   return `${count(done)} of ${count(slots)} slots done${eta}${reason}`;
 }
 

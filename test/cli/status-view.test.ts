@@ -153,7 +153,7 @@ test('each problem adds one line to the status', async (t) => {
       }),
       [
         'n1 at 10.0.0.1:7400 is syncing',
-        '! recovering lost data; excluded from quorums until done: 3,072 of 4,096 slots done, about 12 s left; blocked: n2 has lost its data too',
+        '! recovering lost data; excluded from quorums until done: 3,072 of 4,096 slots done, about 12 s left; n2 has lost its data too',
       ],
     ],
     [

@@ -1,5 +1,7 @@
 /** A replica that has lost its data: let in again, without a vote until it has synced, then like the others. */
 import t from 'tap';
+import { readStatus } from '../../src/base/node-status.js';
+import { recoveryLine } from '../../src/monitoring/progress-text.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { longTest } from '../support/long-test.js';
@@ -237,4 +239,18 @@ t.test('a replaced node no longer votes', async (t) => {
   t.strictSame(await readAll(cluster, 'c2'), ['v']);
   const answer = brief(await cluster.until(cluster.client('c').set('key-1', 'x')));
   t.equal(answer, 'NOT_A_MEMBER!', 'and knows it');
+});
+
+t.test('the status of a recovery reports an obstacle only if there is one', async (t) => {
+  const cluster = await Cluster.formed();
+  const line = async () => recoveryLine(readStatus(await cluster.status('c')).sync);
+  cluster.loseDisk('c');
+  cluster.network.setDelay('a', 'c', [100, 100]);
+  await cluster.until(cluster.start('c'));
+  await cluster.eventually(async () => /^[1-9]/.test(await line()));
+  t.matchStrict(await line(), /left; data from a and b is still needed$/);
+  cluster.crash('a');
+  await cluster.eventually(async () =>
+    /; data from a is still needed, but a is unavailable/.test(await line()),
+  );
 });

@@ -212,7 +212,8 @@ export class ReplicaRecovery {
     const done = this.#total - left;
     const elapsedMs = this.#options.clock.monotonicMs() - this.#startedMs;
     const etaMs = done === 0 ? null : Math.round((elapsedMs / done) * left);
-    return { slotsLeft: left, slots: this.#total, etaMs, problem: this.#lastProblem || this.#waitsFor() };
+    const error = this.#lastProblem === '' ? '' : `; last error: ${this.#lastProblem}`;
+    return { slotsLeft: left, slots: this.#total, etaMs, problem: this.#waitsFor() + error };
   }
 
   #begin(waitMs: number): void {
@@ -324,18 +325,22 @@ export class ReplicaRecovery {
   }
 
   #onProblem(problem: string): void {
-    if (problem !== this.#lastProblem) this.#options.log.info('recovery is blocked', { problem });
+    if (problem !== this.#lastProblem) this.#options.log.info('recovery will retry a step', { problem });
     this.#lastProblem = problem;
   }
 
-  /** The reason for waiting when there is no error. */
+  /** What the recovery needs next. */
   #waitsFor(): string {
     if (this.#options.clock.monotonicMs() < this.#notBeforeMs)
-      return 'requests from before the loss may still be in flight';
-    const names = [...this.#options.peers()]
-      .filter((link) => this.#slots.slotsToRequest(link, 1).length > 0)
-      .map(({ name }) => name);
-    return `data from ${names.join(' and ')} is still needed`;
+      return 'waiting a few seconds for requests from before the loss to end';
+    const needed = [...this.#options.peers()].filter(
+      (link) => this.#slots.slotsToRequest(link, 1).length > 0,
+    );
+    if (needed.length === 0) return 'all replicas have sent their data';
+    const need = `data from ${needed.map(({ name }) => name).join(' and ')} is still needed`;
+    const down = needed.filter(({ isLive }) => !isLive).map(({ name }) => name);
+    if (down.length === 0) return need;
+    return `${need}, but ${down.join(' and ')} ${down.length === 1 ? 'is' : 'are'} unavailable`;
   }
 
   /** BARRIER: reports how complete this node's copy of some slots is, to a peer that is recovering or catching up. */
