@@ -1,4 +1,4 @@
-/** Which nodes a recovery read asks, tested against scripted replicas. */
+/** Which nodes a recovery read asks, and what a failed read reports, tested against scripted replicas. */
 
 import t from 'tap';
 import { FROM_FRAME } from '../../src/base/origin.js';
@@ -69,4 +69,54 @@ t.test('a non-voting replica ranks behind the others, however fast it refuses', 
   other.latencyMs = before.latencyMs / 10;
   coordinator.onReply(other, sent()[0]!.id, reply.refused('SYNCING', 'recovering'));
   t.ok(other.latencyMs > before.latencyMs);
+});
+
+/** A client's read that has asked all three replicas, because none has replied. */
+async function hedged() {
+  const { coordinator, clock, peers, sent } = coordinating(3);
+  let error = '';
+  const responder: Responder = {
+    origin: FROM_FRAME,
+    onRead: () => t.fail('the read must fail'),
+    onWritten: () => t.fail('it is a read'),
+    onError(_token, _code, message) {
+      error = message;
+    },
+  };
+  coordinator.get(keyRef('k'), 0, 1000, responder, 1);
+  await clock.advanceAsync(500);
+  const { id } = sent()[0]!;
+  return {
+    /** Passes the deadline without running a timer. */
+    stall() {
+      const { monotonicMs } = clock;
+      clock.monotonicMs = () => monotonicMs.call(clock) + 1000;
+    },
+    answer: (replica: number, given: Reply) => coordinator.onReply(peers[replica]!, id, given),
+    error: () => clock.advanceAsync(1000).then(() => error),
+  };
+}
+
+t.test('a read that times out names what it was waiting for', async (t) => {
+  const short = await hedged();
+  short.answer(0, reply.named('version', 0, 0));
+  t.equal(await short.error(), '1 of 2 replicas agreed on "k" in time; no reply from n2 and n3');
+  const fetching = await hedged();
+  for (const [replica, time] of [20, 10, 10].entries())
+    fetching.answer(replica, reply.named('version', time, 2));
+  t.equal(await fetching.error(), 'the newest value of "k" did not arrive in time; no reply from n1');
+});
+
+t.test('a replica that has refused a read does not count as able to answer', async (t) => {
+  const { answer, error } = await hedged();
+  for (const replica of [1, 2]) answer(replica, reply.refused('STORAGE_FAILED', 'corrupt'));
+  t.equal(await error(), '"k" needs 2 replicas, 1 of 3 can answer; n3: STORAGE_FAILED: corrupt');
+});
+
+t.test('a quorum that is complete only after the deadline is reported as late', async (t) => {
+  const { answer, stall, error } = await hedged();
+  answer(0, reply.named('version', 0, 0));
+  stall();
+  answer(1, reply.named('version', 0, 0));
+  t.matchStrict(await error(), /^the replies for "k" came after the deadline/);
 });

@@ -8,19 +8,21 @@ import { keyRef } from './replica-rig.js';
 
 function writing({ coordinator, peers, sent } = coordinating(2), w = 2) {
   let answer = '';
+  let error = '';
   const responder: Responder = {
     origin: FROM_FRAME,
     onRead: () => t.fail('it is a write'),
     onWritten() {
       answer = 'done';
     },
-    onError(_token, code, _message, definite) {
+    onError(_token, code, message, definite) {
+      error = message;
       answer = `${code}${definite ? '!' : '?'}`;
     },
   };
   coordinator.put(keyRef('k'), new Uint8Array(1), 0, 1, 0, w, 1000, responder, 1);
   const [first, second] = [peers[0]!, peers[1]!];
-  return { coordinator, first, second, id: sent()[0]!.id, answer: () => answer };
+  return { coordinator, first, second, id: sent()[0]!.id, answer: () => answer, error: () => error };
 }
 
 const reply = new Reply();
@@ -31,6 +33,17 @@ t.test('a failed write that one replica accepted is indeterminate', async (t) =>
   first.isLive = false;
   coordinator.onReply(second, id, reply.named('stale', 1e15, 7));
   t.equal(answer(), 'QUORUM_UNAVAILABLE?');
+});
+
+t.test('a quorum that is complete only after the deadline is reported as late', async (t) => {
+  const rig = coordinating(2);
+  const { coordinator, first, second, id, answer, error } = writing(rig);
+  coordinator.onReply(first, id, reply.applied(false));
+  const afterStallMs = rig.clock.monotonicMs() + 2000;
+  rig.clock.monotonicMs = () => afterStallMs;
+  coordinator.onReply(second, id, reply.applied(false));
+  t.equal(answer(), 'QUORUM_TIMEOUT?');
+  t.matchStrict(error(), /^the replies for "k" came after the deadline/);
 });
 
 t.test('a write that no replica accepted fails definitely', async (t) => {

@@ -238,10 +238,19 @@ export class ReadRequest extends Request {
   }
 
   override onDeadline(): void {
-    const responded = this.#count(RESPONDED);
     const problem = this.#lastProblem === '' ? '' : `; ${this.#lastProblem}`;
-    const message = `${responded} of ${this.#needed} replicas agreed on ${this.keyText()} in time${problem}`;
-    this.fail('QUORUM_TIMEOUT', message, true);
+    this.fail('QUORUM_TIMEOUT', this.#timeoutText() + problem, true);
+  }
+
+  #timeoutText(): string {
+    const decision = this.#quorum.decide();
+    if (decision === RESPOND) return this.lateQuorumText();
+    const awaited = this.owners.filter((_, i) => this.#state[i] === PENDING || this.#state[i] === REPAIRING);
+    const silence =
+      awaited.length === 0 ? '' : `; no reply from ${awaited.map(({ name }) => name).join(' and ')}`;
+    if (decision === FETCH) return `the newest value of ${this.keyText()} did not arrive in time${silence}`;
+    const agreed = this.owners.filter((_, i) => this.#state[i] === RESPONDED && !this.#quorum.needsRepair(i));
+    return `${agreed.length} of ${this.#needed} replicas agreed on ${this.keyText()} in time${silence}`;
   }
 
   #onVersion(replica: number, time: number, node: number): void {
@@ -499,7 +508,8 @@ export class ReadRequest extends Request {
 
   #failUnavailable(): void {
     const problem = this.#lastProblem === '' ? '' : `; ${this.#lastProblem}`;
-    const message = `${this.keyText()} needs ${this.#needed} replicas, ${this.countLive()} of ${this.owners.length} can answer${problem}`;
+    const able = this.owners.filter(({ isLive }, i) => isLive && this.#state[i] !== FAILED);
+    const message = `${this.keyText()} needs ${this.#needed} replicas, ${able.length} of ${this.owners.length} can answer${problem}`;
     this.fail('QUORUM_UNAVAILABLE', message, true);
   }
 

@@ -247,6 +247,11 @@ export abstract class Request implements InFlight {
     return live;
   }
 
+  /** For a timeout in which the reply that completed the quorum was processed after the deadline. */
+  protected lateQuorumText(): string {
+    return `the replies for ${this.keyText()} came after the deadline; a node is stalled or overloaded, or the timeout is too short`;
+  }
+
   /**
    * Whether a record may be sent without a version query or prepare round. If it then meets a conflict, its outcome is
    * known only once every replica has reported whether it accepted the record.

@@ -144,7 +144,14 @@ export class WriteRequest extends Request {
   }
 
   override onDeadline(): void {
-    if (this.#phase === 'accept') return this.fail('QUORUM_TIMEOUT', `${this.#acksText()} in time`, false);
+    if (this.#phase === 'accept') {
+      const isLate = this.#accept.quorum.accepted >= this.#needed;
+      return this.fail(
+        'QUORUM_TIMEOUT',
+        isLate ? this.lateQuorumText() : `${this.#acksText()} in time`,
+        false,
+      );
+    }
     this.fail('QUORUM_TIMEOUT', `timed out reading the current version of ${this.keyText()}`, true);
   }
 
