@@ -1,5 +1,5 @@
 /** Prints values of any size: as the records of an export, or as one line of text. */
-import { collectionToJson } from '../../src/collections/json.js';
+import { printableJson } from '../../src/collections/json.js';
 import { asBase64, asText } from '../../src/collections/json-strings.js';
 import { streamJsonPieces } from '../../src/collections/stream/to-json.js';
 import type { ScanEntry } from '../client.js';
@@ -85,7 +85,7 @@ function* jsonPieces(collection: SpooledCollection, isBase64: boolean): Generato
     );
   let closing = '';
   for (const slice of collection.slices()) {
-    const json = collectionToJson(slice, isBase64);
+    const json = printableJson(slice, isBase64);
     const text = showJson('value' in json ? json.value : json.valueBase64);
     yield (closing === '' ? text[0] : ',') + text.slice(1, -1);
     closing = text.slice(-1);
@@ -95,7 +95,7 @@ function* jsonPieces(collection: SpooledCollection, isBase64: boolean): Generato
 
 async function hasBinary(session: Session, collection: SpooledCollection): Promise<boolean> {
   for (const slice of collection.slices()) {
-    if ('valueBase64' in collectionToJson(slice)) return true;
+    if ('valueBase64' in printableJson(slice)) return true;
     await nextTurn(session);
   }
   return false;

@@ -1,6 +1,6 @@
 /** Formats a value of any type. */
 import type { Collection } from '../../src/collections/collection.js';
-import { collectionToJson, valueJson } from '../../src/collections/json.js';
+import { printableJson, valueJson } from '../../src/collections/json.js';
 import type { TypedValue } from '../client.js';
 import { type ByteEncoding, showBytes, showJson } from './byte-encoding.js';
 
@@ -21,6 +21,6 @@ export function showValue({ value, collection, isTooLarge }: TypedValue, encodin
 
 /** The elements as JSON. If they are in base64, they stay inside `valueBase64`, so that the reader can tell. */
 export function showCollection(collection: Collection): string {
-  const json = collectionToJson(collection);
+  const json = printableJson(collection);
   return showJson('value' in json ? json.value : json);
 }

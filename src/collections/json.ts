@@ -15,6 +15,7 @@ import { type Collection, type CollectionType, isCollection, type Value } from '
 import type { Editor } from './editor.js';
 import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
 import { asBase64, asText, type Conversion, invalid, isUtf8, parseString } from './json-strings.js';
+import { orderedObject } from './ordered-object.js';
 import { parseCollection } from './parse.js';
 import { SCORE_BYTES } from './score-key.js';
 import { streamBytesMin, streamFromJson } from './stream/from-json.js';
@@ -41,19 +42,32 @@ const INFINITIES: ReadonlyMap<unknown, number> = new Map([
   ['-inf', Number.NEGATIVE_INFINITY],
 ]);
 
-/** A string has no `type`. */
+/** For output, like {@link printableJson}. A string has no `type`. */
 export function valueJson(value: Value): CollectionJson | Record<string, string> {
-  return isCollection(value) ? collectionToJson(value) : jsonBytes('value', value);
+  return isCollection(value) ? printableJson(value) : jsonBytes('value', value);
 }
 
-/** @param isBase64 uses base64 even if all strings are UTF-8. */
+/** Plain data, for applications. @param isBase64 uses base64 even if all strings are UTF-8. */
 export function collectionToJson(collection: Collection, isBase64 = false): CollectionJson {
+  return toJson(collection, isBase64, Object.fromEntries);
+}
+
+/** Like {@link collectionToJson}, but `JSON.stringify` writes a sorted set in rank order, even if its members are integers. */
+export function printableJson(collection: Collection, isBase64 = false): CollectionJson {
+  return toJson(collection, isBase64, collection.type === 'zset' ? orderedObject : Object.fromEntries);
+}
+
+function toJson(
+  collection: Collection,
+  isBase64: boolean,
+  objectOf: (pairs: [string, string | number][]) => CollectionContents,
+): CollectionJson {
   const { type, size } = collection;
   if (type === 'stream') return JSON.parse(`{${[...streamPieces(collection, isBase64)].join('')}}`);
   const elements = elementsOf(collection, 0, size);
   const contents = (convert: Conversion): CollectionContents =>
     hasPairs(type)
-      ? Object.fromEntries(elements.map(([name, value]) => [convert(name), scalarJson(value!, convert)]))
+      ? objectOf(elements.map(([name, value]) => [convert(name), scalarJson(value!, convert)]))
       : elements.map(([name]) => convert(name));
   return !isBase64 && elements.every(isText)
     ? { type, value: contents(asText) }

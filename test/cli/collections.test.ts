@@ -114,3 +114,13 @@ t.test('repair --accept-loss deletes no collection that is too large to be store
     /corrupt on too many replicas/,
   );
 });
+
+t.test('a sorted set with numeric members is printed in rank order', async (t) => {
+  await cluster.until(kv.command('ZADD', 'ranks', 1, 30, 2, '__proto__', 3, 'toJSON', 4, 10));
+  const ranked = '{"30":1,"__proto__":2,"toJSON":3,"10":4}';
+  for (const line of ['get ranks', 'mget ranks', 'scan ranks --values'])
+    for (const form of [line, `--json ${line}`]) t.ok((await text(form)).includes(ranked), form);
+  t.ok((await text('export --prefix ranks')).includes(ranked), 'export');
+  const { contents } = (await cluster.until(kv.getAny('ranks')))!;
+  t.doesNotThrow(() => structuredClone(contents), 'the library still returns plain data');
+});

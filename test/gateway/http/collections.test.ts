@@ -189,3 +189,18 @@ t.test('listings, batches and transactions name the type', async (t) => {
   t.strictSame(transaction.json(), { results: [{ changed: true }, {}, { key: 'h', exists: true, ...HASH }] });
   t.strictSame(rig.defects, []);
 });
+
+t.test('every route writes a sorted set with numeric members in rank order', async (t) => {
+  const ranked = '"value":{"30":1,"x":2,"10":3}';
+  await rig.ask('PUT /v1/kv/ranks?type=zset', { body: `{"type":"zset",${ranked}}` });
+  const get = { op: 'get', key: 'ranks' };
+  const answers = [
+    await rig.ask('GET /v1/kv/ranks'),
+    await rig.ask('GET /v1/kv/ranks', { headers: { accept: 'application/json' } }),
+    await rig.ask('GET /v1/kv/ranks?offset=0&limit=3'),
+    await rig.ask('GET /v1/kv?prefix=ranks&values'),
+    await post('/v1/kv/batch', get),
+    await post('/v1/txn', { operations: [get] }),
+  ];
+  for (const { text } of answers) t.ok(text.includes(ranked), text);
+});
