@@ -32,6 +32,7 @@ import {
   commandRequest,
   EMPTY_REPLY,
   type FirstPiece,
+  isExistsError,
 } from './requests/command-request.js';
 import { getRequest } from './requests/operations.js';
 import { readAnyEntry, readHeader, readType } from './requests/replies.js';
@@ -148,6 +149,9 @@ export class CollectionClient extends AtomicClient {
       const reply = await this.runRequest<Reply | FirstPiece>(() => request);
       if (reply.type !== 'piece') return convert(reply);
       return convert(await completeReply(reply, { ...this.#longReads, command, timeoutMs }));
+    } catch (error) {
+      if (isExistsError(command, error)) return convert(EMPTY_REPLY);
+      throw error;
     } finally {
       dispatcher.endOperation();
     }

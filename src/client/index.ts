@@ -52,6 +52,7 @@ export type {
   StreamAddOptions,
   StreamClaimOptions,
   StreamConsumer,
+  StreamGroupOptions,
   StreamPageOptions,
   StreamRangeOptions,
   StreamReadOptions,

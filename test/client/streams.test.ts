@@ -2,6 +2,7 @@
 import t from 'tap';
 import { StreamMethods } from '../../src/client/collections/stream-methods.js';
 import { pause } from '../../src/ports/pause.js';
+import { codeBlocks, readPage } from '../docs/pages.js';
 import { Cluster } from '../support/cluster.js';
 import type { Methods } from './collection-cases.js';
 import { connected, outcome } from './on-cluster.js';
@@ -92,4 +93,32 @@ t.test('a transaction commits the generated ids that it has seen', async (t) => 
   const stored = await outcome(cluster, kv.streamRange('s', '-', '+'));
   t.strictSame(reads, [stored, stored]);
   t.matchStrict(stored, [{ fields: { n: '*' } }, { fields: { n: '*' } }]);
+});
+
+t.test("the manual's example runs twice, and delivers each entry once", async (t) => {
+  const kv = await connected(cluster, 'library', { db: 3 });
+  const code = codeBlocks(readPage('cli/docs/client.md'), 'ts').find((each) =>
+    each.includes('streamCreateGroup'),
+  );
+  const example = new Function('kv', 'console', `return (async () => {${code}})()`);
+  const printed: unknown[] = [];
+  for (let i = 0; i < 2; i++)
+    await cluster.until(example(kv, { log: (line: unknown) => printed.push(line) }));
+  t.strictSame(printed, [{ item: 'tea' }, { item: 'tea' }]);
+});
+
+t.test('ifAbsent ignores no other error, and is refused in a transaction', async (t) => {
+  const kv = await connected(cluster, 'library', { db: 4 });
+  await cluster.until(kv.set('text', 'v'));
+  const ifAbsent = true;
+  const refused: [() => Promise<unknown>, RegExp][] = [
+    [() => kv.streamCreateGroup('text', 'g', { ifAbsent }), /^WRONG_TYPE/],
+    [
+      () => kv.streamCreateGroup('BUSYGROUP s', 'g', { ifAbsent, after: 'x' }),
+      /^BAD_REQUEST: Invalid stream ID/,
+    ],
+    // @ts-expect-error: the types refuse it too.
+    [() => kv.transaction((tx) => tx.streamCreateGroup('s', 'g', { ifAbsent })), /ifAbsent does not work/],
+  ];
+  for (const [call, error] of refused) t.matchStrict(await outcome(cluster, call()), error);
 });

@@ -52,6 +52,12 @@ export interface StreamConsumer {
   readonly consumer: BytesLike;
 }
 
+export interface StreamGroupOptions extends Pick<StreamPageOptions, 'after'> {
+  /** Leave an existing group as it is, instead of failing with BUSYGROUP. Not in a transaction. Default: false. */
+  readonly ifAbsent?: boolean | undefined;
+}
+
+export const GROUP = ['after', 'ifAbsent'];
 export const TRIM = ['maxLength', 'minId', 'approximate'];
 export const APPEND = ['id', ...TRIM, ...EXPIRY];
 export const PAGE = ['after', 'limit'];
@@ -97,6 +103,15 @@ export function readGroupCommand(
 
 export function groupCommand(verb: string, key: BytesLike, ...args: CommandArgument[]): GivenCommand {
   return { name: 'xgroup', args: [verb, keyBytes(key), ...args] };
+}
+
+export function createGroupCommand(
+  key: BytesLike,
+  group: BytesLike,
+  options?: StreamGroupOptions,
+): GivenCommand {
+  const existsError = flagOf(options?.ifAbsent, 'ifAbsent') ? 'BUSYGROUP' : undefined;
+  return { ...groupCommand('CREATE', key, group, options?.after ?? '0', 'MKSTREAM'), existsError };
 }
 
 export function ackCommand(key: BytesLike, group: BytesLike, ids: string | Iterable<string>): GivenCommand {

@@ -10,6 +10,8 @@ import {
   appendCommand,
   CLAIM,
   claimCommand,
+  createGroupCommand,
+  GROUP,
   groupCommand,
   namesOf,
   PAGE,
@@ -22,6 +24,7 @@ import {
   type StreamAddOptions,
   type StreamClaimOptions,
   type StreamConsumer,
+  type StreamGroupOptions,
   type StreamPageOptions,
   type StreamRangeOptions,
   type StreamReadOptions,
@@ -105,19 +108,10 @@ export abstract class StreamMethods<Read extends object, Write extends object> e
 
   /**
    * Creates a consumer group, and the stream if it is absent. The group reads from the start, unless `after` is an id or `$`.
-   * @throws KvError `BAD_REQUEST` if the group exists.
+   * @throws KvError `BAD_REQUEST` if the group exists, unless `ifAbsent` is set.
    */
-  streamCreateGroup(
-    key: BytesLike,
-    group: BytesLike,
-    options?: Write & Pick<StreamPageOptions, 'after'>,
-  ): Promise<void> {
-    return this.call(
-      () => groupCommand('CREATE', key, group, options?.after ?? '0', 'MKSTREAM'),
-      asNothing,
-      options,
-      ['after'],
-    );
+  streamCreateGroup(key: BytesLike, group: BytesLike, options?: Write & StreamGroupOptions): Promise<void> {
+    return this.call(() => createGroupCommand(key, group, options), asNothing, options, GROUP);
   }
 
   /** Resolves with whether the group existed. @throws KvError `BAD_REQUEST` if the stream is absent. */

@@ -147,6 +147,8 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
   }
 
   #logCommand(command: Command): () => Promise<Reply> {
+    if (command.existsError !== undefined)
+      throw definite('BAD_REQUEST', 'ifAbsent does not work in a transaction; make this call before it');
     if (command.isEmpty) return async () => EMPTY_REPLY;
     this.#ports.expiryWarning.check(command.options);
     for (const key of command.keys) {

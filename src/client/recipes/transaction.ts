@@ -6,8 +6,8 @@ import type { CollectionMethods } from '../collections/collection-methods.js';
 import type { ReadOptions, TransactionSetOptions } from '../options/options.js';
 import type { Entry } from '../requests/replies.js';
 
-/** The transaction chooses the timeout, signal and quorum of its commands, and none of them waits. */
-export type StepOptions = { readonly [Name in keyof ReadOptions | 'waitMs']?: never };
+/** The transaction chooses the timeout, signal and quorum of its commands, and none of them waits or ignores an error. */
+export type StepOptions = { readonly [Name in keyof ReadOptions | 'waitMs' | 'ifAbsent']?: never };
 
 type Public<T> = Pick<T, keyof T>;
 

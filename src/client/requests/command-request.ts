@@ -4,7 +4,7 @@
  */
 import { type BytesLike, latin1, toBytes } from '../../base/bytes.js';
 import { userKey } from '../../base/databases.js';
-import { definite } from '../../base/errors.js';
+import { definite, KvError } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { keyIndexesIn } from '../../collections/key-positions.js';
 import type { Body } from '../../wire/body.js';
@@ -30,6 +30,8 @@ export interface GivenCommand {
   readonly args: readonly CommandArgument[];
   /** It names no element, so it is not sent, and its reply is {@link EMPTY_REPLY}. */
   readonly isEmpty?: boolean;
+  /** For `ifAbsent`: the Redis error code, such as `BUSYGROUP`, that counts as {@link EMPTY_REPLY}. */
+  readonly existsError?: string | undefined;
 }
 
 export interface Command {
@@ -39,6 +41,7 @@ export interface Command {
   readonly keys: readonly Uint8Array[];
   readonly isRead: boolean;
   readonly isEmpty: boolean;
+  readonly existsError?: string | undefined;
   readonly options: ReadOptions;
   /** The field `ttl` or `expiry`. */
   readonly expiry: Body | undefined;
@@ -85,7 +88,11 @@ export function checkCommand(given: GivenCommand, options: object, ownOptions?: 
       'a write with an expiry needs at least one element; use expire to set only the expiry',
     );
   const keys = commandKeyIndexes(name, args).map((i) => keyBytes(args[i]!));
-  return { name, args, keys, isRead, isEmpty, options, expiry };
+  return { name, args, keys, isRead, isEmpty, existsError: given.existsError, options, expiry };
+}
+
+export function isExistsError({ existsError }: Command, error: unknown): boolean {
+  return existsError !== undefined && error instanceof KvError && error.message.startsWith(`${existsError} `);
 }
 
 /** Nodes know `XGROUP CREATE` as one command, `xgroup|create`, whose first argument is its key. */
