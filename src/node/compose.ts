@@ -165,8 +165,8 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     members: peers,
     isAlive: (member) => node.background()?.detection.view(member)?.state === 'alive',
     statusAt: (address, member) => statusAt({ ...ports, auth }, address, member),
-    requireCopies: (without) => requireCopies(coordinator.placement, without),
-    requireVotes: (without) => requireVotes(peers, unsynced, without),
+    requireCopies: (without, shortage) => requireCopies(coordinator.placement, without, shortage),
+    requireVotes: (without, shortage) => requireVotes(peers, unsynced, without, shortage),
   });
   const isSound = recordCheck(hasher, replica);
   const memory = new MemoryMonitor({ ...ports, ...storage, limitBytes, space });

@@ -224,3 +224,30 @@ t.test('leaving fewer members than replicas needs --force', async (t) => {
   t.equal((await kvcli(cluster, 'a', 'cluster', 'leave', 'c', '--force', '--wait')).exitCode, 0);
   t.equal(await members(cluster, 'a'), 'a1 b1');
 });
+
+t.test('removing two lost members of three names both flags at once, and they suffice', async (t) => {
+  const cluster = await filled(['a', 'b', 'c']);
+  const run = (line: string) => kvcli(cluster, 'a', ...line.split(' '));
+  for (const name of ['b', 'c']) cluster.crash(name);
+  await cluster.eventually(async () => /b is faulty.*c is faulty/s.test((await run('status')).text));
+  const refusals: [flags: string, note: RegExp][] = [
+    ['', /QUORUM_UNAVAILABLE: .*may lose.*only 1 member would.*override with --accept-loss --force \[/],
+    [' --force', /override with --accept-loss \[/],
+    [' --accept-loss', /override with --force \[/],
+  ];
+  for (const [flags, note] of refusals)
+    t.matchStrict(await run(`cluster remove --dead${flags}`), { exitCode: 2, notes: [note] });
+  t.equal((await run('cluster remove --dead --accept-loss --force --wait')).exitCode, 0);
+  t.equal((await run('get key-0')).text, 'v');
+});
+
+t.test('removing a member that a recovery waits for names both flags too', async (t) => {
+  const cluster = await filled(['a', 'b', 'c']);
+  cluster.loseDisk('c');
+  cluster.network.setDelay('b', 'c', [300, 300]);
+  await cluster.until(cluster.start('c'));
+  cluster.crash('b');
+  await cluster.eventually(async () => /b is faulty/.test((await kvcli(cluster, 'a', 'status')).text));
+  const { notes } = await kvcli(cluster, 'a', 'cluster', 'remove', '--dead');
+  t.matchStrict(notes, [/c lost data .*override with --accept-loss --force/]);
+});

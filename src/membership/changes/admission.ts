@@ -7,13 +7,13 @@
  * A node that joins under an existing name with a new identity has lost its data. It replaces the old member once that
  * member is unreachable, and stays non-voting until it has recovered (`replication/recovery/replica-recovery.ts`).
  */
-import { definite, type KvError, messageOf } from '../../base/errors.js';
+import { definite, KvError, messageOf } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { type Agreement, changeRejected, type MemberRpc } from '../agreement.js';
 import type { ClusterState } from '../cluster-state.js';
 import { type ClusterConfig, type Member, memberNamed } from '../config/cluster-config.js';
-import { join, replaceLost } from '../config/config-changes.js';
+import { join, replaceLost, replicaShortage } from '../config/config-changes.js';
 import { featureLevelOf, supportProblem } from '../config/feature-level.js';
 import { CONFIG_PULL, CONFIG_PUSH, JOIN } from '../rpcs.js';
 import { type ChangeRequest, parseChangeRequest, plannedJoin } from './change-request.js';
@@ -28,9 +28,9 @@ export interface AdmissionOptions {
   /** The status of the node at an address. Rejects unless the node with that name replies there. */
   readonly statusAt: (address: string, name: string) => Promise<Body>;
   /** @throws KvError if, without these members, some slot has too few live replicas to hold every committed write. */
-  readonly requireCopies: (without: readonly string[]) => void;
+  readonly requireCopies: (without: readonly string[], shortage: string | undefined) => void;
   /** Rejects if a recovering replica may still need data from these members. */
-  readonly requireVotes: (without: readonly string[]) => Promise<void>;
+  readonly requireVotes: (without: readonly string[], shortage: string | undefined) => Promise<void>;
 }
 
 const PROBE_TIMEOUT_MS = 1000;
@@ -78,7 +78,7 @@ export class Admission {
   async onChange(body: Body): Promise<Body> {
     const { change, dead } = this.#validate(body);
     const { state, agreement, requireVotes } = this.#options;
-    if (dead.length > 0 && body.acceptLoss !== true) await requireVotes(dead);
+    if (dead.length > 0 && body.acceptLoss !== true) await requireVotes(dead, this.#shortageAfter(body));
     const lost = dead.flatMap((name) => (state.config && memberNamed(state.config, name)) ?? []);
     const { epoch } = await agreement.change((config, wasProposed) => {
       requireNotReplaced(config, lost);
@@ -88,8 +88,13 @@ export class Admission {
   }
 
   /** Applies a change to `config` without proposing it. @throws KvError if the change is invalid or unsafe. */
-  preview(body: Body, config: ClusterConfig): ClusterConfig {
-    return body.change === 'join' ? plannedJoin(body)(config) : this.#validate(body).change(config);
+  async preview(body: Body, config: ClusterConfig): Promise<ClusterConfig> {
+    if (body.change === 'join') return plannedJoin(body)(config);
+    const { change, dead } = this.#validate(body);
+    // A plan that is refused for lack of `force` also says whether the change needs `acceptLoss`.
+    const shortage = dead.length > 0 && body.acceptLoss !== true ? this.#shortageAfter(body) : undefined;
+    if (shortage !== undefined) await this.#options.requireVotes(dead, shortage);
+    return change(config);
   }
 
   /** Whether the change declares a member dead that has lost its link to this node, but is not suspected yet. */
@@ -116,8 +121,21 @@ export class Admission {
       const advice = 'restart it, or use "remove" if it is permanently lost';
       throw definite('BAD_REQUEST', `${absent} is not responding, so it cannot transfer its data: ${advice}`);
     }
-    if (dead.length > 0 && body.acceptLoss !== true) requireCopies(dead);
+    if (dead.length > 0 && body.acceptLoss !== true) requireCopies(dead, this.#shortageAfter(body));
     return request;
+  }
+
+  /** Why the change needs a `force` that it lacks. */
+  #shortageAfter(body: Body): string | undefined {
+    const { config } = this.#options.state;
+    if (config === undefined || body.force === true) return undefined;
+    try {
+      return replicaShortage(config, parseChangeRequest({ ...body, force: true }).change(config));
+    } catch (error) {
+      // An invalid change is reported when it is applied, possibly to a newer configuration.
+      if (error instanceof KvError) return undefined;
+      throw error;
+    }
   }
 
   #isAliveButUnreachable(name: string): boolean {

@@ -6,6 +6,7 @@
  */
 import { definite } from '../../base/errors.js';
 import { REPLICAS_MAX } from '../../base/limits.js';
+import { plural } from '../../base/quantity.js';
 import { type ClusterConfig, type Member, memberNamed } from './cluster-config.js';
 import { featureLevelOf } from './feature-level.js';
 import { isSameLayout, isSameShare, type Layout, type NamedShare, type Share } from './layout.js';
@@ -95,12 +96,18 @@ export function replace(
   return { ...left, members: changed(left, by, { goal: { weight, zone } }) };
 }
 
-/** @returns `next`. @throws KvError if it reduces the number of data-owning members to fewer than N. */
-export function requireReplicas(config: ClusterConfig, next: ClusterConfig): ClusterConfig {
+/** Describes the shortage if `next` reduces the number of data-owning members to fewer than N. */
+export function replicaShortage(config: ClusterConfig, next: ClusterConfig): string | undefined {
   const [before, after] = [targetLayout(config).shares.length, targetLayout(next)];
   const left = after.shares.length;
-  if (left >= Math.min(before, after.replicas)) return next;
-  const message = `only ${left} members would store data, too few for ${after.replicas} replicas of each key`;
+  if (left >= Math.min(before, after.replicas)) return undefined;
+  return `only ${plural(left, 'member')} would store data, too few for ${after.replicas} replicas of each key`;
+}
+
+/** @returns `next`. @throws KvError if it causes a {@link replicaShortage}. */
+export function requireReplicas(config: ClusterConfig, next: ClusterConfig): ClusterConfig {
+  const message = replicaShortage(config, next);
+  if (message === undefined) return next;
   throw definite(
     'BAD_REQUEST',
     `${message}: add a node first, lower the replica count, or override with --force`,

@@ -1,5 +1,5 @@
 /** Safety checks before dead members are force-removed: the remaining members must hold every acknowledged write. */
-import { definite } from '../../base/errors.js';
+import { definite, type KvError } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { MOVE_PROGRESS } from '../../membership/rpcs.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
@@ -12,7 +12,7 @@ const RPC_TIMEOUT_MS = 1000;
  * A new owner catches up from n − majority + 1 of a slot's n replicas. Fewer replicas may lack acknowledged writes.
  * @throws KvError `QUORUM_UNAVAILABLE` if any slot would have too few live replicas left.
  */
-export function requireCopies(placement: Placement, without: readonly string[]): void {
+export function requireCopies(placement: Placement, without: readonly string[], shortage?: string): void {
   let slots = 0;
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     const owners = placement.owners(slot);
@@ -21,8 +21,8 @@ export function requireCopies(placement: Placement, without: readonly string[]):
     if (left < owners.length - majority(owners.length) + 1) slots++;
   }
   if (slots === 0) return;
-  const message = `removing ${without.join(' and ')} may lose recent writes to ${slots} of ${SLOT_COUNT} slots, because other replicas of those slots are also down`;
-  throw definite('QUORUM_UNAVAILABLE', `${message}: restart them first, or override with --accept-loss`);
+  const message = `removing ${without.join(' and ')} may lose recent writes to ${slots} of ${SLOT_COUNT} slots, because too few of their replicas are up`;
+  throw refusal(message, 'restart the nodes that are down', shortage);
 }
 
 /**
@@ -34,6 +34,7 @@ export async function requireVotes(
   peers: { links(): Iterable<RemotePeer> },
   unsynced: NonVotingSlots,
   without: readonly string[],
+  shortage?: string,
 ): Promise<void> {
   const others = [...peers.links()].filter(({ name, isLive }) => isLive && !without.includes(name));
   const requests = others.map(async (peer) => {
@@ -44,8 +45,12 @@ export async function requireVotes(
   if (recovering.length === 0 && unsynced.count === 0) return;
   const names = recovering.length === 0 ? 'this node' : recovering.join(' and ');
   const message = `${names} lost data and may need to recover it from ${without.join(' and ')}`;
-  throw definite(
-    'QUORUM_UNAVAILABLE',
-    `${message}: wait for recovery to finish, restart the nodes that are down, or override with --accept-loss`,
-  );
+  throw refusal(message, 'wait for recovery to finish, restart the nodes that are down', shortage);
+}
+
+/** @param shortage why the removal also needs `--force`, so that the operator learns of both flags at once. */
+function refusal(risk: string, advice: string, shortage: string | undefined): KvError {
+  const causes = shortage === undefined ? risk : `${risk}, and ${shortage}`;
+  const flags = shortage === undefined ? '--accept-loss' : '--accept-loss --force';
+  return definite('QUORUM_UNAVAILABLE', `${causes}: ${advice}, or override with ${flags}`);
 }

@@ -51,7 +51,7 @@ export class Admin {
       config = this.#memberConfig();
     }
     if (body.plan !== true) return parts.admission.onChange(body);
-    const after = parts.admission.preview(body, config);
+    const after = await parts.admission.preview(body, config);
     return { plan: planOf(config, after, this.#slotBytes(), hasher) };
   }
 
