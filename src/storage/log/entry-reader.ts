@@ -5,6 +5,8 @@
  * Corruption affects only the corrupt entry. If its key is readable, its value reads as empty, which fails the record's
  * checksum. Otherwise `key` stays unset.
  */
+
+import type { EntryHead } from '../../ports/entry-sizes.js';
 import type { DataFile, DataFiles } from './data-file.js';
 import type { KeyHash } from './key-hash.js';
 import { fileAt, lengthAt, offsetAt } from './location.js';
@@ -166,6 +168,16 @@ export class EntryReader {
     if (lengthAt(entry.extent) <= HEAD_WORDS) entry.value = valueAt(words, buffer, at);
     return true;
   }
+}
+
+/** What {@link EntryReader.read} has read of an entry whose key is readable. */
+export function headOf(entry: IndexEntry): EntryHead {
+  const key = entry.key!;
+  if (entry.value !== undefined) return { key, head: entry.value, valueBytes: entry.value.length };
+  // The key is a view into the beginning of its log entry.
+  const words = new Int32Array(key.buffer, key.byteOffset - HEADER_WORDS * 4, HEAD_WORDS);
+  const { buffer, byteOffset, byteLength } = words.subarray(valueStartAt(words, 0));
+  return { key, head: new Uint8Array(buffer, byteOffset, byteLength), valueBytes: valueLengthAt(words, 0) };
 }
 
 /** The value of the log entry at `at`, or an empty one if it is corrupt. `words` spans the whole of `buffer`. */
