@@ -104,6 +104,7 @@ export interface CliClient
   scan(options?: ScanOptions): AsyncIterable<ScanEntry>;
   list(options?: ListOptions): AsyncIterable<ScanEntry>;
   count(options?: CountOptions): Promise<number>;
+  space: KvClient['space'];
   watch(target: Uint8Array | { prefix: Uint8Array }, options?: WatchOptions): AsyncIterable<WatchEvent>;
   /** Returns null if the lock is still held after `waitMs`. */
   lock(key: Uint8Array, options: RenewingLockOptions): Promise<RenewingLock | null>;

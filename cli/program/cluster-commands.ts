@@ -9,8 +9,10 @@ import {
   WINDOW_MS_MAX,
 } from '../../src/base/load-report.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
+import { SPACE_ROWS_DEFAULT, SPACE_ROWS_MAX } from '../../src/wire/requests/space.js';
 import { argument, type Command, integerParser, Option } from '../command-line.js';
 import { owners, ring } from '../commands/cluster.js';
+import { du } from '../commands/du.js';
 import { health } from '../commands/health.js';
 import { logLevel } from '../commands/log-level.js';
 import { members } from '../commands/members.js';
@@ -24,6 +26,7 @@ import { UsageError } from '../usage-error.js';
 import type { ActionMaker } from './action.js';
 
 const WAIT_MS_DEFAULT = 60_000;
+const GROWTH_MS_DEFAULT = 10_000;
 const MEMBERS_MAX = 1000;
 const WATCH_MS_DEFAULT = 1000;
 const WATCH_MS_MIN = 100;
@@ -103,6 +106,21 @@ export function addClusterCommands(program: Command, action: ActionMaker): void 
     .command('ring')
     .description("show the cluster configuration and each member's share")
     .action(action('reads', ring));
+  program
+    .command('du [prefix]')
+    .description('show keys and bytes by prefix, the share without a TTL, and the largest keys')
+    .option('--delimiter <characters>', 'a prefix ends at any of these', '/:')
+    .option('--limit <n>', 'number of prefixes', integerParser(1, SPACE_ROWS_MAX), SPACE_ROWS_DEFAULT)
+    .addOption(
+      timeOption('--growth [time]', 'measure again after this long, and sort by growth (default: 10s)'),
+    )
+    .action(
+      action<{ delimiter: string; limit: number; growth?: number | true }>(
+        'reads',
+        (session, [prefix], { delimiter, limit, growth }) =>
+          du(session, prefix, { delimiter, limit, growthMs: growth === true ? GROWTH_MS_DEFAULT : growth }),
+      ),
+    );
   program
     .command('owners <key>')
     .description('show the replicas of a key')

@@ -17,6 +17,7 @@ import { Flusher } from '../wire/outbox.js';
 import { LOG_LEVEL_RPC, OWNERS_RPC, STATUS_RPC, TOP_RPC } from '../wire/requests/admin.js';
 import type { RequestOf } from '../wire/requests/client-rpc.js';
 import { SCAN_RPC } from '../wire/requests/list.js';
+import { SPACE_RPC, SPACE_TIMEOUT_MS, type SpaceReport, type SpaceRequest } from '../wire/requests/space.js';
 import { beginBackup, type RunningBackup } from './backup.js';
 import { Batch } from './batch.js';
 import { Dispatcher } from './dispatcher.js';
@@ -394,6 +395,19 @@ export class KvClient extends MessagingClient {
       checkNames(options, 'ask');
       const request = this.#bodyRequest({ rpc: TOP_RPC, body }, options);
       request.pinned = this.#nodeOf(node);
+      return request;
+    });
+  }
+
+  /** The report of `kvcli du`, through this node or any. Not for applications: it may change between releases. */
+  space(
+    node: string | undefined,
+    body: SpaceRequest,
+    options: OperationOptions = NONE,
+  ): Promise<SpaceReport> {
+    return this.#run(() => {
+      const request = bodyRequest({ rpc: SPACE_RPC, body }, options, SPACE_TIMEOUT_MS);
+      if (node !== undefined) request.pinned = this.#nodeOf(node);
       return request;
     });
   }

@@ -30,6 +30,8 @@ import { ReplyStreams } from '../service/reads/reply-streams.js';
 import { ReceiptForwarder } from '../service/receipt-forwarder.js';
 import { FunctionLibraries } from '../service/scripts/function-libraries.js';
 import { Service } from '../service/service.js';
+import { ClusterSpace } from '../service/space/cluster-space.js';
+import { ReplicaSpace } from '../service/space/replica-space.js';
 import { ClusterSettings } from '../service/system/cluster-settings.js';
 import { RecordSync } from '../service/system/record-sync.js';
 import { Tracking } from '../service/tracking/tracking.js';
@@ -61,6 +63,7 @@ export function composeService(context: ServiceContext) {
   const startedMs = clock.monotonicMs();
   const counts = new KeyCounts(parts, hasher);
   const scan = new ReplicaScan(parts, background.scrub);
+  const replicaSpace = new ReplicaSpace(parts, ports, options.surveyLimits);
   const leasing = { ...parts, random, leases: background.pageTasks.leases };
   const streams = new ReplyStreams(leasing, options.pieceBytes);
   const executor = new Executor(clock, hasher, coordinator, log, streams);
@@ -153,6 +156,7 @@ export function composeService(context: ServiceContext) {
     blocking,
     administration: new Admin({ name, log, hasher, storedBytes, parts, repairs, onStopRequested }),
     clusterReads: reads,
+    space: new ClusterSpace(parts, replicaSpace),
     functions: new FunctionLibraries(executor, recordSync),
     keyCounts: counts,
     load,
@@ -192,6 +196,7 @@ export function composeService(context: ServiceContext) {
     flushes,
     forwarding,
     recordSync,
+    replicaSpace,
     startedMs,
     onTick,
   };

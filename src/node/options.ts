@@ -1,6 +1,7 @@
 /** The options of a node: those of `options/table.ts`, the values that `server/serve.ts` derives, and limits that tests lower. */
 import type { ServerOptions } from '../options/table.js';
 import type { WorkLimits } from '../scheduling/work-budget.js';
+import type { SurveyLimits } from '../service/space/survey.js';
 import type { WatchLimits } from '../service/watch/limits.js';
 import type { OrderedLimits } from '../storage/ordered/stored-values.js';
 import type { TransactionLimitOptions } from '../transactions/limits.js';
@@ -53,6 +54,8 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly cachedRecordBytesMax?: number | undefined;
   /** Tests lower these. `queueBytesMax` limits the notifications that a replica keeps for one member. */
   readonly watchLimits?: Partial<WatchLimits & { readonly queueBytesMax: number }> | undefined;
+  /** Lets a test sample a small store. */
+  readonly surveyLimits?: SurveyLimits;
   /** Tests lower these. */
   readonly workLimits?: Partial<WorkLimits> | undefined;
   /** By default they follow from `memoryLimitBytes`. Tests lower the small ones, so that a few keys make a transaction large. */

@@ -13,6 +13,7 @@ import type { Forwarding } from '../service/forwarding.js';
 import type { ClusterLoad } from '../service/load/cluster-load.js';
 import { pagePrefetchHandler } from '../service/reads/prefetch.js';
 import type { SharedScripts } from '../service/scripts/shared-scripts.js';
+import type { ReplicaSpace } from '../service/space/replica-space.js';
 import type { RecordSync } from '../service/system/record-sync.js';
 import type { RpcHandler } from '../wire/peer-rpc.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
@@ -40,6 +41,7 @@ export interface PeerRpcTargets
   readonly recordSync: RecordSync;
   readonly redis: RedisHost;
   readonly scan: ReplicaScan;
+  readonly replicaSpace: ReplicaSpace;
   readonly eviction: Eviction;
   readonly flushes: Flushes;
   readonly forwarding: Forwarding;
@@ -77,6 +79,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.redis.clusterClients,
     targets.redis.commonMaster,
     targets.scan,
+    targets.replicaSpace,
     targets.scripts,
     targets.transactions,
     targets.watchLinks.notifier,

@@ -31,6 +31,7 @@ import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import type { OWNERS_RPC } from '../wire/requests/admin.js';
 import type { ReplyOf } from '../wire/requests/client-rpc.js';
+import type { SpaceReport, SpaceRequest } from '../wire/requests/space.js';
 import { READ, WRITE } from './access/key-access.js';
 import { KeyChecks } from './access/key-checks.js';
 import * as permissions from './access/permission.js';
@@ -65,6 +66,8 @@ import type { PageValues } from './scan/page-values.js';
 import { type Page, type ScanOptions, scanPages } from './scan/pages.js';
 import type { ScanRequest } from './scan/scan-order.js';
 import { scanVisible, withUserKeys } from './scan/visible-scan.js';
+import type { ClusterSpace } from './space/cluster-space.js';
+import { reportSpace } from './space/session-space.js';
 import {
   atLeastMajority,
   type KeyObserver,
@@ -90,6 +93,7 @@ export interface Backend extends ClusterBackend {
   readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping' | 'barriers'>;
   readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
+  readonly space: Pick<ClusterSpace, 'report' | 'valueSizes'>;
   readonly flushes: Pick<Flushes, 'run'>;
   readonly pages: PageValues;
   readonly guards: ResponderGuards;
@@ -525,6 +529,20 @@ export class ServiceSession extends ClusterSession {
     this.require(permissions.COUNT_KEYS);
     requireMembership(this.#coordinator.placement);
     return this.#backend.keyCounts.countDatabases();
+  }
+
+  /** Covers all databases, unless the request names one. */
+  async space(request: SpaceRequest): Promise<SpaceReport> {
+    this.require(permissions.SCAN);
+    return reportSpace(this, this.#backend.space, request);
+  }
+
+  /** The sizes of values on one replica each, for the keys that a listing or scan has returned to this caller. */
+  async valueSizes(keys: readonly Uint8Array[]): Promise<(number | undefined)[]> {
+    this.require(permissions.SCAN);
+    const stored = keys.map((key) => storedKey(this.database, key));
+    const sizes = await this.#backend.space.valueSizes(stored);
+    return sizes.map((size, i) => (this.access.maySee(stored[i]!) ? size : undefined));
   }
 
   /** Clients route by this, so it needs only a login. */

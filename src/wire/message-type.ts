@@ -40,6 +40,7 @@ export const SUBSCRIBE = 0x34;
 export const PARTS = 0x35;
 export const BLOCK = 0x36;
 export const UNBLOCK = 0x37;
+export const SPACE = 0x38;
 export const TOP = 0x39;
 
 /** Whether this is a client request that nodes do not also send to each other. */
@@ -174,6 +175,7 @@ const NAMES: Record<number, string> = {
   [PARTS]: 'PARTS',
   [BLOCK]: 'BLOCK',
   [UNBLOCK]: 'UNBLOCK',
+  [SPACE]: 'SPACE',
   [MESSAGE]: 'MESSAGE',
   [WAITING]: 'WAITING',
   [FORM]: 'FORM',

@@ -67,6 +67,7 @@ export class FakeClient implements CliClient {
   getHeader = needsRealNodes;
   compareAndExpire = needsRealNodes;
   readParts = needsRealNodes;
+  space: CliClient['space'] = needsRealNodes;
   writeParts = needsRealNodes;
   pinTo = needsRealNodes;
   inFlight = 0;

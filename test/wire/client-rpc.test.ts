@@ -12,6 +12,7 @@ import * as s from '../../src/wire/schema.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { projectRoot } from '../support/project-root.js';
+import { reportWith } from '../support/space-reports.js';
 import { notation, parseTable } from './format-document.js';
 import { mutated, transmitted, violation } from './schema-properties.js';
 
@@ -54,6 +55,7 @@ const EXCHANGES: Readonly<Record<string, readonly Exchange[]>> = {
       { by: 'transaction', rows: [], missing: [] },
     ],
   ],
+  SPACE_RPC: [[{ prefix: k, db: 1, delimiters: k, limit: 5 }, reportWith({ 'a:': 1024 })]],
   LOG_LEVEL_RPC: [[{ level: 'warn' }, { level: 'warn' }]],
   CHANGE_CLUSTER_RPC: [
     [{ change: 'pause' }, { epoch: 2 }, 'change'],

@@ -58,6 +58,7 @@ import { LOAD_TABLE, LOAD_WAITS } from '../../src/service/load/rpcs.js';
 import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
 import { PAGES_PREFETCH } from '../../src/service/reads/prefetch.js';
 import { SCRIPTS } from '../../src/service/scripts/shared-scripts.js';
+import { SURVEY_SPACE, VALUE_SIZES } from '../../src/service/space/rpc.js';
 import { RELOAD } from '../../src/service/system/record-sync.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
 import { CONTEND } from '../../src/transactions/contention/rpcs.js';
@@ -326,6 +327,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     PUBLISH.request.write({ messages: [{ kind: 'channel', channel: 'news', payload: text('hi') }] }),
   ),
   TOP: map(type.TOP, { by: 'key' }),
+  SPACE: map(type.SPACE, { db: 1, limit: 5 }),
   LOG_LEVEL: map(type.LOG_LEVEL, { level: 'debug' }),
   'RESULT (to LOG_LEVEL)': map(type.RESULT, { level: 'debug' }),
   CHANGE_CLUSTER: map(type.CHANGE_CLUSTER, { change: 'leave', name: 'n2' }),
@@ -409,6 +411,24 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   BACKUP_RELEASE: map(BACKUP_RELEASE.type, { backup: 'c4e1' }),
   EXPIRE_SLOTS: map(EXPIRE_SLOTS.type, { epoch: EPOCH, slots: [615], untilMs: [1_793_836_800_000] }),
   'RESULT (to EXPIRE_SLOTS)': map(type.RESULT, { count: 1 }),
+  SURVEY_SPACE: map(SURVEY_SPACE.type, {
+    slots: [1, 2],
+    databases: [0],
+    prefix: Uint8Array.of(0x61),
+    delimiters: Uint8Array.of(0x3a),
+  }),
+  'RESULT (to SURVEY_SPACE)': map(type.RESULT, {
+    skipped: [2],
+    rows: [[Uint8Array.of(0, 0x3a), [1, 30, 1, 30, 0]]],
+    rest: [0, 0, 0, 0, 0],
+    largest: [{ key: Uint8Array.of(0x61, 0x3a), type: 'string', bytes: 30, expiryMs: 0 }],
+    gaps: [],
+    measuredKeys: 1,
+    plan: '',
+    mayMissLarge: false,
+  }),
+  VALUE_SIZES: map(VALUE_SIZES.type, { keys: [Uint8Array.of(0x61), Uint8Array.of(0x62)] }),
+  'RESULT (to VALUE_SIZES)': map(type.RESULT, { skipped: [], sizes: [9, null] }),
   COUNT_KEYS: map(COUNT_KEYS.type, { epoch: EPOCH }),
   'RESULT (to COUNT_KEYS)': map(type.RESULT, {
     counts: Uint8Array.of(0, 0, 0, 2, 0, 0, 0, 1, 255, 255, 255, 255, 255, 255, 255, 255),

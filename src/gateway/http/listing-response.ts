@@ -8,7 +8,7 @@ import type { HttpContext } from './context.js';
 import { linePieces, listPieces, valueFields } from './json-pieces.js';
 import { streamedResponse, streamOf } from './json-stream.js';
 import { JSON_TYPE, LINES_TYPE, prefers } from './negotiation.js';
-import { LIMIT } from './parameter.js';
+import { flag, LIMIT } from './parameter.js';
 import { problemOf } from './problem.js';
 import { jsonBody } from './responses.js';
 import { bytesFields, fields, listOf, type Schema, TEXT, TYPED_VALUE } from './schema.js';
@@ -19,6 +19,9 @@ const PAGE_KEYS_MAX = 500;
 const JSON_KEYS_MAX = 1000;
 const JSON_BYTES_MAX = 1024 * 1024;
 
+export const SIZES = flag('sizes', 'include the size of each value, as `valueBytes`');
+
+/** A folder has no value. */
 type Row = Pick<ScanPageEntry, 'key'> & Partial<Pick<ScanPageEntry, 'value'>>;
 
 export interface ListingSource<R extends Row> {
@@ -41,6 +44,7 @@ export function pageSchema(more: Readonly<Record<string, Schema>> = {}): Schema 
         ...TYPED_VALUE,
         'isTooLarge?': { type: 'boolean' },
         'expiresAt?': { type: 'integer' },
+        'valueBytes?': { type: 'integer' },
         ...more,
       }),
     ),
@@ -55,6 +59,7 @@ export async function listingResponse<R extends Row>(
 ): Promise<HttpResponse> {
   const isJson = prefers(JSON_TYPE, LINES_TYPE, context.header('accept'));
   const parts = partsOf(
+    context,
     source,
     isJson ? Math.min(context.param(LIMIT), JSON_KEYS_MAX) : context.param(LIMIT),
   );
@@ -78,13 +83,26 @@ interface Part {
 }
 
 async function* partsOf<R extends Row>(
+  context: HttpContext,
   source: ListingSource<R>,
   keysMax: number,
 ): AsyncGenerator<Part, undefined> {
   for await (const { entries, cursor } of source.pages({ limit: PAGE_KEYS_MAX, keysMax })) {
     const bytes = entries.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
-    yield { entries: entries.map(source.toJson), bytes, cursor };
+    const json = entries.map(source.toJson);
+    if (context.param(SIZES)) await addSizes(context, entries, json);
+    yield { entries: json, bytes, cursor };
   }
+}
+
+async function addSizes(
+  context: HttpContext,
+  rows: readonly Row[],
+  json: Record<string, unknown>[],
+): Promise<void> {
+  const indexes = rows.flatMap(({ value }, i) => (value === undefined ? [] : i));
+  const sizes = await context.store().valueSizes(indexes.map((i) => rows[i]!.key));
+  for (const [at, size] of sizes.entries()) if (size !== undefined) json[indexes[at]!]!.valueBytes = size;
 }
 
 async function* linesOf(

@@ -42,6 +42,7 @@ import {
 import { COMMAND_RPC, EVAL_RPC } from '../../wire/requests/commands.js';
 import { LIST_RPC, SCAN_RPC } from '../../wire/requests/list.js';
 import { POST_RPC } from '../../wire/requests/messaging.js';
+import { SPACE_RPC } from '../../wire/requests/space.js';
 import type { RedisHost } from '../redis/host.js';
 import { command } from './command.js';
 import { evaluate } from './eval.js';
@@ -108,6 +109,7 @@ export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
   serve(COMMAND_RPC, (request, { host, store, knowsPieces }) => command(host, store, request, knowsPieces)),
   serve(SCAN_RPC, (request, { store, knowsStreams }) => scan(store, request, knowsStreams)),
   serve(LIST_RPC, (request, { store }) => list(store, request)),
+  serve(SPACE_RPC, (request, { store }) => store.space(request)),
   serve(OWNERS_RPC, (_request, { store, frame }) => store.owners(copyBytes(frame.key()))),
   serve(RING_RPC, ring),
   serve(STATUS_RPC, status),

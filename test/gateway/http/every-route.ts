@@ -23,6 +23,7 @@ export const EXAMPLES: readonly Example[] = [
   { line: 'GET /v1/kv?prefix=a/', status: 200, answer: /^{"key":"a\/b"}\n{"end":true}\n$/ },
   { line: 'GET /v1/keys?prefix=a&delimiter=/', status: 200, answer: /^{"folder":"a\/"}\n{"end":true}\n$/ },
   { line: 'GET /v1/keys/count?prefix=a/', status: 200, answer: /^{"count":1}\n$/ },
+  { line: 'GET /v1/space?prefix=a/', status: 200, answer: /^{"total":{"keys":1,/ },
   { line: 'DELETE /v1/kv/a/b', status: 204, answer: /^$/ },
   { line: 'GET /v1/kv/a/b', status: 404, answer: /"KEY_ABSENT"/ },
   { line: 'POST /v1/kv/n/incr?by=6', status: 200, answer: /^6$/ },

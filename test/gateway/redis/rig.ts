@@ -267,6 +267,7 @@ export class Rig {
         links: () => [],
       }),
       routing: {} as never,
+      space: {} as never,
       watches: {} as never,
       blocking: {
         counts: newCounters(BLOCKING_COUNTERS),

@@ -50,6 +50,7 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
   GET: ['read', true, (client) => client.get('k'), (client) => client.exists('k')],
   SCAN: ['read', false, (client) => client.call(type.SCAN, {})],
   LIST: ['read', true, (client) => client.call(type.LIST, { limit: 1, returns: 'keys' })],
+  SPACE: ['read', true, (client) => client.call(type.SPACE, {})],
   WATCH: ['read', true, (client) => client.call(type.WATCH, { key })],
   'WATCH of a prefix': ['read', false, (client) => client.call(type.WATCH, { prefix: key })],
   // It has no reply of its own.
@@ -207,6 +208,7 @@ const HTTP: Record<string, [need: Need, hasKey: boolean, target: string, body?: 
   'GET /v1/kv': [['read', false, '/v1/kv']],
   'GET /v1/keys': [['read', true, '/v1/keys?delimiter=/']],
   'GET /v1/keys/count': [['read', true, '/v1/keys/count']],
+  'GET /v1/space': [['read', true, '/v1/space']],
   'GET /v1/watch': [
     ['read', true, '/v1/watch?key=k'],
     ['read', false, '/v1/watch?prefix=k'],

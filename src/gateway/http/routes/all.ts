@@ -20,6 +20,7 @@ import { REDIS_ROUTES } from './redis.js';
 import { SHORT_ROUTES } from './short.js';
 import { SLOW_LOG_ROUTE } from './slow-log.js';
 import { TOP_ROUTES } from './top.js';
+import { SPACE_ROUTE } from './space.js';
 import { TRANSACTION_ROUTE } from './transaction.js';
 import { WATCH_ROUTE } from './watch.js';
 import { WHOAMI_ROUTE } from './whoami.js';
@@ -37,6 +38,7 @@ export const ROUTES: readonly Route[] = [
   ...KV_ROUTES,
   LISTING_ROUTE,
   ...ORDERED_KEYS_ROUTES,
+  SPACE_ROUTE,
   WATCH_ROUTE,
   BATCH_ROUTE,
   TRANSACTION_ROUTE,

@@ -5,7 +5,7 @@ import type { HttpResponse } from '../../../ports/http.js';
 import { isCursor } from '../../../service/scan/cursor.js';
 import type { ScanPageEntry } from '../../../service/scan/pages.js';
 import type { HttpContext } from '../context.js';
-import { listedJson, listingResponse, pageSchema } from '../listing-response.js';
+import { listedJson, listingResponse, pageSchema, SIZES } from '../listing-response.js';
 import { JSON_TYPE, LINES_TYPE } from '../negotiation.js';
 import { bytesFromBase64, DB, flag, LIMIT, type Parameter, R } from '../parameter.js';
 import type { Route } from '../route.js';
@@ -41,7 +41,7 @@ export const LISTING_ROUTE: Route = {
   path: '/v1/kv',
   kind: 'get',
   summary: 'Lists keys, one JSON object per line. The last line has an end marker or a cursor.',
-  parameters: [DB, PREFIX, VALUES, LIMIT, CURSOR, R],
+  parameters: [DB, PREFIX, VALUES, SIZES, LIMIT, CURSOR, R],
   responses: { 200: 'The keys, in any order.' },
   produces: [LINES_TYPE, JSON_TYPE],
   result: pageSchema(),

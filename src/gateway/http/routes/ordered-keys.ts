@@ -7,8 +7,9 @@ import { type FolderRow, folderPages } from '../../../service/listing/folders.js
 import type { ListRange } from '../../../service/listing/request.js';
 import { versionText } from '../../../version/version-text.js';
 import { LIST_LIMIT_MAX } from '../../../wire/requests/list.js';
+import { areDelimiters, DELIMITERS_ALLOWED, DELIMITERS_MAX } from '../../../wire/requests/space.js';
 import type { HttpContext } from '../context.js';
-import { listedJson, listingResponse, pageSchema } from '../listing-response.js';
+import { listedJson, listingResponse, pageSchema, SIZES } from '../listing-response.js';
 import { JSON_TYPE, LINES_TYPE } from '../negotiation.js';
 import { bytesFromBase64, DB, flag, LIMIT, type Parameter } from '../parameter.js';
 import { jsonResponse } from '../responses.js';
@@ -18,7 +19,6 @@ import { PREFIX, CURSOR as SCAN_CURSOR, VALUES } from './listing.js';
 
 /** Each large folder takes a page, and so a round trip to the replicas. */
 const JSON_PAGES_MAX = 16;
-const DELIMITERS_MAX = 4;
 
 type Bytes = Parameter<Uint8Array | undefined>;
 
@@ -27,19 +27,14 @@ const TO = bound('to', 'upper bound, exclusive');
 const AFTER = bound('after', 'start just past this key or folder, in the direction of the listing');
 const REVERSE = flag('reverse', 'list in descending order');
 const CURSOR: Bytes = { ...SCAN_CURSOR, schema: BASE64, parse: bytesFromBase64 };
-const DELIMITER: Bytes = {
+export const DELIMITER: Bytes = {
   name: 'delimiter',
   in: 'query',
   description: 'group keys into folders, which end at the first of these characters after the prefix',
-  allowed: `1 to ${DELIMITERS_MAX} different ASCII characters, such as /:`,
+  allowed: DELIMITERS_ALLOWED,
   schema: { type: 'string', minLength: 1, maxLength: DELIMITERS_MAX },
   fallback: undefined,
-  parse: (bytes) =>
-    bytes.length > 0 &&
-    bytes.length <= DELIMITERS_MAX &&
-    bytes.every((byte, i) => byte < 0x80 && bytes.indexOf(byte) === i)
-      ? bytes
-      : undefined,
+  parse: (bytes) => (areDelimiters(bytes) ? bytes : undefined),
 };
 
 export const ORDERED_KEYS_ROUTES: readonly Route[] = [
@@ -48,7 +43,7 @@ export const ORDERED_KEYS_ROUTES: readonly Route[] = [
     path: '/v1/keys',
     kind: 'get',
     summary: 'Lists a range of keys in order, with their versions.',
-    parameters: [DB, PREFIX, FROM, TO, AFTER, REVERSE, DELIMITER, VALUES, LIMIT, CURSOR],
+    parameters: [DB, PREFIX, FROM, TO, AFTER, REVERSE, DELIMITER, VALUES, SIZES, LIMIT, CURSOR],
     responses: { 200: 'The keys and folders, in byte order.' },
     produces: [LINES_TYPE, JSON_TYPE],
     result: pageSchema({ 'version?': TEXT, ...bytesFields('folder') }),

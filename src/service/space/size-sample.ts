@@ -1,0 +1,95 @@
+/**
+ * Samples keys in proportion to their size, on an engine that knows the size of every entry. A large key is certain to be chosen, and so
+ * counts exactly once. A paged collection has a small record, and is chosen if one of its pages is.
+ */
+import { latin1 } from '../../base/bytes.js';
+import { definite } from '../../base/errors.js';
+import { spend } from '../../base/work-meter.js';
+import type { EntrySizes, SampleInterval } from '../../ports/entry-sizes.js';
+import { engineKey, pageRange, parsePageKey, slotOfPageKey, slotRange } from '../../storage/keyspace.js';
+import { readHeads, STEPS_PER_ENTRY } from './key-sizes.js';
+import type { SampleOutcome, Sampling } from './sampler.js';
+
+const PAGES_PER_SAMPLED_KEY = 1 / 4;
+/** A higher chance counts as certainty. */
+const NEARLY_CERTAIN = 0.999;
+
+/** Groups are sampled together up to this many entries, which takes about a millisecond, or up to {@link BATCH_GROUPS}. */
+const BATCH_ENTRIES = 50_000;
+const BATCH_GROUPS = 64;
+
+interface Batch {
+  readonly groups: Uint8Array[];
+  entries: number;
+}
+
+export async function sampleBySize(sampling: Sampling): Promise<SampleOutcome> {
+  const { slots, sampleKeys, parts } = sampling;
+  const recordGroups = slots.map((slot) => slotRange(slot).from);
+  const pageGroups = slots.filter((slot) => parts.pages.slots.has(slot)).map((slot) => pageRange(slot).from);
+  const records = await planOf(sampling, recordGroups, sampleKeys);
+  const pages = await planOf(sampling, pageGroups, sampleKeys * PAGES_PER_SAMPLED_KEY);
+  const isComplete = records.entries === 1;
+  for (const batch of records.batches)
+    for await (const entries of sampleOf(sampling, batch, records))
+      await sampling.add(entries, ({ isPaged }, { chance }) => (isPaged && !isComplete ? 0 : chance));
+  // Pages are chosen by size alone, so that a collection's chance follows from its size.
+  const pageInterval = { entries: Number.POSITIVE_INFINITY, bytes: pages.bytes };
+  if (!isComplete) for (const batch of pages.batches) await sampleCollections(sampling, batch, pageInterval);
+  return { plan: `${records.entries} ${records.bytes} ${pages.bytes}`, isComplete, mayMissLarge: false };
+}
+
+/** The intervals are powers of two, so that the sample stays the same while the store grows a little. */
+async function planOf(sampling: Sampling, groups: readonly Uint8Array[], wanted: number) {
+  const batches: Batch[] = [];
+  let [entries, bytes] = [0, 0];
+  await sampling.parts.work.forEach(groups, (group) => {
+    const total = sizesOf(sampling).totalOf(group);
+    spend(total.entries);
+    entries += total.entries;
+    bytes += total.bytes;
+    const last = batches.at(-1);
+    if (last !== undefined && last.entries < BATCH_ENTRIES && last.groups.length < BATCH_GROUPS) {
+      last.groups.push(group);
+      last.entries += total.entries;
+    } else batches.push({ groups: [group], entries: total.entries });
+  });
+  const interval = (total: number) => 2 ** Math.ceil(Math.log2(Math.max(1, total / wanted)));
+  return { entries: interval(entries), bytes: interval(bytes), batches };
+}
+
+/** Charges the work budget for the pass over the index first. */
+async function* sampleOf(sampling: Sampling, { groups, entries }: Batch, interval: SampleInterval) {
+  await sampling.parts.work.forEach([entries], spend);
+  yield* sizesOf(sampling).sample(groups, interval);
+}
+
+async function sampleCollections(sampling: Sampling, batch: Batch, interval: SampleInterval): Promise<void> {
+  const keys = new Map<string, Uint8Array>();
+  for await (const pages of sampleOf(sampling, batch, interval))
+    await sampling.parts.work.forEach(pages, (page) => {
+      spend(STEPS_PER_ENTRY);
+      const key = parsePageKey(page.key)?.key;
+      if (key !== undefined && page.draw < chanceOfPages(page.valueBytes, interval))
+        keys.set(latin1(key), engineKey(slotOfPageKey(page.key)!, key));
+    });
+  for await (const heads of readHeads(sampling.parts, [...keys.values()]))
+    await sampling.add(heads, ({ isPaged, valueBytes }) =>
+      isPaged ? chanceOfPages(valueBytes, interval) : 0,
+    );
+}
+
+/**
+ * The chance of a page of this size. It is also the chance of at least one among pages of this total size, however they are divided.
+ * Replaced pages add to that until they are swept.
+ */
+function chanceOfPages(pageBytes: number, { bytes }: SampleInterval): number {
+  const chance = 1 - Math.exp(-pageBytes / bytes);
+  return chance > NEARLY_CERTAIN ? 1 : chance;
+}
+
+/** The engine may be closed or reopened between two steps. */
+function sizesOf({ parts: { engine } }: Sampling): EntrySizes {
+  if (engine.sizes === undefined) throw definite('STORAGE_FAILED', 'its storage has failed');
+  return engine.sizes;
+}
