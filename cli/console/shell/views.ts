@@ -8,6 +8,7 @@ import { MembersView } from '../views/members/members-view.js';
 import { OperationsView } from '../views/operations/operations-view.js';
 import { OverviewView } from '../views/overview/overview-view.js';
 import { RingView } from '../views/ring/ring-view.js';
+import { SpaceView } from '../views/space/space-view.js';
 
 export interface View {
   readonly name: ViewName;
@@ -24,5 +25,6 @@ export const VIEWS: readonly View[] = [
   { name: 'ring', title: 'Ring', Content: RingView, needs: 'status' },
   { name: 'load', title: 'Load', Content: LoadView, needs: 'status' },
   { name: 'keys', title: 'Keys', Content: KeysView },
+  { name: 'space', title: 'Space', Content: SpaceView, needs: 'scan' },
   { name: 'operations', title: 'Operations', Content: OperationsView, needs: 'status' },
 ];

@@ -2,7 +2,7 @@
 
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { DATABASE_COUNT } from '../../../../src/base/databases.js';
-import { formatShare } from '../../format.js';
+import { formatBytes, formatShare } from '../../format.js';
 import { useDenial, useIdentity } from '../../session/session.js';
 import { useStore } from '../../store.js';
 import { Button } from '../../ui/button.js';
@@ -32,7 +32,14 @@ function columnsOf(prefix: Uint8Array): readonly Column<ListedKey>[] {
     },
     {
       header: 'Type',
+      isOptional: true,
       cell: ({ type = 'string', isFolder }) => <span class="muted">{isFolder ? 'folder' : type}</span>,
+    },
+    {
+      header: 'Size',
+      isNumeric: true,
+      cell: ({ valueBytes }) =>
+        valueBytes !== undefined && <span class="muted">{formatBytes(valueBytes)}</span>,
     },
     {
       header: 'Expires',

@@ -10,6 +10,8 @@ export interface ListedKey {
   readonly isFolder?: boolean;
   /** Undefined stands for `string`. */
   readonly type?: string | undefined;
+  /** Undefined if no replica has reported it. */
+  readonly valueBytes?: number | undefined;
   readonly expiresAtMs: number | undefined;
 }
 

@@ -5,8 +5,9 @@ import { hasCode } from '../../api/api-error.js';
 import { useIdentity } from '../../session/session.js';
 import { Store } from '../../store.js';
 import { parseEscaped } from './escapes.js';
-import { type Entry, type KeyQuery, listKeys } from './key-requests.js';
-import { emptyPage, type KeyPage, search } from './key-search.js';
+import type { Entry, KeyQuery } from './key-requests.js';
+import { emptyPage, type KeyPage, type ListedKey, search } from './key-search.js';
+import { listKeys } from './list-request.js';
 import type { Place } from './place.js';
 
 interface ListingState {
@@ -87,10 +88,17 @@ export class Listing {
 
   /** Brings the pages up to date with a key that was read or deleted, which saves searching again. */
   note(key: Uint8Array, entry: Entry | null): void {
-    const listed = entry === null ? [] : [{ key, type: entry.type, expiresAtMs: entry.expiresAtMs }];
+    const updated = (listed: ListedKey): ListedKey[] => {
+      if (entry === null) return [];
+      // The entry of a collection holds only one page.
+      const valueBytes = entry.type === 'string' ? entry.value.length : listed.valueBytes;
+      return [{ key, type: entry.type, valueBytes, expiresAtMs: entry.expiresAtMs }];
+    };
     const pages = this.state.value.pages.map((page) => ({
       ...page,
-      keys: page.keys.flatMap((each) => (!each.isFolder && equalBytes(each.key, key) ? listed : [each])),
+      keys: page.keys.flatMap((each) =>
+        !each.isFolder && equalBytes(each.key, key) ? updated(each) : [each],
+      ),
     }));
     this.#update({ pages });
   }
