@@ -15,6 +15,8 @@ import { addSums, bytesOf, marginOf, NO_SUMS, type Sums, usageOf } from './sums.
 
 /** A row with a wider margin rests on fewer than about ten sampled keys. Among a million small folders, some get a few by chance. */
 const MARGIN_SHARE_MAX = 0.63;
+/** Where folders are too many to send, one with less of the total is an arbitrary example, and gets no row. */
+const CROWDED_SHARE_MIN = 1e-5;
 const STEPS_PER_ROW = 200;
 
 export function reportOf(query: SpaceQuery, limit: number, answers: Answers<Survey>): SpaceReport {
@@ -24,11 +26,14 @@ export function reportOf(query: SpaceQuery, limit: number, answers: Answers<Surv
   const cutRows = surveys.filter(({ rest }) => bytesOf(rest) > 0).map(({ rows }) => new Map(rows));
   const prefixes: SpaceRow[] = [];
   let rest = surveys.reduce((sum, survey) => addSums(sum, survey.rest), NO_SUMS);
-  let total = rest;
-  for (const [name, sums] of mergeRows(surveys)) {
-    total = addSums(total, sums);
+  const merged = mergeRows(surveys);
+  const total = merged.reduce((sum, [, sums]) => addSums(sum, sums), rest);
+  const bytesMin = cutRows.length === 0 ? 0 : CROWDED_SHARE_MIN * bytesOf(total);
+  const isNoise = (sums: Sums) =>
+    bytesOf(sums) < bytesMin || marginOf(sums) > MARGIN_SHARE_MAX * bytesOf(sums);
+  for (const [name, sums] of merged) {
     const isFolder = name.length > 1;
-    if (prefixes.length === limit || (isFolder && marginOf(sums) > MARGIN_SHARE_MAX * bytesOf(sums))) {
+    if (prefixes.length === limit || (isFolder && isNoise(sums))) {
       rest = addSums(rest, sums);
       continue;
     }
