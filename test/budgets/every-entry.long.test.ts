@@ -28,6 +28,7 @@ const CONNECTIONS = 32;
 const PEAK_BYTES_MAX = 2.5 * LIMIT + CONNECTIONS * 32 * 1024;
 /** Their size is fixed and does not scale down with the budget, so fewer clients ask for them. Only one repair runs at a time. */
 const FEWER_CLIENTS: Readonly<Record<string, number>> = {
+  '/v1/space': 4,
   'command docs': 16,
   // A node refuses further monitors.
   monitor: 16,
