@@ -27,6 +27,7 @@ import {
 } from './removal.js';
 import { matchScanTime, prefixScanTime, scanCost } from './scans.js';
 import type { ScaleSettings } from './settings.js';
+import { spaceReportTime } from './space.js';
 import type { Store } from './store.js';
 
 /** The name of the steady run in `--only`. */
@@ -94,6 +95,7 @@ export const ROWS: readonly Row[] = [
     quoral: prefixScanTime,
     redis: matchScanTime,
   },
+  { name: 'du', title: 'kvcli du', target: '≤ 2 s', quoral: spaceReportTime },
   { name: 'dbsize', title: 'DBSIZE, per call', target: '≤ 80 SETs', ...onBoth(dbsizeCost) },
   { name: 'info', title: 'INFO, per call', target: '≤ 80 SETs', ...onBoth(infoCost) },
   { name: 'mget', title: 'MGET, per key', target: '≤ 0.18 SETs', ...onBoth(mgetCost) },
