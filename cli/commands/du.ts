@@ -60,10 +60,7 @@ async function measure(session: Session, request: SpaceRequest): Promise<SpaceRe
     return await queryFirstHost(session, (client, host) => client.space(host, request, options));
   } catch (error) {
     if (!(error instanceof KvError) || error.code !== 'UNKNOWN_TYPE') throw error;
-    throw definite(
-      'UNKNOWN_TYPE',
-      'the node runs an older release without du; name an upgraded node with --host',
-    );
+    throw definite('UNKNOWN_TYPE', 'du needs an upgraded node in --host');
   }
 }
 
