@@ -5,8 +5,6 @@ import { hasCode, unreachableError } from '../../api/api-error.js';
 import { request, requestJson } from '../../api/client.js';
 import { fromBase64, toBase64 } from '../../format.js';
 import { hexByte } from './escapes.js';
-import { DELIMITERS } from './folders.js';
-import type { KeyPage, ListedKey } from './key-search.js';
 import { currentDatabase } from './place.js';
 import type { ExpiryQuery } from './ttl-choice.js';
 
@@ -27,13 +25,6 @@ export interface KeyFields {
   readonly db?: number;
   readonly key?: string | undefined;
   readonly keyBase64?: string | undefined;
-}
-
-interface Row extends KeyFields {
-  readonly folder?: string;
-  readonly folderBase64?: string;
-  readonly type?: string;
-  readonly expiresAt?: number;
 }
 
 /** What to list. A scan uses only the prefix. */
@@ -60,38 +51,13 @@ export function keyOf({ key, keyBase64 = '' }: KeyFields): Uint8Array {
   return fromBase64(keyBase64);
 }
 
-/** One page of keys and folders in key order, or else of a scan. */
-export async function listKeys(
-  { prefix, after, isReverse }: KeyQuery,
-  { isSorted, ...page }: { isSorted: boolean; cursor: string | undefined; limit: number },
-  signal: AbortSignal,
-): Promise<KeyPage> {
-  const start = after.length === 0 ? '' : `&after=${percentEncode(after)}`;
-  const path = isSorted ? `v1/keys?delimiter=${DELIMITERS}&reverse=${isReverse}${start}&` : 'v1/kv?';
-  const { entries, cursor } = await requestJson<{ entries: Row[]; cursor?: string }>(
-    `${path}prefix=${percentEncode(prefix)}`,
-    {
-      query: { ...page, ...databaseQuery() },
-      headers: { Accept: 'application/json' },
-      signal,
-    },
-  );
-  return { keys: entries.map(listedKey), cursor, isEnd: cursor === undefined };
-}
-
 export async function countKeys(prefix: Uint8Array, signal: AbortSignal): Promise<number> {
   const path = `v1/keys/count?prefix=${percentEncode(prefix)}`;
   return (await requestJson<{ count: number }>(path, { query: databaseQuery(), signal })).count;
 }
 
-function listedKey({ folder, folderBase64, type, expiresAt, ...name }: Row): ListedKey {
-  const isFolder = (folder ?? folderBase64) !== undefined;
-  const key = keyOf(isFolder ? { key: folder, keyBase64: folderBase64 } : name);
-  return { key, isFolder, type, expiresAtMs: expiresAt };
-}
-
 /** URLSearchParams cannot encode invalid UTF-8. */
-function percentEncode(bytes: Uint8Array): string {
+export function percentEncode(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => `%${hexByte(byte)}`).join('');
 }
 

@@ -1,8 +1,7 @@
 /** The request for one page of the key list. */
 import { requestJson } from '../../api/client.js';
-import { hexByte } from './escapes.js';
 import { DELIMITERS } from './folders.js';
-import { type KeyFields, type KeyQuery, keyOf } from './key-requests.js';
+import { type KeyFields, type KeyQuery, keyOf, percentEncode } from './key-requests.js';
 import type { KeyPage, ListedKey } from './key-search.js';
 import { currentDatabase } from './place.js';
 
@@ -37,9 +36,4 @@ function listedKey({ folder, folderBase64, type, expiresAt, valueBytes, ...name 
   const isFolder = (folder ?? folderBase64) !== undefined;
   const key = keyOf(isFolder ? { key: folder, keyBase64: folderBase64 } : name);
   return { key, isFolder, type, valueBytes, expiresAtMs: expiresAt };
-}
-
-/** URLSearchParams cannot encode invalid UTF-8. */
-export function percentEncode(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => `%${hexByte(byte)}`).join('');
 }

@@ -4,7 +4,7 @@ import type { SpaceReport } from '../../../../src/wire/requests/space.js';
 import { type GrowthReport, withGrowth } from '../../../text/space-text.js';
 import { requestJson } from '../../api/client.js';
 import { useResource } from '../../api/use-resource.js';
-import { percentEncode } from '../keys/list-request.js';
+import { percentEncode } from '../keys/key-requests.js';
 
 const ROWS = 50;
 
