@@ -46,7 +46,7 @@ export async function du(
         ...styleOf(output),
         encoding: settings.keys,
         nowMs: clock.wallMs(),
-        showsGrowth,
+        growthMs,
       }),
     );
     for (const warning of report.warnings) writeWarning(session, warning);

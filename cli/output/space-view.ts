@@ -36,17 +36,19 @@ const KEY_COLUMNS: readonly Column[] = [
 interface SpaceStyle extends TableStyle {
   readonly encoding: ByteEncoding;
   readonly nowMs: number;
-  readonly showsGrowth: boolean;
+  /** The time between the two measurements, if there were two. */
+  readonly growthMs: number | undefined;
 }
 
 export function renderSpace(report: GrowthReport, style: SpaceStyle): string {
   const { total, prefixes, rest, largest } = report;
+  if (total.keys === 0 && total.isExact && report.missingSlots === 0) return 'No keys found.\n';
   const hasDatabases = [...prefixes, ...largest].some(({ db }) => db !== 0);
   const database = (db: number) => (hasDatabases ? String(db) : '');
   const name = (text: string | undefined, base64 = '') =>
     showBytes(text === undefined ? Buffer.from(base64, 'base64') : toBytes(text), style.encoding);
   const figures = (usage: Growing<SpaceUsage>) => [
-    style.showsGrowth && usage !== rest ? growthText(usage.growth) : '',
+    style.growthMs !== undefined && usage !== rest ? growthText(usage.growth) : '',
     sizeText(usage),
     shareText(usage.bytes, total.bytes),
     keysText(usage),
@@ -67,5 +69,8 @@ export function renderSpace(report: GrowthReport, style: SpaceStyle): string {
     name(key, keyBase64),
   ]);
   const keyTable = keys.length === 0 ? [] : [renderTable(KEY_COLUMNS, keys, style)];
-  return [renderTable(PREFIX_COLUMNS, rows, style), ...keyTable, `${accuracyText(report)}\n`].join('\n');
+  const interval = style.growthMs === undefined ? '' : `Growth is over ${formatDuration(style.growthMs)}. `;
+  return [renderTable(PREFIX_COLUMNS, rows, style), ...keyTable, `${interval}${accuracyText(report)}\n`].join(
+    '\n',
+  );
 }

@@ -39,3 +39,13 @@ t.test('missing keys, an old node and a bad delimiter fail with their cause', as
   for (const [{ exitCode, output }, message] of cases)
     t.matchStrict([exitCode, output.notes.join()], [2, message]);
 });
+
+t.test('the output names the interval of the growth, and says if there are no keys', async (t) => {
+  const report = reportWith({ 'a:': 1024 });
+  t.matchStrict((await du(['--growth', '5s'], report, report)).output.text, /^Growth is over 5(\.0)? s\./m);
+  const empty = reportWith({});
+  t.equal(
+    (await du(['typo:'], { ...empty, total: { ...empty.total, isExact: true } })).output.text,
+    'No keys found.\n',
+  );
+});
