@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { WatchStream } from '../../src/gateway/http/watch-stream.js';
+import { CountedResponder } from '../../src/gateway/native/counted-responder.js';
 import { NativeSession } from '../../src/gateway/native/session.js';
 import { Subscriptions } from '../../src/gateway/redis/clients/subscriptions.js';
 import { RedisSession } from '../../src/gateway/redis/connection/session.js';
@@ -152,7 +153,7 @@ const NATIVE: readonly (readonly [where: string, ask: (client: FrameClient) => P
     ['a read callback', (client) => client.get('k'), [NativeSession, 'onRead']],
     ['a write callback', (client) => client.set('w', '1'), [NativeSession, 'onWritten']],
     ['an error callback', (client) => client.get('k', { quorum: 5 }), [NativeSession, 'onError']],
-    ['the slow log', (client) => client.get('k'), [NativeSession, 'onElapsed']],
+    ['the slow log', (client) => client.get('k'), [CountedResponder, 'onElapsed']],
     ['a promise', (client) => client.append('k', 'x'), [ServiceSession, 'execute']],
     ['a reply', (client) => client.call(STATUS, {}), [Outbox, 'begin', (type) => type === RESULT]],
     [
