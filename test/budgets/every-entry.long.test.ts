@@ -162,9 +162,13 @@ const PLANTED: readonly (readonly [
     'loops over a value without spending',
     /unmetered iterations/,
     (context) =>
-      context.execute({ op: 'get' }, (reply, { entry }) =>
-        reply.integer(entry!.value.reduce((sum, byte) => sum + byte)),
-      ),
+      context.execute({ op: 'get' }, (reply, { entry }) => {
+        // Far more iterations than the steps of the read, or of background work meanwhile, would pay for.
+        const { value } = entry!;
+        let ones = 0;
+        for (let bit = 0; bit < 8 * value.length; bit++) ones += (value[bit >> 3]! >> (bit & 7)) & 1;
+        reply.integer(ones);
+      }),
   ],
   [
     'builds a large reply without reserving it',
