@@ -22,8 +22,10 @@ export interface SampledEntry extends EntryHead {
 
 /** A *group* is named by the first two bytes of its keys. It holds the records of a slot, or its pages. */
 export interface EntrySizes {
-  /** Reads no file. */
+  /** Takes constant time. */
   totalOf(group: Uint8Array): { entries: number; bytes: number };
+  /** How many index entries {@link sample} would examine: about the sample's size, times the ratio of the largest entry to the mean. */
+  candidatesIn(group: Uint8Array, interval: SampleInterval): number;
   /** Chooses by the keys' hashes, so an unchanged entry is in every sample with this interval, or in none. */
   sample(groups: readonly Uint8Array[], interval: SampleInterval): AsyncIterable<SampledEntry[]>;
   /** Omits absent and unreadable keys. */

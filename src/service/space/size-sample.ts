@@ -17,6 +17,7 @@ const NEARLY_CERTAIN = 0.999;
 /** Groups are sampled together up to this many entries, which takes about a millisecond, or up to {@link BATCH_GROUPS}. */
 const BATCH_ENTRIES = 50_000;
 const BATCH_GROUPS = 64;
+const STEPS_PER_GROUP = 20;
 
 interface Batch {
   readonly groups: Uint8Array[];
@@ -41,24 +42,30 @@ export async function sampleBySize(sampling: Sampling): Promise<SampleOutcome> {
 
 /** The intervals are powers of two, so that the sample stays the same while the store grows a little. */
 async function planOf(sampling: Sampling, groups: readonly Uint8Array[], wanted: number) {
-  const batches: Batch[] = [];
+  const { work } = sampling.parts;
   let [entries, bytes] = [0, 0];
-  await sampling.parts.work.forEach(groups, (group) => {
+  await work.forEach(groups, (group) => {
+    spend(STEPS_PER_GROUP);
     const total = sizesOf(sampling).totalOf(group);
-    spend(total.entries);
     entries += total.entries;
     bytes += total.bytes;
+  });
+  const intervalOf = (total: number) => 2 ** Math.ceil(Math.log2(Math.max(1, total / wanted)));
+  const interval = { entries: intervalOf(entries), bytes: intervalOf(bytes) };
+  const batches: Batch[] = [];
+  await work.forEach(groups, (group) => {
+    spend(STEPS_PER_GROUP);
+    const candidates = sizesOf(sampling).candidatesIn(group, interval);
     const last = batches.at(-1);
     if (last !== undefined && last.entries < BATCH_ENTRIES && last.groups.length < BATCH_GROUPS) {
       last.groups.push(group);
-      last.entries += total.entries;
-    } else batches.push({ groups: [group], entries: total.entries });
+      last.entries += candidates;
+    } else batches.push({ groups: [group], entries: candidates });
   });
-  const interval = (total: number) => 2 ** Math.ceil(Math.log2(Math.max(1, total / wanted)));
-  return { entries: interval(entries), bytes: interval(bytes), batches };
+  return { ...interval, batches };
 }
 
-/** Charges the work budget for the pass over the index first. */
+/** Charges the work budget for the search of the index first. */
 async function* sampleOf(sampling: Sampling, { groups, entries }: Batch, interval: SampleInterval) {
   await sampling.parts.work.forEach([entries], spend);
   yield* sizesOf(sampling).sample(groups, interval);

@@ -11,7 +11,6 @@ import type { LogState } from './log-state.js';
 const ENTRIES_PER_READ = 128;
 /** Each round of disk reads takes an event-loop turn, and turns are long on a busy node. */
 const PARALLEL_READERS = 4;
-const NO_WORDS = new Int32Array(0);
 
 interface Parts {
   readonly state: LogState;
@@ -29,10 +28,12 @@ export class IndexSizes implements EntrySizes {
 
   totalOf(group: Uint8Array): { entries: number; bytes: number } {
     const table = this.#tableOf(group);
-    const words = table?.view() ?? NO_WORDS;
-    let length = 0;
-    for (let at = 0; at < words.length; at += ENTRY_WORDS) length += lengthAt(words[at + 3]!);
-    return { entries: table?.count ?? 0, bytes: 4 * length };
+    return { entries: table?.count ?? 0, bytes: 4 * (table?.totalLength ?? 0) };
+  }
+
+  candidatesIn(group: Uint8Array, interval: SampleInterval): number {
+    const table = this.#tableOf(group);
+    return table === undefined ? 0 : candidatesOf(table, interval).length / ENTRY_WORDS;
   }
 
   async *sample(groups: readonly Uint8Array[], interval: SampleInterval): AsyncGenerator<SampledEntry[]> {
@@ -51,8 +52,8 @@ export class IndexSizes implements EntrySizes {
           key,
           head,
           valueBytes,
-          draw: drawOf(entry.b),
-          chance: Math.min(1, chanceOf(entry.extent, interval)),
+          draw: drawOf(entry.a),
+          chance: chanceOf(lengthAt(entry.extent), interval),
         };
       });
     }
@@ -87,12 +88,17 @@ export class IndexSizes implements EntrySizes {
   }
 }
 
+/** The table is roughly ordered by draw, so the search ends where even its longest entry would not be chosen. */
+function candidatesOf(table: KeyTable, interval: SampleInterval): Int32Array {
+  return table.view(chanceOf(table.lengthMax, interval));
+}
+
 function choose(table: KeyTable, interval: SampleInterval) {
-  const words = table.view();
+  const words = candidatesOf(table, interval);
   const chosen: { table: KeyTable; a: number; b: number }[] = [];
   for (let at = 0; at < words.length; at += ENTRY_WORDS) {
     const extent = words[at + 3]!;
-    if (extent !== 0 && drawOf(words[at + 1]!) < chanceOf(extent, interval))
+    if (extent !== 0 && drawOf(words[at]!) < chanceOf(lengthAt(extent), interval))
       chosen.push({ table, a: words[at]!, b: words[at + 1]! });
   }
   return chosen;
@@ -102,6 +108,6 @@ function drawOf(hash: number): number {
   return (hash >>> 0) * 2 ** -32;
 }
 
-function chanceOf(extent: number, { entries, bytes }: SampleInterval): number {
-  return Math.max(1 / entries, (4 * lengthAt(extent)) / bytes);
+function chanceOf(length: number, { entries, bytes }: SampleInterval): number {
+  return Math.min(1, Math.max(1 / entries, (4 * length) / bytes));
 }

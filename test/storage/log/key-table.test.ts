@@ -1,6 +1,8 @@
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { KeyIndex } from '../../../src/storage/log/key-index.js';
+import { ENTRY_WORDS } from '../../../src/storage/log/key-table.js';
+import { extentOf, FILES_MAX } from '../../../src/storage/log/location.js';
 
 t.test('tables agree with maps under random changes, and release their memory', async (t) => {
   const seed = Number(process.env.SEED ?? 20260104);
@@ -34,4 +36,38 @@ t.test('tables agree with maps under random changes, and release their memory', 
   t.equal(wrong, 0);
   t.equal(index.count, model.size);
   t.ok(index.bytes < 8 * 1024 * 1024, `${index.bytes} bytes, once ${bytesMost}`);
+});
+
+t.test('a table knows its sizes, and finds its lowest hashes without a full pass', async (t) => {
+  const random = new SeededRandom(7);
+  for (const size of [3, 30, 3000, 100_000]) {
+    const table = new KeyIndex().tableToFill(0);
+    const hashes = Array.from({ length: size }, () => (random.next() * 2 ** 32) | 0);
+    const lengths = new Map<number, number>();
+    for (let step = 0; step < 4 * size; step++) {
+      const a = hashes[random.below(size)]!;
+      if (random.below(4) === 0) {
+        lengths.delete(a);
+        table.remove(a, 0);
+      } else {
+        lengths.set(a, 1 + random.below(5000));
+        table.put(a, 0, 0, extentOf(random.below(FILES_MAX), lengths.get(a)!));
+      }
+    }
+    t.equal(
+      table.totalLength,
+      [...lengths.values()].reduce((sum, length) => sum + length, 0),
+    );
+    t.ok([...lengths.values()].every((length) => length <= table.lengthMax));
+    const missed = [];
+    let examinedMax = 0;
+    for (let wanted = 1; wanted <= Math.min(size, 30); wanted++) {
+      const seen = table.view(wanted / size).filter((_, at) => at % ENTRY_WORDS === 0);
+      examinedMax = Math.max(examinedMax, seen.length);
+      for (const a of lengths.keys())
+        if ((a >>> 0) / 2 ** 32 < wanted / size && !seen.includes(a)) missed.push(a);
+    }
+    t.strictSame(missed, []);
+    t.ok(examinedMax < 150, `examined ${examinedMax} of ${size}`);
+  }
 });
