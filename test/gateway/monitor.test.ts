@@ -131,8 +131,15 @@ t.test('RESET ends it, and neither MULTI nor /redis can start it', async (t) => 
   t.matchStrict((await http.ask('GET /redis/monitor')).text, /use GET \/v1\/monitor\/events/);
 });
 
-t.test('a restarted node sends its commands again', async (t) => {
+t.test('a node is named while it is down, and sends its commands again after a restart', async (t) => {
+  await cluster.stop('c');
   const watcher = await monitor(t);
+  await cluster.run(2000);
+  t.matchStrict(watcher.replies.splice(0).join(), /^[+0-9.]+ .0 c:0. "[(]missing[)]"$/);
+  await cluster.until(cluster.start('c'));
+  await untilActive(true);
+  await cluster.run(11_000);
+  t.strictSame(await shown(watcher, await connect('c')), []);
   await cluster.restart('c');
   await untilActive(true);
   t.strictSame(await shown(watcher, await connect('c')), []);

@@ -3,6 +3,7 @@
  * end of the turn, the lines go to this node's monitors, and to the peers that have announced one on their current connection.
  *
  * No request waits for the feed. Lines that exceed a bound are skipped, and the monitors are told how many.
+ * They are also told of members that do not confirm the announcement.
  */
 import { definite, type KvError } from '../../base/errors.js';
 import { handle } from '../../wire/peer-rpc.js';
@@ -19,6 +20,7 @@ export const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 const TURN_BYTES_MAX = 512 * 1024;
 /** Far below the limit of pub/sub, because quorum messages wait behind these lines. */
 const LINK_BACKLOG_BYTES_MAX = 1024 * 1024;
+const PROBE_INTERVAL_MS = 10_000;
 
 /** One monitor. Its methods must not throw. */
 export interface FeedReader {
@@ -53,6 +55,7 @@ export class CommandFeed {
   /** The peers with a monitor, and the number of skipped commands that each has yet to learn of. */
   readonly #peers = new Map<Link, number>();
   #turn = newTurn();
+  #probeAtMs = Number.POSITIVE_INFINITY;
 
   constructor(options: CommandFeedOptions) {
     this.#options = options;
@@ -73,7 +76,9 @@ export class CommandFeed {
     reader.access.audit('monitor');
     this.#readers.add(reader);
     this.#updateActive();
-    return this.#announce(this.#options.links());
+    return this.#announce(this.#options.links()).then(() => {
+      this.#probeAtMs = 0;
+    });
   }
 
   close(reader: FeedReader): void {
@@ -99,6 +104,7 @@ export class CommandFeed {
     if (!this.isActive) return;
     this.#reviewReaders();
     this.#flush();
+    if (this.#readers.size > 0) this.#probe();
   }
 
   onLinkUp(link: Link): void {
@@ -135,6 +141,16 @@ export class CommandFeed {
     );
   }
 
+  #probe(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs < this.#probeAtMs) return;
+    this.#probeAtMs = nowMs + PROBE_INTERVAL_MS;
+    for (const link of this.#options.links())
+      link
+        .call(MONITOR_INTEREST, { wanted: true }, ACKNOWLEDGE_TIMEOUT_MS)
+        .catch(() => this.#deliver(this.#notice(link.name, '(missing)')));
+  }
+
   #flush(): void {
     const { lines, skipped } = this.#turn;
     this.#turn = newTurn();
@@ -151,10 +167,13 @@ export class CommandFeed {
     }
   }
 
-  /** It has the form of a command from `host:port`, because clients parse every line. */
   #skipNotice(count: number): string {
-    const { clock, name } = this.#options;
-    return monitorLine(clock.wallMs(), `${name}:0`, { database: 0, words: ['(skipped)', String(count)] });
+    return this.#notice(this.#options.name, '(skipped)', String(count));
+  }
+
+  /** It has the form of a command from `host:port`, because clients parse every line. */
+  #notice(node: string, ...words: string[]): string {
+    return monitorLine(this.#options.clock.wallMs(), `${node}:0`, { database: 0, words });
   }
 
   #deliver(lines: string): void {
