@@ -1,4 +1,4 @@
-/** `npm run bench -- all`: every command whose figures `README.md` shows. */
+/** `npm run bench -- all`: the commands behind most tables of `README.md`. */
 import { spawn, spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -35,10 +35,10 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
 
 export const allSuite = defineSuite({
   name: 'all',
-  summary: 'every figure of bench/README.md',
+  summary: 'the main run of bench/README.md',
   about: `
 Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. On two cores, scale takes about 30 minutes, and the rest about 50.
+fails does not stop the others. On two slow cores, the run takes about two and a half hours.
 Requires redis-server and etcd on the PATH.`,
   epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
   options: {
