@@ -21,23 +21,45 @@ import { isWriting } from '../support/transaction-history.js';
 import { History } from './history.js';
 import { awaitNoIntents } from './intents.js';
 import { Load } from './load.js';
-import { createTransactionWorkloads } from './transaction-workloads.js';
+import {
+  createExpiryWorkload,
+  createTransactionWorkloads,
+  LONG_TTL_MS_MAX,
+} from './transaction-workloads.js';
+import type { Workload } from './workloads.js';
 
-const BUGS = [
-  { part: 'read-only transaction makes no second pass', isSlow: false },
-  { part: 'does not lock the keys that it only reads', isSlow: false },
-  { part: 'hides the writes of earlier participants', isSlow: false },
-  { part: 'though the arbiter has reported its commit', isSlow: false },
-  { part: 'evaluates expiry only as it locks', isSlow: true },
-  { part: 'expired form drops the mark', isSlow: true },
-].map(({ part, isSlow }) => ({ ...transactionBug(part), isSlow }));
-const SLOW_MS = 60;
 const INTERVAL_MS = 5;
 const COMMITS_MIN = 100;
+const EXPIRIES_MIN = 20;
 const CATCH_MS_MAX = 300_000;
 
+interface Setting {
+  readonly workloads: () => Workload[];
+  /** See {@link slowDown}. */
+  readonly delayMs?: number;
+}
+
+const ALL: Setting = { workloads: () => createTransactionWorkloads(INTERVAL_MS) };
+const ALL_DELAYED: Setting = { ...ALL, delayMs: 60 };
+/** All workloads together saturate this process, so that a key expires before the next request of its client arrives. */
+const EXPIRY_DELAYED: Setting = { workloads: () => [createExpiryWorkload()], delayMs: LONG_TTL_MS_MAX + 100 };
+
+const BUGS = [
+  { part: 'read-only transaction makes no second pass', setting: ALL },
+  { part: 'does not lock the keys that it only reads', setting: ALL },
+  { part: 'hides the writes of earlier participants', setting: ALL },
+  { part: 'though the arbiter has reported its commit', setting: ALL },
+  { part: 'evaluates expiry only as it locks', setting: EXPIRY_DELAYED },
+  { part: 'expired form drops the mark', setting: ALL_DELAYED },
+].map(({ part, setting }) => ({ ...transactionBug(part), setting }));
+
 /** Runs the workloads on a fresh cluster until the history is conclusive. Then it ends as a torture run does. */
-async function historyOnce(t: Test, isConclusive: (history: History) => boolean): Promise<History> {
+async function historyOnce(
+  t: Test,
+  { workloads, delayMs }: Setting,
+  isConclusive: (history: History) => boolean,
+): Promise<History> {
+  if (delayMs !== undefined) t.teardown(slowDown(delayMs));
   const plan = await planCluster({ nodes: 4, http: '127.0.0.1:0' });
   const { nodes } = await closedWith(
     t,
@@ -47,7 +69,7 @@ async function historyOnce(t: Test, isConclusive: (history: History) => boolean)
   const history = new History();
   const load = new Load({ cluster: { endpoints }, library, history, seed: 1 });
   t.teardown(() => load.close());
-  await load.start(createTransactionWorkloads(INTERVAL_MS));
+  await load.start(workloads());
   await until('the history is conclusive', () => isConclusive(history), CATCH_MS_MAX).finally(() =>
     load.stop(),
   );
@@ -57,13 +79,13 @@ async function historyOnce(t: Test, isConclusive: (history: History) => boolean)
 }
 
 /** Delays the locks and the MGET reads of one key in each group by more than a TTL, as a slow link does. */
-function slowDown(): () => void {
+function slowDown(delayMs: number): () => void {
   const [{ lock }, { get }] = [Steps.prototype, Coordinator.prototype];
   const isSlow = (key: Uint8Array) => latin1(key).endsWith(':1');
   return undoAll(
     patch(Steps.prototype, {
       async lock(key, ...rest) {
-        if (isSlow(key)) await sleep(SLOW_MS);
+        if (isSlow(key)) await sleep(delayMs);
         return lock.call(this, key, ...rest);
       },
     }),
@@ -71,23 +93,21 @@ function slowDown(): () => void {
       get(key, ...rest) {
         if (!(rest[2] instanceof ManyValues && isSlow(key.key()))) return get.call(this, key, ...rest);
         const copy = key.copy();
-        setTimeout(() => get.call(this, copy, ...rest), 2 * SLOW_MS);
+        setTimeout(() => get.call(this, copy, ...rest), 2 * delayMs);
       },
     }),
   );
 }
 
-for (const { name, plant, isSlow } of BUGS)
+for (const { name, plant, setting } of BUGS)
   t.test(`planted: ${name}`, async (t) => {
     t.teardown(plant());
-    if (isSlow) t.teardown(slowDown());
     const isCaught = (history: History) =>
       checkSerializability(history.timedTransactions).kind === 'violation';
-    t.ok(isCaught(await historyOnce(t, isCaught)));
+    t.ok(isCaught(await historyOnce(t, setting, isCaught)));
   });
 
 t.test('without a bug, every protocol commits, and the history is strictly serializable', async (t) => {
-  t.teardown(slowDown());
   const isConclusive = ({ transactions }: History) => {
     const commits = transactions.filter(
       ({ outcome, accesses }) => outcome === 'ok' && accesses.filter(isWriting).length > 1,
@@ -95,6 +115,14 @@ t.test('without a bug, every protocol commits, and the history is strictly seria
     const hasCommitted = (protocol: string) => commits.some(({ by }) => by.startsWith(protocol));
     return commits.length >= COMMITS_MIN && ['redis', 'library', 'http'].every(hasCommitted);
   };
-  const { timedTransactions } = await historyOnce(t, isConclusive);
+  const { timedTransactions } = await historyOnce(t, ALL_DELAYED, isConclusive);
+  t.equal(findSerializabilityProblem(timedTransactions), undefined);
+});
+
+t.test('without a bug, a transaction sees the expiry of a key while it waits for a lock', async (t) => {
+  const isConclusive = ({ transactions }: History) =>
+    transactions.filter(({ outcome, accesses }) => outcome === 'ok' && accesses.length > 1).length >=
+    EXPIRIES_MIN;
+  const { timedTransactions } = await historyOnce(t, EXPIRY_DELAYED, isConclusive);
   t.equal(findSerializabilityProblem(timedTransactions), undefined);
 });

@@ -16,15 +16,21 @@ import { hotKey, type Protocol, type Workload } from './workloads.js';
 
 const GROUP_KEYS = 4;
 const INTERVAL_MS = 100;
+/** A key must outlive its write and the start of the next transaction, also where a request takes longer than {@link drawTtlMs}. */
+export const LONG_TTL_MS_MAX = 300;
 
 export function createTransactionWorkloads(intervalMs = INTERVAL_MS): Workload[] {
   const workloads = [
     onGroup(ACCOUNT, ['redis', 'redis', 'library', 'http'], bank),
     onGroup('lists', ['redis', 'redis', 'redis', 'library', 'http'], lists),
     onGroup(LEASE, ['redis', 'redis', 'library'], leases),
-    onGroup('expiring', ['redis', 'http'], expiring),
+    createExpiryWorkload(),
   ];
   return workloads.map((workload) => ({ ...workload, intervalMs }));
+}
+
+export function createExpiryWorkload(): Workload {
+  return onGroup('expiring', ['redis', 'http'], expiring);
 }
 
 /** All keys of the group that this key belongs to. */
@@ -72,8 +78,10 @@ function expiring(worker: Worker, keys: readonly string[]): Program[] {
   const value = worker.uniqueName();
   // The read leaves the transaction time to validate between two writes.
   if (worker.name.startsWith('http')) return [[{ kind: 'set', key: ticker, value }], snapshotOf([keys[3]!])];
+  const { random } = worker;
+  const ttlMs = random.below(2) === 0 ? drawTtlMs(random) : 1 + random.below(LONG_TTL_MS_MAX);
   return [
-    [{ kind: 'set', key: lease, value, ttlMs: drawTtlMs(worker.random) }],
+    [{ kind: 'set', key: lease, value, ttlMs }],
     [...snapshotOf([lease, ticker]), { kind: 'set', key: result, value }],
   ];
 }
