@@ -28,6 +28,7 @@ export interface Pipeline {
 }
 
 const VALUE_CHARS_SHOWN = 48;
+const MACHINE_CLOCK = { monotonicMs: () => performance.now(), wallMs: () => Date.now() };
 
 export class History {
   readonly byKey = new Map<string, Operation[]>();
@@ -36,21 +37,29 @@ export class History {
   readonly transactions: RecordedTransaction[] = [];
   /** Operations that have ended. */
   count = 0;
-  readonly #originMs = performance.now();
+  readonly #clock: typeof MACHINE_CLOCK;
+  readonly #originMs: number;
   /** The range of the wall clock's offset from {@link nowMs}. It widens if the machine's clock is adjusted. */
   readonly #offsetMs = { min: Infinity, max: -Infinity };
 
+  constructor(clock = MACHINE_CLOCK) {
+    this.#clock = clock;
+    this.#originMs = clock.monotonicMs();
+  }
+
   nowMs(): number {
-    const nowMs = performance.now() - this.#originMs;
-    const offsetMs = Date.now() - nowMs;
-    this.#offsetMs.min = Math.min(this.#offsetMs.min, offsetMs);
-    this.#offsetMs.max = Math.max(this.#offsetMs.max, offsetMs);
+    const nowMs = this.#clock.monotonicMs() - this.#originMs;
+    const wallMs = this.#clock.wallMs();
+    // A pause between the readings must not count as an adjustment: it would widen every expiry window of the run.
+    const afterMs = this.#clock.monotonicMs() - this.#originMs;
+    this.#offsetMs.min = Math.min(this.#offsetMs.min, wallMs - nowMs);
+    this.#offsetMs.max = Math.max(this.#offsetMs.max, wallMs - afterMs);
     return nowMs;
   }
 
   /** {@link transactions} with the times of expiry: all nodes share this machine's clock. */
   get timedTransactions(): Transaction[] {
-    return withExpiryWindows(this.transactions, 1 + this.#offsetMs.max - this.#offsetMs.min);
+    return withExpiryWindows(this.transactions, 1 + Math.max(0, this.#offsetMs.max - this.#offsetMs.min));
   }
 
   get operations(): Operation[] {
