@@ -1,6 +1,6 @@
 /** `kvcli monitor`: prints the commands that all nodes receive, one per line. */
 import { latin1 } from '../../src/base/bytes.js';
-import { monitorJson } from '../../src/wire/resp/monitor-line.js';
+import { isNoticeLine, monitorJson } from '../../src/wire/resp/monitor-line.js';
 import type { Reply } from '../../src/wire/resp/reply-reader.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { errorOfReply } from '../redis/error-reply.js';
@@ -18,7 +18,7 @@ export async function monitor(session: Session, limit = Number.POSITIVE_INFINITY
     // A node escapes all other bytes, but the terminal must not depend on that.
     const line = 'bytes' in reply ? latin1(reply.bytes).replace(/[^ -~]/g, '?') : '';
     if (line !== 'OK') {
-      shown++;
+      if (!isNoticeLine(line)) shown++;
       await (settings.json ? writeJson(output, monitorJson(line) ?? { line }) : writeLine(output, line));
     } else if (output.isTerminal && !settings.json)
       output.note(output.errorColour.dim('(waiting for commands; Ctrl-C stops)'));

@@ -159,21 +159,26 @@ t.test('a monitor that does not read is disconnected', async (t) => {
 });
 
 t.test('kvcli prints lines or JSON, up to its limit', async (t) => {
-  const printed = async (...options: string[]) => {
+  const printed = async (intervalMs: number, ...options: string[]) => {
     let timer = cluster.clock.setTimer(0, function again() {
       writer.send('ECHO hi\r\n');
-      timer = cluster.clock.setTimer(20, again);
+      timer = cluster.clock.setTimer(intervalMs, again);
     });
     const result = await kvcli(cluster, 'a', 'monitor', '--limit', '2', ...options);
     cluster.clock.clearTimer(timer);
     t.equal(result.exitCode, 0);
     return result;
   };
-  t.matchStrict((await printed()).text, /^([\d.]+ \[0 \S+\] "ECHO" "hi"\n){2}$/);
+  t.matchStrict((await printed(20)).text, /^([\d.]+ \[0 \S+\] "ECHO" "hi"\n){2}$/);
   t.strictSame(
-    (await printed('--json')).json().map(({ args }) => args),
+    (await printed(20, '--json')).json().map(({ args }) => args),
     Array(2).fill(['ECHO', 'hi']),
   );
+  await cluster.stop('c');
+  const { text } = await printed(3000);
+  t.matchStrict(text, /"[(]missing[)]"/);
+  t.equal(text.match(/"ECHO"/g)?.length, 2, 'a notice is not a command');
+  await cluster.until(cluster.start('c'));
 });
 
 t.test('the HTTP stream has an event for each command, until access is revoked', async (t) => {

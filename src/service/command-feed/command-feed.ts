@@ -7,7 +7,7 @@
  */
 import { definite, type KvError } from '../../base/errors.js';
 import { handle } from '../../wire/peer-rpc.js';
-import { type MonitoredCommand, monitorLine } from '../../wire/resp/monitor-line.js';
+import { type MonitoredCommand, monitorLine, noticeLine } from '../../wire/resp/monitor-line.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from '../pubsub/link.js';
 import { feedProblem } from './access.js';
@@ -148,7 +148,7 @@ export class CommandFeed {
     for (const link of this.#options.links())
       link
         .call(MONITOR_INTEREST, { wanted: true }, ACKNOWLEDGE_TIMEOUT_MS)
-        .catch(() => this.#deliver(this.#notice(link.name, '(missing)')));
+        .catch(() => this.#deliver(noticeLine(this.#options.clock.wallMs(), link.name, ['(missing)'])));
   }
 
   #flush(): void {
@@ -168,12 +168,7 @@ export class CommandFeed {
   }
 
   #skipNotice(count: number): string {
-    return this.#notice(this.#options.name, '(skipped)', String(count));
-  }
-
-  /** It has the form of a command from `host:port`, because clients parse every line. */
-  #notice(node: string, ...words: string[]): string {
-    return monitorLine(this.#options.clock.wallMs(), `${node}:0`, { database: 0, words });
+    return noticeLine(this.#options.clock.wallMs(), this.#options.name, ['(skipped)', String(count)]);
   }
 
   #deliver(lines: string): void {

@@ -41,6 +41,19 @@ export function monitorLine(
   return `${(wallMs / 1000).toFixed(6)} [${database} ${client.replace(/[^!#-~]/g, '?')}] ${shown.join(' ')}`;
 }
 
+/** A notice about a node. It has the form of a command from port 0, because clients parse every line. */
+export function noticeLine(
+  wallMs: number,
+  node: string,
+  words: readonly [`(${string})`, ...string[]],
+): string {
+  return monitorLine(wallMs, `${node}:0`, { database: 0, words });
+}
+
+export function isNoticeLine(line: string): boolean {
+  return /^\S+ \[0 \S*:0\] "\(/.test(line);
+}
+
 function quoted(word: Word): string {
   const bytes = toBytes(word);
   let end = Math.min(bytes.length, WORD_BYTES_MAX);
