@@ -41,6 +41,9 @@ export const TOO_LONG = Symbol('too long');
 export type GiveUp = 'early' | 'late';
 /** Of `atomicSteps`: up to half a second. */
 const LATE_SHARE = 1 / 4;
+/** Locking a value of this size and passing it to the worker costs about `loopSteps`, so its run may take as many more instead. */
+const VALUE_BYTES_PER_LOOP = 256 * 1024;
+const VALUE_BYTES_MIN = VALUE_BYTES_PER_LOOP / 4;
 
 const FEW_ITEMS_MAX = 4096;
 const ITEM_STEPS = 400;
@@ -140,15 +143,24 @@ export class WorkBudget {
     return allowance === undefined ? POSTPONED : (this.#runWithin(allowance, ticket, run) as T);
   }
 
-  /** {@link attempt} for a run that can move to the worker instead. @throws what `run` throws. */
+  /**
+   * {@link attempt} for a run that can move to the worker instead.
+   * @param valueBytes of the largest value that would move with it. The run gives up later for it, but never after `late`.
+   * @throws what `run` throws.
+   */
   attemptIfShort<T>(
     ticket: Ticket,
     run: () => T,
     when: GiveUp = 'early',
+    valueBytes = 0,
   ): T | typeof POSTPONED | typeof TOO_LONG {
     const allowance = this.#admit(ticket);
     if (allowance === undefined) return POSTPONED;
-    return this.#runWithin(allowance.kind === 'whole' ? this.#allowances[when] : allowance, ticket, run);
+    return this.#runWithin(
+      allowance.kind === 'whole' ? this.#loopAllowance(when, valueBytes) : allowance,
+      ticket,
+      run,
+    );
   }
 
   /** {@link attempt} for a caller that cannot wait. Other long work makes up for it. */
@@ -233,6 +245,13 @@ export class WorkBudget {
     if (this.#mayRunLong(ticket)) return this.#allowances.whole;
     if (ticket.state !== 'short') return undefined;
     return this.#shortSteps < this.limits.turnSteps ? this.#allowances.trial : this.#allowances.minimal;
+  }
+
+  #loopAllowance(when: GiveUp, valueBytes: number): Allowance {
+    const base = this.#allowances[when];
+    if (valueBytes < VALUE_BYTES_MIN) return base;
+    const steps = Math.floor(base.stepsMax * (1 + valueBytes / VALUE_BYTES_PER_LOOP));
+    return { ...base, stepsMax: Math.min(steps, this.#allowances.late.stepsMax) };
   }
 
   #mayRunLong({ state, turn, steps }: Ticket): boolean {

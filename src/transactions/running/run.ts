@@ -29,6 +29,8 @@ export interface RunInput {
   readonly nowMs: number;
   /** The part of the states for which this transaction pays. */
   readonly stateBytes: number;
+  /** Of the largest string; a large collection moves only with its root. Only a run without locks has it. */
+  readonly valueBytes?: number;
 }
 
 /** A run counts if it is not void, and the states that it saw held at one instant. */

@@ -230,7 +230,7 @@ export class Runner<R> {
   /** There is no run if it was postponed. */
   #evaluate(
     ticket: Ticket,
-    { states, nowMs, stateBytes }: RunInput,
+    { states, nowMs, stateBytes, valueBytes }: RunInput,
   ): { view: TransactionView; run: Run<R> | typeof TOO_LONG | undefined } {
     this.pages.onRun();
     const onKept = (bytes: number) => this.#job.memory?.cover(stateBytes + this.#job.listedBytes + bytes);
@@ -250,7 +250,7 @@ export class Runner<R> {
     try {
       const evaluate = () => this.#request.run(view);
       const result = this.#mayLeave
-        ? this.#work.attemptIfShort(ticket, evaluate)
+        ? this.#work.attemptIfShort(ticket, evaluate, 'early', valueBytes)
         : this.#work.attempt(ticket, evaluate);
       if (result === TOO_LONG) run = TOO_LONG;
       else if (result !== POSTPONED)
@@ -269,9 +269,13 @@ export class Runner<R> {
 
   #inputOf(states: ReadonlyMap<string, FoundKey>, wallMs: number): RunInput {
     let stateBytes = 0;
+    let valueBytes = 0;
     // A write to one key runs on the proposer's record, which its whole batch shares.
-    if (states.size > 1 || this.#job.isReadOnly)
-      for (const { value } of states.values()) stateBytes += heldBytesOf(value);
-    return { states, nowMs: this.#clock.next(wallMs), stateBytes };
+    const paysForStates = states.size > 1 || this.#job.isReadOnly;
+    for (const { value } of states.values()) {
+      if (paysForStates) stateBytes += heldBytesOf(value);
+      if (value instanceof Uint8Array) valueBytes = Math.max(valueBytes, value.length);
+    }
+    return { states, nowMs: this.#clock.next(wallMs), stateBytes, valueBytes };
   }
 }
