@@ -266,14 +266,14 @@ class Simulation {
     const settled = [await this.#settle('after the faults')];
     if (transactions !== undefined) {
       const startMs = this.#now;
-      const allowanceMs = transactions.finalRoundTrips * roundTripMs(this.#options);
-      this.#recoveryMs = RECOVERY_MS + allowanceMs;
-      await cluster.until(
-        transactions.useEverywhere((problem) => this.#isTooLate(problem)),
-        this.#recoveryMs * 4,
-      );
+      const allowanceMs = () => transactions.finalRoundTrips * roundTripMs(this.#options);
+      const isTooLate = (problem: string) => {
+        this.#recoveryMs = RECOVERY_MS + allowanceMs();
+        return this.#isTooLate(problem);
+      };
+      await cluster.until(transactions.useEverywhere(isTooLate), (RECOVERY_MS + allowanceMs()) * 4);
       // Unused time could hide a stuck key in the writes that follow.
-      this.#recoveryMs = RECOVERY_MS + Math.min(allowanceMs, Math.ceil(this.#now - startMs));
+      this.#recoveryMs = RECOVERY_MS + Math.min(allowanceMs(), Math.ceil(this.#now - startMs));
     }
     await this.#everywhere(all, (name, client, key) => this.#writeAgain(name, client, key));
     await watches?.awaitLatest('after the last writes', this.#now + QUIET_MS);

@@ -33,9 +33,12 @@ export class RedisTransactionPort implements TransactionPort {
     { name: 'script with undeclared keys', run: (steps) => this.#script(steps, steps.slice(0, 1)) },
   ];
   readonly #port: RedisPort;
+  readonly #onElements: ((count: number) => void) | undefined;
 
-  constructor(port: RedisPort) {
+  /** @param onElements gets the size of each collection that is read outside of MULTI and scripts. */
+  constructor(port: RedisPort, onElements?: (count: number) => void) {
     this.#port = port;
+    this.#onElements = onElements;
   }
 
   get where(): string {
@@ -43,7 +46,10 @@ export class RedisTransactionPort implements TransactionPort {
   }
 
   runAlone(step: Step): Promise<Outcome> {
-    return this.#ask(commandOf(step), (reply) => accessesOf([step], [reply]));
+    return this.#ask(commandOf(step), (reply) => {
+      if (reply.kind === 'array') this.#onElements?.(reply.items.length);
+      return accessesOf([step], [reply]);
+    });
   }
 
   getMany(keys: readonly string[]): Promise<Outcome> {

@@ -34,6 +34,8 @@ export class TransactionWorkload {
   readonly #random: SeededRandom;
   readonly #groups: readonly Group[];
   readonly #clients: TransactionClient[] = [];
+  /** The elements that {@link useEverywhere} has received in streamed replies. */
+  #streamedElements = 0;
 
   constructor(context: WorkloadContext, values: Values) {
     this.#context = context;
@@ -72,9 +74,15 @@ export class TransactionWorkload {
     await Promise.all([...clients, this.#repeat(4 * thinkMs, () => this.#glimpse())]);
   }
 
-  /** The round trips that {@link useEverywhere} may take, one after the other. */
+  /**
+   * The round trips that {@link useEverywhere} may take, one after the other. They grow with each streamed reply: a node that is no
+   * replica fetches the pages piece by piece, and a piece may hold just one element.
+   */
   get finalRoundTrips(): number {
-    return this.#context.cluster.names.length * this.#groups.length * ROUND_TRIPS_PER_GROUP;
+    return (
+      this.#context.cluster.names.length * this.#groups.length * ROUND_TRIPS_PER_GROUP +
+      this.#streamedElements
+    );
   }
 
   /**
@@ -82,8 +90,11 @@ export class TransactionWorkload {
    * @param isTooLate is given each failure, and says whether to give up.
    */
   async useEverywhere(isTooLate: (problem: string) => boolean): Promise<void> {
+    const onElements = (count: number) => {
+      if (this.#context.options.large) this.#streamedElements += count;
+    };
     for (const node of this.#context.cluster.names) {
-      const client = this.#client('last', this.#redisPort('last', node));
+      const client = this.#client('last', this.#redisPort('last', node, onElements));
       for (const group of this.#groups)
         for (const run of [() => client.readAll(group), () => client.update(group)])
           await this.#retry(run, (error) =>
@@ -128,8 +139,11 @@ export class TransactionWorkload {
     return answer;
   }
 
-  #redisPort(host: string, node: string): TransactionPort {
-    return new RedisTransactionPort(new RedisPort(this.#context.cluster, this.#random, host, node));
+  #redisPort(host: string, node: string, onElements?: (count: number) => void): TransactionPort {
+    return new RedisTransactionPort(
+      new RedisPort(this.#context.cluster, this.#random, host, node),
+      onElements,
+    );
   }
 
   async #libraryPort(host: string): Promise<TransactionPort> {

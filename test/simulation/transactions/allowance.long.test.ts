@@ -1,0 +1,57 @@
+/** The time that the liveness check allows for the final transactions. */
+import t from 'tap';
+import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { Cluster } from '../../support/cluster.js';
+import { History } from '../history.js';
+import { keysOf } from '../keys.js';
+import { drawOptions, type GivenOptions, roundTripMs } from '../options.js';
+import { pageOptionsOf } from '../pages/page-watch.js';
+import { RedisPort } from '../redis-port.js';
+import { Transcript } from '../transcript.js';
+import { Values } from '../values.js';
+import { groupsOf } from './groups.js';
+import { isFailure } from './port.js';
+import { RedisTransactionPort } from './redis-port.js';
+import { TransactionWorkload } from './workload.js';
+
+/** Runs them without faults on collections of 150 elements. The results are in round trips. */
+async function finalTransactions(given: GivenOptions, pieceBytes?: number) {
+  const options = drawOptions(1, { transactions: true, pages: true, delayMs: [0.1, 60], ...given });
+  const cluster = new Cluster({
+    seed: options.seed,
+    nodes: [...'abcdef'],
+    delayMs: options.delayMs,
+    options: { ...pageOptionsOf(options), pieceBytes, cacheBytes: 4096 },
+  });
+  for (const name of cluster.names) await cluster.until(cluster.start(name));
+  await cluster.linked();
+  await cluster.settled();
+  const port = new RedisTransactionPort(new RedisPort(cluster, new SeededRandom(1), 'writer', 'a'));
+  for (const key of groupsOf(options).flatMap(({ keys }) => keys)) {
+    const outcome = await cluster.until(port.runAlone({ kind: 'append', key, value: 'x'.repeat(150) }));
+    if (isFailure(outcome)) throw new Error(outcome.message);
+  }
+  const transcript = new Transcript(cluster.clock, undefined);
+  const context = { options, cluster, keys: keysOf(options), history: new History(3), transcript, endMs: 0 };
+  const workload = new TransactionWorkload(context, new Values());
+  const fixed = workload.finalRoundTrips;
+  const startMs = cluster.clock.monotonicMs();
+  await cluster.until(
+    workload.useEverywhere(() => false),
+    600_000,
+  );
+  const taken = (cluster.clock.monotonicMs() - startMs) / roundTripMs(options);
+  return { fixed, taken, allowed: workload.finalRoundTrips };
+}
+
+t.test('whole replies fit the fixed allowance, and add nothing to it', async (t) => {
+  const { fixed, taken, allowed } = await finalTransactions({});
+  t.ok(taken <= fixed, `${taken} of ${fixed} round trips`);
+  t.equal(allowed, fixed);
+});
+
+t.test('replies in tiny pieces need more, and get it', async (t) => {
+  const { fixed, taken, allowed } = await finalTransactions({ large: true }, 48);
+  t.ok(taken > fixed, `${taken} round trips exceed ${fixed}`);
+  t.ok(taken <= allowed, `and stay within ${allowed}`);
+});
