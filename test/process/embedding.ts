@@ -1,7 +1,9 @@
 /** Checks `quoral/server` in a project that has the package installed: its page, its types, and its effect on a process. */
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { buildSync } from 'esbuild';
 import type { Test } from 'tap';
 import { codeBlocks, readPage } from '../docs/pages.js';
 import { projectRoot } from '../support/project-root.js';
@@ -62,7 +64,13 @@ export async function checkEmbedding(t: Test, project: string): Promise<void> {
   const tsc = join(projectRoot(), 'node_modules/.bin/tsc');
   t.strictSame(run(tsc, '-p', '.'), { status: 0, stdout: '', stderr: '' }, 'a consumer type-checks');
 
-  copyFileSync(new URL('./fixtures/embedding-program.js', import.meta.url), join(project, 'host.mjs'));
+  buildSync({
+    entryPoints: [fileURLToPath(new URL('./fixtures/embedding-program.js', import.meta.url))],
+    outfile: join(project, 'host.mjs'),
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+  });
   t.strictSame(
     run(process.execPath, 'host.mjs'),
     { status: 0, stdout: 'unchanged\n', stderr: '' },
