@@ -6,7 +6,7 @@ import { History } from '../history.js';
 import { keysOf } from '../keys.js';
 import { drawOptions, type GivenOptions, roundTripMs } from '../options.js';
 import { pageOptionsOf } from '../pages/page-watch.js';
-import { RedisPort } from '../redis-port.js';
+import { errorAnswer, RedisPort } from '../redis-port.js';
 import { Transcript } from '../transcript.js';
 import { Values } from '../values.js';
 import { groupsOf } from './groups.js';
@@ -14,9 +14,14 @@ import { isFailure } from './port.js';
 import { RedisTransactionPort } from './redis-port.js';
 import { TransactionWorkload } from './workload.js';
 
-/** Runs them without faults on collections of 150 elements. The results are in round trips. */
+/** Its clients often choose WATCH, the only method whose reads are streamed. */
+const SEED = 4;
+/** Few enough that a streamed read ends before its client's timeout. */
+const ELEMENTS = 40;
+
+/** Runs them without faults. Times are in round trips. */
 async function finalTransactions(given: GivenOptions, pieceBytes?: number) {
-  const options = drawOptions(1, { transactions: true, pages: true, delayMs: [0.1, 60], ...given });
+  const options = drawOptions(SEED, { transactions: true, pages: true, delayMs: [0.1, 60], ...given });
   const cluster = new Cluster({
     seed: options.seed,
     nodes: [...'abcdef'],
@@ -28,20 +33,24 @@ async function finalTransactions(given: GivenOptions, pieceBytes?: number) {
   await cluster.settled();
   const port = new RedisTransactionPort(new RedisPort(cluster, new SeededRandom(1), 'writer', 'a'));
   for (const key of groupsOf(options).flatMap(({ keys }) => keys)) {
-    const outcome = await cluster.until(port.runAlone({ kind: 'append', key, value: 'x'.repeat(150) }));
+    const outcome = await cluster.until(port.runAlone({ kind: 'append', key, value: 'x'.repeat(ELEMENTS) }));
     if (isFailure(outcome)) throw new Error(outcome.message);
   }
   const transcript = new Transcript(cluster.clock, undefined);
   const context = { options, cluster, keys: keysOf(options), history: new History(3), transcript, endMs: 0 };
   const workload = new TransactionWorkload(context, new Values());
   const fixed = workload.finalRoundTrips;
+  const problems: string[] = [];
   const startMs = cluster.clock.monotonicMs();
   await cluster.until(
-    workload.useEverywhere(() => false),
+    workload.useEverywhere((problem) => {
+      problems.push(problem);
+      return false;
+    }),
     600_000,
   );
   const taken = (cluster.clock.monotonicMs() - startMs) / roundTripMs(options);
-  return { fixed, taken, allowed: workload.finalRoundTrips };
+  return { fixed, taken, allowed: workload.finalRoundTrips, problems };
 }
 
 t.test('whole replies fit the fixed allowance, and add nothing to it', async (t) => {
@@ -51,7 +60,20 @@ t.test('whole replies fit the fixed allowance, and add nothing to it', async (t)
 });
 
 t.test('replies in tiny pieces need more, and get it', async (t) => {
-  const { fixed, taken, allowed } = await finalTransactions({ large: true }, 48);
+  const { fixed, taken, allowed, problems } = await finalTransactions({ large: true }, 48);
+  t.strictSame(problems, [], 'no time went into failed attempts');
   t.ok(taken > fixed, `${taken} round trips exceed ${fixed}`);
   t.ok(taken <= allowed, `and stay within ${allowed}`);
+});
+
+t.test('the reads of a failed attempt add nothing, so retries cannot postpone the limit', async (t) => {
+  const { prototype } = RedisTransactionPort;
+  t.capture(prototype, 'multi', async () => errorAnswer('BUSY try again'));
+  const steps = t.capture(prototype, 'runAlone', prototype.runAlone);
+  const { fixed, allowed } = await finalTransactions({ large: true }, 200);
+  t.ok(
+    steps().some(({ args }) => args[0].kind === 'get'),
+    'an attempt read a collection before its EXEC failed',
+  );
+  t.equal(allowed, fixed);
 });

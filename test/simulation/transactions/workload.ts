@@ -34,7 +34,7 @@ export class TransactionWorkload {
   readonly #random: SeededRandom;
   readonly #groups: readonly Group[];
   readonly #clients: TransactionClient[] = [];
-  /** The elements that {@link useEverywhere} has received in streamed replies. */
+  /** The elements that the successful attempts of {@link useEverywhere} have received in streamed replies. */
   #streamedElements = 0;
 
   constructor(context: WorkloadContext, values: Values) {
@@ -90,25 +90,34 @@ export class TransactionWorkload {
    * @param isTooLate is given each failure, and says whether to give up.
    */
   async useEverywhere(isTooLate: (problem: string) => boolean): Promise<void> {
+    let attemptElements = 0;
     const onElements = (count: number) => {
-      if (this.#context.options.large) this.#streamedElements += count;
+      attemptElements += count;
     };
     for (const node of this.#context.cluster.names) {
       const client = this.#client('last', this.#redisPort('last', node, onElements));
       for (const group of this.#groups)
-        for (const run of [() => client.readAll(group), () => client.update(group)])
-          await this.#retry(run, (error) =>
+        for (const run of [() => client.readAll(group), () => client.update(group)]) {
+          const attempt = () => {
+            attemptElements = 0;
+            return run();
+          };
+          const hasSucceeded = await this.#retry(attempt, (error) =>
             isTooLate(`${node} cannot use ${group.keys.join(', ')}: ${error}`),
           );
+          if (hasSucceeded && this.#context.options.large) this.#streamedElements += attemptElements;
+        }
       await client.close();
     }
   }
 
-  async #retry(run: () => Promise<Outcome>, isTooLate: (error: string) => boolean): Promise<void> {
+  /** @returns false if it gave up. */
+  async #retry(run: () => Promise<Outcome>, isTooLate: (error: string) => boolean): Promise<boolean> {
     for (let outcome = await run(); isFailure(outcome); outcome = await run()) {
-      if (isTooLate(`${outcome.code} ${outcome.message}`)) return;
+      if (isTooLate(`${outcome.code} ${outcome.message}`)) return false;
       await this.#pause(RETRY_MS);
     }
+    return true;
   }
 
   /** Reads values in the ways that bypass quorum reads: a page of a scan, and a read of one replica. */
