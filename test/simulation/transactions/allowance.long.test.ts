@@ -22,15 +22,12 @@ const ELEMENTS = 40;
 /** Runs them without faults. Times are in round trips. */
 async function finalTransactions(given: GivenOptions, pieceBytes?: number) {
   const options = drawOptions(SEED, { transactions: true, pages: true, delayMs: [0.1, 60], ...given });
-  const cluster = new Cluster({
+  const cluster = await Cluster.joined({
     seed: options.seed,
     nodes: [...'abcdef'],
     delayMs: options.delayMs,
     options: { ...pageOptionsOf(options), pieceBytes, cacheBytes: 4096 },
   });
-  for (const name of cluster.names) await cluster.until(cluster.start(name));
-  await cluster.linked();
-  await cluster.settled();
   const port = new RedisTransactionPort(new RedisPort(cluster, new SeededRandom(1), 'writer', 'a'));
   for (const key of groupsOf(options).flatMap(({ keys }) => keys)) {
     const outcome = await cluster.until(port.runAlone({ kind: 'append', key, value: 'x'.repeat(ELEMENTS) }));

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { SystemClock } from '../../../src/os/system-clock.js';
 import { systemRandom } from '../../../src/os/system-random.js';
 import { lockedDirectory } from '../../../src/server/locked-directory.js';
 import { LogEngine } from '../../../src/storage/log/log-engine.js';
 import { storageEngineContract } from '../../contract/storage-engine.js';
+import { until } from '../../process/program.js';
 import { openTargets } from '../../support/open-files.js';
 import { skip } from '../../support/skip.js';
 
@@ -51,9 +51,15 @@ t.test('an open iterator keeps its content through merges, and pins no later fil
   await write([1, 2, 3, 4], 0);
   const iterator = engine.iterate({ from: Uint8Array.of(0, 0), to: Uint8Array.of(1, 0) });
   while (engine.use!.merges < 12) await write([1, 2, 5], 1);
-  let pinned = countPinned();
   // The thread pool may delete a file before it closes it. A pinned file stays open however long this waits.
-  for (let tries = 0; pinned > 2 && tries < 500; tries++) pinned = await delay(10).then(countPinned);
+  const pinned = await until(
+    'at most two deleted files are open',
+    () => {
+      const count = countPinned();
+      return count <= 2 && count;
+    },
+    5000,
+  );
   t.ok(pinned > 0 && pinned <= 2, `${pinned} deleted files are open`);
   const entries = await iterator.next(10);
   await iterator.close();
