@@ -60,6 +60,12 @@ t.test(
     t.teardown(() => rmSync(folder, { recursive: true, force: true }));
     const dockerfile = await printed('docker');
     const root = await build(dockerfile, folder);
+    const manifest = (path: string) => readFileSync(join(path, 'package.json'), 'utf8');
+    t.notOk(
+      JSON.parse(manifest(join(root, 'opt/quoral'))).scripts.prepare,
+      'npm has no install script to warn of',
+    );
+    t.equal(manifest(join(folder, 'stage0/build')), manifest(projectRoot()), 'packing restores the manifest');
     rmSync(join(folder, 'stage0'), { recursive: true });
     t.notOk(existsSync(join(root, 'opt/quoral/node_modules/typescript')), 'the build tools are left behind');
 
