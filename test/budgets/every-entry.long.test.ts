@@ -16,6 +16,7 @@ const { LARGEST_ROUTES, largestCommand, NOT_RUN, SEEDS } = await import('./large
 const { budgetRig, LIMIT, times, VALUE } = await import('./rig.js');
 
 const { SLOT_COUNT } = await import('../../src/ring/slot.js');
+const { RecordSync } = await import('../../src/service/system/record-sync.js');
 
 const WORK_LIMITS = { atomicSteps: 4_000_000, turnSteps: 80_000 };
 const METERED = /\/src\/(ops|collections|gateway|service|transactions|base\/glob)|every-entry/;
@@ -77,12 +78,26 @@ async function withinBudgets(run: () => Promise<string[]>): Promise<string[]> {
   return problems;
 }
 
+/**
+ * Counts the steps of the requests in `run`. Meanwhile the node does not poll its system records: reading the large function library
+ * would pay for half of a loop over the largest value.
+ */
+async function ownSteps<T>(run: () => Promise<T>): Promise<{ result: T; steps: number }> {
+  const { onTick } = RecordSync.prototype;
+  RecordSync.prototype.onTick = () => {};
+  try {
+    // A poll may be in flight.
+    await cluster.run(20);
+    const before = work.counters.steps;
+    return { result: await run(), steps: work.counters.steps - before };
+  } finally {
+    RecordSync.prototype.onTick = onTick;
+  }
+}
+
 async function metered(inputBytes: number, run: () => Promise<string[]>): Promise<string[]> {
-  await hottestBlock(METERED);
-  const before = work.counters.steps;
-  const problems = await run();
+  const { result: problems, steps } = await ownSteps(() => hottestBlock(METERED).then(run));
   const { count, where } = await hottestBlock(METERED);
-  const steps = work.counters.steps - before;
   const isMetered = count <= ITERATIONS_PER_STEP * steps + 4 * inputBytes + FREE_ITERATIONS;
   return isMetered
     ? problems
@@ -153,6 +168,11 @@ t.test('every HTTP route stays within the budgets', async (t) => {
   }
 });
 
+t.test('no background work counts as the steps of a request', async (t) => {
+  await seed('scripting');
+  t.equal((await ownSteps(() => cluster.run(60_000))).steps, 0);
+});
+
 const PLANTED: readonly (readonly [
   name: string,
   problem: RegExp,
@@ -162,13 +182,9 @@ const PLANTED: readonly (readonly [
     'loops over a value without spending',
     /unmetered iterations/,
     (context) =>
-      context.execute({ op: 'get' }, (reply, { entry }) => {
-        // Far more iterations than the steps of the read, or of background work meanwhile, would pay for.
-        const { value } = entry!;
-        let ones = 0;
-        for (let bit = 0; bit < 8 * value.length; bit++) ones += (value[bit >> 3]! >> (bit & 7)) & 1;
-        reply.integer(ones);
-      }),
+      context.execute({ op: 'get' }, (reply, { entry }) =>
+        reply.integer(entry!.value.reduce((sum, byte) => sum + byte)),
+      ),
   ],
   [
     'builds a large reply without reserving it',
