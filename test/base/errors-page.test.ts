@@ -1,4 +1,4 @@
-/** `cli/docs/errors.md` lists every error code, and states the limits that the code has. */
+/** `cli/docs/errors.md` lists every error code, and `cli/docs/limits.md` states the limits that the code has. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -22,7 +22,7 @@ t.test('the page has exactly one row for each error code', async (t) => {
 });
 
 t.test('the pages state the current key and value limits', async (t) => {
-  for (const name of ['errors.md', 'client.md']) {
+  for (const name of ['limits.md', 'client.md']) {
     t.ok(readPage(`cli/docs/${name}`).includes(`1 to ${KEY_BYTES_MAX} bytes`), name);
     t.ok(readPage(`cli/docs/${name}`).includes(`${VALUE_BYTES_MAX.toLocaleString('en-US')} bytes`), name);
   }

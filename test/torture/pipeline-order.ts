@@ -1,5 +1,5 @@
 /**
- * Checks the order within Redis pipelines, against the rule in `cli/docs/redis.md`.
+ * Checks the order within Redis pipelines, against the rule in `cli/docs/pipelines.md`.
  *
  * The replies of increments and reads place each of them in the sequence of its counter's values. The mode of a pipeline orders some of its
  * commands. If all commands took effect at some instant, these two orders form no cycle.

@@ -1,5 +1,5 @@
 /**
- * Defines which earlier commands of its connection a command must follow. `cli/docs/redis.md` states the same rule for
+ * Defines which earlier commands of its connection a command must follow. `cli/docs/pipelines.md` states the same rule for
  * users. Both waiting (`pipeline-order.ts`) and aborting (`unknown-outcomes.ts`) derive from it.
  */
 
