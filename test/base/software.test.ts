@@ -29,6 +29,6 @@ t.test(
 );
 
 t.test('the packages and images in the manual have the version of the package', async (t) => {
-  for (const page of ['README.md', 'cli/docs/deploy.md'])
+  for (const page of ['cli/docs/install.md', 'cli/docs/deploy.md'])
     t.strictSame([...new Set(read(page).match(/(?<=quoral(-client)?[-:])\d+\.\d+\.\d+/g))], [version], page);
 });

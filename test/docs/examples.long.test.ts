@@ -42,11 +42,10 @@ for (const page of inLong(PAGES, ['README.md'])) {
   t.test(`the commands of ${page} print what the page shows`, async (t) => {
     const text = readPage(page);
     const { cwd, env, basePort, pids } = await startDevCluster(t);
-    const printedPids = new Map([...text.matchAll(NODE_ROW)].map(([, name, pid]) => [pid!, pids.get(name!)]));
     const localize = (command: string) =>
       command
         .replace(/\b[78]40\d\b/g, (port) => `${Number(port) - 7400 + basePort}`)
-        .replace(/(?<=\bkill (?:-\w+ )?)\d+/g, (pid) => printedPids.get(pid) ?? 'no-such-node');
+        .replace(/\bPID +#.* (n\d+)$/, (_, name) => pids.get(name) ?? 'no-such-node');
     // Only the README starts with a brand-new cluster, and it shows how to wait for the initial rebalance.
     const steps = [...(page === 'README.md' ? [] : [WAIT_FOR_BALANCE]), ...stepsOf(text)];
     const commands = steps.map(({ command }) => localize(command));
@@ -87,6 +86,8 @@ async function startDevCluster(t: Test) {
   const [cwd, bin] = [join(directory, 'project'), join(directory, 'node_modules')];
   for (const folder of [cwd, bin]) mkdirSync(folder);
   symlinkSync(projectRoot(), join(bin, 'quoral'));
+  // The README's alias for kvcli is relative to a clone.
+  symlinkSync(join(projectRoot(), 'dist'), join(cwd, 'dist'));
   for (const name of ['kvcli', 'kvd']) {
     const program = join(projectRoot(), `dist/cli/${name}.js`);
     writeFileSync(join(bin, name), `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`, {

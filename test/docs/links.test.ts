@@ -1,6 +1,6 @@
-/** Links and file paths in the pages lead somewhere, and the README lists the manual. */
+/** Links and file paths in the pages lead somewhere, and an index lists every page. */
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import t from 'tap';
 import { projectRoot } from '../support/project-root.js';
 import { brokenLinks, pagesIn, readPage } from './pages.js';
@@ -34,11 +34,19 @@ t.test('every file that a page or a source file names in backticks exists', asyn
   t.strictSame(missing, []);
 });
 
-t.test('the README links to every page of the manual', async (t) => {
-  const readme = readPage('README.md');
-  const manual = pagesIn().filter((page) => /^(cli|src)\//.test(page));
-  t.strictSame(
-    manual.filter((page) => !readme.includes(`](${page})`)),
-    [],
-  );
-});
+t.test(
+  'the README links to both indexes, and they link to every page of the manual and the design',
+  async (t) => {
+    const [manual, tour] = ['cli/docs/README.md', 'src/README.md'];
+    const indexOf = (page: string) => {
+      if (page === manual || page === tour) return 'README.md';
+      return page.startsWith('cli/docs/') ? manual : tour;
+    };
+    const isListed = (page: string, index: string) =>
+      readPage(index).includes(`](${posix.relative(posix.dirname(index), page)})`);
+    t.strictSame(
+      pagesIn().filter((page) => /^(cli|src)\//.test(page) && !isListed(page, indexOf(page))),
+      [],
+    );
+  },
+);

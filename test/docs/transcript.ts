@@ -39,7 +39,10 @@ export async function runOnTerminal(
   options: { cwd: string; env: NodeJS.ProcessEnv },
 ): Promise<StepResult[]> {
   const script = commands.map((command) => `${command}\nstatus=$?; echo "<exit $status>"; (exit $status)`);
-  writeFileSync(join(options.cwd, '.steps'), `stty cols 160 rows 60\n${script.join('\n')}\n`);
+  writeFileSync(
+    join(options.cwd, '.steps'),
+    `shopt -s expand_aliases\nstty cols 160 rows 60\n${script.join('\n')}\n`,
+  );
   const args =
     process.platform === 'linux'
       ? ['-qc', 'bash .steps', '/dev/null']
