@@ -10,17 +10,7 @@ import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
 import type { Reply } from '../wire/resp/reply-reader.js';
 import { AtomicClient } from './atomic-client.js';
-import { on } from './collections/arguments.js';
-import {
-  asScore,
-  type ElementScan,
-  type ElementScanOptions,
-  inPairs,
-  type PageConverter,
-  scanElements,
-  singly,
-} from './collections/element-scan.js';
-import { asBytes, asText, type Converter } from './collections/results.js';
+import type { Converter } from './collections/results.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { ExpiryWarning } from './expiry-warning.js';
 import { completeReply, type LongRead } from './long-replies.js';
@@ -28,7 +18,6 @@ import type { ReadOptions, SetCollectionOptions, SetOptions } from './options/op
 import { expiryFields, setCollectionRequest } from './requests/atomic-requests.js';
 import {
   type Command,
-  type CommandArgument,
   commandRequest,
   EMPTY_REPLY,
   type FirstPiece,
@@ -92,50 +81,6 @@ export class CollectionClient extends AtomicClient {
     );
   }
 
-  /**
-   * Iterates over a hash of any size, a page at a time. A field that exists throughout is returned at least once; one that
-   * is added or deleted meanwhile may or may not be. `timeoutMs` applies to each page.
-   *
-   * `for await (const [field, value] of kv.hashScan('users', { match: 'a*' })) …`
-   */
-  hashScan(key: BytesLike, options: ElementScanOptions = NONE): ElementScan<[field: string, value: string]> {
-    return this.#scan('hscan', key, inPairs(asText, asText), options);
-  }
-
-  /** Like {@link hashScan}, but returns bytes. */
-  hashScanBuffers(
-    key: BytesLike,
-    options: ElementScanOptions = NONE,
-  ): ElementScan<[field: Uint8Array, value: Uint8Array]> {
-    return this.#scan('hscan', key, inPairs(asBytes, asBytes), options);
-  }
-
-  /** Iterates over a set, as {@link hashScan} does over a hash. */
-  setScan(key: BytesLike, options: ElementScanOptions = NONE): ElementScan<string> {
-    return this.#scan('sscan', key, singly(asText), options);
-  }
-
-  /** Like {@link setScan}, but returns bytes. */
-  setScanBuffers(key: BytesLike, options: ElementScanOptions = NONE): ElementScan<Uint8Array> {
-    return this.#scan('sscan', key, singly(asBytes), options);
-  }
-
-  /** Iterates over a sorted set in no particular order, as {@link hashScan} does over a hash. */
-  sortedSetScan(
-    key: BytesLike,
-    options: ElementScanOptions = NONE,
-  ): ElementScan<[member: string, score: number]> {
-    return this.#scan('zscan', key, inPairs(asText, asScore), options);
-  }
-
-  /** Like {@link sortedSetScan}, but returns bytes. */
-  sortedSetScanBuffers(
-    key: BytesLike,
-    options: ElementScanOptions = NONE,
-  ): ElementScan<[member: Uint8Array, score: number]> {
-    return this.#scan('zscan', key, inPairs(asBytes, asScore), options);
-  }
-
   protected async runCommand<T>(build: () => Command, convert: Converter<T>): Promise<T> {
     const command = build();
     const wait = waitArgumentOf(command.name, command.args);
@@ -176,21 +121,6 @@ export class CollectionClient extends AtomicClient {
     };
     const { timeoutMs = this.targetOf(key, options).timeoutMs, signal } = options;
     return (await this.runRequest(() => commitRequest(commit, undefined, { timeoutMs, signal }))) === true;
-  }
-
-  #scan<T>(
-    name: string,
-    key: BytesLike,
-    convert: PageConverter<T>,
-    options: ElementScanOptions,
-  ): ElementScan<T> {
-    const send = (args: CommandArgument[], read: ReadOptions) =>
-      this.call(
-        () => on(name, key, ...args),
-        (reply) => reply,
-        read,
-      );
-    return scanElements(send, convert, options);
   }
 
   #getAny<T>(key: BytesLike, options: ReadOptions, readReply: ReplyReader<T>, noValue: boolean): Promise<T> {

@@ -65,6 +65,7 @@ export type {
   StreamEntry,
 } from './collections/stream-results.js';
 export type { WaitOptions } from './collections/waiting.js';
+export type { FiniteIterator } from './finite-iterator.js';
 export type { KvClient } from './kv-client.js';
 export type { Election, Leader } from './leases/election.js';
 export type { Lease } from './leases/lease.js';

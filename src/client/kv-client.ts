@@ -22,6 +22,7 @@ import { beginBackup, type RunningBackup } from './backup.js';
 import { Batch } from './batch.js';
 import { Dispatcher } from './dispatcher.js';
 import { ExpiryWarning } from './expiry-warning.js';
+import { type FiniteIterator, withToArray } from './finite-iterator.js';
 import { countKeys, type Listing, listKeys } from './list.js';
 import { MessagingClient } from './messaging-client.js';
 import type { CountOptions, ListOptions } from './options/list-options.js';
@@ -305,8 +306,8 @@ export class KvClient extends MessagingClient {
    *
    * `for await (const { keyText, value } of kv.scan({ prefix: 'user:', values: true })) …`
    */
-  scan(options: ScanOptions = NONE): AsyncGenerator<ScanEntry, void, undefined> {
-    return scanPages((cursor) => this.#scanPage(options, cursor), options);
+  scan(options: ScanOptions = NONE): FiniteIterator<ScanEntry> {
+    return withToArray(scanPages((cursor) => this.#scanPage(options, cursor), options));
   }
 
   /**

@@ -5,6 +5,7 @@ import { VALUE_TYPES } from '../collections/collection.js';
 import type { Version } from '../version/version.js';
 import type { ReplyOf, RequestOf } from '../wire/requests/client-rpc.js';
 import { LIST_LIMIT_MAX, LIST_RPC, type ListItem } from '../wire/requests/list.js';
+import { toArray } from './finite-iterator.js';
 import type { CountOptions, ListOptions } from './options/list-options.js';
 import { checkNames } from './options/option-names.js';
 import { flagOf, integerOr, pageSizeOr } from './options/options.js';
@@ -39,11 +40,7 @@ type Send = (call: Call<ListBody, ListReply>) => Promise<ListPage>;
 export function listKeys(send: Send, options: ListOptions): Listing {
   return {
     [Symbol.asyncIterator]: () => listEntries(send, options),
-    async toArray() {
-      const entries: ListEntry[] = [];
-      for await (const entry of listEntries(send, options)) entries.push(entry);
-      return entries;
-    },
+    toArray: () => toArray(listEntries(send, options)),
   };
 }
 

@@ -14,8 +14,6 @@ export interface ElementScanOptions extends ReadOptions {
   readonly pageSize?: number | undefined;
 }
 
-export type ElementScan<T> = AsyncGenerator<T, void, undefined>;
-
 /** Converts the items of one page. */
 export type PageConverter<T> = (items: readonly Reply[]) => T[];
 
@@ -29,7 +27,7 @@ export async function* scanElements<T>(
   send: (args: CommandArgument[], options: ReadOptions) => Promise<Reply>,
   convert: PageConverter<T>,
   options: ElementScanOptions,
-): ElementScan<T> {
+): AsyncGenerator<T, void, undefined> {
   checkNames(options, 'get', ['match', 'pageSize']);
   const { match, pageSize, ...read } = options;
   const count = integerOr(pageSize, PAGE_SIZE_DEFAULT, 1, PAGE_SIZE_MAX, 'pageSize');
