@@ -3,7 +3,6 @@
  * use a majority of the key's replicas, regardless of R and W.
  */
 import type { BytesLike } from '../base/bytes.js';
-import { definite, KvError } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
@@ -18,7 +17,6 @@ import type { LeaseOptions, RenewingLockOptions } from './options/lease-options.
 import { checkNames } from './options/option-names.js';
 import {
   type ExpireOptions,
-  expiryOf,
   flagOf,
   type LockOptions,
   type OperationOptions,
@@ -29,11 +27,11 @@ import {
 } from './options/options.js';
 import { acquireLock, type Lock, type LockPorts } from './recipes/lock.js';
 import type { NewExpiry, Updated } from './recipes/pending-update.js';
+import { newExpiryOf, onText, requireChange } from './recipes/update-arguments.js';
 import { Updates } from './recipes/updates.js';
 import {
   type AtomicTarget,
   appendRequest,
-  CONFLICTING_EXPIRY,
   type Condition,
   conditionOf,
   expireRequest,
@@ -63,7 +61,6 @@ export interface Versioned {
 
 const NONE = {};
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-const strictDecoder = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
 
 /**
  * The atomic operations of a client. Each takes effect at most once, even though the library retries it after a lost
@@ -239,7 +236,7 @@ export abstract class AtomicClient extends WatchClient {
     change: (value: string | null) => T | Promise<T>,
     options: ReplaceOptions = NONE,
   ): Promise<T> {
-    return this.updateBuffer(key, (value) => change(strictTextOf(value, key)), options);
+    return this.updateBuffer(key, onText(change, key), options);
   }
 
   /** Like {@link update}, for binary values. */
@@ -249,6 +246,7 @@ export abstract class AtomicClient extends WatchClient {
     options: ReplaceOptions = NONE,
   ): Promise<T> {
     checkNames(options, 'replace');
+    requireChange(change);
     const ownKey = keyBytes(key);
     const call = {
       label: showKey(ownKey),
@@ -345,25 +343,6 @@ export abstract class AtomicClient extends WatchClient {
   }
 }
 
-/** `update` keeps the existing expiry by default. */
-function newExpiryOf(options: ReplaceOptions): NewExpiry {
-  const { ttlMs, expiresAtMs } = options;
-  const keepExpiry = flagOf(options.keepExpiry, 'keepExpiry');
-  const isGiven = expiryOf(options) !== 0;
-  if (isGiven && keepExpiry === true) throw definite('BAD_REQUEST', CONFLICTING_EXPIRY);
-  return (keepExpiry ?? !isGiven) ? 'keep' : { ttlMs, expiresAtMs };
-}
-
 function textOf(value: Uint8Array | null): string | null {
   return value === null ? null : decoder.decode(value);
-}
-
-/** Rejects invalid UTF-8, which a decode and re-encode would corrupt. */
-function strictTextOf(value: Uint8Array | null, key: BytesLike): string | null {
-  try {
-    return value === null ? null : strictDecoder.decode(value);
-  } catch (cause) {
-    const message = `the value of ${showKey(keyBytes(key))} is not valid UTF-8; use updateBuffer`;
-    throw new KvError('BAD_REQUEST', message, { definite: true, cause });
-  }
 }

@@ -1,9 +1,7 @@
 /** The client's operations on whole collections, and how it sends the commands of `collections/`. */
 
 import type { BytesLike } from '../base/bytes.js';
-import { definite } from '../base/errors.js';
-import { Collection, VALUE_TYPES, type ValueType } from '../collections/collection.js';
-import { type CollectionJson, collectionFromJson } from '../collections/json.js';
+import type { ValueType } from '../collections/collection.js';
 import { waitArgumentOf } from '../collections/wait-argument.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
@@ -23,6 +21,7 @@ import {
   type FirstPiece,
   isExistsError,
 } from './requests/command-request.js';
+import { collectionOf, type GivenCollection } from './requests/given-collection.js';
 import { getRequest } from './requests/operations.js';
 import { readAnyEntry, readHeader, readType } from './requests/replies.js';
 import { limitsRequest, type StoreLimits } from './requests/store-limits.js';
@@ -73,7 +72,7 @@ export class CollectionClient extends AtomicClient {
    */
   setCollection(
     key: BytesLike,
-    collection: CollectionJson | Collection,
+    collection: GivenCollection,
     options: SetCollectionOptions = NONE,
   ): Promise<Version | null> {
     return this.runRequest(() =>
@@ -132,17 +131,4 @@ export class CollectionClient extends AtomicClient {
       return request;
     });
   }
-}
-
-/** @throws KvError `BAD_REQUEST` */
-function collectionOf(given: CollectionJson | Collection): Collection {
-  if (given instanceof Collection) return given;
-  const { type, value, valueBase64 } = Object(given) as Record<string, unknown>;
-  const known = VALUE_TYPES.find((name) => name === type);
-  if (known === undefined || known === 'string' || (value === undefined) === (valueBase64 === undefined))
-    throw definite(
-      'BAD_REQUEST',
-      'a collection must be { type, value }, with the type hash, set, zset, list or stream',
-    );
-  return collectionFromJson(known, value ?? valueBase64, value === undefined);
 }

@@ -108,6 +108,8 @@ export type { Transaction, TransactionEntry } from './recipes/transaction.js';
 export type { ClusterChange, ImaginedJoin } from './requests/cluster-changes.js';
 export type { CommandBufferReply, CommandReply } from './requests/command-reply.js';
 export type { CommandArgument } from './requests/command-request.js';
+export type { GivenCollection } from './requests/given-collection.js';
+export type { KeyValues } from './requests/iterables.js';
 export type { Entry } from './requests/replies.js';
 export type { AnyEntry } from './requests/typed-value.js';
 export type { OwnersView, RepairView, RingView, StatusView } from './requests/views.js';

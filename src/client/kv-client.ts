@@ -54,6 +54,14 @@ import {
   planRequest,
 } from './requests/cluster-changes.js';
 import {
+  isAsyncIterable,
+  type KeyValue,
+  type KeyValues,
+  keyValueOf,
+  keyValuesOf,
+  requireList,
+} from './requests/iterables.js';
+import {
   bodyRequest,
   type Call,
   deleteRequest,
@@ -253,28 +261,29 @@ export class KvClient extends MessagingClient {
    * **atomic per key only**: if some fail, the others stay written. A key that occurs twice may end up with either
    * value.
    *
-   * The source may be a Map, an array, a generator or an async iterable of any length. It is consumed with
+   * The source may be an object, a Map, an array, a generator or an async iterable of any length. It is consumed with
    * backpressure.
    *
    * @throws KvBatchError if any write failed, after all started writes have completed. It lists the failed keys
    *   (`failures`) and counts the others (`succeeded`). After 1000 failures, an abort or a close, the rest of the
    *   source is not read.
    */
-  async setMany(
-    entries:
-      | Iterable<readonly [key: BytesLike, value: BytesLike]>
-      | AsyncIterable<readonly [key: BytesLike, value: BytesLike]>,
-    options: SetOptions = NONE,
-  ): Promise<number> {
+  async setMany(entries: KeyValues, options: SetOptions = NONE): Promise<number> {
     this.#expiryWarning.check(options);
     const batch = new Batch(this.#dispatcher, this.#settings.inFlightMax);
-    const toRequest = ([key, value]: readonly [BytesLike, BytesLike]) =>
-      setRequest(key, value, options, this.timeoutMs);
+    const toRequest = (entry: KeyValue) => {
+      const [key, value] = keyValueOf(entry);
+      return setRequest(key, value, options, this.timeoutMs);
+    };
+    // Each key reports other invalid options, in a KvBatchError.
+    if (options === null) checkNames(options, 'set');
     const signal = signalOf(options);
     if (signal !== undefined) this.#aborts.add(signal, batch);
     this.#batches.add(batch);
     try {
-      const running = batch.run(entries, toRequest, ([key]) => keyOrNone(key));
+      const running = batch.run(keyValuesOf(entries), toRequest, (entry) =>
+        Array.isArray(entry) ? keyOrNone(entry[0]) : NO_KEY,
+      );
       if (signal?.aborted === true) batch.onCancelled('ABORTED');
       return await running;
     } finally {
@@ -510,7 +519,7 @@ export class KvClient extends MessagingClient {
       results[index] = result as T;
     });
     const toRequest = (key: BytesLike) => getRequest(key, options, readReply, this.timeoutMs);
-    await batch.run(keys, toRequest, keyOrNone);
+    await batch.run(isAsyncIterable(keys) ? keys : requireList(keys, 'keys'), toRequest, keyOrNone);
     return results;
   }
 

@@ -3,12 +3,11 @@ import type { BytesLike } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { integerOr, type SetOptions } from '../options/options.js';
 import type { CommandArgument, GivenCommand } from '../requests/command-request.js';
+import { listOf } from '../requests/iterables.js';
 import { isBytesLike, keyBytes } from '../requests/operations.js';
 
 /** One element or several. A Uint8Array is one. */
 export type Elements = CommandArgument | Iterable<CommandArgument>;
-
-export type Pairs<Name, Value> = Readonly<Record<string, Value>> | Iterable<readonly [Name, Value]>;
 
 /** Sets the expiry of the whole key, in the same step as the write. With neither option, the key keeps its expiry. */
 export type ExpiryOptions = Pick<SetOptions, 'ttlMs' | 'expiresAtMs'>;
@@ -30,7 +29,7 @@ export function onEach(
 }
 
 export function onKeys(name: string, keys: Iterable<BytesLike>): GivenCommand {
-  const args = listOf(keys).map(keyBytes);
+  const args = listOf(keys, 'keys').map(keyBytes);
   return { name, args, isEmpty: args.length === 0 };
 }
 
@@ -40,29 +39,6 @@ export function isElement(given: unknown): given is CommandArgument {
 
 export function oneOrMany(elements: Elements): CommandArgument[] {
   return isElement(elements) ? [elements] : listOf(elements);
-}
-
-export function listOf<T>(items: Iterable<T>): T[] {
-  if (!isBytesLike(items) && Symbol.iterator in Object(items)) return [...items];
-  throw definite(
-    'BAD_REQUEST',
-    'expected an array, or another iterable that is not a string or a Uint8Array',
-  );
-}
-
-/** @param name with `value`, what the parts of a pair are called. */
-export function pairsOf<Name, Value>(
-  given: Pairs<Name, Value>,
-  name: string,
-  value: string,
-): (readonly [Name | string, Value])[] {
-  const isObject = typeof given === 'object' && given !== null;
-  const pairs = !isObject ? undefined : Symbol.iterator in given ? [...given] : Object.entries(given);
-  if (pairs?.every((pair) => Array.isArray(pair) && pair.length === 2)) return pairs;
-  throw definite(
-    'BAD_REQUEST',
-    `expected a ${name} and a ${value}, an object, a Map, or an array of [${name}, ${value}] pairs`,
-  );
 }
 
 /** Refuses text, which a command could take for one of its keywords. */

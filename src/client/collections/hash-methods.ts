@@ -3,18 +3,9 @@ import type { BytesLike } from '../../base/bytes.js';
 import { incrementText, sumLike } from '../requests/atomic-requests.js';
 import { textReply } from '../requests/command-reply.js';
 import type { CommandArgument } from '../requests/command-request.js';
+import { listOf, type Pairs, pairsOf } from '../requests/iterables.js';
 import { isBytesLike } from '../requests/operations.js';
-import {
-  EXPIRY,
-  type ExpiryOptions,
-  listOf,
-  numberOf,
-  on,
-  onEach,
-  oneOrMany,
-  type Pairs,
-  pairsOf,
-} from './arguments.js';
+import { EXPIRY, type ExpiryOptions, numberOf, on, onEach, oneOrMany } from './arguments.js';
 import { CommandMethods } from './command-methods.js';
 import { arrayOf, asBoolean, asBytes, asBytesPairs, asNumber, asRecord, asText, orNull } from './results.js';
 

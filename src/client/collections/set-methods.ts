@@ -1,13 +1,13 @@
 /** The methods on sets. */
 import type { BytesLike } from '../../base/bytes.js';
 import type { CommandArgument } from '../requests/command-request.js';
+import { listOf } from '../requests/iterables.js';
 import { keyBytes } from '../requests/operations.js';
 import {
   countOf,
   type Elements,
   EXPIRY,
   type ExpiryOptions,
-  listOf,
   on,
   onEach,
   oneOrMany,

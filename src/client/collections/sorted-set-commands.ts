@@ -3,17 +3,8 @@ import type { BytesLike } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { flagOf } from '../options/options.js';
 import { type CommandArgument, type GivenCommand, numberText } from '../requests/command-request.js';
-import {
-  choiceOf,
-  countOf,
-  EXPIRY,
-  type ExpiryOptions,
-  numberOf,
-  on,
-  onEach,
-  type Pairs,
-  pairsOf,
-} from './arguments.js';
+import { type Pairs, pairsOf } from '../requests/iterables.js';
+import { choiceOf, countOf, EXPIRY, type ExpiryOptions, numberOf, on, onEach } from './arguments.js';
 import { multiPop, timeoutOf, WAIT, type WaitOptions } from './waiting.js';
 
 /** Members and their scores: an object, a Map, or an array of pairs. */

@@ -1,12 +1,12 @@
 /** The methods on sorted sets. Members are ordered by score, and then by their bytes. Scores may be infinite. */
 import type { BytesLike } from '../../base/bytes.js';
 import type { CommandArgument } from '../requests/command-request.js';
+import { listOf } from '../requests/iterables.js';
 import {
   type Elements,
   EXPIRY,
   type ExpiryOptions,
   isElement,
-  listOf,
   numberOf,
   on,
   onEach,

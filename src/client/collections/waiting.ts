@@ -3,8 +3,9 @@ import type { BytesLike } from '../../base/bytes.js';
 import { timeoutText } from '../../collections/wait-argument.js';
 import { waitOr } from '../options/options.js';
 import type { GivenCommand } from '../requests/command-request.js';
+import { listOf } from '../requests/iterables.js';
 import { keyBytes } from '../requests/operations.js';
-import { countOf, listOf } from './arguments.js';
+import { countOf } from './arguments.js';
 import { type Converter, itemAt } from './results.js';
 
 export interface WaitOptions {
@@ -35,7 +36,7 @@ export function multiPop(
   { keys, side, count }: { keys: Iterable<BytesLike>; side: string; count: number },
   options?: WaitOptions,
 ): GivenCommand {
-  const [all, timeout] = [listOf(keys).map(keyBytes), timeoutOf(options)];
+  const [all, timeout] = [listOf(keys, 'keys').map(keyBytes), timeoutOf(options)];
   const args = [all.length, ...all, side, 'COUNT', countOf(count)];
   return timeout === undefined ? { name, args } : { name: `b${name}`, args: [timeout, ...args] };
 }

@@ -10,9 +10,3 @@ export function boundedBytes(given: BytesLike, noun: string, bytesMax: number): 
   if (bytes.length <= bytesMax) return bytes;
   throw definite('TOO_LARGE', `${noun} may have at most ${bytesMax} bytes, got ${bytes.length}`);
 }
-
-/** The holes of a sparse array become undefined, so that they are validated too. @throws KvError */
-export function listOf<T>(given: readonly T[] | undefined, name: string): T[] {
-  if (given === undefined || Array.isArray(given)) return [...(given ?? [])];
-  throw definite('BAD_REQUEST', `${name} must be an array`);
-}

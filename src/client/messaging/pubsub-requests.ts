@@ -7,16 +7,17 @@ import { POST_RPC } from '../../wire/requests/messaging.js';
 import type { SubscribeOptions, Topics } from '../options/messaging-options.js';
 import { checkNames } from '../options/option-names.js';
 import { type OperationOptions, signalOf } from '../options/options.js';
+import { isList, optionalListOf } from '../requests/iterables.js';
 import { bodyRequest, isBytesLike } from '../requests/operations.js';
 import { showKey } from '../transport/errors.js';
 import type { Request } from '../transport/request.js';
-import { boundedBytes, listOf } from './arguments.js';
+import { boundedBytes } from './arguments.js';
 import type { SubscriptionSpec } from './subscription.js';
 
 const BUFFER_BYTES_DEFAULT = 32 * 1024 * 1024;
 
 /** A channel, several channels, or channels and patterns. */
-export type SubscribeTarget = BytesLike | readonly BytesLike[] | (Topics & SubscribeOptions);
+export type SubscribeTarget = BytesLike | Iterable<BytesLike> | (Topics & SubscribeOptions);
 
 /** @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
 export function publishRequest(
@@ -47,8 +48,8 @@ export function subscriptionSpec(target: SubscribeTarget, given: SubscribeOption
     throw definite('BAD_REQUEST', 'onGap must be a function');
   if (!Number.isSafeInteger(bufferBytesMax) || bufferBytesMax < 1)
     throw definite('BAD_REQUEST', 'bufferBytesMax must be a positive integer');
-  const channels = listOf(options.channels, 'channels').map((name) => copyBytes(channelBytes(name)));
-  const patterns = listOf(options.patterns, 'patterns').map((name) =>
+  const channels = optionalListOf(options.channels, 'channels').map((name) => copyBytes(channelBytes(name)));
+  const patterns = optionalListOf(options.patterns, 'patterns').map((name) =>
     copyBytes(boundedBytes(name, 'a pattern', PATTERN_BYTES_MAX)),
   );
   const count = channels.length + patterns.length;
@@ -63,7 +64,7 @@ export function subscriptionSpec(target: SubscribeTarget, given: SubscribeOption
 
 function topicsOf(target: SubscribeTarget): Topics & SubscribeOptions {
   if (isBytesLike(target)) return { channels: [target] };
-  if (Array.isArray(target)) return { channels: target };
+  if (isList(target)) return { channels: target };
   checkNames(target, 'subscribeTopics');
   return target as Topics;
 }

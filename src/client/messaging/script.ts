@@ -14,9 +14,10 @@ import { checkNames } from '../options/option-names.js';
 import { flagOf } from '../options/options.js';
 import { bufferReply, type CommandBufferReply, textReply } from '../requests/command-reply.js';
 import { argumentBytes, requestSizeOf } from '../requests/command-request.js';
+import { isList, optionalListOf } from '../requests/iterables.js';
 import { bodyRequest } from '../requests/operations.js';
 import type { Request } from '../transport/request.js';
-import { boundedBytes, listOf } from './arguments.js';
+import { boundedBytes } from './arguments.js';
 
 /** What a script returns, converted as in Redis: a number loses its fraction, `true` is 1, and `false` and `nil` are null. */
 export type ScriptReply = string | number | bigint | null | ScriptReply[] | { [field: string]: ScriptReply };
@@ -60,10 +61,13 @@ export class Script<T = ScriptReply> {
 
   async #evaluate(options: EvalOptions): Promise<Reply> {
     const { dispatcher, clock } = this.#ports;
-    if (Array.isArray(options))
-      throw definite('BAD_REQUEST', 'pass keys and arguments as { keys: […], args: […] }');
+    if (isList(options)) throw definite('BAD_REQUEST', 'pass keys and arguments as { keys: […], args: […] }');
     checkNames(options, 'eval');
-    const call = { ...options, keys: listOf(options.keys, 'keys'), args: listOf(options.args, 'args') };
+    const call = {
+      ...options,
+      keys: optionalListOf(options.keys, 'keys'),
+      args: optionalListOf(options.args, 'args'),
+    };
     const request = this.#request(call, this.#sha);
     let result = (await dispatcher.run(request)) as Evaluated | 'missing';
     if (result === 'missing') {
@@ -78,9 +82,9 @@ export class Script<T = ScriptReply> {
 
   #request(call: EvalOptions, sha: string | undefined): Request {
     // A declared key must be valid only if the script uses it.
-    const keys = call.keys!.map((key) => boundedBytes(key, 'a key', VALUE_BYTES_MAX));
+    const keys = Array.from(call.keys!, (key) => boundedBytes(key, 'a key', VALUE_BYTES_MAX));
     const key = keys.find(({ length }) => fitsAllDatabases(length));
-    const args = call.args!.map(argumentBytes);
+    const args = Array.from(call.args!, argumentBytes);
     const readOnly = flagOf(call.readOnly, 'readOnly') ?? this.#isReadOnly;
     const body = { ...(sha === undefined ? { source: this.#source } : { sha }), keys, args, readOnly };
     const result = (reply: ReplyOf<typeof EVAL_RPC>): Evaluated | 'missing' | undefined =>

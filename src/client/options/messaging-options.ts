@@ -3,9 +3,9 @@ import type { BytesLike } from '../../base/bytes.js';
 import type { OperationOptions } from './options.js';
 
 export interface Topics {
-  readonly channels?: readonly BytesLike[] | undefined;
+  readonly channels?: (Iterable<BytesLike> & object) | undefined;
   /** Redis's glob patterns, such as `orders:*`. A message arrives once for its channel, and once for each matching pattern. */
-  readonly patterns?: readonly BytesLike[] | undefined;
+  readonly patterns?: (Iterable<BytesLike> & object) | undefined;
 }
 
 /** `reconnected`: the client or its node has a new connection. `overflow`: the unread messages reached `bufferBytesMax`. */
@@ -30,7 +30,7 @@ export interface ScriptOptions {
 
 export interface EvalOptions extends ScriptOptions, OperationOptions {
   /** The script's `KEYS`. */
-  readonly keys?: readonly BytesLike[] | undefined;
+  readonly keys?: (Iterable<BytesLike> & object) | undefined;
   /** The script's `ARGV`. Numbers are sent as decimal text. */
-  readonly args?: readonly (BytesLike | number | bigint)[] | undefined;
+  readonly args?: (Iterable<BytesLike | number | bigint> & object) | undefined;
 }

@@ -26,6 +26,7 @@ import type {
   WatchOptions,
   WriteOptions,
 } from './options.js';
+import { showValue } from './shown.js';
 
 /** Makes the compiler check that a table lists exactly the keys of an interface. */
 type Names<T> = Readonly<Record<keyof T, true>>;
@@ -177,7 +178,7 @@ export function checkNames(options: object, operation: keyof typeof NAMES, own?:
     const example = Object.keys(names)[0];
     throw definite(
       'BAD_REQUEST',
-      `options must be an object such as { ${example}: … }, not ${JSON.stringify(options)}`,
+      `options must be an object such as { ${example}: … }, not ${showValue(options)}`,
     );
   }
   const rejected = REJECTED[operation];

@@ -8,6 +8,7 @@ import { definite, type KvError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { addressProblem, REPLICAS_MAX } from '../../membership/config/cluster-config.js';
 import type { Version } from '../../version/version.js';
+import { showValue } from './shown.js';
 import { isUrlLike } from './url.js';
 
 /** Options of `connect`. */
@@ -290,5 +291,7 @@ export function integerOr(
 }
 
 function outOfRange(name: string, range: string, value: unknown): Error {
-  return definite('BAD_REQUEST', `${name} must be ${range}, not ${String(value)}`);
+  // Without quotes, the text "60" would look like a valid number.
+  const shown = typeof value === 'number' ? value : showValue(value);
+  return definite('BAD_REQUEST', `${name} must be ${range}, not ${shown}`);
 }

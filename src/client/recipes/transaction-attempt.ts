@@ -19,6 +19,7 @@ import { checkNames } from '../options/option-names.js';
 import { expiryOf, flagOf, type TransactionSetOptions } from '../options/options.js';
 import { CONFLICTING_EXPIRY } from '../requests/atomic-requests.js';
 import { type Command, EMPTY_REPLY, replyIn } from '../requests/command-request.js';
+import { requireList } from '../requests/iterables.js';
 import { keyBytes, valueBytes } from '../requests/operations.js';
 import { type Commit, commandStep, type Step } from '../requests/transaction-requests.js';
 import type { AnyEntry } from '../requests/typed-value.js';
@@ -238,8 +239,7 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
   /** Checks all keys before any is fetched. */
   #touchAll(keys: Iterable<BytesLike>): Uint8Array[] {
     if (this.#hasEnded) throw endedError();
-    if (typeof keys === 'string') throw definite('BAD_REQUEST', 'expected an array of keys, not one string');
-    return Array.from(keys, (key) => this.#touch(key).key);
+    return Array.from(requireList(keys, 'keys'), (key) => this.#touch(key).key);
   }
 
   #touch(key: BytesLike): TouchedKey {

@@ -15,6 +15,7 @@ import {
   type ReplaceOptions,
   type SetCollectionOptions,
 } from '../options/options.js';
+import { showValue } from '../options/shown.js';
 import { showKey } from '../transport/errors.js';
 import type { Request, ResultParser } from '../transport/request.js';
 import { changeRequest, keyBytes, valueBytes } from './operations.js';
@@ -127,7 +128,10 @@ export function incrementRequest(target: AtomicTarget, by: number | bigint): Req
 
 export function incrementText(by: number | bigint): string {
   if (typeof by !== 'bigint' && !Number.isSafeInteger(by))
-    throw definite('BAD_REQUEST', `the increment must be a safe integer or a bigint, not ${String(by)}`);
+    throw definite(
+      'BAD_REQUEST',
+      `the increment must be a safe integer or a bigint, not ${typeof by === 'number' ? by : showValue(by)}`,
+    );
   if (by > INT64_MAX || by < -INT64_MAX - 1n)
     throw definite('BAD_REQUEST', `the increment ${by} does not fit in 64 bits`);
   return String(by);
@@ -168,7 +172,7 @@ export function conditionOf(version: Version | null): Condition {
   const { time, node } = Object(version) as Partial<Version>;
   if (isWithin(time, VERSION_TIME_MAX) && isWithin(node, NODE_MAX)) return { time, node };
   const expected = 'version must be a Version (as returned by getWithVersion), or null for an absent key';
-  throw definite('BAD_REQUEST', `${expected}, not ${JSON.stringify(version)}`);
+  throw definite('BAD_REQUEST', `${expected}, not ${showValue(version)}`);
 }
 
 // Result readers. Each returns undefined for a malformed reply.

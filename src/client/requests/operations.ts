@@ -19,6 +19,7 @@ import {
   timeoutOr,
   type WriteOptions,
 } from '../options/options.js';
+import { kindOf } from '../options/shown.js';
 import { showKey } from '../transport/errors.js';
 import { type ReplyReader, Request } from '../transport/request.js';
 import { readDeleted, readResult, readWritten } from './replies.js';
@@ -160,8 +161,7 @@ export function isBytesLike(value: unknown): value is BytesLike {
 }
 
 function notBytes(what: string, value: unknown): KvError {
-  const kind = value === null ? 'null' : typeof value;
-  return definite('BAD_REQUEST', `${what} must be a string or a Uint8Array, not ${kind}`);
+  return definite('BAD_REQUEST', `${what} must be a string or a Uint8Array, not ${kindOf(value)}`);
 }
 
 function tooLarge(what: string, bytes: number, max: number): KvError {

@@ -1,0 +1,35 @@
+/** Validates the collection that `setCollection` stores. */
+import { definite } from '../../base/errors.js';
+import { Collection, type CollectionType, VALUE_TYPES } from '../../collections/collection.js';
+import { type CollectionJson, collectionFromJson } from '../../collections/json.js';
+import { isList, isPair } from './iterables.js';
+
+/** The `contents` or the `collection` of an entry. A Set, a Map or another iterable may replace the array or object in `contents`. */
+export type GivenCollection =
+  | CollectionJson
+  | Collection
+  | { readonly type: 'set' | 'list'; readonly value: Iterable<string> & object }
+  | { readonly type: 'hash'; readonly value: Iterable<readonly [string, string]> }
+  | { readonly type: 'zset'; readonly value: Iterable<readonly [string, number]> };
+
+/** @throws KvError `BAD_REQUEST` */
+export function collectionOf(given: GivenCollection): Collection {
+  if (given instanceof Collection) return given;
+  const { type, value, valueBase64 } = Object(given) as Record<string, unknown>;
+  const known = VALUE_TYPES.find((name) => name === type);
+  if (known === undefined || known === 'string' || (value === undefined) === (valueBase64 === undefined))
+    throw definite(
+      'BAD_REQUEST',
+      'a collection must be { type, value }, with the type hash, set, zset, list or stream',
+    );
+  return collectionFromJson(known, jsonOf(known, value ?? valueBase64), value === undefined);
+}
+
+/** Leaves invalid contents for `collectionFromJson` to report. */
+function jsonOf(type: CollectionType, contents: unknown): unknown {
+  if (!isList(contents)) return contents;
+  const items = [...contents];
+  if ((type !== 'hash' && type !== 'zset') || !items.every(isPair)) return items;
+  if (items.every(([name]) => typeof name === 'string')) return Object.fromEntries(items);
+  throw definite('BAD_REQUEST', 'the elements of a collection must be strings');
+}
