@@ -5,6 +5,7 @@
 
 import { latin1 } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Body } from '../../wire/body.js';
 import { type Preview, replyCrcOf } from '../../wire/requests/transact.js';
 import { keysOfStep, type Step } from '../requests/transaction-requests.js';
@@ -17,6 +18,8 @@ export interface LoggedStep {
   step: Step;
   /** In Latin-1. */
   readonly keys: readonly string[];
+  /** Older nodes can check only the replies of commands, so an operation is checked only if the time can change its result. */
+  readonly isChecked: boolean;
   /** Of a write that was awaited. The same versions can give another reply, if an expiry from an earlier step has passed. */
   replyCrc?: number | undefined;
 }
@@ -26,6 +29,8 @@ type Results = ReadonlyMap<LoggedStep, Body>;
 export class StepLog {
   readonly #preview: (steps: readonly Step[]) => Promise<Preview>;
   readonly #writes = new Set<LoggedStep>();
+  /** The keys whose state depends on whether an expiry from this log has passed. */
+  readonly #expiring = new Set<string>();
   #length = 0;
   /** Steps that are awaited together share a preview. */
   #next: { readonly wanted: Set<LoggedStep>; readonly results: Promise<Results> } | undefined;
@@ -35,7 +40,11 @@ export class StepLog {
   }
 
   add(step: Step, access: 'read' | 'write'): LoggedStep {
-    const logged = { position: this.#length++, step, keys: keysOfStep(step).map((key) => latin1(key)) };
+    const keys = keysOfStep(step).map((key) => latin1(key));
+    const followsExpiry = keys.some((key) => this.#expiring.has(key));
+    if (followsExpiry || mayExpireByCommit(step)) for (const key of keys) this.#expiring.add(key);
+    const isChecked = step.op === 'command' || followsExpiry || step.if === 'GT' || step.if === 'LT';
+    const logged = { position: this.#length++, step, keys, isChecked };
     if (access === 'write') this.#writes.add(logged);
     return logged;
   }
@@ -50,7 +59,7 @@ export class StepLog {
     this.#next ??= { wanted: new Set(), results: Promise.resolve().then(() => this.#previewNext()) };
     this.#next.wanted.add(logged);
     const result = (await this.#next.results).get(logged)!;
-    if (this.#writes.has(logged)) logged.replyCrc = replyCrcOf(result);
+    if (logged.isChecked && this.#writes.has(logged)) logged.replyCrc = replyCrcOf(result);
     return result;
   }
 
@@ -90,6 +99,11 @@ export class StepLog {
     }
     return needed.reverse();
   }
+}
+
+/** A TTL counts from the arrival of the commit, which may then wait for locks. */
+function mayExpireByCommit({ expiry, ttl }: Step): boolean {
+  return expiry !== undefined || (typeof ttl === 'number' && ttl <= REQUEST_TIMEOUT_MS_MAX);
 }
 
 function quietly({ step }: LoggedStep): Step {

@@ -1,33 +1,46 @@
 /**
  * One run of a transaction's callback. The client buffers strings and deletes by key, and answers reads of them itself. Commands
- * on collections go to a log, for a node to evaluate. A key's buffered write always comes after its steps in the log.
+ * on collections and atomic operations go to a log, for a node to evaluate. A key's buffered write always comes after its steps in
+ * the log.
  */
 
 import { type BytesLike, copyBytes, latin1 } from '../../base/bytes.js';
 import { definite, KvError } from '../../base/errors.js';
 import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
+import { decodeValue, isCollection, type ValueType } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
+import type { Version } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
 import { DESCRIBE_RESULT, GET_RESULT } from '../../wire/requests/transact.js';
 import type { Reply } from '../../wire/resp/reply-reader.js';
 import * as s from '../../wire/schema.js';
-import { CollectionMethods } from '../collections/collection-methods.js';
 import type { Converter } from '../collections/results.js';
 import type { ExpiryWarning } from '../expiry-warning.js';
 import { checkNames } from '../options/option-names.js';
 import { expiryOf, flagOf, type TransactionSetOptions } from '../options/options.js';
-import { CONFLICTING_EXPIRY } from '../requests/atomic-requests.js';
+import { type AtomicTarget, CONFLICTING_EXPIRY } from '../requests/atomic-requests.js';
 import { type Command, EMPTY_REPLY, replyIn } from '../requests/command-request.js';
-import { requireList } from '../requests/iterables.js';
+import {
+  isAsyncIterable,
+  type KeyValue,
+  type KeyValues,
+  keyValueOf,
+  keyValuesOf,
+  requireList,
+} from '../requests/iterables.js';
 import { keyBytes, valueBytes } from '../requests/operations.js';
 import { type Commit, commandStep, type Step } from '../requests/transaction-requests.js';
-import type { AnyEntry } from '../requests/typed-value.js';
+import { AnyEntry } from '../requests/typed-value.js';
 import { showKey } from '../transport/errors.js';
+import type { Request } from '../transport/request.js';
 import { LazyPromise } from './lazy-promise.js';
+import type { Updated } from './pending-update.js';
 import { type LoggedStep, StepLog } from './step-log.js';
-import type { StepOptions, Transaction, TransactionEntry } from './transaction.js';
+import type { Transaction, TransactionEntry } from './transaction.js';
+import { TransactionAtomics } from './transaction-atomics.js';
 import type { TransactionReads } from './transaction-reads.js';
+import { type Change, newExpiryOf, onText, requireChange } from './update-arguments.js';
 
 export interface AttemptPorts {
   readonly clock: Clock;
@@ -39,11 +52,15 @@ export interface AttemptPorts {
 type Expiry = { readonly ttl?: number; readonly expiry?: number; readonly keepExpiry?: true };
 
 /** A collection has no `value`. */
-type Found = Omit<TransactionEntry, 'value'> & { readonly type: string; readonly value?: Uint8Array };
+type Found = Omit<TransactionEntry, 'value'> & { readonly type: ValueType; readonly value?: Uint8Array };
 
 interface TouchedKey {
   readonly key: Uint8Array;
   reading?: Promise<AnyEntry | null>;
+  /** The number of calls that may have written it. */
+  writes: number;
+  /** Its latest `update`, for which the next one waits. */
+  updating?: Promise<unknown>;
   /** A step in the log may write it. */
   isLogged?: true;
   /** Null deletes the key. */
@@ -53,7 +70,7 @@ interface TouchedKey {
 const NONE = {};
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptions> implements Transaction {
+export class TransactionAttempt extends TransactionAtomics implements Transaction {
   /** The first failed command or exceeded limit. It cancels the transaction, even if the callback catches it. */
   failure: { readonly error: unknown } | undefined;
   readonly #ports: AttemptPorts;
@@ -61,6 +78,8 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
   readonly #touched = new Map<string, TouchedKey>();
   readonly #reads: TransactionReads;
   readonly #log: StepLog;
+  /** Calls of `update` and `setMany` that have yet to buffer their writes. */
+  #unfinished = 0;
   #hasEnded = false;
 
   constructor(ports: AttemptPorts, reads: TransactionReads) {
@@ -85,6 +104,23 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
     return entry && { ...entry, value: copyBytes(entry.value) };
   }
 
+  async getWithVersion(key: BytesLike): Promise<{ value: string | null; version: Version | null }> {
+    const entry = await this.#string(key);
+    return { value: entry && decoder.decode(entry.value), version: entry?.version ?? null };
+  }
+
+  async getAny(key: BytesLike): Promise<AnyEntry<Version | null> | null> {
+    const get = this.#log.add({ key: this.#beforeStep(key, 'read'), op: 'get', anyType: true }, 'read');
+    const { entry, version } = await this.#resultOf(get, (result) => s.parse(GET_RESULT, result));
+    if (entry === null) return null;
+    const value = decodeValue(entry.value, entry.isCollection === true);
+    return new AnyEntry(isCollection(value) ? value.type : 'string', value, version, entry.expiry || null);
+  }
+
+  async type(key: BytesLike): Promise<ValueType | null> {
+    return (await this.#entry(key))?.type ?? null;
+  }
+
   async getMany(keys: Iterable<BytesLike>): Promise<(string | null)[]> {
     return Promise.all(this.#touchAll(keys).map((key) => this.get(key)));
   }
@@ -106,21 +142,71 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
     const touched = this.#touch(key);
     const expiry = expiryIn(options);
     this.#ports.expiryWarning.check(options);
-    const earlier = touched.written;
+    const hasExpired =
+      (touched.written?.expiry.expiry ?? Number.POSITIVE_INFINITY) <= this.#ports.clock.wallMs();
+    const earlier = hasExpired ? null : touched.written;
     touched.written = {
       value: copyBytes(valueBytes(value, touched.key)),
       // Only the last write of a key is sent, so it inherits the expiry to keep.
       expiry: expiry.keepExpiry && earlier !== undefined ? (earlier?.expiry ?? NONE) : expiry,
     };
+    touched.writes++;
   }
 
   delete(key: BytesLike): void {
-    this.#touch(key).written = null;
+    const touched = this.#touch(key);
+    touched.written = null;
+    touched.writes++;
+  }
+
+  setMany(entries: KeyValues, options: TransactionSetOptions = NONE): Promise<number> {
+    return this.#writeWhole(() => {
+      const source = keyValuesOf(entries);
+      let count = 0;
+      const set = (entry: KeyValue): void => {
+        const [key, value] = keyValueOf(entry);
+        this.set(key, value, options);
+        count++;
+      };
+      if (isAsyncIterable(source)) return forEach(source, set).then(() => count);
+      for (const entry of source) set(entry);
+      return count;
+    });
+  }
+
+  update<T extends Updated>(
+    key: BytesLike,
+    change: Change<string, T>,
+    options?: TransactionSetOptions,
+  ): Promise<T> {
+    return this.updateBuffer(key, onText(change, key), options);
+  }
+
+  updateBuffer<T extends Updated>(
+    key: BytesLike,
+    change: Change<Uint8Array, T>,
+    options: TransactionSetOptions = NONE,
+  ): Promise<T> {
+    return this.#writeWhole(() => {
+      checkNames(options, 'replace');
+      requireChange(change);
+      const [touched, expiry] = [this.#touch(key), newExpiryOf(options)];
+      const run = () => this.#update(touched, change, expiry === 'keep' ? { keepExpiry: true } : expiry);
+      const updating = touched.updating?.then(run) ?? run();
+      touched.updating = updating;
+      return updating.finally(() => {
+        if (touched.updating === updating) delete touched.updating;
+      });
+    });
   }
 
   /** Ends the run. A read that is still pending cannot have influenced the callback, and is left out. */
   end(): Commit & { readonly keys: readonly Uint8Array[] } {
     this.#hasEnded = true;
+    if (this.#unfinished > 0)
+      this.#fail(
+        definite('BAD_REQUEST', 'the callback returned during tx.update or tx.setMany; await that call'),
+      );
     const [conditions, operations, keys]: [Step[], Step[], Uint8Array[]] = [[], this.#log.writes(), []];
     for (const touched of this.#touched.values()) {
       const [condition, write] = [this.#reads.conditionOn(touched.key), bufferedWrite(touched)];
@@ -132,12 +218,66 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
   }
 
   protected runCommand<T>(build: () => Command, convert: Converter<T>): Promise<T> {
+    return this.#runStep(() => this.#logCommand(build()), convert);
+  }
+
+  protected runOperation<T, Parsed = T>(
+    build: () => Request,
+    convert = (parsed: Parsed) => parsed as unknown as T,
+  ): Promise<T> {
+    return this.#runStep(() => this.#logOperation<Parsed>(build()), convert);
+  }
+
+  /** The request is never sent, so it needs no timeout. */
+  protected targetOf<O extends object>(key: BytesLike, options: O): AtomicTarget & { readonly options: O } {
+    this.#ports.expiryWarning.check(options);
+    return { key, options, timeoutMs: 0 };
+  }
+
+  async #update<T extends Updated>(
+    touched: TouchedKey,
+    change: Change<Uint8Array, T>,
+    options: TransactionSetOptions,
+  ): Promise<T> {
+    const { key, writes } = touched;
+    const value = await this.getBuffer(key);
+    const result = await change(value);
+    if (touched.writes !== writes)
+      throw definite(
+        'BAD_REQUEST',
+        `${showKey(key)} was written during its tx.update; await that call first`,
+      );
+    if (result === null) this.delete(key);
+    else if (result !== undefined) this.set(key, result, options);
+    return result;
+  }
+
+  /** Fails the transaction if `write` fails or outlasts the callback, because the commit would lack some of its writes. */
+  #writeWhole<T>(write: () => T | Promise<T>): Promise<T> {
+    return this.#runStep(
+      () => {
+        const writing = write();
+        if (writing instanceof Promise) {
+          this.#unfinished++;
+          writing.then(
+            () => this.#unfinished--,
+            (error: unknown) => this.#fail(error),
+          );
+        }
+        return async () => writing;
+      },
+      (result) => result,
+    );
+  }
+
+  /** @param begin runs at once, and returns the function that fetches the result if the caller awaits it. */
+  #runStep<T, Result>(begin: () => () => Promise<Result>, convert: (result: Result) => T): Promise<T> {
     // This rejection is not lazy, or a late write would be lost in silence.
     if (this.#hasEnded) return Promise.reject(endedError());
     try {
-      const fetchReply = this.#logCommand(build());
+      const fetchResult = begin();
       return new LazyPromise(() =>
-        fetchReply()
+        fetchResult()
           .then(convert)
           .catch((error: unknown) => Promise.reject(this.#fail(error))),
       );
@@ -152,18 +292,29 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
       throw definite('BAD_REQUEST', 'ifAbsent does not work in a transaction; make this call before it');
     if (command.isEmpty) return async () => EMPTY_REPLY;
     this.#ports.expiryWarning.check(command.options);
-    for (const key of command.keys) {
-      const touched = this.#touch(key);
-      const write = bufferedWrite(touched);
-      if (write !== undefined) this.#log.add(write, 'write');
-      if (write !== undefined || !command.isRead) touched.isLogged = true;
-      delete touched.written;
-    }
+    for (const key of command.keys) this.#beforeStep(key, command.isRead ? 'read' : 'write');
     const logged = this.#log.add(
       commandStep(command, this.#ports.random.u32()),
       command.isRead ? 'read' : 'write',
     );
     return () => this.#resultOf(logged, (result) => replyIn(result, command.name));
+  }
+
+  #logOperation<T>({ key, body, parseResult }: Request): () => Promise<T> {
+    const value = body!.value instanceof Uint8Array ? { value: copyBytes(body!.value) } : NONE;
+    const logged = this.#log.add({ ...body, ...value, key: this.#beforeStep(key, 'write') }, 'write');
+    return () => this.#resultOf(logged, (result) => parseResult!(result) as T | undefined);
+  }
+
+  /** Moves the key's buffered write to the log, so that the next step sees it. Returns the transaction's copy of the key. */
+  #beforeStep(key: BytesLike, access: 'read' | 'write'): Uint8Array {
+    const touched = this.#touch(key);
+    const write = bufferedWrite(touched);
+    if (write !== undefined) this.#log.add(write, 'write');
+    if (write !== undefined || access === 'write') touched.isLogged = true;
+    if (access === 'write') touched.writes++;
+    delete touched.written;
+    return touched.key;
   }
 
   /** Nothing will be written, so the error is definite. */
@@ -231,7 +382,7 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
     );
     if (!exists) return null;
     const expiresAtMs = expiry || null;
-    if (type !== undefined) return { type, version: null, expiresAtMs };
+    if (type !== undefined) return { type: type as ValueType, version: null, expiresAtMs };
     const { entry, version } = await this.#resultOf(get, (result) => s.parse(GET_RESULT, result));
     return entry && { type: 'string', value: entry.value, version, expiresAtMs };
   }
@@ -252,10 +403,14 @@ export class TransactionAttempt extends CollectionMethods<StepOptions, StepOptio
       throw this.#fail(
         definite('TOO_LARGE', `a transaction may use at most ${CLAIMED_KEYS_MAX} keys; split it`),
       );
-    const touched = { key: copyBytes(bytes) };
+    const touched = { key: copyBytes(bytes), writes: 0 };
     this.#touched.set(id, touched);
     return touched;
   }
+}
+
+async function forEach<T>(items: AsyncIterable<T>, visit: (item: T) => void): Promise<void> {
+  for await (const item of items) visit(item);
 }
 
 function bufferedWrite({ key, written }: TouchedKey): Step | undefined {

@@ -1,13 +1,15 @@
 /** What the callback of `transaction` can do. */
 
 import type { BytesLike } from '../../base/bytes.js';
+import type { ValueType } from '../../collections/collection.js';
 import type { Version } from '../../version/version.js';
-import type { CollectionMethods } from '../collections/collection-methods.js';
-import type { ReadOptions, TransactionSetOptions } from '../options/options.js';
+import type { TransactionSetOptions } from '../options/options.js';
+import type { KeyValues } from '../requests/iterables.js';
 import type { Entry } from '../requests/replies.js';
-
-/** The transaction chooses the timeout, signal and quorum of its commands, and none of them waits or ignores an error. */
-export type StepOptions = { readonly [Name in keyof ReadOptions | 'waitMs' | 'ifAbsent']?: never };
+import type { AnyEntry } from '../requests/typed-value.js';
+import type { Updated } from './pending-update.js';
+import type { TransactionAtomics } from './transaction-atomics.js';
+import type { Change } from './update-arguments.js';
 
 type Public<T> = Pick<T, keyof T>;
 
@@ -22,14 +24,21 @@ export interface TransactionEntry extends Omit<Entry, 'version'> {
  * is fetched once, so reads are repeatable, and they include the transaction's own writes. Writes are buffered until the
  * callback has returned. After that, every method fails with `BAD_REQUEST`.
  *
- * A node evaluates the methods on collections, in the order of their calls. Awaiting one takes a round trip, and counts as a
- * read of its keys. A write that is not awaited is only buffered. If one of these methods fails, so does the transaction, even if
- * the callback catches the error.
+ * A node evaluates the atomic operations and the methods on collections, in the order of their calls. Awaiting one takes a round
+ * trip, and counts as a read of its keys. A write that is not awaited is only buffered. If one of these methods, `update` or
+ * `setMany` fails, so does the transaction, even if the callback catches the error.
  */
-export interface Transaction extends Public<CollectionMethods<StepOptions, StepOptions>> {
+export interface Transaction extends Public<TransactionAtomics> {
   get(key: BytesLike): Promise<string | null>;
   getBuffer(key: BytesLike): Promise<Uint8Array | null>;
   getEntry(key: BytesLike): Promise<TransactionEntry | null>;
+  /** The version is null if the key is absent, or if this transaction wrote it. */
+  getWithVersion(
+    key: BytesLike,
+  ): Promise<{ readonly value: string | null; readonly version: Version | null }>;
+  /** Transfers a whole collection. The version is null if this transaction wrote the key. */
+  getAny(key: BytesLike): Promise<AnyEntry<Version | null> | null>;
+  type(key: BytesLike): Promise<ValueType | null>;
   /** Reads the keys in parallel. */
   getMany(keys: Iterable<BytesLike>): Promise<(string | null)[]>;
   getManyBuffers(keys: Iterable<BytesLike>): Promise<(Uint8Array | null)[]>;
@@ -37,6 +46,20 @@ export interface Transaction extends Public<CollectionMethods<StepOptions, StepO
   ttl(key: BytesLike): Promise<number | null>;
   /** Buffers a write, and copies its bytes. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
   set(key: BytesLike, value: BytesLike, options?: TransactionSetOptions): void;
+  /** Buffers the writes, and resolves with their number. It must be awaited if the source is async. */
+  setMany(entries: KeyValues, options?: TransactionSetOptions): Promise<number>;
+  /** Reads a value, and buffers the result of `change`. Await it before the callback returns, or writes the key in another way. */
+  update<T extends Updated>(
+    key: BytesLike,
+    change: Change<string, T>,
+    options?: TransactionSetOptions,
+  ): Promise<T>;
+  /** Like {@link update}, for binary values. */
+  updateBuffer<T extends Updated>(
+    key: BytesLike,
+    change: Change<Uint8Array, T>,
+    options?: TransactionSetOptions,
+  ): Promise<T>;
   /** Buffers a delete. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
   delete(key: BytesLike): void;
 }

@@ -60,10 +60,11 @@ export function replaceRequest(
 export function setCollectionRequest(
   target: AtomicTarget & { readonly options: SetCollectionOptions },
   encoded: Uint8Array,
+  parseResult: ResultParser<unknown> = readStored,
 ): Request {
   const fields = collectionOptionFields(target.options);
   const value = valueBytes(encoded, keyBytes(target.key));
-  return atomicRequest(target, { op: 'setCollection', value, ...fields }, readStored);
+  return atomicRequest(target, { op: 'setCollection', value, ...fields }, parseResult);
 }
 
 export function collectionOptionFields(options: SetCollectionOptions): Body {

@@ -34,13 +34,13 @@ export class TypedValue {
 }
 
 /** The result of `getAny`. */
-export class AnyEntry extends TypedValue {
+export class AnyEntry<V extends Version | null = Version> extends TypedValue {
   /** The version of the write that stored the value. */
-  readonly version: Version;
+  readonly version: V;
   /** Expiry time in ms since 1970; null if the value does not expire. */
   readonly expiresAtMs: number | null;
 
-  constructor(type: ValueType, value: Value | undefined, version: Version, expiresAtMs: number | null) {
+  constructor(type: ValueType, value: Value | undefined, version: V, expiresAtMs: number | null) {
     super(type, value);
     this.version = version;
     this.expiresAtMs = expiresAtMs;

@@ -1,4 +1,6 @@
 /** TRANSACT, which commits a transaction, previews its steps, or reserves its keys. */
+
+import { toBytes } from '../../base/bytes.js';
 import { crc32 } from '../../base/crc32.js';
 import type { Body } from '../body.js';
 import { TRANSACT } from '../message-type.js';
@@ -16,7 +18,7 @@ const VERSION = s.convert(
 
 export const DESCRIBE_RESULT = s.map({ exists: s.boolean, type: s.optional(s.string), expiry: s.count });
 export const GET_RESULT = s.map({
-  entry: s.nullable(s.map({ value: s.bytes })),
+  entry: s.nullable(s.map({ value: s.bytes, expiry: s.fallback(s.count, 0), isCollection: s.flag })),
   version: s.fallback(s.nullable(VERSION), null),
 });
 
@@ -72,7 +74,9 @@ export const RESERVE_RPC = {
   reply: s.map({ reservation: s.lenient(s.count), waited: s.boolean, claimed: s.flag }),
 };
 
-/** Undefined unless it is the result of a command. */
-export function replyCrcOf({ reply }: Body): number | undefined {
-  return reply instanceof Uint8Array ? crc32(reply) : undefined;
+/** The checksum of a write's result. It omits the previous expiry, which a TTL makes differ between a preview and the commit. */
+export function replyCrcOf({ reply, before, value, length, done }: Body): number {
+  if (reply instanceof Uint8Array) return crc32(reply);
+  const previous = (before as Body | null | undefined)?.value;
+  return crc32(toBytes(String(previous instanceof Uint8Array ? crc32(previous) : (value ?? length ?? done))));
 }
