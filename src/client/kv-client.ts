@@ -65,6 +65,7 @@ import {
   bodyRequest,
   type Call,
   deleteRequest,
+  encodable,
   getRequest,
   keyBytes,
   repairRequest,
@@ -299,7 +300,7 @@ export class KvClient extends MessagingClient {
    *
    * `await kv.transaction(async (tx) => tx.set('copy', (await tx.get('original')) ?? ''))`
    *
-   * @throws KvError `CONFLICT` if all `attempts` conflicted; `TIMEOUT`; `TOO_LARGE` above 4096 keys or 12 MiB. If the error
+   * @throws KvError `CONFLICT` if all `attempts` conflicted; `TIMEOUT`; `TOO_LARGE` above 4096 keys or 16 MiB. If the error
    *   is not `definite`, all writes or none have taken effect, and the commit was not sent again.
    */
   transaction<T>(
@@ -373,7 +374,7 @@ export class KvClient extends MessagingClient {
   logLevel(node: string, options: LogLevelOptions = NONE): Promise<string> {
     return this.#run(() => {
       checkNames(options, 'logLevel');
-      const body = { level: options.level };
+      const body = encodable({ level: options.level });
       const request = this.#bodyRequest({ rpc: LOG_LEVEL_RPC, body, result: ({ level }) => level }, options);
       request.pinned = this.#nodeOf(node);
       return request;

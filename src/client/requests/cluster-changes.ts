@@ -6,7 +6,8 @@ import { stepOf } from '../../wire/requests/client-rpc.js';
 import { checkNames } from '../options/option-names.js';
 import type { OperationOptions } from '../options/options.js';
 import type { Request } from '../transport/request.js';
-import { bodyRequest, type Call } from './operations.js';
+import { listOf } from './iterables.js';
+import { bodyRequest, type Call, encodable } from './operations.js';
 
 /**
  * A cluster change. `force` overrides the safety checks: it allows a change that leaves fewer members than replicas, or
@@ -51,13 +52,18 @@ export interface ImaginedJoin {
 /** @throws KvError `BAD_REQUEST`. */
 export function clusterChangeRequest(change: ClusterChange, options: OperationOptions): Request {
   const rpc = stepOf(CHANGE_CLUSTER_RPC, 'change');
-  return request({ rpc, body: { ...change }, result: ({ epoch }) => epoch }, options);
+  return request({ rpc, body: fieldsOf(change), result: ({ epoch }) => epoch }, options);
 }
 
 /** @throws KvError `BAD_REQUEST`. */
 export function planRequest(change: ClusterChange | ImaginedJoin, options: OperationOptions): Request {
   const rpc = stepOf(CHANGE_CLUSTER_RPC, 'plan');
-  return request({ rpc, body: { ...change, plan: true }, result: ({ plan }) => plan }, options);
+  return request({ rpc, body: { ...fieldsOf(change), plan: true }, result: ({ plan }) => plan }, options);
+}
+
+function fieldsOf(change: ClusterChange | ImaginedJoin): Body {
+  const names = change?.change === 'remove' && change.names && { names: listOf(change.names, 'names') };
+  return encodable({ ...change, ...names });
 }
 
 function request<R>(call: Call<Body, R>, options: OperationOptions): Request {

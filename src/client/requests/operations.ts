@@ -2,7 +2,7 @@
 import { type BytesLike, toBytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import type { Body } from '../../wire/body.js';
+import { type Body, encodeBody } from '../../wire/body.js';
 import { CHANGE, DELETE, GET, SET } from '../../wire/message-type.js';
 import { REPAIR_RPC } from '../../wire/requests/admin.js';
 import type { ClientRpc } from '../../wire/requests/client-rpc.js';
@@ -110,7 +110,7 @@ export function changeRequest(
 export function repairRequest(options: RepairOptions): Request {
   checkNames(options, 'repair');
   const request = callRequest(
-    { rpc: REPAIR_RPC, body: { slot: options.slot } },
+    { rpc: REPAIR_RPC, body: encodable({ slot: options.slot }) },
     REPAIR_MS_MAX,
     signalOf(options),
   );
@@ -134,6 +134,18 @@ export function valueBytes(value: BytesLike, key: Uint8Array): Uint8Array {
     throw tooLarge(`the value of ${showKey(key)}`, bytes.length, VALUE_BYTES_MAX);
   }
   return bytes;
+}
+
+/** For fields that the node validates. @throws KvError `BAD_REQUEST` if one cannot be sent at all, such as a bigint. */
+export function encodable<Fields extends Body>(fields: Fields): Fields {
+  for (const [name, value] of Object.entries(fields)) {
+    try {
+      encodeBody({ value });
+    } catch (cause) {
+      throw definite('BAD_REQUEST', `${name} has an invalid value of type ${kindOf(value)}`, cause);
+    }
+  }
+  return fields;
 }
 
 function newRequest(
