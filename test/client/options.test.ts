@@ -43,7 +43,7 @@ t.test('an option out of range is refused by name', async (t) => {
     [{ timeoutMs: 0 }, 'timeoutMs must be 1 to 10000, not 0'],
     [{ timeoutMs: 10_001 }, 'timeoutMs must be 1 to 10000, not 10001'],
     [{ timeoutMs: Number.NaN }, 'timeoutMs must be 1 to 10000, not NaN'],
-    [{ timeoutMs: '5' as unknown as number }, 'timeoutMs must be 1 to 10000, not 5'],
+    [{ timeoutMs: '5' as unknown as number }, 'timeoutMs must be 1 to 10000, not "5"'],
     [{ connectTimeoutMs: -1 }, 'connectTimeoutMs must be 1 to 10000, not -1'],
     [{ inFlightMax: 0 }, 'inFlightMax must be a whole number from 1 to 60000, not 0'],
     [{ inFlightMax: 1.5 }, 'inFlightMax must be a whole number from 1 to 60000, not 1.5'],

@@ -1,7 +1,9 @@
 /** kvcli on collections that exceed a reply. They are small here, and the client only pretends that they do. */
 import t from 'tap';
 import { definite } from '../../../src/base/errors.js';
+import { withToArray } from '../../../src/client/finite-iterator.js';
 import type { KvClient } from '../../../src/client/kv-client.js';
+import type { ScanEntry } from '../../../src/client/scan.js';
 import { connected } from '../../client/on-cluster.js';
 import { Cluster } from '../../support/cluster.js';
 import { sampleStream } from '../../support/stream-samples.js';
@@ -28,12 +30,14 @@ function refuseCollections(client: KvClient): void {
     if (entry?.collection !== undefined) throw definite('TOO_LARGE', 'too large');
     return entry;
   };
-  client.scan = async function* (options) {
-    for await (const entry of scan(options))
-      yield entry.collection === undefined
-        ? entry
-        : Object.assign(entry, { collection: undefined, isTooLarge: true });
-  };
+  client.scan = (options) => withToArray(asTooLarge(scan(options)));
+}
+
+async function* asTooLarge(entries: AsyncIterable<ScanEntry>) {
+  for await (const entry of entries)
+    yield entry.collection === undefined
+      ? entry
+      : Object.assign(entry, { collection: undefined, isTooLarge: true });
 }
 
 /** Runs `action` before the first download. */
