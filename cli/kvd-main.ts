@@ -44,7 +44,7 @@ export interface DaemonWorld {
   readonly queries: (access: Access) => DevQueries;
 }
 
-export type DevQueries = Pick<DevWorld, 'fetchMembers' | 'fetchStatuses' | 'fetchOwners' | 'connectLoad'>;
+export type DevQueries = Pick<DevWorld, 'fetchMembers' | 'fetchStatuses' | 'connectLoad'>;
 
 type OptionFlags = OptionSources['commandLine'];
 
@@ -208,9 +208,9 @@ function devOptions(flags: DevFlags, nodes: number): DevOptions {
   });
   // Validate here, so that an error is printed once instead of by every child.
   const commandLine = { name: 'n1', ...Object.fromEntries(given.map(({ key, value }) => [key, value])) };
-  const { sentinelName } = resolveNodeOptions({ commandLine, environment: {} });
+  resolveNodeOptions({ commandLine, environment: {} });
   const nodeOptions = given.flatMap(({ flag, value }) => (value === true ? [flag] : [flag, value]));
-  return { nodes, basePort, data, verbose, load, latencyMs, nodeOptions, sentinelName, sentinelPort };
+  return { nodes, basePort, data, verbose, load, latencyMs, nodeOptions, sentinelPort };
 }
 
 /** Its modules are loaded lazily, because a single node does not need them. */

@@ -57,11 +57,6 @@ function queries(access: Access): DevQueries {
       withClient(addresses, (client) =>
         Promise.all(addresses.map((address) => client.status(address).then(readStatus))),
       ),
-    fetchOwners: async (address, key, joining) => {
-      const { targetOwners } = await import('./ring-shares.js');
-      const { members, replicas } = await withClient([address], (client) => client.ring());
-      return targetOwners([...members, ...joining], replicas, key);
-    },
   };
 }
 

@@ -15,7 +15,7 @@ import { renderTable } from '../output/table.js';
 import { pause } from '../session.js';
 import { shellWord } from '../text/shell-word.js';
 import { absentNote, type FetchMembers, highestNode } from './absent-members.js';
-import { chooseVictim, type FetchOwners, renderBanner, renderClientSettings } from './banner.js';
+import { renderBanner } from './banner.js';
 import type { SpawnNode } from './child-node.js';
 import type { AddResult, ListenForAdd } from './control.js';
 import { DevNode, describeExit } from './dev-node.js';
@@ -34,8 +34,6 @@ export interface DevOptions {
   readonly data: string;
   /** Command-line arguments passed to every node. */
   readonly nodeOptions: readonly string[];
-  /** The master name that `nodeOptions` give the nodes. */
-  readonly sentinelName?: string;
   /** The sentinel port of the first node. The others use the following ports. */
   readonly sentinelPort?: number | undefined;
   /** Show all log lines. By default only warnings are shown until shortly after the cluster is up. */
@@ -60,7 +58,6 @@ export interface DevWorld {
   readonly listenForAdd: ListenForAdd;
   readonly fetchMembers: FetchMembers;
   readonly fetchStatuses: FetchStatuses;
-  readonly fetchOwners: FetchOwners;
   readonly connectLoad: ConnectLoad;
 }
 
@@ -184,7 +181,7 @@ class DevCluster {
     await this.#startAll();
     this.#waiting.abort();
     if (this.#phase === 'stopping') return 'failed';
-    const hasAbsentMembers = await this.#warnOfAbsentMembers();
+    await this.#warnOfAbsentMembers();
     const missing = this.#nodes.filter((node) => !node.hasLeft && !(node.isServing && node.isRunning));
     if (missing.length > 0) {
       // If a node exited, that was already reported, and it cut short the wait for the others.
@@ -195,13 +192,12 @@ class DevCluster {
     }
     if (!(await this.#awaitLinks())) return 'failed';
     await this.#awaitReplication();
-    const welcome = await this.#welcome(!hasAbsentMembers);
     if (this.#stopping.signal.aborted) return 'failed';
     this.#phase = 'up';
     this.#upMs = this.#world.clock.monotonicMs();
     const control = await this.#listenForAdd();
     if (this.#options.load) void runLoad(() => this.#runningAddresses, this.#world, this.#stopping.signal);
-    await output.write(welcome);
+    await output.write(this.#welcome());
     // Loop, because `kvcli dev add` may have added nodes in the meantime.
     while (this.#nodes.some((node) => node.isRunning))
       await Promise.all(this.#nodes.map((node) => node.ended()));
@@ -233,14 +229,12 @@ class DevCluster {
       this.#world.output.note(`kvd dev: the cluster is not healthy yet: ${problems.join('; ')}`);
   }
 
-  /** Returns whether there was anything to warn about. */
-  async #warnOfAbsentMembers(): Promise<boolean> {
+  async #warnOfAbsentMembers(): Promise<void> {
     const { output, list, fetchMembers } = this.#world;
     const started = this.#nodes.map(({ name }) => name);
     const serving = this.#nodes.find((node) => node.isServing && node.isRunning)?.address;
     const note = await absentNote({ data: this.#options.data, started, list, fetchMembers, serving });
     if (note !== undefined) output.note(`kvd dev: ${note}`);
-    return note !== undefined;
   }
 
   /** Resolves when every node is serving or has exited, when one fails, or on timeout. */
@@ -359,7 +353,7 @@ class DevCluster {
     output.note(`restart it with:\n  ${command}`);
   }
 
-  async #welcome(canGrow: boolean): Promise<string> {
+  #welcome(): string {
     const { colour } = this.#world.output;
     const columns = [
       { title: 'NODE' },
@@ -375,8 +369,6 @@ class DevCluster {
       node.data,
     ]);
     const first = present[0] ?? this.#nodes[0]!;
-    const nextName = `n${(await this.#highestNumber()) + 1}`;
-    const next = { name: nextName, zone: this.#regions?.zoneOf(nextName) ?? '' };
     const { secure, latencyMs, sentinelPort } = this.#options;
     const { alias, kvcli } = this.#world.programs;
     const banner = renderBanner({
@@ -386,18 +378,14 @@ class DevCluster {
         this.#httpPort === undefined ? undefined : `${HOST}:${this.#httpPort + this.#nodes.indexOf(first)}`,
       alias: secure === undefined ? alias : secureAlias(kvcli, secure),
       secure,
-      // `dev add` finds `kvd dev` by the port of n1.
-      canGrow: canGrow && first === this.#nodes[0],
       hasLoad: this.#options.load === true,
       latencyMs,
-      victim: await chooseVictim(present, next, this.#world.fetchOwners),
+      sentinels:
+        sentinelPort === undefined
+          ? undefined
+          : present.map((node) => `${HOST}:${sentinelPort + this.#nodes.indexOf(node)}`),
     });
-    const settings = renderClientSettings(present, this.#options.sentinelName, secure !== undefined);
-    const sentinels =
-      sentinelPort && present.map((node) => `${HOST}:${sentinelPort + this.#nodes.indexOf(node)}`).join(',');
-    const ports =
-      sentinels === undefined ? '' : `\nSentinel ports, for Java and .NET clients: ${sentinels}\n`;
-    return `${settings}${ports}\n${renderTable(columns, rows, { colour })}\n${banner}`;
+    return `${renderTable(columns, rows, { colour })}\n${banner}`;
   }
 
   async #stopAll(): Promise<void> {

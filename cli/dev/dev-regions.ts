@@ -12,10 +12,6 @@ export class DevRegions {
     this.#proxy = new LinkProxy(betweenServers(() => roundTripMs));
   }
 
-  zoneOf(name: string): string {
-    return `region-${name.slice(1)}`;
-  }
-
   /** Opens the proxy at `address`. @returns the address that the node must listen on, and its further options. */
   async place(name: string, address: string): Promise<{ listen: string; options: string[] }> {
     const { host, port: proxyPort } = splitAddress(address);
@@ -24,7 +20,10 @@ export class DevRegions {
     while (this.#ports.has(port));
     this.#ports.add(port);
     await this.#proxy.expose(name, port, proxyPort);
-    return { listen: `${host}:${port}`, options: ['--advertise', address, '--zone', this.zoneOf(name)] };
+    return {
+      listen: `${host}:${port}`,
+      options: ['--advertise', address, '--zone', `region-${name.slice(1)}`],
+    };
   }
 
   close(): void {

@@ -1,6 +1,6 @@
 /**
  * Nodes start serving before they have found each other and hold their share of the data. `kvd dev` waits for both
- * before it says that they serve, and suggests killing one.
+ * before it says that they serve, so that the user can kill one at once.
  */
 
 import type { ReportedStatus } from '../../src/base/node-status.js';

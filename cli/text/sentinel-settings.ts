@@ -1,4 +1,4 @@
-/** The Sentinel settings of common Redis clients, as `kvd dev`, the deployment files and `cli/docs/failover.md` show them. */
+/** The Sentinel settings of common Redis clients, as the deployment files and `cli/docs/failover.md` show them. */
 import { splitAddress } from '../../src/ports/network.js';
 
 /** Enough to find the cluster while a node is down, and short enough to read. */
@@ -28,8 +28,8 @@ await createSentinel({ name: '${name}', nodeClientOptions: options, sentinelClie
 }
 
 /** The lines of all snippets, each indented under its client's name. */
-export function sentinelSettings(addresses: readonly string[], name?: string): string[] {
-  return Object.entries(sentinelSnippets(addresses, name)).flatMap(([client, code]) => [
+export function sentinelSettings(addresses: readonly string[]): string[] {
+  return Object.entries(sentinelSnippets(addresses)).flatMap(([client, code]) => [
     `${client}:`,
     ...code.split('\n').map((line) => `  ${line}`),
   ]);

@@ -1,13 +1,11 @@
 import { resolve } from 'node:path';
 import { test } from 'tap';
-import type { FetchOwners } from '../../cli/dev/banner.js';
 import type { ChildExit, ChildListeners, ChildNode } from '../../cli/dev/child-node.js';
 import type { AddResult } from '../../cli/dev/control.js';
 import { type DevOptions, runDevCluster } from '../../cli/dev/dev-cluster.js';
 import { describeExit } from '../../cli/dev/dev-node.js';
 import { readLogLine } from '../../cli/dev/log-line.js';
 import type { FetchStatuses } from '../../cli/dev/replication-wait.js';
-import { targetOwners } from '../../cli/ring-shares.js';
 import { shellWord } from '../../cli/text/shell-word.js';
 import { AutoClock } from './auto-clock.js';
 import { FakeProcess } from './fake-process.js';
@@ -82,7 +80,6 @@ function dev(
   isPortFree: (host: string, port: number) => Promise<boolean> = async () => true,
   askMembers: (address: string) => Promise<string[]> = async () => [],
   askStatuses: FetchStatuses = async () => [],
-  fetchOwners: FetchOwners = async () => ['n1', 'n2', 'n3'],
 ): Dev {
   const children: FakeChild[] = [];
   const loads: (readonly string[])[] = [];
@@ -104,7 +101,6 @@ function dev(
       },
       fetchMembers: askMembers,
       fetchStatuses: askStatuses,
-      fetchOwners,
       connectLoad: (addresses) => {
         loads.push(addresses);
         return new Promise(() => {});
@@ -196,7 +192,7 @@ test('all nodes join the first, and the banner lists commands to try', async (t)
     ],
   );
   t.equal(
-    output.text.slice(output.text.indexOf('NODE')),
+    output.text,
     `NODE  ADDRESS          PID  DATA
 n1    127.0.0.1:7400  1000  data/n1
 n2    127.0.0.1:7401  1001  data/n2
@@ -209,14 +205,7 @@ Web console: http://127.0.0.1:8400/
   alias kvcli='node /opt/kvcli.js'
   kvcli set greeting hello
   kvcli get greeting
-  curl http://127.0.0.1:8400/v1/kv/greeting
   kvcli status
-  kvcli dev add --wait
-
-Then kill n2, which holds a replica of "greeting", and read the key again:
-
-  kill -9 1001
-  kvcli get greeting
 
 Ctrl-C stops all nodes and keeps their data.
 `,
@@ -231,53 +220,9 @@ Ctrl-C stops all nodes and keeps their data.
   t.equal(clock.pending, 0, 'nothing keeps the process');
 });
 
-test('the banner suggests killing a replica of the key, and only if a majority survives', async (t) => {
-  const cases: [before: string, afterAdd: string, victim: string | undefined][] = [
-    ['n1 n4 n2', 'n1 n4 n2', 'n2'],
-    ['n1 n4 n2', 'n1 n4 n6', 'n4'],
-    ['n2 n3', 'n2 n3', undefined],
-    ['n2 n3 n9', 'n2 n3 n9', undefined],
-  ];
-  for (const [before, afterAdd, victim] of cases) {
-    const fetchOwners: FetchOwners = async (_address, _key, joining) =>
-      (joining[0]?.name === 'n6' ? afterAdd : before).split(' ');
-    const { exitCode, output, process } = dev(
-      { nodes: 5 },
-      undefined,
-      [],
-      undefined,
-      undefined,
-      undefined,
-      fetchOwners,
-    );
-    await turns();
-    t.matchStrict(output.text, /5 nodes serve/);
-    t.equal(/Then kill (\w+)/.exec(output.text)?.[1], victim, `${before}, then ${afterAdd}`);
-    process.send('SIGTERM');
-    await exitCode;
-  }
-});
-
-test('the replicas of a key are computed from the target configuration', async (t) => {
-  const members = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => ({ name, address: '', weight: 1, zone: '' }));
-  const owners = await targetOwners(members, 3, 'greeting');
-  t.equal(owners.length, 3);
-  const joining = members.map((member) => ({ ...member, weight: 0, goal: { weight: 1, zone: '' } }));
-  const leaving = { name: 'n6', address: '', weight: 100, zone: '', leaving: 'alive' } as const;
-  t.strictSame(await targetOwners([leaving, ...joining], 3, 'greeting'), owners);
-});
-
-test('the settings for Redis clients have the addresses and the master name of the nodes', async (t) => {
-  const { exitCode, output, process } = await devUp({ basePort: 7500, nodes: 2, sentinelName: 'shop' });
-  t.matchStrict(output.text, /^Redis clients fail over.*MasterName: +"shop"/s);
-  t.matchStrict(output.text, /\{"127\.0\.0\.1:7500", "127\.0\.0\.1:7501"\}/);
-  process.send('SIGTERM');
-  t.equal(await exitCode, 0);
-});
-
 test('other ports are named in the commands', async (t) => {
   const { exitCode, output, process } = await devUp({ basePort: 7500, nodes: 1 });
-  t.matchStrict(output.text, / {2}kvcli -h 127\.0\.0\.1:7500 dev add --wait\n\nCtrl-C/);
+  t.matchStrict(output.text, / {2}kvcli -h 127\.0\.0\.1:7500 status\n\nCtrl-C/);
   process.send('SIGTERM');
   t.equal(await exitCode, 0);
 });
@@ -430,7 +375,6 @@ test('a taken port is named, with ports that are free', async (t) => {
       listenForAdd: async () => ({ close() {} }),
       fetchMembers: async () => [],
       fetchStatuses: async () => [],
-      fetchOwners: async () => [],
       connectLoad: () => Promise.reject(new Error('no load is expected')),
       spawn: () => {
         throw new Error('nothing may be started');
@@ -457,7 +401,7 @@ test('HTTP is disabled when one of its ports is taken or out of range', async (t
     );
     await turns();
     t.strictSame(output.notes, [`kvd dev: port ${port} on 127.0.0.1 is unavailable, so HTTP is disabled`]);
-    t.notMatch(output.text, /curl/);
+    t.notMatch(output.text, /Web console/);
     t.equal(children.length, 3);
     for (const { args } of children) t.notOk(args.includes('--http'));
     process.send('SIGINT');
@@ -486,7 +430,6 @@ test('members from an earlier run that are not started are named, unless they ha
     t.equal(output.notes.length, notes.length, output.notes.join());
     t.matchStrict(output.notes, notes);
     t.matchStrict(output.text, /3 nodes serve/);
-    t.equal(output.text.includes('dev add'), notes.length === 0, 'dev add would wait for an absent member');
     process.send('SIGINT');
     t.equal(await exitCode, 0);
   }
@@ -574,9 +517,6 @@ test('a removed node is reported, and is left out of the next banner', async (t)
   await turns();
   t.matchStrict(again.output.text, /\n2 nodes serve requests\. Try/);
   t.notMatch(again.output.text, /^n1/m);
-  t.matchStrict(
-    again.output.text,
-    /-h 127\.0\.0\.1:7401 get greeting\n {2}curl http:\/\/127\.0\.0\.1:8401\//,
-  );
+  t.matchStrict(again.output.text, /http:\/\/127\.0\.0\.1:8401\/.*-h 127\.0\.0\.1:7401 get greeting/s);
   t.matchStrict(again.children.map(({ args }) => args.join(' ')).at(-1), '--name n3 ');
 });

@@ -67,7 +67,6 @@ function kvd(
     queries: () => ({
       fetchMembers: async () => [],
       fetchStatuses: async () => [],
-      fetchOwners: async () => [],
       connectLoad: () => Promise.reject(new Error('no load is expected')),
     }),
   });

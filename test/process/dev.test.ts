@@ -33,7 +33,7 @@ if (IS_LONG)
       /^hello\n?n1 at 127\.0\.0\.1:\d+ /m,
       `as printed, in another folder: ${typed.stderr}`,
     );
-    // The node that one of these commands has added leaves again.
+    t.equal((await kvcli(['dev', 'add', '--wait'])).code, 0);
     t.matchStrict((await kvcli(['members'])).stdout.toString(), new RegExp(`^${added} .* alive `, 'm'));
     const removed = await kvcli(['dev', 'remove', '--wait']);
     t.matchStrict(removed.stdout.toString(), new RegExp(`^${added} +leaves (.|\\n)*\\ndone in `, 'm'));
@@ -150,10 +150,10 @@ function pidsOf(dev: Program, { basePort, data }: Place, t: Test): number[] {
   return pids;
 }
 
-/** The lines that one is told to try, up to the one that kills a node. */
+/** The commands of the banner. */
 function commandsToTry(dev: Program): string[] {
   const lines = [...dev.stdout.toString().matchAll(/^ {2}((?:alias|kvcli) .+)$/gm)].map(([, line]) => line!);
-  if (lines.length < 4) throw new Error('no commands to try were printed');
+  if (lines.length < 3) throw new Error('no commands to try were printed');
   return lines;
 }
 

@@ -65,7 +65,7 @@ await t.test('the files are private, and the printed commands work', async (t) =
     const lines = banner.match(new RegExp(`^  (alias |${pattern}).*$`, 'gm'))!;
     return spawnSync('sh', { cwd: tmpdir(), input: lines.join('\n'), encoding: 'utf8' });
   };
-  t.matchStrict(shell('kvcli (?!.*dev add)').stdout, /^hello\n?n1 at /);
+  t.matchStrict(shell('kvcli ').stdout, /^hello\n?n1 at /);
   const has = (program: string) => spawnSync(program, ['--version']).status === 0;
   if (has('curl') && banner.includes('curl')) t.equal(shell('curl').stdout, 'hello');
   if (has('redis-cli')) t.equal(shell('REDISCLI_AUTH').stdout, 'hello\n');
