@@ -16,6 +16,7 @@ import { EXIT_WITH_PARENT_FLAG, type SpawnNode } from './dev/child-node.js';
 import type { ListenForAdd } from './dev/control.js';
 import type { DevOptions, DevWorld } from './dev/dev-cluster.js';
 import { LATENCY_MS_MAX, parseLatencyMs } from './dev/latency.js';
+import { FORWARDED_OPTIONS, forwardedArguments, REFUSED_OPTIONS } from './dev/node-flags.js';
 import { HTTP_PORT_STEP, type IsPortFree, PORT_MAX } from './dev/ports.js';
 import type { Programs } from './dev/programs.js';
 import { readConfigFile } from './node/config-file.js';
@@ -53,7 +54,7 @@ type NodeFlags = OptionFlags & {
   readonly exitWithParent?: true;
 };
 
-interface DevFlags extends OptionFlags {
+interface DevFlags extends NodeFlags {
   readonly nodes?: number;
   readonly basePort: number;
   readonly data: string;
@@ -66,8 +67,6 @@ interface DevFlags extends OptionFlags {
 
 const EXIT_FAILED = 1;
 const NODES_DEFAULT = 5;
-/** The node options that `kvd dev` forwards to every node. */
-const FORWARDED_OPTIONS = OPTION_SPECS.filter(({ isForDev }) => isForDev);
 
 const EPILOGUE = `
 Every option can also be set in the environment (--read-quorum as QUORAL_READ_QUORUM) or in the JSON file given
@@ -93,7 +92,7 @@ export async function runKvd(args: readonly string[], world: DaemonWorld): Promi
   addNodeCommand(program, async (flags) => {
     exitCode = await startNode(flags, world);
   });
-  addDevCommand(program, world.list, async (options, isSecure) => {
+  addDevCommand(program, world, async (options, isSecure) => {
     warn(world.output, variableWarnings('kvd', world.env));
     exitCode = await startDevCluster(options, isSecure, world);
   });
@@ -110,13 +109,7 @@ export async function runKvd(args: readonly string[], world: DaemonWorld): Promi
 }
 
 function addNodeCommand(program: Command, start: (flags: NodeFlags) => Promise<void>): void {
-  for (const spec of OPTION_SPECS) {
-    const { help, fallback } = spec;
-    const hidesDefault =
-      fallback === undefined || fallback === '' || fallback === false || Array.isArray(fallback);
-    const suffix = hidesDefault ? '' : ` (default: ${fallback})`;
-    program.option(syntaxOf(spec), `${help}${suffix}`);
-  }
+  for (const spec of OPTION_SPECS) program.option(syntaxOf(spec), helpOf(spec));
   program.option('--config <file>', 'read options from this JSON file');
   program.addOption(new Option(EXIT_WITH_PARENT_FLAG).hideHelp());
   program.action(async (flags: NodeFlags, command: Command) => {
@@ -132,7 +125,7 @@ function addNodeCommand(program: Command, start: (flags: NodeFlags) => Promise<v
 
 function addDevCommand(
   program: Command,
-  list: DevWorld['list'],
+  { list, env }: DaemonWorld,
   start: (options: DevOptions, isSecure: boolean) => Promise<void>,
 ): void {
   const dev = program
@@ -162,30 +155,28 @@ function addDevCommand(
     .option('--load', 'send a gentle load to keys that start with "demo:"')
     .option('--secure', 'require TLS and a password; creates the files in the data directory')
     .option('--verbose', 'show all log output');
-  for (const spec of FORWARDED_OPTIONS) dev.option(syntaxOf(spec), spec.help);
+  for (const spec of FORWARDED_OPTIONS)
+    dev.addOption(new Option(syntaxOf(spec), helpOf(spec)).helpGroup('Options for each node:'));
+  // Declared, so that they are refused with a reason instead of as unknown.
+  for (const syntax of [...REFUSED_OPTIONS.map(syntaxOf), '--config <file>'])
+    dev.addOption(new Option(syntax).hideHelp());
   // Hide the single-node options, which do not apply here.
   dev.configureHelp({ showGlobalOptions: false });
   dev.action(async (own: DevFlags) => {
     const flags = { ...own, ...givenBefore(dev) };
     const nodes = flags.nodes ?? Math.max(NODES_DEFAULT, await highestNode(flags.data, list));
-    await start(devOptions(flags, nodes), flags.secure === true);
+    await start(devOptions(flags, nodes, env), flags.secure === true);
   });
 }
 
 /** The options given before `dev`. An option repeated after `dev` takes precedence. */
 function givenBefore(dev: Command): Partial<DevFlags> {
   const before = Object.entries(dev.parent?.opts() ?? {});
-  const options = before.map(([key, value]) => {
-    const option = dev.options.find((one) => one.attributeName() === key);
-    if (option !== undefined) return [key, value];
-    const { flag = `--${key}` } = OPTION_SPECS.find((spec) => spec.key === key) ?? {};
-    throw new UsageError(`${flag} applies to a single node and cannot be used with "kvd dev"`);
-  });
   const isGivenAfter = (key: string) => dev.getOptionValueSource(key) === 'cli';
-  return Object.fromEntries(options.filter(([key]) => !isGivenAfter(key as string)));
+  return Object.fromEntries(before.filter(([key]) => !isGivenAfter(key)));
 }
 
-function devOptions(flags: DevFlags, nodes: number): DevOptions {
+function devOptions(flags: DevFlags, nodes: number, env: DaemonWorld['env']): DevOptions {
   const { basePort, sentinelPort, data, verbose = false, load = false } = flags;
   if (basePort + nodes - 1 > PORT_MAX)
     throw new UsageError(`base port ${basePort} is too high for ${nodes} nodes`);
@@ -202,14 +193,7 @@ function devOptions(flags: DevFlags, nodes: number): DevOptions {
     throw new UsageError(
       '--latency cannot be used with --secure, because TLS hides which connections to delay',
     );
-  const given = FORWARDED_OPTIONS.flatMap(({ key, flag }) => {
-    const value = flags[key];
-    return value === undefined ? [] : [{ key, value, flag }];
-  });
-  // Validate here, so that an error is printed once instead of by every child.
-  const commandLine = { name: 'n1', ...Object.fromEntries(given.map(({ key, value }) => [key, value])) };
-  resolveNodeOptions({ commandLine, environment: {} });
-  const nodeOptions = given.flatMap(({ flag, value }) => (value === true ? [flag] : [flag, value]));
+  const nodeOptions = forwardedArguments(flags, env);
   return { nodes, basePort, data, verbose, load, latencyMs, nodeOptions, sentinelPort };
 }
 
@@ -271,4 +255,10 @@ async function devWorld(
 
 function syntaxOf({ flag, placeholder }: OptionSpec): string {
   return placeholder === undefined ? flag : `${flag} <${placeholder}>`;
+}
+
+function helpOf({ help, fallback }: OptionSpec): string {
+  const hidesDefault =
+    fallback === undefined || fallback === '' || fallback === false || Array.isArray(fallback);
+  return hidesDefault ? help : `${help} (default: ${fallback})`;
 }

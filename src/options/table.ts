@@ -37,8 +37,6 @@ interface Usage<Value> {
   /** The default. Undefined if the option is required or derived from another. */
   readonly fallback: Value | undefined;
   readonly help: string;
-  /** `kvd dev` takes the flag too, and passes it to every node. */
-  readonly isForDev?: true;
 }
 
 interface Option<Value, Input> extends ValueType<Value, Input>, Usage<Value> {}
@@ -127,7 +125,6 @@ const TABLE = {
   replicas: option(integer('n', 1, REPLICAS_MAX), {
     fallback: 3,
     help: 'replicas per key, N (new clusters only)',
-    isForDev: true,
   }),
   /** R of a cluster that this node bootstraps; 0: a majority. */
   readQuorum: option(QUORUM, { fallback: 0, help: 'read quorum, R; 0 for a majority (new clusters only)' }),
@@ -142,13 +139,11 @@ const TABLE = {
   fsync: option(oneOf('when', ['always', 'everysec', 'never']), {
     fallback: 'everysec',
     help: 'when to fsync writes: always, everysec or never',
-    isForDev: true,
   }),
   /** `auto`: the directory's existing engine, or `log` for a new directory. */
   storage: option(oneOf('engine', ['auto', 'log', 'level', 'memory']), {
     fallback: 'auto',
     help: 'storage engine: log, level (LevelDB), memory (not persistent), or auto to detect it from the data directory',
-    isForDev: true,
   }),
   /** Seconds before a tombstone may be collected. */
   tombstoneGrace: option(integer('seconds', 15, YEAR_SECONDS), {
@@ -164,7 +159,6 @@ const TABLE = {
   holdFeatureLevel: option(SWITCH, {
     fallback: false,
     help: 'keep the cluster at its current feature level, so that an upgrade can be rolled back',
-    isForDev: true,
   }),
   /** The mode that Redis connections start in. */
   redisPipeline: option(oneOf('mode', PIPELINE_MODES), {
@@ -180,13 +174,11 @@ const TABLE = {
   redisClientList: option(oneOf('scope', ['node', 'cluster']), {
     fallback: 'node',
     help: "whose clients Redis CLIENT LIST shows: node or cluster (for BullMQ's getWorkers)",
-    isForDev: true,
   }),
   /** The service name that Redis clients in Sentinel mode ask for. */
   sentinelName: option(NAME, {
     fallback: 'mymaster',
     help: 'master name for Redis clients in Sentinel mode',
-    isForDev: true,
   }),
   /** `host:port` for a port on which the node is only a Redis sentinel; empty: none. */
   sentinelListen: option(orEmpty(ADDRESS), {
@@ -202,7 +194,6 @@ const TABLE = {
   disconnectWhenCutOff: option(SWITCH, {
     fallback: false,
     help: 'close Redis connections while the node cannot reach a quorum, so that clients fail over',
-    isForDev: true,
   }),
   /** A file with the cluster secret, or two of them during a rotation. */
   clusterSecretFile: option(FILE, {

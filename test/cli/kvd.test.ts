@@ -257,6 +257,11 @@ test('usage errors: one line, exit code 1, nothing started', async (t) => {
       /^kvd: option '--nodes <n>' argument '0' is invalid\. Expected an integer from 1 to 50/,
     ],
     [['dev', '--fsync', 'often'], /^kvd: --fsync is "often", but must be always, everysec or never/],
+    [['dev', '--max-memory', '1MiB'], /^kvd: --max-memory is "1MiB", but must be/],
+    [['dev', '--listen', '127.0.0.1:7500'], /^kvd: --listen cannot be used with "kvd dev": .*--base-port/],
+    [['dev', '--restored'], /^kvd: --restored cannot be used with "kvd dev": .*one node/],
+    [['dev', '--config', 'n1.json'], /^kvd: --config cannot be used with "kvd dev": .*as flags/],
+    [['dev', '--tls-optional'], /^kvd: --tls-optional has no effect without --secure/],
     [['dev', '--latency', '2s'], /^kvd: --latency is "2s", but must be/],
     [['dev', '--latency', '80', '--secure'], /^kvd: --latency cannot be used with --secure/],
     [['dev', '--base-port', '65535'], /^kvd: base port 65535 is too high for 5 nodes/],
@@ -334,7 +339,7 @@ test('options before dev are applied to it or rejected', async (t) => {
   const refused = kvd(['--name', 'n1', 'dev']);
   t.equal(await refused.exitCode, 1);
   t.matchStrict(refused.output.notes, [
-    /^kvd: --name applies to a single node and cannot be used with "kvd dev"$/,
+    /^kvd: --name cannot be used with "kvd dev": the nodes are named n1, n2 and so on$/,
   ]);
   const wrong = kvd(['--fsync', 'often', 'dev']);
   t.equal(await wrong.exitCode, 1);
@@ -345,4 +350,5 @@ test('options before dev are applied to it or rejected', async (t) => {
   const help = kvd(['dev', '--help']);
   t.equal(await help.exitCode, 0);
   t.notMatch(help.output.text, /--listen|--join/);
+  t.matchStrict(help.output.text, /^Options for each node:.*^ {2}--max-memory /ms);
 });
