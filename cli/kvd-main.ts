@@ -154,7 +154,7 @@ function addDevCommand(
     )
     .option('--load', 'send a gentle load to keys that start with "demo:"')
     .option('--secure', 'require TLS and a password; creates the files in the data directory')
-    .option('--verbose', 'show all log output');
+    .option('--verbose', "show every node's log; implied by --log-level");
   for (const spec of FORWARDED_OPTIONS)
     dev.addOption(new Option(syntaxOf(spec), helpOf(spec)).helpGroup('Options for each node:'));
   // Declared, so that they are refused with a reason instead of as unknown.
@@ -177,7 +177,7 @@ function givenBefore(dev: Command): Partial<DevFlags> {
 }
 
 function devOptions(flags: DevFlags, nodes: number, env: DaemonWorld['env']): DevOptions {
-  const { basePort, sentinelPort, data, verbose = false, load = false } = flags;
+  const { basePort, sentinelPort, data, verbose = flags.logLevel !== undefined, load = false } = flags;
   if (basePort + nodes - 1 > PORT_MAX)
     throw new UsageError(`base port ${basePort} is too high for ${nodes} nodes`);
   if (sentinelPort !== undefined) {

@@ -20,6 +20,7 @@ import type { SpawnNode } from './child-node.js';
 import type { AddResult, ListenForAdd } from './control.js';
 import { DevNode, describeExit } from './dev-node.js';
 import { DevRegions } from './dev-regions.js';
+import { EventFilter } from './event-filter.js';
 import { type ConnectLoad, runLoad } from './load.js';
 import { readLogLine } from './log-line.js';
 import { freeBasePort, HTTP_PORT_STEP, type IsPortFree, PORT_MAX, takenPort } from './ports.js';
@@ -36,7 +37,7 @@ export interface DevOptions {
   readonly nodeOptions: readonly string[];
   /** The sentinel port of the first node. The others use the following ports. */
   readonly sentinelPort?: number | undefined;
-  /** Show all log lines. By default only warnings are shown until shortly after the cluster is up. */
+  /** Show all log lines, instead of those that {@link EventFilter} selects. */
   readonly verbose: boolean;
   /** Send a gentle stream of requests while the cluster is up. */
   readonly load?: boolean;
@@ -66,8 +67,6 @@ const HOST = '127.0.0.1';
  * How long new nodes wait for an existing member to serve. Limited, because that member may itself be waiting for them.
  */
 const HEAD_START_MS = 5000;
-/** How long informational logs stay hidden after startup, while the nodes are still discovering each other. */
-const SETTLE_MS = 2000;
 const START_MS_MAX = 60_000;
 /** Nodes still running after this long are killed, so that shutdown takes less than five seconds. */
 const STOP_MS_MAX = 4000;
@@ -115,19 +114,20 @@ class DevCluster {
   readonly #world: DevWorld;
   readonly #httpPort: number | undefined;
   readonly #regions: DevRegions | undefined;
+  readonly #events: EventFilter;
   readonly #nodes: DevNode[] = [];
   readonly #stopRequested: Promise<'stop'>;
   #requestStop: (reason: 'stop') => void = () => {};
   /** Aborted when startup has finished or been cancelled. */
   readonly #waiting = new AbortController();
   readonly #stopping = new AbortController();
-  #upMs = 0;
   #phase: 'starting' | 'up' | 'stopping' = 'starting';
 
   constructor(options: DevOptions, world: DevWorld, httpPort: number | undefined) {
     this.#options = options;
     this.#world = world;
     this.#httpPort = httpPort;
+    this.#events = new EventFilter(world.clock);
     this.#regions = options.latencyMs === undefined ? undefined : new DevRegions(options.latencyMs);
     this.#stopRequested = new Promise((resolve) => {
       this.#requestStop = resolve;
@@ -166,11 +166,6 @@ class DevCluster {
     return ended === 'stop' ? 0 : 1;
   }
 
-  /** Whether the burst of log lines at startup is over. */
-  get #isSettled(): boolean {
-    return this.#isUp && this.#world.clock.monotonicMs() - this.#upMs >= SETTLE_MS;
-  }
-
   get #isUp(): boolean {
     return this.#phase === 'up';
   }
@@ -194,7 +189,6 @@ class DevCluster {
     await this.#awaitReplication();
     if (this.#stopping.signal.aborted) return 'failed';
     this.#phase = 'up';
-    this.#upMs = this.#world.clock.monotonicMs();
     const control = await this.#listenForAdd();
     if (this.#options.load) void runLoad(() => this.#runningAddresses, this.#world, this.#stopping.signal);
     await output.write(this.#welcome());
@@ -315,8 +309,10 @@ class DevCluster {
     this.#start(node, [member.address]);
     await Promise.race([node.settled, pause(clock, START_MS_MAX, this.#stopping.signal)]);
     const { name, address, pid = 0 } = node;
-    if (node.isServing && node.isRunning) return { name, address, pid, data: node.data };
-    return { problem: `${name} did not start; see the output of "kvd dev"` };
+    if (!node.isServing || !node.isRunning)
+      return { problem: `${name} did not start; see the output of "kvd dev"` };
+    this.#report(name, `(pid ${pid}) joined at ${address}`);
+    return { name, address, pid, data: node.data };
   }
 
   /** The highest node number used by this run or an earlier one. */
@@ -330,23 +326,22 @@ class DevCluster {
     void node.ended().then(() => this.#onEnd(node));
   }
 
-  #onLog(node: DevNode, line: string): void {
-    const { output } = this.#world;
-    const { text, isImportant, isAboutMember } = readLogLine(line);
-    // Warnings about members that have not started yet are expected during startup.
-    const isNoteworthy = isImportant && (this.#isUp || !isAboutMember);
-    if (!isNoteworthy && !this.#options.verbose && !this.#isSettled) return;
-    output.note(`${this.#prefix(node)} ${text}`);
+  #onLog({ name }: DevNode, line: string): void {
+    const event = this.#options.verbose
+      ? { node: name, text: readLogLine(line).text }
+      : this.#events.read(name, line, this.#isUp);
+    if (event !== undefined) this.#report(event.node, event.text);
   }
 
   #onEnd(node: DevNode): void {
     if (this.#phase === 'stopping' || node.exit === undefined) return;
     const { output } = this.#world;
+    this.#events.onExit(node.name);
     if (node.hasLeft) {
-      output.note(`${this.#prefix(node)} has left the cluster; delete ${node.data} to let it join again`);
+      this.#report(node.name, `has left the cluster; delete ${node.data} to let it join again`);
       return;
     }
-    output.note(`${this.#prefix(node)} (pid ${node.pid ?? 'none'}) ${describeExit(node.exit)}`);
+    this.#report(node.name, `(pid ${node.pid ?? 'none'}) ${describeExit(node.exit)}`);
     if (!this.#isUp) return;
     const live = this.#nodes.find((other) => other !== node && other.isRunning);
     const command = node.command(this.#world.programs.kvd, live === undefined ? [] : [live.address]);
@@ -363,7 +358,7 @@ class DevCluster {
     ] as const;
     const present = this.#nodes.filter((node) => node.isRunning);
     const rows = present.map((node) => [
-      this.#coloured(node, colour),
+      this.#coloured(node.name, colour),
       node.address,
       String(node.pid),
       node.data,
@@ -403,14 +398,16 @@ class DevCluster {
     for (const node of this.#nodes) node.kill('SIGKILL');
   }
 
-  #prefix(node: DevNode): string {
+  #report(name: string, text: string): void {
+    const { output } = this.#world;
     const width = `n${this.#nodes.length}`.length;
-    return `${this.#coloured(node, this.#world.output.errorColour, width)} │`;
+    output.note(`${this.#coloured(name, output.errorColour, width)} │ ${text}`);
   }
 
-  #coloured(node: DevNode, colour: Colour, width = 0): string {
+  #coloured(name: string, colour: Colour, width = 0): string {
     const paints = [colour.cyan, colour.magenta, colour.yellow, colour.green, colour.blue];
-    const paint = paints[this.#nodes.indexOf(node) % paints.length]!;
-    return paint(node.name.padEnd(width));
+    // A member that was started by hand is not listed, and gets the last colour.
+    const paint = paints.at(this.#nodes.findIndex((node) => node.name === name) % paints.length)!;
+    return paint(name.padEnd(width));
   }
 }

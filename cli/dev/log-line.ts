@@ -1,26 +1,28 @@
 /** Formats the JSON log lines of nodes as short, readable text. */
 
-/** The levels below `warn`. */
-const QUIET = new Set<unknown>(['trace', 'debug', 'info']);
 /** Fields that the line's prefix already shows, or that are noise in an interactive session. */
 const OMITTED_FIELDS = new Set(['level', 'time', 'pid', 'hostname', 'node', 'msg']);
 
 export interface LogLine {
   readonly text: string;
-  /** A warning or worse, or output that is not a log line, such as a stack trace. */
-  readonly isImportant: boolean;
-  /** Whether the line reports the state of another member. */
-  readonly isAboutMember: boolean;
+  /** Absent if the output is not a log entry, such as a stack trace. */
+  readonly level?: string;
+  readonly message?: string;
+  /** The other node that the entry is about. */
+  readonly subject?: string;
 }
 
 export function readLogLine(line: string): LogLine {
   const fields = parse(line);
-  if (fields === undefined) return { text: line, isImportant: true, isAboutMember: false };
+  if (fields === undefined) return { text: line };
   const rest = Object.entries(fields)
     .filter(([key]) => !OMITTED_FIELDS.has(key))
     .map(([key, value]) => ` ${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
-  const text = `${String(fields.level).toUpperCase()} ${String(fields.msg ?? '')}${rest.join('')}`;
-  return { text, isImportant: !QUIET.has(fields.level), isAboutMember: fields.member !== undefined };
+  const level = String(fields.level);
+  const message = String(fields.msg ?? '');
+  const subject = fields.member ?? fields.peer;
+  const text = `${level.toUpperCase()} ${message}${rest.join('')}`;
+  return { text, level, message, ...(typeof subject === 'string' && { subject }) };
 }
 
 function parse(line: string): Record<string, unknown> | undefined {

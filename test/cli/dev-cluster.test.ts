@@ -254,10 +254,11 @@ test('children that do not stop are killed after four seconds', async (t) => {
   );
 });
 
-test('a node that dies is reported with its restart command', async (t) => {
+test('a node that dies is reported once, with its restart command', async (t) => {
   const { exitCode, children, output, process } = await devUp({ data: './my data' });
   children[0]!.end({ signal: 'SIGKILL' });
   await turns();
+  children[1]!.log('{"level":"warn","msg":"member is faulty","member":"n1"}');
   t.strictSame(output.notes, [
     'n1 │ (pid 1000) was killed by SIGKILL',
     `restart it with:\n  node /opt/kvd.js --name n1 --listen 127.0.0.1:7400 --data '${resolve('my data/n1')}' --join 127.0.0.1:7401 --http 127.0.0.1:8400`,
@@ -435,7 +436,7 @@ test('members from an earlier run that are not started are named, unless they ha
   }
 });
 
-test('log lines: warnings always, changes of state once the cluster is up, all with --verbose', async (t) => {
+test('log lines: warnings always, routine lines only with --verbose', async (t) => {
   const info = '{"level":"info","time":"2026-01-01T00:00:00.000Z","node":"n1","msg":"joined","epoch":4}';
   const warn =
     '{"level":"warn","time":"2026-01-01T00:00:00.000Z","node":"n1","msg":"unreachable","peer":"n2"}';
@@ -449,11 +450,9 @@ test('log lines: warnings always, changes of state once the cluster is up, all w
   const quiet = dev({}, logging);
   await turns();
   t.strictSame(quiet.output.notes, ['n1 │ WARN unreachable peer=n2', 'n1 │ Error: crash']);
-  quiet.children[1]!.log(info);
-  t.equal(quiet.output.notes.length, 2, 'that they have found each other is no news');
-  quiet.clock.nowMs += 2000;
-  quiet.children[1]!.log(info);
-  t.equal(quiet.output.notes.at(-1), 'n2 │ INFO joined epoch=4');
+  quiet.clock.nowMs += 60_000;
+  for (const line of [info, faulty]) for (const i of [0, 2]) quiet.children[i]!.log(line);
+  t.strictSame(quiet.output.notes.slice(2), ['n2 │ is not responding']);
   quiet.process.send('SIGINT');
   await quiet.exitCode;
   const verbose = dev({ verbose: true }, logging);
@@ -466,10 +465,10 @@ test('log lines: warnings always, changes of state once the cluster is up, all w
 test('output that is not a log entry is shown unchanged', async (t) => {
   t.matchStrict(readLogLine('{"level":"error","msg":"x","err":{"code":5}}'), {
     text: 'ERROR x err={"code":5}',
-    isImportant: true,
+    level: 'error',
   });
-  t.matchStrict(readLogLine('{broken'), { text: '{broken', isImportant: true });
-  t.matchStrict(readLogLine('{"msg":"no level"}'), { text: '{"msg":"no level"}', isImportant: true });
+  t.strictSame(readLogLine('{broken'), { text: '{broken' });
+  t.strictSame(readLogLine('{"msg":"no level"}'), { text: '{"msg":"no level"}' });
   t.equal(readLogLine('{"level":"odd","msg":"x"}').text, 'ODD x');
 });
 
@@ -480,9 +479,10 @@ test('shell quoting and exit descriptions', async (t) => {
 });
 
 test('another node joins when it is asked for, and is stopped with the others', async (t) => {
-  const { add, exitCode, children, process } = await devUp();
+  const { add, exitCode, children, output, process } = await devUp();
   t.strictSame(await add(), { name: 'n4', address: '127.0.0.1:7403', pid: 1003, data: 'data/n4' });
   t.matchStrict(children[3]!.args.join(' '), /--name n4 .*--join 127\.0\.0\.1:7400 --http 127\.0\.0\.1:8403/);
+  t.strictSame(output.notes, ['n4 │ (pid 1003) joined at 127.0.0.1:7403']);
   t.matchStrict(await add(), { name: 'n5' });
   process.send('SIGINT');
   t.equal(await exitCode, 0);

@@ -55,6 +55,7 @@ if (IS_LONG)
     t.matchStrict(unreachable.stderr, new RegExp(`${HOST}:${elsewhere}`));
     // It tells its clients for some seconds that it is no member any more.
     await dev.says(new RegExp(`${added} │ has left the cluster`));
+    t.notMatch(dev.stderr, /cluster configuration|administrative action|ERROR/);
     await stopWith(t, dev, [dev.pid]);
     await nothingIsLeft(t, place, pids);
 
@@ -95,6 +96,17 @@ t.test('writes during startup succeed, and all nodes come up', async (t) => {
   t.strictSame(outcome(await kvcli('get', 'early')), [0, 'value', '']);
   await stopWith(t, dev, [dev.pid]);
   await nothingIsLeft(t, place, pids);
+});
+
+t.test('--log-level reaches the nodes, and shows their logs', async (t) => {
+  const dev = startProgram(
+    t,
+    'kvd',
+    [...devArgs(await makePlace(t)), '--nodes', '1', '--log-level', 'info'],
+    { env: { QUORAL_LOG_LEVEL: 'error' } },
+  );
+  await dev.says(/^n1 │ INFO cluster configuration/m);
+  await stopWith(t, dev, [dev.pid]);
 });
 
 t.test('a taken port is named, with what to do, and no node is left', async (t) => {
