@@ -15,10 +15,12 @@ export const RELEASES = {
   '0.2.0': 'a7669d5cae0fd068ff7b2a33c6540edda47c8ee2',
   '0.3.0': 'c3e9bae3f82ae06c4bdff00baec3acdc71f4881f',
   '0.4.0': 'bf193725bd362731030f02b50d383a14622e2799',
+  '0.5.0': 'd90ac3319a8fb314f95cf3f3beaff0b97e359f66',
 };
 export type Release = keyof typeof RELEASES;
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url));
 const ESBUILD = join(CHECKOUT, 'node_modules/.bin/esbuild');
+const BUNDLER = 'dist/cli/build/bundle-programs.js';
 /** Release 0.2.0 keeps its bundling step in `test/`. */
 const SOURCES = ['src/**/*.ts', 'cli/**/*.ts', 'test/**/*.ts'];
 const BUILD_WAIT = { intervalMs: 100, limitMs: 600_000 };
@@ -95,7 +97,8 @@ async function build(commit: string, directory: string): Promise<void> {
     });
   // A release has been type-checked already, and esbuild strips the types in a fraction of the time that tsc takes.
   await exec(ESBUILD, [...SOURCES, '--outbase=.', '--outdir=dist', '--target=es2023'], { cwd: directory });
-  await exec('npm', ['run', 'postbuild'], { cwd: directory });
+  if (existsSync(join(directory, BUNDLER))) await exec(process.execPath, [BUNDLER], { cwd: directory });
+  else await exec('npm', ['run', 'postbuild'], { cwd: directory });
 }
 
 /** Whether this checkout locks every package that the release runs with at the same version. */

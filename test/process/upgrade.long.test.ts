@@ -1,6 +1,6 @@
 /**
- * Rolling upgrades from earlier releases to this build, and back, under load: from the last release, and from the oldest protocol.
- * The full form adds the releases between them.
+ * Rolling upgrades from earlier releases to this build, and back, under load: in the short form from the last release.
+ * The long form adds the one before it and the oldest protocol, and the full form the releases between them.
  */
 
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import t, { type Test } from 'tap';
 import { SOFTWARE } from '../../src/base/software.js';
 import { versionOf } from '../../src/gateway/redis/redis-version.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
-import { IS_FULL, inFull } from '../support/long.js';
+import { IS_FULL, IS_LONG, inFull, inLong } from '../support/long.js';
 import { projectRoot } from '../support/project-root.js';
 import { type Launch, ProxiedCluster } from '../support/proxied-cluster.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
@@ -24,8 +24,10 @@ const NAMES = ['n1', 'n2', 'n3'];
 const CURRENT: Launch = { program: 'kvd', options: [] };
 const HOLDING: Launch = { program: 'kvd', options: ['--hold-feature-level'] };
 /** The releases with transactions, each with its highest feature level. */
-const LEVELS = { '0.4.0': 7, '0.3.0': 6 };
-const RECENT_RELEASES = inFull<readonly (keyof typeof LEVELS)[]>(['0.4.0', '0.3.0'], ['0.4.0']);
+const LEVELS = { '0.5.0': 8, '0.4.0': 7, '0.3.0': 6 };
+const NEWEST_FIRST = Object.keys(LEVELS) as (keyof typeof LEVELS)[];
+const HELD_RELEASES = NEWEST_FIRST.slice(0, inLong(2, 1));
+const RECENT_RELEASES = NEWEST_FIRST.slice(0, inFull(undefined, inLong(2, 0)));
 const LEVEL_6_COMMANDS = [
   'HSET hash f v',
   'SADD set m',
@@ -35,29 +37,35 @@ const LEVEL_6_COMMANDS = [
   'PUBLISH channel m',
 ].map((line) => line.split(' '));
 
-await testWithRelease(
-  t,
-  '0.4.0',
-  'a held upgrade from 0.4.0, its rollback and a final upgrade count every increment once',
-  async (t, release) => {
-    const { cluster, load } = await startUnderLoad(t, release);
-    await untilLevel(cluster, 7);
-    await restartEach(cluster, load, HOLDING, NAMES);
-    t.strictSame(await levelsOf(cluster, NAMES), [7, 7, 7], 'the level is held');
-    await restartEach(cluster, load, launchOf(release), inFull(NAMES, ['n3']));
-    await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
-    t.strictSame(await levelsOf(cluster, NAMES), [7, 7, 7], 'the level stays while a released node runs');
-    const address = cluster.real.node('n1').address;
-    const { stdout } = await run(t, 'kvcli', ['-h', address, '--timeout', '10s', 'status', '--all']);
-    const version = versionOf(SOFTWARE);
-    t.strictSame(`${stdout}`.match(/\d+\.\d+\.\d+$/gm), [version, version, '0.4.0']);
-    await restartEach(cluster, load, CURRENT, ['n3']);
-    await untilLevel(cluster, FEATURE_LEVEL_MAX);
-    await load.progress();
-    await load.verify(t);
-    await refusesDowngrade(t, cluster, release);
-  },
-);
+for (const version of HELD_RELEASES)
+  await testWithRelease(
+    t,
+    version,
+    `a held upgrade from ${version}, its rollback and a final upgrade count every increment once`,
+    async (t, release) => {
+      const { cluster, load } = await startUnderLoad(t, release);
+      const level = LEVELS[version];
+      await untilLevel(cluster, level);
+      await restartEach(cluster, load, HOLDING, NAMES);
+      t.strictSame(await levelsOf(cluster, NAMES), [level, level, level], 'the level is held');
+      await restartEach(cluster, load, launchOf(release), inFull(NAMES, ['n3']));
+      await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
+      t.strictSame(
+        await levelsOf(cluster, NAMES),
+        [level, level, level],
+        'the level stays while a released node runs',
+      );
+      const address = cluster.real.node('n1').address;
+      const { stdout } = await run(t, 'kvcli', ['-h', address, '--timeout', '10s', 'status', '--all']);
+      const current = versionOf(SOFTWARE);
+      t.strictSame(`${stdout}`.match(/\d+\.\d+\.\d+$/gm), [current, current, version]);
+      await restartEach(cluster, load, CURRENT, ['n3']);
+      await untilLevel(cluster, FEATURE_LEVEL_MAX);
+      await load.progress();
+      await load.verify(t);
+      if (level < FEATURE_LEVEL_MAX) await refusesDowngrade(t, cluster, release);
+    },
+  );
 
 if (IS_FULL)
   await testWithRelease(
@@ -104,39 +112,44 @@ for (const version of RECENT_RELEASES)
     },
   );
 
-await testWithRelease(
-  t,
-  '0.2.0',
-  'an upgrade from 0.2.0 counts every increment once and raises the feature level',
-  async (t, release) => {
-    const { cluster, load } = await startUnderLoad(t, release);
-    await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
-    t.strictSame(await levelsOf(cluster, ['n1', 'n2']), [1, 1], 'the level stays while a released node runs');
-    await t.rejects(setBoth(cluster, 'early'), { message: /needs cluster feature level 5/ });
-    for (const command of LEVEL_6_COMMANDS)
-      await t.rejects(
-        send(cluster, command),
-        { message: /cluster feature level 6/ },
-        `${command[0]} is refused`,
+if (IS_LONG)
+  await testWithRelease(
+    t,
+    '0.2.0',
+    'an upgrade from 0.2.0 counts every increment once and raises the feature level',
+    async (t, release) => {
+      const { cluster, load } = await startUnderLoad(t, release);
+      await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
+      t.strictSame(
+        await levelsOf(cluster, ['n1', 'n2']),
+        [1, 1],
+        'the level stays while a released node runs',
       );
-    await restartEach(cluster, load, CURRENT, ['n3']);
-    await untilLevel(cluster, FEATURE_LEVEL_MAX);
-    await until('a transaction commits', () => setBoth(cluster, 'late'));
-    const client = await cluster.real.client(PATIENT);
-    const values = await until('its keys are read', () =>
-      client.getMany(['early:1', 'early:2', 'late:1', 'late:2']),
-    );
-    t.strictSame(values, [null, null, 'v', 'v'], 'only the transaction after the upgrade took effect');
-    const replies = [];
-    for (const command of LEVEL_6_COMMANDS)
-      replies.push(await until(`${command[0]} works`, async () => [await send(cluster, command)]));
-    t.strictSame(replies.flat(), [1, 1, 1, 1, 'OK', 0], 'the refused commands had no effect, and work now');
-    await load.progress();
-    await load.progress();
-    await load.verify(t);
-    await refusesDowngrade(t, cluster, release);
-  },
-);
+      await t.rejects(setBoth(cluster, 'early'), { message: /needs cluster feature level 5/ });
+      for (const command of LEVEL_6_COMMANDS)
+        await t.rejects(
+          send(cluster, command),
+          { message: /cluster feature level 6/ },
+          `${command[0]} is refused`,
+        );
+      await restartEach(cluster, load, CURRENT, ['n3']);
+      await untilLevel(cluster, FEATURE_LEVEL_MAX);
+      await until('a transaction commits', () => setBoth(cluster, 'late'));
+      const client = await cluster.real.client(PATIENT);
+      const values = await until('its keys are read', () =>
+        client.getMany(['early:1', 'early:2', 'late:1', 'late:2']),
+      );
+      t.strictSame(values, [null, null, 'v', 'v'], 'only the transaction after the upgrade took effect');
+      const replies = [];
+      for (const command of LEVEL_6_COMMANDS)
+        replies.push(await until(`${command[0]} works`, async () => [await send(cluster, command)]));
+      t.strictSame(replies.flat(), [1, 1, 1, 1, 'OK', 0], 'the refused commands had no effect, and work now');
+      await load.progress();
+      await load.progress();
+      await load.verify(t);
+      await refusesDowngrade(t, cluster, release);
+    },
+  );
 
 if (IS_FULL)
   await testWithRelease(
