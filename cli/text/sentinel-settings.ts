@@ -5,23 +5,23 @@ import { splitAddress } from '../../src/ports/network.js';
 const SENTINELS_MAX = 3;
 
 /** The code for each client, by the client's name. */
-export function sentinelSnippets(addresses: readonly string[], name = 'mymaster'): Record<string, string> {
+export function sentinelSnippets(addresses: readonly string[]): Record<string, string> {
   const listed = addresses.slice(0, SENTINELS_MAX);
   const nodes = listed.map(splitAddress);
   const objects = nodes.map(({ host, port }) => `{ host: '${host}', port: ${port} }`).join(', ');
   const tuples = nodes.map(({ host, port }) => `("${host}", ${port})`).join(', ');
   const strings = listed.map((address) => `"${address}"`).join(', ');
   return {
-    ioredis: `new Redis({ name: '${name}',
+    ioredis: `new Redis({ name: 'mymaster',
   sentinels: [${objects}],
   connectTimeout: 1000, sentinelCommandTimeout: 1000, socketTimeout: 3000 })`,
     'node-redis': `const options = { pingInterval: 1000, socket: { connectTimeout: 1000, socketTimeout: 3000 } };
-await createSentinel({ name: '${name}', nodeClientOptions: options, sentinelClientOptions: options,
+await createSentinel({ name: 'mymaster', nodeClientOptions: options, sentinelClientOptions: options,
   sentinelRootNodes: [${objects}],
 }).on('error', console.error).connect()`,
     'redis-py': `Sentinel([${tuples}],
-  socket_connect_timeout=1, socket_timeout=3).master_for("${name}")`,
-    'go-redis': `redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "${name}",
+  socket_connect_timeout=1, socket_timeout=3).master_for("mymaster")`,
+    'go-redis': `redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster",
   SentinelAddrs: []string{${strings}},
   DialTimeout: 5 * time.Second, ReadTimeout: 2 * time.Second, MaxRetries: -1})`,
   };

@@ -12,9 +12,9 @@ t.test('the printed settings equal the snippets of the manual', async (t) => {
 });
 
 t.test('every client gets the master name, and an IPv6 address in its own form', async (t) => {
-  const snippets = sentinelSnippets(['[fd00::7]:7401'], 'shop');
+  const snippets = sentinelSnippets(['[fd00::7]:7401']);
   for (const [client, code] of Object.entries(snippets)) {
-    t.matchStrict(code, /['"]shop['"]/);
+    t.matchStrict(code, /['"]mymaster['"]/);
     t.matchStrict(code, client === 'go-redis' ? /"\[fd00::7\]:7401"/ : /['"]fd00::7['"], (port: )?7401/);
   }
 });
