@@ -1,90 +1,107 @@
 /**
- * `npm test`: runs the test files, or those whose paths contain a word of the command line. Prints a line for each process, the whole
- * output of one that fails, and a summary.
- *
- * - `--fuzz` keeps only the fuzz and property tests.
- * - `--jobs N` uses N cores.
- * - `--record` stores the durations, by which later runs are scheduled, and names the files that are over their CPU budget.
+ * `npm test`: runs the tests that `runner/command-line.ts` selects. Prints a line for each process, the whole output of one that fails, and
+ * a summary. A failed test is never retried. With `QUORAL_COSTS=check`, as in `.ci/run`, a file also fails if it has outgrown its recorded cost.
  *
  * tap's own runner is not used, because it adds coverage hooks to every child process, which doubles the start time of a node.
  */
-import { availableParallelism } from 'node:os';
-import { parseArgs } from 'node:util';
-import { BUDGET_CPU_MS, type Cost, seconds, writeDurations } from './runner/durations.js';
+import { Worker } from 'node:worker_threads';
+import { messageOf } from '../src/base/errors.js';
+import { findOverruns } from './runner/budgets.js';
+import { planRun, type RunPlan, USAGE } from './runner/command-line.js';
+import {
+  type Cost,
+  columnOf,
+  EMPTY_ROW,
+  readDurations,
+  seconds,
+  writeDurations,
+} from './runner/durations.js';
 import { runFiles, type TestRun } from './runner/file-run.js';
-import { type Batch, planBatches, runWithin } from './runner/schedule.js';
+import { type Batch, type Job, planBatches, runWithin } from './runner/schedule.js';
 import { COMPILED_TESTS, findTestFiles } from './runner/test-files.js';
-import { IS_FULL, IS_LONG } from './support/long.js';
+import { FORM } from './support/long.js';
 
-const { values, positionals } = parseArgs({
-  options: { jobs: { type: 'string' }, fuzz: { type: 'boolean' }, record: { type: 'boolean' } },
-  allowPositionals: true,
-});
-if (values.record === true && IS_FULL) {
-  console.error('the full form has no durations of its own: record with QUORAL_TESTS=long');
-  process.exit(2);
-}
-const cores = Number(values.jobs ?? availableParallelism());
-const allFiles = findTestFiles();
-const formFiles = allFiles.filter(({ isLong, isFull }) => (isFull ? IS_FULL : IS_LONG || !isLong));
-const namedFiles = allFiles.filter(({ name }) =>
-  positionals.some((word) => `test/${name}.test.ts`.includes(word)),
-);
-const files = (positionals.length === 0 ? formFiles : namedFiles).filter(
-  ({ isFuzz }) => isFuzz || values.fuzz !== true,
-);
-if (files.length === 0) {
-  console.error('no test file has such a name');
-  process.exit(2);
-}
-
+const plan = planOrExit();
 const runs: TestRun[] = [];
-const costs = new Map<string, Cost>();
-const batches = planBatches(files);
-const realTime = batches.filter(({ isRealTime }) => isRealTime);
-const cpuBound = batches.filter(({ isRealTime }) => !isRealTime);
-await Promise.all([runWithin(cores, realTime, run), runWithin(cores, cpuBound, run)]);
-if (values.record === true) record();
-printSummary();
-process.exitCode = runs.every(({ problem }) => problem === undefined) ? 0 : 1;
+const measured: (Cost & { readonly job: Job })[] = [];
+const failedRuns = () => runs.filter(({ problem }) => problem !== undefined);
 
-async function run({ files, isRealTime }: Batch): Promise<void> {
+// Threads cannot outlive the runner.
+for (let i = 0; i < plan.busyLoops; i++) new Worker('for (;;);', { eval: true }).unref();
+for (let pass = 1; pass <= plan.passes && failedRuns().length === 0; pass++) {
+  if (plan.passes > 1) console.log(`pass ${pass} of ${plan.passes}`);
+  await runAll(planBatches(plan.jobs));
+}
+if (plan.isRecording) record();
+const overruns = process.env.QUORAL_COSTS === 'check' && !plan.isRecording ? findOverruns(measured) : [];
+printSummary();
+process.exitCode = failedRuns().length + overruns.length === 0 ? 0 : 1;
+
+function planOrExit(): RunPlan {
+  const args = process.argv.slice(2);
+  if (args.includes('--help')) {
+    console.log(USAGE);
+    process.exit(0);
+  }
+  try {
+    return planRun(args, FORM, findTestFiles(), readDurations());
+  } catch (error) {
+    console.error(`${messageOf(error)}\n${USAGE}`);
+    process.exit(2);
+  }
+}
+
+async function runAll(batches: readonly Batch[]): Promise<void> {
+  const hasBackground = plan.usesIdleTime && batches.some(({ isRealTime }) => isRealTime);
+  const background = batches.filter(({ isRealTime }) => hasBackground && !isRealTime);
+  const foreground = batches.filter((batch) => !background.includes(batch));
+  await Promise.all([
+    runWithin(plan.cores, foreground, (batch) => run(batch, false)),
+    runWithin(plan.cores, background, (batch) => run(batch, true)),
+  ]);
+}
+
+async function run({ files, isRealTime }: Batch, isBackground: boolean): Promise<void> {
   const names = files.map(({ name }) => name);
-  const result = await runFiles(COMPILED_TESTS, names, { isBackground: !isRealTime && realTime.length > 0 });
+  const result = await runFiles(COMPILED_TESTS, names, { form: files[0]!.form, isBackground });
   runs.push(result);
-  // At low priority, the wall time says more about the other tests than about this one.
-  for (const [name, cost] of result.costs)
-    costs.set(name, isRealTime ? cost : { ...cost, wallMs: cost.cpuMs });
   if (result.problem !== undefined) process.stdout.write(result.output);
+  else
+    for (const job of files) {
+      const { cpuMs, wallMs } = result.costs.get(job.name)!;
+      // The wall time of a CPU-bound test says more about the other tests than about this one.
+      measured.push({ job, cpuMs, wallMs: isRealTime ? wallMs : cpuMs });
+    }
   const cpuMs = [...result.costs.values()].reduce((sum, { cpuMs }) => sum + cpuMs, 0);
   const times = `${seconds(result.ms).padStart(5)} s, CPU ${seconds(cpuMs).padStart(5)} s`;
   console.log(`${result.problem === undefined ? 'ok  ' : 'FAIL'} ${times}  ${result.name}`);
 }
 
 function record(): void {
-  writeDurations(formFiles.map(({ name, cost }) => [name, costs.get(name) ?? cost]));
-  for (const { name } of formFiles) {
-    const cpuMs = costs.get(name)?.cpuMs ?? 0;
-    if (cpuMs > BUDGET_CPU_MS)
-      console.log(
-        `OVER BUDGET test/${name}.test.ts: ${seconds(cpuMs)} of ${seconds(BUDGET_CPU_MS)} CPU seconds`,
-      );
+  const rows = new Map(readDurations());
+  for (const { job, ...cost } of measured) {
+    // A new file starts in the gate, so that leaving it out is a decision. A real-time file must first prove reliable.
+    const row = rows.get(job.name) ?? {
+      ...EMPTY_ROW,
+      gate: job.isRealTime || job.isFull ? undefined : 'long',
+    };
+    rows.set(job.name, { ...row, [columnOf(job.form)]: cost });
   }
+  writeDurations(rows);
 }
 
 function printSummary(): void {
-  const failed = runs.filter(({ problem }) => problem !== undefined);
-  for (const { name, problem, failures } of failed) {
+  for (const { name, problem, failures } of failedRuns()) {
     console.log(`\nFAILED ${name}: ${problem}`);
     for (const failure of failures) console.log(`  ${failure}`);
   }
+  for (const overrun of overruns) console.log(`\nFAILED ${overrun}`);
   const skips = runs.flatMap((run) => run.skips.map((skip) => `SKIPPED ${run.name}: ${skip}`));
   if (skips.length > 0) console.log(`\n${skips.join('\n')}`);
   const sum = (key: 'passed' | 'failed') => runs.reduce((total, run) => total + run[key], 0);
-  const [pass, fail] = [sum('passed'), sum('failed')];
-  console.log(
-    `\n${files.length} files in ${seconds(performance.now())} s, ${failed.length || 'none'} failed`,
-  );
+  const [pass, fail] = [sum('passed'), sum('failed') + overruns.length];
+  const failed = failedRuns().length + overruns.length;
+  console.log(`\n${plan.jobs.length} files in ${seconds(performance.now())} s, ${failed || 'none'} failed`);
   console.log(
     `# { total: ${pass + fail + skips.length}, pass: ${pass}, fail: ${fail}, skip: ${skips.length} }`,
   );

@@ -3,6 +3,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { checkBudgets } from './runner/budgets.js';
+import { readDurations } from './runner/durations.js';
+import { findTestFiles } from './runner/test-files.js';
 import { checkImportCycles } from './support/import-cycles.js';
 import { projectRoot } from './support/project-root.js';
 import { lineAt, readSource } from './support/source-text.js';
@@ -452,4 +455,15 @@ t.test('each dependency is imported by exactly one file', async (t) => {
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const files = sourcesUnder('src', 'cli', 'bench');
   t.strictSame(shown(checkDependencies(files, manifest)), []);
+});
+
+t.test('every test file has a recorded cost, and the suites fit their budgets', async (t) => {
+  const workflow = readFileSync(join(ROOT, '.github/workflows/nightly.yml'), 'utf8');
+  const parts = /part: \[(.+)\]/.exec(workflow)![1]!.split(', ');
+  t.strictSame(
+    parts,
+    parts.map((_, i) => `${i + 1}/${parts.length}`),
+    'the nightly workflow runs every part',
+  );
+  t.strictSame(checkBudgets(findTestFiles(), readDurations(), parts.length), []);
 });

@@ -1,7 +1,7 @@
-/** The recorded cost of each test file, in the short and the long form. `npm test -- --record` updates it. The full form is scheduled as the long one is. */
+/** Reads and writes `durations.tsv`: for each test file, the suites that run it and its recorded cost in each form. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { inFull, inLong } from '../support/long.js';
+import type { Form } from '../support/long.js';
 import { projectRoot } from '../support/project-root.js';
 
 export interface Cost {
@@ -10,31 +10,75 @@ export interface Cost {
   readonly wallMs: number;
 }
 
-/** The cost of a file that the table lacks. Cheaper files are not recorded. */
-export const DEFAULT_COST: Cost = { cpuMs: 300, wallMs: 300 };
-/** The runner reports a file that takes more CPU time. */
-export const BUDGET_CPU_MS = inFull(600_000, inLong(120_000, 8000));
-
-const PATH = join(projectRoot(), `test/runner/durations-${inLong('long', 'short')}.tsv`);
-const HEADER = 'file\tCPU seconds\twall seconds\n';
-
-export function readDurations(): Map<string, Cost> {
-  const rows = readFileSync(PATH, 'utf8').matchAll(/^(.+)\t([\d.]+)\t([\d.]+)/gm);
-  return new Map(
-    [...rows].map(([, name, cpu, wall]) => [
-      name!,
-      { cpuMs: Number(cpu) * 1000, wallMs: Number(wall) * 1000 },
-    ]),
-  );
+export interface Row {
+  /** `npm test` runs the file's short form. */
+  readonly isQuick: boolean;
+  /** The form that the gate runs after `npm test`. */
+  readonly gate: 'short' | 'long' | undefined;
+  readonly short: Cost | undefined;
+  readonly long: Cost | undefined;
 }
 
-export function writeDurations(costs: Iterable<readonly [name: string, cost: Cost]>): void {
-  const rows = [...costs]
-    .filter(([, { wallMs }]) => wallMs > DEFAULT_COST.wallMs)
-    .map(([name, { cpuMs, wallMs }]) => `${name}\t${seconds(cpuMs)}\t${seconds(wallMs)}\n`);
-  writeFileSync(PATH, HEADER + rows.sort().join(''));
+/** By the file's path below `test/`, without `.test.ts`. */
+export type Durations = ReadonlyMap<string, Row>;
+
+export const EMPTY_ROW: Row = { isQuick: false, gate: undefined, short: undefined, long: undefined };
+export const DURATIONS_PATH = 'test/runner/durations.tsv';
+const HEADER = 'file\tquick\tgate\tshort CPU s\tshort wall s\tlong CPU s\tlong wall s';
+const COST = String.raw`(?:(\d+(?:\.\d+)?)\s+(\d+(?:\.\d+)?)|-\s+-)`;
+const ROW = new RegExp(String.raw`^(\S+)\s+(short|-)\s+(short|long|-)\s+${COST}\s+${COST}$`);
+
+/** The full form shares the columns of the long form: it records only the files that no other form runs. */
+export function columnOf(form: Form): 'short' | 'long' {
+  return form === 'short' ? 'short' : 'long';
+}
+
+export function readDurations(): Durations {
+  return parseDurations(readFileSync(join(projectRoot(), DURATIONS_PATH), 'utf8'));
+}
+
+export function writeDurations(durations: Durations): void {
+  writeFileSync(join(projectRoot(), DURATIONS_PATH), formatDurations(durations));
+}
+
+/** @throws Error for a malformed or repeated row, so that a typo cannot drop a file from a suite. */
+export function parseDurations(text: string): Durations {
+  const rows = new Map<string, Row>();
+  for (const [index, line] of text.split('\n').entries()) {
+    if (index === 0 || line.trim() === '') continue;
+    const where = `${DURATIONS_PATH}:${index + 1}`;
+    const [, name, quick, gate, ...times] = ROW.exec(line.trim()) ?? [];
+    if (name === undefined)
+      throw new Error(`${where}: expected a file, "short" or "-", "short", "long" or "-", and four times`);
+    if (rows.has(name)) throw new Error(`${where}: ${name} has a row already`);
+    rows.set(name, {
+      isQuick: quick === 'short',
+      gate: gate === 'short' || gate === 'long' ? gate : undefined,
+      short: parseCost(times[0], times[1]),
+      long: parseCost(times[2], times[3]),
+    });
+  }
+  return rows;
+}
+
+export function formatDurations(durations: Durations): string {
+  const lines = [...durations].map(([name, { isQuick, gate, short, long }]) =>
+    [name, isQuick ? 'short' : '-', gate ?? '-', formatCost(short), formatCost(long)].join('\t'),
+  );
+  return `${[HEADER, ...lines.sort()].join('\n')}\n`;
 }
 
 export function seconds(ms: number): string {
   return (ms / 1000).toFixed(1);
+}
+
+function parseCost(cpu: string | undefined, wall: string | undefined): Cost | undefined {
+  if (cpu === undefined) return undefined;
+  return { cpuMs: Math.round(Number(cpu) * 1000), wallMs: Math.round(Number(wall) * 1000) };
+}
+
+/** Rounds up, so that no file is free. */
+function formatCost(cost: Cost | undefined): string {
+  if (cost === undefined) return '-\t-';
+  return [cost.cpuMs, cost.wallMs].map((ms) => (Math.max(1, Math.ceil(ms / 10)) / 100).toFixed(2)).join('\t');
 }

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { inFull } from '../support/long.js';
+import { FORM, type Form, inFull } from '../support/long.js';
 import { LATE_OPTIMIZATION } from '../support/v8-flags.js';
 import type { Cost } from './durations.js';
 
@@ -29,6 +29,8 @@ export interface TestRun {
 }
 
 export interface FileRunOptions {
+  /** By default, the form of this process. */
+  readonly form?: Form;
   /** For the whole process; 15 minutes by default, and 30 in the full form. */
   readonly timeoutMs?: number;
   /**
@@ -63,6 +65,7 @@ export async function runFiles(
   folder: string,
   names: readonly string[],
   {
+    form = FORM,
     isBackground = false,
     timeoutMs = isBackground ? BACKGROUND_TIMEOUT_MS : TIMEOUT_MS,
     silentMs = SILENT_MS,
@@ -73,7 +76,11 @@ export async function runFiles(
   const name = `test/${names[0]}.test.ts${names.length === 1 ? '' : ` and ${names.length - 1} more`}`;
   const child = spawn(process.execPath, [...NODE_FLAGS, BATCH_PROCESS, ...paths], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, TAP_TIMEOUT: process.env.TAP_TIMEOUT ?? String(timeoutMs / 1000) },
+    env: {
+      ...process.env,
+      QUORAL_TESTS: form,
+      TAP_TIMEOUT: process.env.TAP_TIMEOUT ?? String(timeoutMs / 1000),
+    },
   });
   if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
   let output = '';

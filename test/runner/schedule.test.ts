@@ -1,14 +1,14 @@
 /** How the runner classifies, groups and starts test files. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
-import { planBatches, runWithin } from './schedule.js';
-import { findTestFiles, type TestFile } from './test-files.js';
+import { type Job, planBatches, runWithin } from './schedule.js';
+import { findTestFiles } from './test-files.js';
 
-function file(name: string, cpu: number, wall: number, traits: Partial<TestFile> = {}): TestFile {
+function file(name: string, cpu: number, wall: number, traits: Partial<Job> = {}): Job {
   const cost = { cpuMs: cpu * 1000, wallMs: wall * 1000 };
   return {
     name,
-    isLong: false,
+    form: 'short',
     isFull: false,
     isFuzz: false,
     isRealTime: true,
@@ -21,10 +21,10 @@ function file(name: string, cpu: number, wall: number, traits: Partial<TestFile>
 
 t.test('the kind of a file follows from its source', async (t) => {
   const files = new Map(findTestFiles().map((file) => [file.name, file]));
-  t.matchStrict(files.get('base/crc32'), { isRealTime: false, isLong: false, runsAlone: false });
-  t.matchStrict(files.get('smoke'), { isRealTime: true, isLong: false });
-  t.matchStrict(files.get('torture/torture.long'), { isRealTime: true, isLong: true, runsAlone: true });
-  t.matchStrict(files.get('soak/fixed-seeds.full'), { isLong: true, isFull: true });
+  t.matchStrict(files.get('base/crc32'), { isRealTime: false, runsAlone: false });
+  t.matchStrict(files.get('smoke'), { isRealTime: true });
+  t.matchStrict(files.get('torture/torture.long'), { isRealTime: true, runsAlone: true });
+  t.matchStrict(files.get('soak/fixed-seeds.full'), { isFull: true });
 });
 
 t.test('small files of one kind share a process, and the longest batch is first', async (t) => {
@@ -34,13 +34,14 @@ t.test('small files of one kind share a process, and the longest batch is first'
     file('a/large', 50, 50, virtual),
     file('a/own', 1, 1, { ...virtual, hasOwnProcess: true }),
     file('b/small', 1, 1, virtual),
+    file('b/other-form', 0.5, 0.5, { ...virtual, form: 'long' }),
     file('b/real', 1, 2),
     file('b/real.long', 1, 9),
     file('b/second', 1, 2),
   ]);
   t.strictSame(
     batches.map(({ files }) => files.map(({ name }) => name).join(' ')),
-    ['a/large', 'b/real.long', 'b/real b/second', 'a/small b/small', 'a/own'],
+    ['a/large', 'b/real.long', 'b/real b/second', 'a/small b/small', 'a/own', 'b/other-form'],
   );
 });
 

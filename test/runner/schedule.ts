@@ -2,13 +2,21 @@
  * Decides which test files share a process, and when each process starts.
  *
  * Real-time tests wait for much of their time, but fail if they starve. They start only while their recorded demand fits the cores.
- * All other tests are CPU-bound, and no delay can fail them. They run at the lowest priority, one per core, on the time that is left.
+ * All other tests are CPU-bound, and no delay can fail them. Each takes one core.
  */
+import type { Form } from '../support/long.js';
+import type { Cost } from './durations.js';
 import type { TestFile } from './test-files.js';
+
+/** A test file in one form. */
+export interface Job extends TestFile {
+  readonly form: Form;
+  readonly cost: Cost;
+}
 
 /** The files of one process. */
 export interface Batch {
-  readonly files: readonly TestFile[];
+  readonly files: readonly Job[];
   readonly isRealTime: boolean;
   readonly expectedMs: number;
   /** The cores that it is expected to keep busy. */
@@ -19,13 +27,15 @@ export interface Batch {
 const BATCH_MS_MAX = 30_000;
 /** Even a test that mostly waits has bursts, such as the start of a cluster. */
 const DEMAND_MIN = 0.4;
+/** Of the machine that the costs and budgets are meant for. */
+const REFERENCE_CORES = 2;
 
 /** @returns the longest batch first. */
-export function planBatches(files: readonly TestFile[]): Batch[] {
-  const groups: TestFile[][] = [];
-  const open = new Map<string, TestFile[]>();
+export function planBatches(files: readonly Job[]): Batch[] {
+  const groups: Job[][] = [];
+  const open = new Map<string, Job[]>();
   for (const file of files) {
-    const key = sharingKey(file);
+    const key = `${file.form} ${sharingKey(file)}`;
     const group = open.get(key);
     if (group !== undefined && batchOf([...group, file]).expectedMs <= BATCH_MS_MAX) group.push(file);
     else {
@@ -58,6 +68,12 @@ export async function runWithin(
   }
 }
 
+/** The time that the scheduler reserves for a job, summed over the cores. */
+export function occupancyMs(job: Job): number {
+  const { expectedMs, demand } = batchOf([job]);
+  return expectedMs * Math.min(demand, REFERENCE_CORES);
+}
+
 /** Files with the same key may share a process. */
 function sharingKey({ name, isRealTime, hasOwnProcess, runsAlone }: TestFile): string {
   if (hasOwnProcess || runsAlone) return name;
@@ -66,7 +82,7 @@ function sharingKey({ name, isRealTime, hasOwnProcess, runsAlone }: TestFile): s
   return /\.(long|full)$/.test(name) ? name : name.split('/')[0]!;
 }
 
-function batchOf(files: readonly TestFile[]): Batch {
+function batchOf(files: readonly Job[]): Batch {
   const { isRealTime, runsAlone } = files[0]!;
   const cpuMs = files.reduce((sum, { cost }) => sum + cost.cpuMs, 0);
   if (!isRealTime) return { files, isRealTime, expectedMs: cpuMs, demand: 1 };

@@ -2,13 +2,10 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { projectRoot } from '../support/project-root.js';
-import { type Cost, DEFAULT_COST, readDurations } from './durations.js';
 
 export interface TestFile {
   /** The path below `test/`, without `.test.ts`. */
   readonly name: string;
-  /** The short form leaves it out. */
-  readonly isLong: boolean;
   /** Only the full form runs it. */
   readonly isFull: boolean;
   /** It depends on `QUORAL_FUZZ_SEED`. */
@@ -19,17 +16,14 @@ export interface TestFile {
   readonly hasOwnProcess: boolean;
   /** No other real-time test runs beside it. Declared by `@runsAlone` in a comment. */
   readonly runsAlone: boolean;
-  readonly cost: Cost;
 }
 
 export const COMPILED_TESTS = join(projectRoot(), 'dist/test');
-const LONG_NAME = /\.(long|full)$|^(bench|clients|process)\//;
 const REAL_TIME_IMPORT =
   /^node:(child_process|net|tls|https?)$|\/os\/(system-clock|tcp-network|node-http)|\/server\/serve|\/cli\/embed|\/bench\//;
 const REAL_TIMER = /^import .*\bsetTimeout\b|(?<![.\w])setTimeout\(/m;
 
 export function findTestFiles(): TestFile[] {
-  const durations = readDurations();
   const sources = join(projectRoot(), 'test');
   // The sources decide, because the compiler leaves the output of a renamed file behind.
   const paths = readdirSync(sources, { recursive: true, encoding: 'utf8' })
@@ -40,13 +34,11 @@ export function findTestFiles(): TestFile[] {
     const source = readFileSync(join(sources, path), 'utf8');
     return {
       name,
-      isLong: LONG_NAME.test(name),
       isFull: name.endsWith('.full'),
       isFuzz: /^import \{ (fc|FUZZ_SEED) \}/m.test(source),
       isRealTime: usesRealTime(join(COMPILED_TESTS, `${name}.test.js`)),
       hasOwnProcess: source.includes('@ownProcess'),
       runsAlone: source.includes('@runsAlone'),
-      cost: durations.get(name) ?? DEFAULT_COST,
     };
   });
 }
@@ -60,7 +52,9 @@ function usesRealTime(path: string): boolean {
   realTimeModules.set(path, false);
   if (!path.startsWith(COMPILED_TESTS) || !existsSync(path)) return false;
   const code = readFileSync(path, 'utf8');
-  const imports = [...code.matchAll(/(?:^import .* from |\bimport\()'(.+?)'/gm)].map(([, name]) => name!);
+  const imports = [...code.matchAll(/(?:^(?:import .*|\}) from |\bimport\()"(.+?)"/gm)].map(
+    ([, name]) => name!,
+  );
   const result =
     REAL_TIMER.test(code) ||
     imports.some(

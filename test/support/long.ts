@@ -1,10 +1,14 @@
 /**
- * Some tests go on for as long as they are let: more seeds, more kills, more ways. `QUORAL_TESTS=long` is what CI sets; without it they
- * take their short form, which tests the same on less. Files named `….long.test.ts` are then left out altogether.
- * `QUORAL_TESTS=full` is the long form with more volume, and the only one that runs the files named `….full.test.ts`.
+ * A test file has up to three sizes, which `QUORAL_TESTS` selects. The short form tests the same as the long one, on fewer seeds, kills and
+ * cases. The full form adds volume, and is the only one that runs the files named `….full.test.ts`.
  */
-export const IS_FULL = process.env.QUORAL_TESTS === 'full';
-export const IS_LONG = IS_FULL || process.env.QUORAL_TESTS === 'long';
+const FORMS = ['short', 'long', 'full'] as const;
+export type Form = (typeof FORMS)[number];
+
+export const FORM = (process.env.QUORAL_TESTS || 'short') as Form;
+if (!FORMS.includes(FORM)) throw new Error(`QUORAL_TESTS is "${FORM}": choose from ${FORMS.join(', ')}`);
+export const IS_FULL = FORM === 'full';
+export const IS_LONG = FORM !== 'short';
 
 /** One of two sizes of a test. */
 export function inLong<T>(long: T, short: T): T {

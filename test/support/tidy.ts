@@ -240,8 +240,8 @@ function importProblem(path: string, specifier: string): string | undefined {
     return `fast-check draws fresh seeds: import ${SEEDED_FAST_CHECK}`;
   if (isPackage(specifier)) return undefined;
   const target = posix.join(posix.dirname(path), specifier);
-  if (target.startsWith(BUILD_SCRIPTS) && !path.startsWith(BUILD_SCRIPTS))
-    return `${BUILD_SCRIPTS} is not published: only build scripts may import it`;
+  if (target.startsWith(BUILD_SCRIPTS) && !path.startsWith(BUILD_SCRIPTS) && !path.startsWith('test/'))
+    return `${BUILD_SCRIPTS} is not published: only build scripts and tests may import it`;
   if (target.startsWith(CONSOLE) && !path.startsWith(CONSOLE) && !path.startsWith('test/'))
     return `only the page and its tests may import ${CONSOLE}`;
   const [fromTop, fromFolder] = placeOf(path);

@@ -3,7 +3,8 @@
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { type ProgramName, run } from '../process/program.js';
-import { inFull } from '../support/long.js';
+import { inFull, inLong } from '../support/long.js';
+import { longTest } from '../support/long-test.js';
 import { FAULTS_PER_ROUND } from './faults.js';
 
 const MAIN = fileURLToPath(new URL('main.js', import.meta.url)) as ProgramName;
@@ -19,7 +20,7 @@ const RUNS = [
   // This seed draws mostly short faults.
   `--seed 6 --faults ${FAULTS_PER_ROUND}`,
   // A node joins, and a node leaves.
-  '--seed 8 --faults 2 --latency 300ms',
+  ...inLong(['--seed 8 --faults 2 --latency 300ms'], []),
   ...inFull(['--seed 1 --seconds 60', '--seed 1 --seconds 10 --latency 300ms'], []),
 ];
 
@@ -31,7 +32,7 @@ for (const args of RUNS)
     t.matchStrict(lastLine, /^ok {3}torture seed \d+: /, lastLine);
   });
 
-t.test('R=W=1 is caught', async (t) => {
+longTest('R=W=1 is caught', async (t) => {
   // Delayed replication makes reads stale for a second. Under other faults they are stale only if they win a race.
   const args = '--seed 170 --faults 2 --read-quorum 1 --write-quorum 1';
   const { code, output, lastLine } = await torture(t, args);
