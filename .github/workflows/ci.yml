@@ -4,20 +4,26 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
+    inputs:
+      arguments:
+        description: The arguments of .ci/run
+        type: string
+        required: true
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.ref }}-${{ inputs.arguments }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   checks:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 45
     container:
-      # .ci/run installs Debian's packages, and the table in test/costs/ is recorded with Node.js 20. The script also tries other versions.
+      # .ci/run installs Debian's packages, and the table in test/costs/ is recorded with Node.js 20. The extended run also tries other versions.
       image: node:20-bookworm
       # Tests wait for orphaned processes to end, so something must reap them.
       options: --init --shm-size 1g
@@ -28,4 +34,4 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - run: .ci/run ${{ inputs.arguments }}
