@@ -36,6 +36,16 @@ class ElementsPage extends KeysPage {
     await this.button('Save').click();
   }
 
+  async add(noun: string, inputs: Readonly<Record<string, string>>): Promise<void> {
+    await this.button(`Add ${noun}`).click();
+    await this.submit(inputs);
+  }
+
+  async submit(inputs: Readonly<Record<string, string>>): Promise<void> {
+    for (const [label, text] of Object.entries(inputs)) await this.field(label).fill(text);
+    await this.button('Add').click();
+  }
+
   async delete(noun: string, name: string): Promise<void> {
     await this.button(`Delete ${noun} ${name}`).click();
     await this.page
@@ -181,6 +191,68 @@ await consoleTest(t, 'elements of collections', { count: 1, isSecure: true }, as
     await keys.shows(/^No entries$/);
   });
 
+  for (const [type, value, noun, inputs, rows] of [
+    ['hash', { a: '1' }, 'field', { Field: 'b\\xff', Value: '2' }, ['a 1', 'b\\xff 2']],
+    ['set', ['a'], 'member', { Member: 'b' }, ['a', 'b']],
+    ['zset', { a: 1 }, 'member', { Member: 'b', Score: '-inf' }, ['0 b -inf', '1 a 1']],
+    ['list', ['a', 'b'], 'element', { Value: 'a' }, ['0 a', '1 b', '2 a']],
+    [
+      'stream',
+      { entries: [{ id: '99999999999999-0', fields: ['a', '1'] }] },
+      'entry',
+      { Field: 'b', Value: '2' },
+      ['99999999999999-1 b 2'],
+    ],
+  ] as const) {
+    await t.test(`adding to a ${type} keeps its TTL, and does not recreate a deleted key`, async (t) => {
+      const key = `add:${type}`;
+      await open(type, value, key);
+      await keys.add(noun, inputs);
+      await keys.startsWith(rows);
+      t.ok(await hasTtl(key));
+      await keys.button(`Add ${noun}`).click();
+      await redis(`DEL ${key}`);
+      await keys.submit(inputs);
+      await keys.shows('Not added: the key no longer exists.');
+      t.equal(await redis(`EXISTS ${key}`), 0);
+      await keys.button('Cancel').click();
+    });
+  }
+
+  await t.test('adding refuses an invalid score, and replaces no field or member', async (t) => {
+    await open('zset', { a: 1 }, 'scores');
+    await keys.add('member', { Member: 'a', Score: 'high' });
+    await keys.shows('A score is a number');
+    await keys.submit({ Score: '2' });
+    await keys.shows('this member already exists');
+    await keys.button('Cancel').click();
+    await open('hash', { a: '1' }, 'fields');
+    await keys.add('field', { Field: 'a', Value: '2' });
+    await keys.shows('this field already exists');
+    await keys.button('Cancel').click();
+    t.same([await redis('ZSCORE scores a'), await redis('HGET fields a')], ['1', '1']);
+  });
+
+  await t.test(
+    'a list takes an element at its head, and a stream an entry with several fields',
+    async (t) => {
+      await open('list', ['a'], 'queue');
+      await keys.button('Add element').click();
+      await keys.select('Add at').selectOption('Head');
+      await keys.submit({ Value: 'first' });
+      await keys.startsWith(['0 first', '1 a']);
+      await keys.open('stream');
+      for (const name of ['Add entry', 'Another field', 'Another field', 'Remove last field'])
+        await keys.button(name).click();
+      await rig.check(t, page, 'a new entry');
+      await rig.screenshot(page, 'elements-add');
+      await keys.submit({ Field: 'a', Value: '1', 'Field 2': 'b', 'Value 2': '2' });
+      await keys.shows('Added.');
+      const [entry] = (await redis('XRANGE stream - +')) as [string, string[]][];
+      t.strictSame(entry![1], ['a', '1', 'b', '2']);
+    },
+  );
+
   await t.test('binary keys, fields and values work in another database', async (t) => {
     const body = JSON.stringify({ valueBase64: { [base64('\xfb\xff')]: base64('\0\xfe') } });
     await put(rig, Uint8Array.of(0xff), body, '&type=hash&db=3');
@@ -204,6 +276,8 @@ await consoleTest(t, 'elements of collections', { count: 1, isSecure: true }, as
     await ann.open('set');
     await ann.startsWith(['c']);
     await ann.shows('may not edit members: that needs the permission eval.');
+    await ann.shows('may not add members: that needs the permission eval.');
+    t.ok(await ann.button('Add member').isDisabled());
     t.equal(await ann.button('Edit member c').count(), 0);
     await ann.delete('member', 'c');
     await ann.shows('no permissions to access one of the keys');

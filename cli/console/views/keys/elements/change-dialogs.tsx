@@ -9,12 +9,11 @@ import { TextField } from '../../../ui/field.js';
 import { Notice } from '../../../ui/states.js';
 import { bytesOfDraft, draftOf, EDITABLE_BYTES_MAX } from '../draft.js';
 import { DraftFields } from '../draft-fields.js';
-import { type Parsed, parseText } from '../escapes.js';
 import { KeyName } from '../key-name.js';
 import { ValueView } from '../value-view.js';
 import { type Change, OUTCOME, type Target } from './changes.js';
 import { Excerpt, titleOf } from './excerpt.js';
-import { parseScore } from './inputs.js';
+import { scoreBytes } from './inputs.js';
 import type { Kind } from './kinds.js';
 
 interface ChangeProps {
@@ -172,9 +171,4 @@ function useChange({ redis, kind, target }: ChangeProps, change: Change, notDone
     </>
   );
   return { attempt, current, obstacle, conflict };
-}
-
-function scoreBytes(text: string): Parsed<Uint8Array> {
-  const score = parseScore(text);
-  return score.problem === undefined ? parseText(score.value) : score;
 }

@@ -13,6 +13,7 @@ import { Button } from '../../../ui/button.js';
 import { Empty, ErrorState, Loading } from '../../../ui/states.js';
 import type { Entry } from '../key-requests.js';
 import { usePlace } from '../place.js';
+import { AddDialog } from './add-dialog.js';
 import { DeleteDialog, EditDialog } from './change-dialogs.js';
 import type { Target } from './changes.js';
 import { type Action, ElementTable } from './element-table.js';
@@ -43,7 +44,8 @@ export function CollectionView({ bytes: key, entry: { type }, onChanged }: Colle
   const denials = changes.map((change) =>
     denialOfAction(identity, `${change} ${kind.nouns}`, kind[change]!.permissions),
   );
-  const reasons = [lookupDenial, ...denials].filter(Boolean).join(' ');
+  const addDenial = denialOfAction(identity, `add ${kind.nouns}`, kind.add.permissions);
+  const reasons = [lookupDenial, addDenial, ...denials].filter(Boolean).join(' ');
 
   const [position, setPosition] = useState<Position>(() => firstQuery(kind));
   const { start, isReverse, trail = [] } = position;
@@ -53,7 +55,7 @@ export function CollectionView({ bytes: key, entry: { type }, onChanged }: Colle
     error,
     reload,
   } = useResource((signal) => read({ redis: new Redis(db, signal), key, type, isReverse }), [position]);
-  const [dialog, setDialog] = useState<{ action: Action; target: Target }>();
+  const [dialog, setDialog] = useState<{ action: Action; target: Target } | { action: 'add' }>();
   const [outcome, setOutcome] = useState<string>();
   const box = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
@@ -86,7 +88,18 @@ export function CollectionView({ bytes: key, entry: { type }, onChanged }: Colle
   return (
     <div class="stack elements">
       {type === 'stream' && <StreamGroups bytes={key} />}
-      {lookupDenial === undefined && <LookupForm kind={kind} onQuery={moveTo} />}
+      <div class="row elements-tools">
+        {lookupDenial === undefined && <LookupForm kind={kind} onQuery={moveTo} />}
+        <Button
+          disabledReason={addDenial}
+          onClick={() => {
+            setOutcome(undefined);
+            setDialog({ action: 'add' });
+          }}
+        >
+          Add {kind.noun}
+        </Button>
+      </div>
       <div ref={box} tabIndex={-1} class={`elements-box elements-${type}`}>
         {error !== undefined ? (
           <ErrorState title={`Could not read the ${kind.nouns}`} error={error} onRetry={reload} />
@@ -133,6 +146,7 @@ export function CollectionView({ bytes: key, entry: { type }, onChanged }: Colle
       {dialog?.action === 'view' && (
         <ViewDialog kind={kind} element={dialog.target.element} onClose={() => setDialog(undefined)} />
       )}
+      {dialog?.action === 'add' && <AddDialog {...changeProps} bytes={key} />}
       {dialog?.action === 'edit' && <EditDialog {...changeProps} target={dialog.target} />}
       {dialog?.action === 'delete' && <DeleteDialog {...changeProps} target={dialog.target} />}
     </div>

@@ -1,5 +1,5 @@
 /** Parses the positions, scores and stream ids that users type, and shows the time in an id in the form that they can type. */
-import type { Parsed } from '../escapes.js';
+import { type Parsed, parseText } from '../escapes.js';
 
 /** An id outside the years 2001 to 2286 was probably chosen by its writer, and is no time. */
 const TIMED_ID = /^(\d{13})-/;
@@ -17,6 +17,11 @@ export function parseScore(text: string): Parsed<string> {
     /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(value) && Number.isFinite(Number(value));
   if (isDecimal || /^[+-]?inf$/i.test(value)) return { value };
   return { problem: 'A score is a number such as 1.5 or -2e3, or inf or -inf.' };
+}
+
+export function scoreBytes(text: string): Parsed<Uint8Array> {
+  const score = parseScore(text);
+  return score.problem === undefined ? parseText(score.value) : score;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** What differs between the types of collection: their terms, lookups and changes. */
 import type { CollectionType } from '../../../../../src/collections/collection.js';
 import { type Parsed, parseEscaped } from '../escapes.js';
+import * as additions from './additions.js';
 import * as changes from './changes.js';
 import { parseRank, parseScore, parseStreamBound } from './inputs.js';
 import { containing, fromId, fromRank, fromScore, fromValue, type PageReader, withPrefix } from './pages.js';
@@ -29,6 +30,7 @@ export interface Kind {
   readonly startsReversed?: boolean;
   readonly hasScores?: boolean;
   readonly lookups: readonly Lookup[];
+  readonly add: additions.Addition;
   /** Replaces the value, or the name of an element without one. */
   readonly edit?: changes.Change;
   readonly delete: changes.Change;
@@ -48,6 +50,7 @@ export const KINDS: Readonly<Record<CollectionType, Kind>> = {
     start: ALL_NAMES,
     permissions: ['hscan'],
     lookups: BY_NAME,
+    add: additions.ADD_FIELD,
     edit: changes.SET_FIELD,
     delete: changes.DELETE_FIELD,
   },
@@ -58,6 +61,7 @@ export const KINDS: Readonly<Record<CollectionType, Kind>> = {
     start: ALL_NAMES,
     permissions: ['sscan'],
     lookups: BY_NAME,
+    add: additions.ADD_MEMBER,
     edit: changes.RENAME_MEMBER,
     delete: changes.DELETE_MEMBER,
   },
@@ -74,6 +78,7 @@ export const KINDS: Readonly<Record<CollectionType, Kind>> = {
       lookup('From score', parseScore, fromScore),
       lookup('From rank', parseRank, fromRank),
     ],
+    add: additions.ADD_SCORED,
     edit: changes.SET_SCORE,
     delete: changes.DELETE_SCORED,
   },
@@ -85,6 +90,7 @@ export const KINDS: Readonly<Record<CollectionType, Kind>> = {
     permissions: ['lrange', 'llen'],
     orders: ['Head first', 'Tail first'],
     lookups: [lookup('From index', parseRank, fromRank), lookup('From value', parseEscaped, fromValue)],
+    add: additions.ADD_ITEM,
     edit: changes.SET_ITEM,
     delete: changes.DELETE_ITEM,
   },
@@ -97,6 +103,7 @@ export const KINDS: Readonly<Record<CollectionType, Kind>> = {
     orders: ['Oldest first', 'Newest first'],
     startsReversed: true,
     lookups: [lookup('From id or time', parseStreamBound, fromId)],
+    add: additions.ADD_ENTRY,
     delete: changes.DELETE_ENTRY,
   },
 };
