@@ -34,5 +34,12 @@ export function navigate(view: ViewName, params: Params = {}, { replace = false 
 
 export function currentRoute(): Route {
   const [view = '', query = ''] = location.hash.replace(/^#\/?/, '').split(/\?(.*)/s);
-  return { view, params: new URLSearchParams(query) };
+  return redirected({ view, params: new URLSearchParams(query) });
+}
+
+/** Bookmarks may name the hot keys and the slow log as tabs of Keys. One with an open key still opens that key. */
+function redirected({ view, params }: Route): Route {
+  const tab = view === 'keys' && !params.get('key') ? params.get('tab') : null;
+  if (tab !== 'hot' && tab !== 'slow') return { view, params };
+  return { view: 'load', params: new URLSearchParams({ by: tab === 'hot' ? 'key' : 'slow' }) };
 }

@@ -1,4 +1,4 @@
-/** The Keys view in a browser: listing and reading keys, the node's reports, and users with few permissions. */
+/** The Keys view in a browser: listing and reading keys, the reports that link to them, and users with few permissions. */
 import { readFile } from 'node:fs/promises';
 import t from 'tap';
 import { PAGE_KEYS } from '../../cli/console/views/keys/key-search.js';
@@ -108,23 +108,24 @@ await consoleTest(t, 'reading keys', { count: 1, isSecure: true }, async (t, rig
     await rig.nodes.redis('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
     for (let i = 0; i < 30; i++) await put(rig, TAG, TAG);
     await rig.nodes.redis('CONFIG', 'SET', 'slowlog-log-slower-than', '-1');
-    await keys.search('<');
-    for (const [tab, title] of [
-      ['Browse', 'Stored keys'],
-      ['Hot keys', 'Hot keys on n1'],
-      ['Slow log', 'Slow requests on n1'],
+    for (const [route, title] of [
+      ['keys?prefix=<', 'Stored keys'],
+      ['load', 'Keys with the most requests'],
+      ['load?by=slow', 'Slow requests on n1'],
     ] as const) {
-      await keys.tab(tab).click();
+      await put(rig, TAG, TAG);
+      await page.goto(`${rig.nodes.url('n1')}/#/${route}`);
       await keys.isOpen(title);
       await keys.link(TAG).first().waitFor();
-      await rig.screenshot(page, `keys-${tab}`);
+      t.equal(await page.locator('main img').count(), 0);
+      await rig.check(t, page);
+      await rig.screenshot(page, `keys-${title}`);
       await keys.link(TAG).first().click();
       await keys.isOpen(TAG);
       t.equal(await keys.value(), TAG);
       t.equal(await page.locator('main img').count(), 0);
-      if (tab !== 'Slow log') await rig.check(t, page);
     }
-    await rig.screenshot(page, 'keys-slow-open');
+    await rig.check(t, page);
   });
 
   await t.test('the Load view shows keys, scripts and clients as text, and opens a key', async (t) => {
@@ -133,7 +134,7 @@ await consoleTest(t, 'reading keys', { count: 1, isSecure: true }, async (t, rig
       ['Waits', 'No request is waiting'],
       ['Clients', 'e.g.'],
       ['Scripts', `return '${TAG}'`],
-      ['Keys', TAG],
+      ['Hot keys', TAG],
     ] as const) {
       await rig.nodes.redis('EVAL', `return '${TAG}'`, '1', TAG);
       await keys.tab(tab).click();
@@ -188,6 +189,7 @@ await consoleTest(t, 'reading keys', { count: 1, isSecure: true }, async (t, rig
         [await ann.field('Value').inputValue(), (await stored(rig, 'app:1'))?.value],
         ['two', 'one'],
       );
+      await ann.link('Load').click();
       await ann.tab('Slow log').click();
       await ann.shows('may not read the slow log');
     },

@@ -12,7 +12,7 @@ import { ErrorNotice, ErrorState, Loading, NotPermitted } from '../ui/states.js'
 
 const EVERY_MS = 2000;
 
-export interface ReportProps<T> {
+interface ReportProps<T> {
   readonly title: string;
   readonly note: string;
   readonly needs: Ability;

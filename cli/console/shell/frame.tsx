@@ -63,7 +63,11 @@ export function Frame({ identity }: { identity: Identity }) {
         {view === undefined ? (
           <Empty title="The console has no such page">Choose a view above.</Empty>
         ) : (
-          <ViewContent key={view.name} view={view} denial={denialFor(view)} />
+          <ViewContent
+            key={view.name}
+            view={view}
+            denial={view.hasOwnDenials ? undefined : denialFor(view)}
+          />
         )}
       </main>
     </>

@@ -17,13 +17,15 @@ export interface View {
   readonly Content: ComponentType;
   /** Without it, the shell shows the reason instead of the view. */
   readonly needs?: Ability;
+  /** Parts of the view work without `needs`, so the shell shows it anyway, though not as the start page. */
+  readonly hasOwnDenials?: boolean;
 }
 
 export const VIEWS: readonly View[] = [
   { name: 'overview', title: 'Overview', Content: OverviewView, needs: 'status' },
   { name: 'members', title: 'Members', Content: MembersView, needs: 'status' },
   { name: 'ring', title: 'Ring', Content: RingView, needs: 'status' },
-  { name: 'load', title: 'Load', Content: LoadView, needs: 'status' },
+  { name: 'load', title: 'Load', Content: LoadView, needs: 'status', hasOwnDenials: true },
   { name: 'keys', title: 'Keys', Content: KeysView },
   { name: 'space', title: 'Space', Content: SpaceView, needs: 'scan' },
   { name: 'operations', title: 'Operations', Content: OperationsView, needs: 'status' },

@@ -7,28 +7,20 @@ import { Button } from '../../ui/button.js';
 import { Card } from '../../ui/card.js';
 import { TextField } from '../../ui/field.js';
 import { Notice, NotPermitted } from '../../ui/states.js';
-import { Tabs } from '../../ui/tabs.js';
 import { escapeKey, parseKey } from './escapes.js';
 import { KeyBrowser } from './key-browser.js';
 import { KeyEditor } from './key-editor.js';
 import { ESCAPES_HINT } from './key-name.js';
 import { KeyPanel } from './key-panel.js';
-import { HotKeys, SlowLog } from './node-reports.js';
 import { newEdit, useEdit } from './open-edits.js';
 import { goTo, usePlace, withKey } from './place.js';
 import { type Listing, useListing } from './use-listing.js';
 
-const TABS = [
-  { id: 'browse', label: 'Browse' },
-  { id: 'hot', label: 'Hot keys' },
-  { id: 'slow', label: 'Slow log' },
-] as const;
-
 export function KeysView() {
   const place = usePlace();
-  const { tab, key, isNew } = place;
+  const { key, isNew } = place;
   const mayList = useDenial('scan') === undefined;
-  const listing = useListing(place, tab === 'browse' && mayList);
+  const listing = useListing(place, mayList);
   const isOpen = isNew || key !== '';
   const [list, side] = [useRef<HTMLDivElement>(null), useRef<HTMLDivElement>(null)];
   const focusSide = () => side.current?.focus();
@@ -36,42 +28,36 @@ export function KeysView() {
   useLayoutEffect(() => {
     // The focus follows the key, because the control that opened or closed it may be gone or hidden.
     const target = (isOpen ? side : list).current;
-    const active = document.activeElement;
-    if (shown.current !== `${isNew} ${key}` && !target?.contains(active) && active?.role !== 'tab')
-      target?.focus();
+    if (shown.current !== `${isNew} ${key}` && !target?.contains(document.activeElement)) target?.focus();
     shown.current = `${isNew} ${key}`;
   }, [isNew, key]);
   const bytes = parseKey(key);
   return (
-    <Tabs label="Keys" tabs={TABS} selected={tab} onSelect={(id) => goTo({ ...withKey(place, ''), tab: id })}>
-      <div class={`keys-layout keys-${tab} ${isOpen ? 'keys-open' : ''}`}>
-        <div ref={list} class="keys-list" tabIndex={-1}>
-          {tab === 'browse' ? <KeyBrowser listing={listing} /> : tab === 'hot' ? <HotKeys /> : <SlowLog />}
-        </div>
-        {(isOpen || tab === 'browse') && (
-          <div class="keys-side stack">
-            {tab === 'browse' && <OpenForm />}
-            {isOpen && (
-              <div ref={side} class="keys-detail" tabIndex={-1}>
-                {isNew ? (
-                  <NewKey key={place.db} listing={listing} />
-                ) : bytes.value === undefined ? (
-                  <Notice tone="bad">The key in the address is invalid. {bytes.problem}</Notice>
-                ) : (
-                  <KeyPanel
-                    key={`${place.db} ${key}`}
-                    bytes={bytes.value}
-                    listing={listing}
-                    onFocusLost={focusSide}
-                    onClose={() => goTo(withKey(place, ''))}
-                  />
-                )}
-              </div>
+    <div class={`keys-layout ${isOpen ? 'keys-open' : ''}`}>
+      <div ref={list} class="keys-list" tabIndex={-1}>
+        <KeyBrowser listing={listing} />
+      </div>
+      <div class="keys-side stack">
+        <OpenForm />
+        {isOpen && (
+          <div ref={side} class="keys-detail" tabIndex={-1}>
+            {isNew ? (
+              <NewKey key={place.db} listing={listing} />
+            ) : bytes.value === undefined ? (
+              <Notice tone="bad">The key in the address is invalid. {bytes.problem}</Notice>
+            ) : (
+              <KeyPanel
+                key={`${place.db} ${key}`}
+                bytes={bytes.value}
+                listing={listing}
+                onFocusLost={focusSide}
+                onClose={() => goTo(withKey(place, ''))}
+              />
             )}
           </div>
         )}
       </div>
-    </Tabs>
+    </div>
   );
 }
 

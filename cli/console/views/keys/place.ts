@@ -2,10 +2,7 @@
 import { parseDatabase } from '../../../../src/base/databases.js';
 import { currentRoute, hrefOf, navigate, useRoute } from '../../route.js';
 
-export type Tab = 'browse' | 'hot' | 'slow';
-
 export interface Place {
-  readonly tab: Tab;
   readonly db: number;
   readonly prefix: string;
   /** The key after which a sorted list starts. Empty for none. */
@@ -19,9 +16,7 @@ export interface Place {
 
 export function usePlace(): Place {
   const { params } = useRoute();
-  const tab = params.get('tab');
   return {
-    tab: tab === 'hot' || tab === 'slow' ? tab : 'browse',
     db: currentDatabase(params),
     prefix: params.get('prefix') ?? '',
     after: params.get('after') ?? '',
@@ -54,9 +49,8 @@ export function goTo(place: Place): void {
   navigate('keys', paramsOf(place));
 }
 
-function paramsOf({ tab, db, prefix, after, isReverse, key, isNew }: Place) {
+function paramsOf({ db, prefix, after, isReverse, key, isNew }: Place) {
   return {
-    tab: tab === 'browse' ? '' : tab,
     db: db === 0 ? '' : String(db),
     prefix,
     after,

@@ -1,4 +1,4 @@
-/** The Load view: the cluster's busiest keys, commands, scripts and clients, and the transactions that others wait for. */
+/** The Load view: the cluster's busiest keys, commands, scripts and clients, the transactions that others wait for, and the slow log. */
 import './load.css';
 import { useRef } from 'preact/hooks';
 import type { HolderReport, LoadReport, TopReport, TopView } from '../../../../src/base/load-report.js';
@@ -9,47 +9,50 @@ import { Empty, Notice } from '../../ui/states.js';
 import { Table } from '../../ui/table.js';
 import { Tabs } from '../../ui/tabs.js';
 import { HOLDER_COLUMNS, LOAD_COLUMNS, rowKeyOf } from './load-columns.js';
+import { SlowLog } from './slow-log.js';
 
-const TABS: readonly { id: TopView; label: string; title: string }[] = [
-  { id: 'key', label: 'Keys', title: 'Keys with the most requests' },
+const REPORTS: readonly { id: TopView; label: string; title: string }[] = [
+  { id: 'key', label: 'Hot keys', title: 'Keys with the most requests' },
   { id: 'command', label: 'Commands', title: 'Commands that take the most time' },
   { id: 'script', label: 'Scripts', title: 'Scripts that take the most time' },
   { id: 'client', label: 'Clients', title: 'Clients that take the most time' },
   { id: 'transaction', label: 'Waits', title: 'Transactions that others wait for' },
 ];
+const TABS = [...REPORTS, { id: 'slow', label: 'Slow log' } as const];
 const ROWS = 25;
 /** Not a round number, so that the snapshots do not keep missing a periodic job. */
 const WAITS_EVERY_MS = 700;
 
 export function LoadView() {
   const by = useRoute().params.get('by');
-  const { id, title } = TABS.find((tab) => tab.id === by) ?? TABS[0]!;
+  const tab = TABS.find(({ id }) => id === by) ?? TABS[0]!;
   return (
-    <Tabs label="Load by" tabs={TABS} selected={id} onSelect={(next) => navigate('load', { by: next })}>
-      <LiveReport<TopReport>
-        key={id}
-        title={title}
-        note="All members"
-        needs={id === 'key' || id === 'command' ? 'status' : 'clients'}
-        path={`v1/top?by=${id}&limit=${ROWS}`}
-        everyMs={id === 'transaction' ? WAITS_EVERY_MS : undefined}
-      >
-        {(report) => (
-          <div class="load">
-            {missingTexts(report).map((text) => (
-              <div key={text} class="report-strip">
-                <Notice tone="warn">{text}</Notice>
-              </div>
-            ))}
-            {report.by === 'transaction' ? (
-              <Holders report={report} />
-            ) : (
-              <Rows title={title} report={report} />
-            )}
-          </div>
-        )}
-      </LiveReport>
+    <Tabs label="Load by" tabs={TABS} selected={tab.id} onSelect={(next) => navigate('load', { by: next })}>
+      {tab.id === 'slow' ? <SlowLog /> : <ClusterReport key={tab.id} id={tab.id} title={tab.title} />}
     </Tabs>
+  );
+}
+
+function ClusterReport({ id, title }: { id: TopView; title: string }) {
+  return (
+    <LiveReport<TopReport>
+      title={title}
+      note="All members"
+      needs={id === 'key' || id === 'command' ? 'status' : 'clients'}
+      path={`v1/top?by=${id}&limit=${ROWS}`}
+      everyMs={id === 'transaction' ? WAITS_EVERY_MS : undefined}
+    >
+      {(report) => (
+        <div class="load">
+          {missingTexts(report).map((text) => (
+            <div key={text} class="report-strip">
+              <Notice tone="warn">{text}</Notice>
+            </div>
+          ))}
+          {report.by === 'transaction' ? <Holders report={report} /> : <Rows title={title} report={report} />}
+        </div>
+      )}
+    </LiveReport>
   );
 }
 

@@ -1,22 +1,15 @@
-/** The serving node's hot keys and slow log. */
-
+/** The serving node's slow log. */
 import { storedKey } from '../../../../src/base/databases.js';
 import { SLOW_KEY_BYTES_MAX } from '../../../../src/service/slow-log.js';
-import { formatShare } from '../../format.js';
-import { LiveReport, type ReportProps } from '../../live/live-report.js';
+import { LiveReport } from '../../live/live-report.js';
 import { useIdentity } from '../../session/session.js';
 import { BytesText } from '../../ui/bytes-text.js';
 import { Empty } from '../../ui/states.js';
 import { type Column, Table } from '../../ui/table.js';
-import { escapeKey } from './escapes.js';
-import { KeyLink } from './key-name.js';
-import { type KeyFields, keyOf } from './key-requests.js';
-import { hrefTo, usePlace } from './place.js';
-
-interface HotKey extends KeyFields {
-  readonly requestsPerSecond: number;
-  readonly share: number;
-}
+import { escapeKey } from '../keys/escapes.js';
+import { KeyLink } from '../keys/key-name.js';
+import { type KeyFields, keyOf } from '../keys/key-requests.js';
+import { hrefTo, usePlace } from '../keys/place.js';
 
 interface SlowEntry extends KeyFields {
   readonly id: number;
@@ -28,12 +21,6 @@ interface SlowEntry extends KeyFields {
   readonly operation?: string;
   readonly script?: string;
 }
-
-const HOT_COLUMNS: readonly Column<HotKey>[] = [
-  { header: 'Key', cell: (hot) => <KeyLink bytes={keyOf(hot)} db={hot.db ?? 0} /> },
-  { header: 'Requests/s', isNumeric: true, cell: (hot) => hot.requestsPerSecond.toFixed(1) },
-  { header: 'Share', isNumeric: true, cell: (hot) => formatShare(hot.share) },
-];
 
 const SLOW_COLUMNS: readonly Column<SlowEntry>[] = [
   { header: 'Key', cell: (entry) => <SlowKey bytes={keyOf(entry)} db={entry.db ?? 0} /> },
@@ -58,64 +45,33 @@ const SLOW_COLUMNS: readonly Column<SlowEntry>[] = [
   { header: 'Ended', isNumeric: true, sortBy: ({ at }) => at, cell: ({ at }) => <Moment atMs={at} /> },
 ];
 
-export function HotKeys() {
-  const { node } = useIdentity();
-  const { db, key: openKey } = usePlace();
-  return (
-    <Report<{ keys: HotKey[] }>
-      title={`Hot keys on ${node}`}
-      note="Averages over the last minute"
-      needs="status"
-      path="v1/hotkeys?limit=25&window=60"
-    >
-      {({ keys }) => (
-        <Table
-          label="Hot keys"
-          columns={HOT_COLUMNS}
-          rows={keys}
-          rowKey={(hot) => `${hot.db} ${keyOf(hot).join()}`}
-          isSelected={(hot) => (hot.db ?? 0) === db && escapeKey(keyOf(hot)) === openKey}
-          empty={<Empty title="No hot keys">Keys appear here while clients send requests to {node}.</Empty>}
-        />
-      )}
-    </Report>
-  );
-}
-
 export function SlowLog() {
-  const { node } = useIdentity();
+  const { node, allKeys } = useIdentity();
   return (
-    <Report<{ entries: SlowEntry[] }>
+    <LiveReport<{ entries: SlowEntry[] }>
       title={`Slow requests on ${node}`}
       note="The latest 100"
       needs="slowLog"
       path="v1/slowlog"
     >
       {({ entries }) => (
-        <Table
-          label="Slow requests"
-          columns={SLOW_COLUMNS}
-          rows={entries}
-          rowKey={({ id }) => id}
-          empty={
-            <Empty title="No slow requests">By default, {node} logs requests that take 10 ms or more.</Empty>
-          }
-        />
-      )}
-    </Report>
-  );
-}
-
-function Report<T>({ children, ...props }: ReportProps<T>) {
-  const { node, allKeys } = useIdentity();
-  return (
-    <LiveReport<T> {...props}>
-      {(data) => (
         <>
-          <div class="keys-table">{children(data)}</div>
+          <div class="keys-table">
+            <Table
+              label="Slow requests"
+              columns={SLOW_COLUMNS}
+              rows={entries}
+              rowKey={({ id }) => id}
+              empty={
+                <Empty title="No slow requests">
+                  By default, {node} logs requests that take 10 ms or more.
+                </Empty>
+              }
+            />
+          </div>
           <p class="report-strip report-foot muted small">
-            Covers only the requests that {node} handled
-            {!allKeys.read && ', and only keys that you may read'}. The Load view covers all members.
+            Covers only the requests that {node} handled{!allKeys.read && ', and only keys that you may read'}
+            .
           </p>
         </>
       )}
@@ -132,7 +88,7 @@ function SlowKey({ bytes, db }: { bytes: Uint8Array; db: number }) {
   return (
     <a
       class="key-link mono"
-      href={hrefTo({ ...place, tab: 'browse', db, prefix })}
+      href={hrefTo({ ...place, db, prefix })}
       title="Find the keys that start like this"
     >
       <bdi dir="ltr">{prefix}…</bdi>
