@@ -19,6 +19,22 @@ await consoleTest(t, 'the Load view', { count: 1, isSecure: true }, async (t, ri
     t.equal(await load.tab('Slow log').count(), 0);
   });
 
+  await t.test('the keys of a script take one row, and leave the others to further keys', async (t) => {
+    const queue = Array.from({ length: 14 }, (_, i) => `queue:${i}`);
+    for (let i = 0; i < 3; i++) await rig.nodes.redis('EVAL', 'return 1', '14', ...queue);
+    for (let i = 0; i < 30; i++) await rig.nodes.redis('GET', `user:${i}`);
+    await visit('load');
+    await load.button('Pause').click();
+    const links = page.getByRole('link', { name: /^queue:/ });
+    t.strictSame([await page.locator('tbody tr').count(), await links.count()], [25, 1]);
+    await page.getByText('13 more keys of this script').click();
+    t.strictSame((await links.allInnerTexts()).sort(), queue.sort());
+    await rig.check(t, page);
+    await rig.screenshot(page, 'load-group');
+    await load.link('queue:7').click();
+    await load.isOpen('queue:7');
+  });
+
   await t.test('the slow log needs no permission for the status', async () => {
     await rig.nodes.redis('ACL', 'SETUSER', 'ann', 'on', '>secret', '+slowlog|get', '~*');
     const ann = new KeysPage(await rig.open('', { login: { user: 'ann', password: 'secret' } }));

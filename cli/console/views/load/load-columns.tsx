@@ -10,10 +10,11 @@ import {
   requestText,
   scriptText,
 } from '../../../text/attribution.js';
-import { formatShare } from '../../format.js';
+import { formatShare, plural } from '../../format.js';
 import type { Column } from '../../ui/table.js';
 import { KeyLink } from '../keys/key-name.js';
 import { keyOf } from '../keys/key-requests.js';
+import type { GroupedRow } from './key-groups.js';
 
 const FIGURES: readonly Column<LoadRow>[] = [
   figure('Requests/s', (row) => row.requestsPerSecond, rateText),
@@ -23,7 +24,7 @@ const FIGURES: readonly Column<LoadRow>[] = [
   { ...figure('Max', (row) => row.maxMs, millisecondsText), isOptional: true },
 ];
 
-export const LOAD_COLUMNS: Readonly<Record<Dimension, readonly Column<LoadRow>[]>> = {
+export const LOAD_COLUMNS: Readonly<Record<Dimension, readonly Column<GroupedRow>[]>> = {
   key: columnsOf('Key', keyCell),
   command: columnsOf('Command', (row) => line(requestText(row))),
   script: columnsOf('Script', scriptCell),
@@ -59,8 +60,8 @@ export function rowKeyOf({
   return JSON.stringify([db, key, keyBase64, command, script, client, clientName, user]);
 }
 
-function columnsOf(header: string, subject: Column<LoadRow>['cell']): Column<LoadRow>[] {
-  const cell = (row: LoadRow) => (
+function columnsOf(header: string, subject: Column<LoadRow>['cell']): Column<GroupedRow>[] {
+  const cell = (row: GroupedRow) => (
     <>
       {subject(row)}
       {row.example &&
@@ -68,6 +69,7 @@ function columnsOf(header: string, subject: Column<LoadRow>['cell']): Column<Loa
           `e.g. ${requestText(row.example)} ${plainText(row.example.key)} from ${connectionText(row.example)}`,
           true,
         )}
+      {otherKeys(row)}
     </>
   );
   return [{ header, cell }, ...FIGURES];
@@ -87,6 +89,25 @@ function keyCell(row: Attribution) {
     line('a key that you may not read', true)
   ) : (
     <KeyLink bytes={bytes} db={row.db ?? 0} />
+  );
+}
+
+function otherKeys({ example, others = [] }: GroupedRow) {
+  if (others.length === 0) return null;
+  const isOneScript = others.every((row) => row.example?.script === example?.script);
+  return (
+    <details class="load-group">
+      <summary class="small">
+        {plural(others.length, 'more key')} of {isOneScript ? 'this script' : 'related scripts'}
+      </summary>
+      <ul>
+        {others.map((row) => (
+          <li key={rowKeyOf(row)}>
+            {keyCell(row)} <span class="muted">{rateText(row.requestsPerSecond)}/s</span>
+          </li>
+        ))}
+      </ul>
+    </details>
   );
 }
 

@@ -1,13 +1,20 @@
 /** The Load view: the cluster's busiest keys, commands, scripts and clients, the transactions that others wait for, and the slow log. */
 import './load.css';
 import { useRef } from 'preact/hooks';
-import type { HolderReport, LoadReport, TopReport, TopView } from '../../../../src/base/load-report.js';
+import {
+  type HolderReport,
+  type LoadReport,
+  TOP_ROWS_MAX,
+  type TopReport,
+  type TopView,
+} from '../../../../src/base/load-report.js';
 import { emptyText, missingTexts, summaryText } from '../../../text/attribution.js';
 import { LiveReport } from '../../live/live-report.js';
 import { navigate, useRoute } from '../../route.js';
 import { Empty, Notice } from '../../ui/states.js';
 import { Table } from '../../ui/table.js';
 import { Tabs } from '../../ui/tabs.js';
+import { type GroupedRow, groupKeys } from './key-groups.js';
 import { HOLDER_COLUMNS, LOAD_COLUMNS, rowKeyOf } from './load-columns.js';
 import { SlowLog } from './slow-log.js';
 
@@ -39,7 +46,7 @@ function ClusterReport({ id, title }: { id: TopView; title: string }) {
       title={title}
       note="All members"
       needs={id === 'key' || id === 'command' ? 'status' : 'clients'}
-      path={`v1/top?by=${id}&limit=${ROWS}`}
+      path={`v1/top?by=${id}&limit=${id === 'key' ? TOP_ROWS_MAX : ROWS}`}
       everyMs={id === 'transaction' ? WAITS_EVERY_MS : undefined}
     >
       {(report) => (
@@ -57,13 +64,15 @@ function ClusterReport({ id, title }: { id: TopView; title: string }) {
 }
 
 function Rows({ title, report }: { title: string; report: LoadReport }) {
+  const rows: readonly GroupedRow[] =
+    report.by === 'key' ? groupKeys(report.rows).slice(0, ROWS) : report.rows;
   return (
     <>
       <Table
         label={`Table: ${title}`}
         columns={LOAD_COLUMNS[report.by]}
-        rows={report.rows}
-        rowKey={rowKeyOf}
+        rows={rows}
+        rowKey={(row) => row.groupId ?? rowKeyOf(row)}
         empty={<Empty title={emptyText(report)} />}
       />
       <p class="report-strip report-foot muted small">
