@@ -2,7 +2,7 @@
 import t from 'tap';
 import { activitiesOf } from '../../cli/console/activity/activities.js';
 import { Pace } from '../../cli/console/activity/pace.js';
-import { COLOURINGS, classify } from '../../cli/console/views/ring/colouring.js';
+import { COLOURINGS, classify, MEMBER_COLOURS, memberPaint } from '../../cli/console/views/ring/colouring.js';
 import { slotAfterKey, slotAt } from '../../cli/console/views/ring/slot-grid.js';
 import { SlotIndex } from '../../cli/console/views/ring/slot-index.js';
 import { slotMapVersion } from '../../cli/console/views/ring/slot-map-version.js';
@@ -156,4 +156,19 @@ t.test('hints and repairs get a time left from their observed rate', async (t) =
   t.strictSame(at(0, [{ sync: { slots: 8, slotsLeft: 2, etaMs: 20_000, problem: '' } }]), [
     'Recovery of a, 0.75: 6 of 8 slots done, about 20 s left',
   ]);
+});
+
+t.test('each member has its own colour, and those of a small cluster are far apart', async (t) => {
+  const paints = Array.from({ length: 256 }, (_, i) => memberPaint(i));
+  t.equal(new Set(paints).size, paints.length);
+  const inOklab = paints.map((paint) => {
+    const [lightness, chroma, hue] = paint.match(/[\d.]+/g)!.map(Number);
+    const angle = (hue! * Math.PI) / 180;
+    return [lightness!, chroma! * Math.cos(angle), chroma! * Math.sin(angle)];
+  });
+  const distance = (a: number[], b: number[]) => Math.hypot(...a.map((value, i) => value - b[i]!));
+  const closest = (count: number) =>
+    Math.min(...inOklab.slice(0, count).flatMap((a, i) => inOklab.slice(0, i).map((b) => distance(a, b))));
+  t.ok(closest(5) > 0.2);
+  t.ok(closest(MEMBER_COLOURS) > 0.12);
 });

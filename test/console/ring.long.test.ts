@@ -176,7 +176,7 @@ await consoleTest(t, 'the Ring view', {}, async (t, rig) => {
       return route.fulfill({ json: map });
     });
     await page.goto(`${nodes.url('n1')}/#/ring`);
-    await page.getByText('Colours repeat').waitFor();
+    await page.getByText('Some colours are similar').waitFor();
     t.equal(await shares.getByRole('button').count(), 100);
     await rig.screenshot(page, 'ring-100');
     await shares.getByRole('button', { name: /^n99 is leaving/ }).click();

@@ -34,10 +34,10 @@ export function useTheme(): 'light' | 'dark' {
   return useStore(theme);
 }
 
-/** The current value of a colour token such as `--accent`, in a form that a canvas accepts. */
-export function resolveColor(token: string): string {
+/** The current value of a CSS colour, or of a token such as `--accent`, in a form that a canvas accepts. */
+export function resolveColor(value: string): string {
   const probe = document.body.appendChild(document.createElement('span'));
-  probe.style.color = `var(${token})`;
+  probe.style.color = value.startsWith('--') ? `var(${value})` : value;
   const { color } = getComputedStyle(probe);
   probe.remove();
   return color;

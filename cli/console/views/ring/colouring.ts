@@ -5,12 +5,28 @@ import { NOT_MOVING, type SlotIndex, STATE_LABELS, STEP_LABELS } from './slot-in
 export const COLOURINGS = ['owner', 'divergence', 'movement', 'recovery'] as const;
 export type Colouring = (typeof COLOURINGS)[number];
 
-/** The number of member colours in `ring.css`. More could not be told apart, so they repeat. */
+/** With more members, the colours are too close for a legend. */
 export const MEMBER_COLOURS = 10;
+
+/** Lightness, chroma and hue in OKLCH, for both themes. The first five, which most clusters use, are the furthest apart. */
+const PALETTE = [
+  [0.55, 0.18, 265],
+  [0.68, 0.14, 160],
+  [0.82, 0.15, 85],
+  [0.58, 0.19, 28],
+  [0.76, 0.15, 330],
+  [0.8, 0.11, 220],
+  [0.48, 0.11, 135],
+  [0.48, 0.18, 325],
+  [0.7, 0.16, 55],
+  [0.6, 0.02, 260],
+] as const;
+/** Its multiples never repeat a hue, and consecutive ones are far apart. */
+const GOLDEN_ANGLE = 137.508;
 
 /** States differ in shape as well as in colour. */
 export interface Swatch {
-  /** `ring.css` defines the colour `--paint-NAME` for each. */
+  /** A CSS colour. */
   readonly paint: string;
   readonly shape: 'square' | 'triangle' | 'frame' | 'circle' | 'dot';
 }
@@ -20,6 +36,7 @@ export interface SlotClass extends Swatch {
   readonly slots: readonly number[];
 }
 
+/** `ring.css` defines the colour `--paint-NAME` for each paint. */
 type ClassRule = readonly [
   label: string,
   paint: string,
@@ -29,7 +46,8 @@ type ClassRule = readonly [
 
 /** @param index the member's position in the configuration. */
 export function memberPaint(index: number): string {
-  return `member-${index % MEMBER_COLOURS}`;
+  const colour = PALETTE[index] ?? [[0.52, 0.66, 0.8][index % 3], 0.11, (index * GOLDEN_ANGLE) % 360];
+  return `oklch(${colour.join(' ')})`;
 }
 
 /** Each slot is in exactly one class, unless it has no owner. Classes may be empty. */
@@ -37,7 +55,7 @@ export function classify(index: SlotIndex, colouring: Colouring): SlotClass[] {
   if (colouring === 'owner') return byFirstOwner(index);
   return rulesOf(index, colouring).map(([label, paint, shape, has]) => ({
     label,
-    paint,
+    paint: `var(--paint-${paint})`,
     shape,
     slots: ALL_SLOTS.filter(has),
   }));
@@ -90,7 +108,7 @@ export function captionOf({ map }: SlotIndex, colouring: Colouring): string {
   const onlyOwn = `${map.node} knows this only for the slots that it stores; for the others, open the console of one of their replicas.`;
   switch (colouring) {
     case 'owner':
-      return `Each slot has the colour of its first replica.${map.members.length > MEMBER_COLOURS ? ' Colours repeat.' : ''} Select a member to see all of its slots.`;
+      return `Each slot has the colour of its first replica.${map.members.length > MEMBER_COLOURS ? ' Some colours are similar.' : ''} Select a member to see all of its slots.`;
     case 'divergence':
       return `A slot is divergent if its last comparison with another replica failed to repair it. Replicas that are down are not compared. ${onlyOwn}`;
     case 'movement':

@@ -20,7 +20,7 @@ export function drawSlots(
   const edge = (index: number) => Math.round((index * size) / SIDE);
   const gap = size / SIDE < GAP_CELL_MIN ? 0 : 1;
   for (const { paint, shape, slots } of classes) {
-    context.fillStyle = resolveColor(`--paint-${paint}`);
+    context.fillStyle = resolveColor(paint);
     for (const slot of slots) {
       const { column, row } = cellOf(slot);
       const [x, y] = [edge(column), edge(row)];

@@ -46,7 +46,7 @@ export function Shares({ overview: { members, cluster }, selected, onSelect }: S
                 stroke-dasharray={`${share - Math.min(GAP, share / 4)} 2`}
                 stroke-dashoffset={-start}
                 opacity={shown === undefined || shown.name === name ? 1 : 0.25}
-                style={{ stroke: `var(--paint-${paint})` }}
+                style={{ stroke: paint }}
                 {...pointerOn(name)}
               />
             ))}

@@ -2,5 +2,5 @@
 import type { Swatch } from './colouring.js';
 
 export function SwatchSample({ paint, shape }: Swatch) {
-  return <span class={`swatch swatch-${shape}`} style={{ color: `var(--paint-${paint})` }} />;
+  return <span class={`swatch swatch-${shape}`} style={{ color: paint }} />;
 }
