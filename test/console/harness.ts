@@ -15,7 +15,7 @@ import { ConsoleCluster, type ConsoleClusterOptions, PASSWORD } from './console-
 export { PASSWORD };
 
 const DESKTOP = { width: 1280, height: 800 };
-const PHONE = { width: 360, height: 740 };
+export const PHONE = { width: 360, height: 740 };
 
 /** The browser resolves no names, so neither a page nor Chromium's own services can leave this machine. */
 const BROWSER_FLAGS = [

@@ -1,7 +1,7 @@
-/** A data table that scrolls sideways when it does not fit, and sorts by the columns that allow it. */
+/** A data table that sorts by the columns that allow it. If it does not fit, it scrolls sideways, or on a phone wraps its rows. */
 import './table.css';
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from './icon.js';
 
 export interface Column<Row> {
@@ -32,19 +32,24 @@ interface Order {
   readonly isDescending: boolean;
 }
 
+/** As in `table.css`. */
+const PHONE = '(max-width: 640px)';
+
 /** Puts n2 before n10. */
 const collator = new Intl.Collator('en', { numeric: true });
 
 export function Table<Row>({ label, columns, rows, rowKey, isSelected, empty }: TableProps<Row>) {
   const [order, setOrder] = useState<Order>();
-  if (rows.length === 0 && empty !== undefined) return <>{empty}</>;
+  const isEmpty = rows.length === 0 && empty !== undefined;
+  const { table, isWrapped } = useWrapping(isEmpty);
+  if (isEmpty) return <>{empty}</>;
   const sortBy = columns.find(({ header }) => header === order?.header)?.sortBy;
   const sign = order?.isDescending ? -1 : 1;
   const sorted = sortBy === undefined ? rows : rows.toSorted((a, b) => sign * compare(sortBy(a), sortBy(b)));
   return (
     // biome-ignore lint/a11y: keyboard users must be able to scroll it, and it is no landmark or form group.
     <div class="table-scroll" role="group" aria-label={label} tabIndex={0}>
-      <table class="table" aria-label={label}>
+      <table ref={table} class={isWrapped ? 'table table-wrapped' : 'table'} aria-label={label}>
         <thead>
           <tr>
             {columns.map((column) => (
@@ -61,7 +66,7 @@ export function Table<Row>({ label, columns, rows, rowKey, isSelected, empty }: 
                     {column.cell(row)}
                   </th>
                 ) : (
-                  <td key={column.header} class={classOf(column)}>
+                  <td key={column.header} data-label={column.header} class={classOf(column)}>
                     {column.cell(row)}
                   </td>
                 ),
@@ -72,6 +77,35 @@ export function Table<Row>({ label, columns, rows, rowKey, isSelected, empty }: 
       </table>
     </div>
   );
+}
+
+/**
+ * A phone shows no scroll bar, so a number that the table's edge cuts reads as a smaller one. A table that has once been too wide
+ * stays wrapped until the window's width changes, so that live figures do not switch its layout back and forth.
+ */
+function useWrapping(isEmpty: boolean) {
+  const table = useRef<HTMLTableElement>(null);
+  const [isWrapped, setWrapped] = useState(false);
+  useLayoutEffect(() => {
+    if (!isWrapped) return;
+    const width = innerWidth;
+    const onResize = () => setWrapped(innerWidth === width);
+    addEventListener('resize', onResize);
+    return () => removeEventListener('resize', onResize);
+  }, [isWrapped]);
+  useLayoutEffect(() => {
+    if (isEmpty || isWrapped) return;
+    const box = table.current!.parentElement!;
+    const observer = new ResizeObserver(() => {
+      if (!matchMedia(PHONE).matches || box.scrollWidth <= box.clientWidth) return;
+      observer.disconnect();
+      setWrapped(true);
+    });
+    observer.observe(box);
+    observer.observe(table.current!);
+    return () => observer.disconnect();
+  }, [isEmpty, isWrapped]);
+  return { table, isWrapped };
 }
 
 function Header<Row>(props: {

@@ -9,6 +9,9 @@ import { type Box, layOut } from './treemap-layout.js';
 const LINK_PX_MIN = 26;
 const LINE_PX = 19;
 const PADDING_PX = 12;
+const PADDING_INLINE_PX = 16;
+/** The mean width of a figure's characters in a wide font. */
+const CHARACTER_PX = 7.25;
 const TEXT_WIDTH_PX_MIN = 56;
 
 export function Treemap({ tiles }: { tiles: readonly Part[] }) {
@@ -46,10 +49,12 @@ function Tile({ part, box: { left, top, width, height } }: { part: Part; box: Bo
     title,
   };
   const lines = width < TEXT_WIDTH_PX_MIN ? 0 : (height - PADDING_PX) / LINE_PX;
+  // A figure that is cut short reads as another, so it is shown whole or not at all.
+  const figure = (value: string) =>
+    value.length * CHARACTER_PX <= width - PADDING_INLINE_PX && <span class="space-name small">{value}</span>;
   const text = lines >= 1 && (
     <span class="space-tile-text">
-      <PartName part={part} /> {lines >= 2 && <span class="space-name small">{sizeText(part)}</span>}{' '}
-      {lines >= 3 && <span class="space-name small">{withoutTtl}</span>}
+      <PartName part={part} /> {lines >= 2 && figure(sizeText(part))} {lines >= 3 && figure(withoutTtl)}
     </span>
   );
   const link = Math.min(width, height) < LINK_PX_MIN ? undefined : linkTo(part);
