@@ -230,7 +230,7 @@ await consoleTest(t, 'elements of collections', { count: 1, isSecure: true }, as
     await keys.add('field', { Field: 'a', Value: '2' });
     await keys.shows('this field already exists');
     await keys.button('Cancel').click();
-    t.same([await redis('ZSCORE scores a'), await redis('HGET fields a')], ['1', '1']);
+    t.strictSame([await redis('ZSCORE scores a'), await redis('HGET fields a')], ['1', '1']);
   });
 
   await t.test(
