@@ -55,6 +55,13 @@ export const CASES: readonly Case[] = [
   number((c) => c.command<number>('SUNIONSTORE', 't', 's', 'none'), 2, { t: ['a', 'b'] }),
   buffers((c) => c.commandBuffer<Uint8Array[]>('ZRANGE', 'z', 0, 0), [A]),
 
+  returning<[string, string][]>()((c) => c.hashScan('h', { match: 'a' }).toArray(), [['a', '1']]),
+  returning<[Uint8Array, Uint8Array][]>()((c) => c.hashScanBuffers('h', { match: 'b' }).toArray(), [[B, X]]),
+  texts((c) => c.setScan('s').toArray(), ['a', 'b']),
+  buffers((c) => c.setScanBuffers('t').toArray(), [B]),
+  scored((c) => c.sortedSetScan('z').toArray(), [LOW, MIDDLE, HIGH]),
+  scoredBuffers((c) => c.sortedSetScanBuffers('z', { match: 'b' }).toArray(), [[B, 1.5]]),
+
   text((c) => c.hashGet('h', 'a'), '1'),
   text((c) => c.hashGet('h', '__proto__'), null),
   buffer((c) => c.hashGetBuffer('h', B), X),

@@ -31,7 +31,17 @@ t.test('each method has the same result and effect, however it runs', async (t) 
   const ways: Record<string, (each: Case) => Promise<unknown>> = {
     alone: ({ call }) => call(kv),
     awaited: ({ call }) => kv.transaction(call),
-    buffered: ({ call, result }) => kv.transaction((tx) => void call(tx)).then(() => result),
+    buffered: async ({ call, result }) => {
+      // Unlike a command, a scan starts without being awaited, and so outlives the callback.
+      const isScan = String(call).includes('.toArray()');
+      let refusal: Promise<unknown> | undefined;
+      await kv.transaction((tx) => {
+        const pending = call(tx);
+        if (isScan) refusal = t.rejects(pending, { message: /await every read/ });
+      });
+      await refusal;
+      return result;
+    },
   };
   for (const each of CASES) {
     const { call, result, changes } = each;
