@@ -8,6 +8,9 @@ import { UsageError } from './usage-error.js';
 
 export { Argument, Command, Option };
 
+/** The value of an unknown option may be a password, however the option is spelled. `-a` takes one in redis-cli. */
+const UNKNOWN_VALUE = /('-a|=).+(?=')/s;
+
 /** A program whose help goes to `write` and whose errors are thrown. */
 export function createProgram(name: string, description: string, write: (text: string) => void): Command {
   return new Command(name)
@@ -32,7 +35,9 @@ export function asUsageError(error: unknown, help: string): UsageError | 'shown'
   if (error.code === 'commander.help')
     return new UsageError('missing subcommand', { advice: `see "${help}"` });
   // commander's own messages: "error: unknown command 'gte'\n(Did you mean get?)".
-  const message = error.message
+  const message = (
+    error.code === 'commander.unknownOption' ? error.message.replace(UNKNOWN_VALUE, '$1***') : error.message
+  )
     .replace(/^error: /, '')
     .replace(/\s*\n\s*/g, ' ')
     .replace(/\.$/, '');

@@ -26,6 +26,7 @@ import { type NodeProcess, runNode } from './node/run-node.js';
 import type { Serve } from './node/server.js';
 import { viewError, writeError } from './output/error-view.js';
 import type { Output } from './output/output.js';
+import { redactedMessage } from './secret-words.js';
 import { UsageError } from './usage-error.js';
 import { variableWarnings } from './variables.js';
 
@@ -103,7 +104,8 @@ export async function runKvd(args: readonly string[], world: DaemonWorld): Promi
     const usage = asUsageError(error, 'kvd --help');
     if (usage === 'shown') return 0;
     const options = { program: 'kvd', effect: 'reads', json: false } as const;
-    writeError(world.output, viewError(usage ?? error, 'reads'), options);
+    const view = viewError(usage ?? error, 'reads');
+    writeError(world.output, { ...view, message: redactedMessage(view.message, args) }, options);
     return EXIT_FAILED;
   }
 }

@@ -3,8 +3,8 @@
 /** A URL with credentials, or the same without a scheme. */
 const CREDENTIALS = /(?<=quorals?:\/*)[^/].*@|(?<=:\/\/).*@/is;
 const URL_START = /(quoral|redis|valkey)s?:\/|:\/\/.*@/is;
-/** kvcli has no such option, but other programs do. */
-const PASSWORD_OPTION = /^(--pass(?:word)?)(?:=.*)?$/is;
+/** kvcli and kvd take secrets only in files, but other programs have such options. */
+const PASSWORD_OPTION = /^--(\w+-)*(pass(word|wd|phrase)?|requirepass|secret|token|auth)(=|$)/i;
 /** Words that a password may follow. `pass` stands for CONFIG SET requirepass and the like. */
 const SECRET_COMMAND = /^(auth2?|setuser|passwd|requirepass|masterauth)$/i;
 

@@ -251,6 +251,9 @@ test('usage errors: one line, exit code 1, nothing started', async (t) => {
     [[], /^kvd: missing node name/],
     [['--name', 'n1', '--replicas', '9'], /^kvd: --replicas is "9", but must be an integer from 1 to 7$/],
     [['dve'], /^kvd: unknown command 'dve'; use "kvd" to run a node or "kvd dev" to run a local cluster/],
+    [['--cluster-secret=hunter2'], /^kvd: unknown option '--cluster-secret=\*\*\*'/],
+    [['dev', '--pasword=hunter2'], /^kvd: unknown option '--pasword=\*\*\*'/],
+    [['quoral://app:hunter2@a'], /^kvd: unknown command 'quoral:\/\/\*\*\*@a'/],
     [['--nmae', 'x'], /^kvd: unknown option '--nmae' \(Did you mean --name\?\)/],
     [
       ['dev', '--nodes', '0'],
