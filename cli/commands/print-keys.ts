@@ -39,6 +39,10 @@ export async function printKeys(
       `kvcli: ${command} takes a prefix; for a pattern, use: kvcli redis KEYS ${shellWord(prefix)}`,
     );
   }
+  // Every scan of Redis starts at cursor 0, so a few keys that start with 0 could pass for all.
+  const mayBeCursor = prefix === '0' || (shown === 0 && /^\d+$/.test(prefix ?? ''));
+  if (command === 'scan' && settings.keys === 'text' && mayBeCursor)
+    output.note(`kvcli: scan takes ${prefix} as a prefix; for a cursor, use: kvcli redis SCAN ${prefix}`);
   if (output.isTerminal && !settings.json) output.note(output.errorColour.dim(`(${plural(shown, 'key')})`));
   return DONE;
 }

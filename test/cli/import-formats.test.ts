@@ -159,10 +159,15 @@ test('invalid records are reported by position, and the others are stored', asyn
 });
 
 test('an empty file is reported as having no records', async (t) => {
-  for (const input of ['', ' \r\n', gzipSync(''), 'key,value\n', '[]']) {
+  const blank = ['', ' \r\n', gzipSync('')];
+  const hint = 'kvcli: standard input: it is empty; check whether the command that produced it failed';
+  for (const input of [...blank, 'key,value\n', '[]']) {
     const { exitCode, output } = await kvcli(['import', '-'], { input });
     t.equal(exitCode, 0);
-    t.strictSame(output.notes, ['kvcli: standard input: no records found']);
+    t.strictSame(output.notes, [
+      ...(blank.includes(input) ? [hint] : []),
+      'kvcli: standard input: no records found',
+    ]);
   }
 });
 

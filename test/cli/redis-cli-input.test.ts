@@ -29,6 +29,13 @@ test('commands in upper case are kvcli’s own, and those that only Redis has go
 test('a redis-cli idiom with a different meaning gets a hint', async (t) => {
   const { output } = await kvcli(['scan', 'user:*']);
   t.strictSame(output.notes, ["kvcli: scan takes a prefix; for a pattern, use: kvcli redis KEYS 'user:*'"]);
+  const cursor = await kvcli(['SCAN', '0']);
+  t.strictSame(
+    [cursor.exitCode, cursor.output.notes],
+    [0, ['kvcli: scan takes 0 as a prefix; for a cursor, use: kvcli redis SCAN 0']],
+  );
+  t.equal((await kvcli([], { input: 'set 0a v\nscan 0' })).output.notes.length, 1, 'also if a key matches');
+  t.strictSame((await kvcli([], { input: 'set 12 v\nscan 1' })).output.notes, []);
   const unknown = await kvcli(['json.set', 'k', '$', '1']);
   t.equal(unknown.exitCode, 2);
   t.matchStrict(unknown.output.notes, [/^kvcli: unknown command 'json\.set'/]);

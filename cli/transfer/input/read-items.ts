@@ -54,7 +54,10 @@ export async function readItems(
 ): Promise<Items | undefined> {
   const stream = new PeekableStream(await asUtf8(await decompressed(source), options.encoding));
   const shape = await shapeOf(stream, options);
-  if (shape === undefined) return undefined;
+  if (shape === undefined) {
+    options.note('it is empty; check whether the command that produced it failed');
+    return undefined;
+  }
   const unit = shape === 'lines' || shape === 'table' ? 'line' : 'record';
   const items = itemsOf(stream, shape, options);
   const first = await items.next();
