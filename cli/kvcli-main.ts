@@ -5,20 +5,23 @@ import { join } from 'node:path';
 import type { Clock } from '../src/ports/clock.js';
 import type { Connect } from './client.js';
 import { asUsageError, type Command } from './command-line.js';
-import { type EndpointFlags, endpointOf } from './endpoint.js';
-import { buildProgram, type ProgramOptions } from './kvcli-program.js';
-import { LazyClient } from './lazy-client.js';
+import { Connections } from './connections.js';
+import { endpointOf } from './endpoint.js';
+import { buildProgram } from './kvcli-program.js';
 import { CsvOutput } from './output/csv-output.js';
 import { viewError, writeError } from './output/error-view.js';
 import { type Output, OutputClosed } from './output/output.js';
 import { writeWarning } from './output/warning.js';
-import { endpointFlagsOf, settingsOf, withoutEndpoint } from './program/global-options.js';
+import type { Chosen } from './program/action.js';
+import { endpointFlagsOf, type GlobalOptions, lineOptions, settingsOf } from './program/global-options.js';
 import { misplacedOption } from './program/misplaced-options.js';
-import { escapeForParser, normalizeCommand } from './program/normalize-args.js';
+import { escapeForParser, normalizeCommand, redisNameIn } from './program/normalize-args.js';
 import { grammarOf, PROMPT_COMMANDS } from './prompt/grammar.js';
 import { History } from './prompt/history.js';
+import type { LineRunnerOptions } from './prompt/line-runner.js';
 import { runPipedLines } from './prompt/piped-lines.js';
 import { runPrompt } from './prompt/prompt.js';
+import { queueCommand } from './prompt/queued-command.js';
 import { namesTree, redisCommands } from './redis/command-docs.js';
 import { mayHoldSecret, redactedMessage } from './secret-words.js';
 import { DONE, type ExitCode, FAILED, type Session } from './session.js';
@@ -39,7 +42,10 @@ export interface World {
   readonly signal: AbortSignal;
 }
 
-type Chosen = Parameters<ProgramOptions['run']>[0];
+type Lines = Pick<LineRunnerOptions, 'run' | 'note'>;
+
+/** If one of these fails, the later lines of a script would run in another database, or unguarded. */
+const PRECONDITIONS = new Set(['select', 'multi', 'watch']);
 
 /** Runs kvcli. Errors are printed, not thrown. */
 export async function runKvcli(args: readonly string[], world: World): Promise<ExitCode> {
@@ -50,7 +56,9 @@ export async function runKvcli(args: readonly string[], world: World): Promise<E
     for (const warning of variableWarnings('kvcli', env)) writeWarning({ output, settings }, warning);
     const global = await globalOptions(args, output);
     if (global === undefined) return await runOnce(args, world);
-    return await runLines(world, new LazyClient(world.connect, endpointOf(global, env)), args);
+    const quorums = settingsOf(global);
+    const endpoint = endpointOf(endpointFlagsOf(global), env);
+    return await runLines(world, new Connections(world.connect, endpoint, quorums), args);
   } catch (error) {
     return reportUsageError(error, output, { args, help: 'kvcli --help' });
   }
@@ -70,7 +78,7 @@ function checkBytes(args: readonly string[]): void {
 }
 
 /** The global options if the command line has nothing else; undefined if it has a command or an unknown option. */
-async function globalOptions(args: readonly string[], output: Output): Promise<EndpointFlags | undefined> {
+async function globalOptions(args: readonly string[], output: Output): Promise<GlobalOptions | undefined> {
   const program = buildProgram({
     mode: 'shell',
     write: (text) => writeHelp(output, text),
@@ -88,8 +96,7 @@ async function globalOptions(args: readonly string[], output: Output): Promise<E
       advice: `put options before "${name}"; for data, use "kvcli -- ${name} …"`,
     });
   }
-  settingsOf(program.opts());
-  return endpointFlagsOf(program.opts());
+  return program.opts();
 }
 
 /** Not awaited: a write failure is reported when the output is flushed at exit. */
@@ -101,12 +108,12 @@ function writeHelp(output: Output, text: string): void {
 async function runOnce(args: readonly string[], world: World): Promise<ExitCode> {
   let exitCode: ExitCode = DONE;
   const run = async (chosen: Chosen) => {
-    const connection = new LazyClient(world.connect, endpointOf(chosen.endpoint, world.env));
+    const connections = new Connections(world.connect, endpointOf(chosen.endpoint, world.env));
     try {
       const { signal, input } = world;
-      exitCode = await runCommand(chosen, { world, connection, signal, input, isPiped: false });
+      exitCode = await runCommand(chosen, { world, connections, signal, input, isPiped: false });
     } finally {
-      await connection.close();
+      await connections.close();
     }
   };
   const program = buildProgram({ mode: 'shell', write: (text) => writeHelp(world.output, text), run });
@@ -137,31 +144,58 @@ function isOnTerminal({ input, output }: World): boolean {
  * Runs the prompt or piped commands. The command line's global options apply to every line unless the line overrides
  * them.
  */
-async function runLines(world: World, connection: LazyClient, args: readonly string[]): Promise<ExitCode> {
+async function runLines(world: World, connections: Connections, args: readonly string[]): Promise<ExitCode> {
   const { output, input } = world;
-  const inherited = withoutEndpoint(args);
+  const { state } = connections;
+  const inherited = lineOptions(args);
   const isInteractive = isOnTerminal(world);
-  const lines = {
-    run: (words: readonly string[], signal: AbortSignal) =>
-      runLine([...inherited, ...words], { world, connection, signal, isInteractive }),
-    note: (line: string) => output.note(`kvcli: ${line}`),
+  const lines: Lines = {
+    run: (words, signal) => runLine([...inherited, ...words], { world, connections, signal, isInteractive }),
+    note: (line) => {
+      state.onRefusedLine();
+      output.note(`kvcli: ${line}`);
+    },
   };
+  const program = buildProgram({ mode: 'prompt', write: () => {}, run: async () => {} });
   try {
-    if (!isInteractive) return await runPipedLines(input, lines, world.signal);
-    await greet(connection, output);
-    const program = buildProgram({ mode: 'prompt', write: () => {}, run: async () => {} });
+    if (!isInteractive) return await runScript(world, connections, program, lines);
+    await greet(connections, output);
     await runPrompt({
       ...lines,
       input,
       output: world.terminal,
       grammar: grammarOf(program, namesTree(await redisCommands()), PROMPT_COMMANDS),
       history: historyOf(world),
-      label: () => connection.label(),
+      label: () => connections.label(),
     });
     return DONE;
   } finally {
-    await connection.close();
+    await connections.close();
   }
+}
+
+/** Runs piped commands for as long as they have the connection state that the script has asked for. */
+async function runScript(
+  { input, signal }: World,
+  { state, redis }: Connections,
+  program: Command,
+  { run, note }: Lines,
+): Promise<ExitCode> {
+  let failure: string | undefined;
+  const runChecked: Lines['run'] = async (words, interrupt) => {
+    const exitCode = await run(words, interrupt);
+    if (exitCode !== FAILED || state.isInMulti) return exitCode;
+    const name = redisNameIn(program, (await normalizeCommand(program, words)).words) ?? '';
+    if (PRECONDITIONS.has(name)) failure = `${name.toUpperCase()} failed`;
+    return exitCode;
+  };
+  const stopReason = () =>
+    failure ??
+    (redis.hasLostState() ? 'the connection was lost, with the state that earlier lines had set' : undefined);
+  const exitCode = await runPipedLines(input, { run: runChecked, note, stopReason }, signal);
+  if (!state.isInMulti) return exitCode;
+  note('the script ended inside MULTI, so its transaction was discarded');
+  return FAILED;
 }
 
 /** Undefined for a user without a home directory. */
@@ -174,14 +208,14 @@ function historyOf({ env, output }: World): History | undefined {
   }
 }
 
-async function greet(connection: LazyClient, output: Output): Promise<void> {
+async function greet(connections: Connections, output: Output): Promise<void> {
   output.note(output.errorColour.dim('Type "help" for commands. Tab completes, Ctrl-D exits.'));
-  const error = await connection.client(new AbortController().signal).then(
+  const error = await connections.native.client(new AbortController().signal).then(
     () => undefined,
     (reason: unknown) => reason,
   );
   if (error === undefined) return;
-  writeError(output, viewError(error, 'reads', connection.hosts), {
+  writeError(output, viewError(error, 'reads', connections.state.endpoint.hosts), {
     program: 'kvcli',
     effect: 'reads',
     json: false,
@@ -193,7 +227,7 @@ async function runLine(
   {
     isInteractive,
     ...context
-  }: { world: World; connection: LazyClient; signal: AbortSignal; isInteractive: boolean },
+  }: { world: World; connections: Connections; signal: AbortSignal; isInteractive: boolean },
 ): Promise<ExitCode> {
   const { world } = context;
   let exitCode: ExitCode = DONE;
@@ -205,23 +239,30 @@ async function runLine(
     await parseAndRun(program, words, world);
     return exitCode;
   } catch (error) {
-    return reportUsageError(error, world.output, { args: words, help: 'help' });
+    exitCode = reportUsageError(error, world.output, { args: words, help: 'help' });
+    if (exitCode === FAILED) context.connections.state.onRefusedLine();
+    return exitCode;
   }
 }
 
 async function runCommand(
-  { settings, effect, command }: Chosen,
-  context: { world: World; connection: LazyClient } & Pick<Session, 'signal' | 'input' | 'isPiped'>,
+  chosen: Chosen,
+  context: { world: World; connections: Connections } & Pick<Session, 'signal' | 'input' | 'isPiped'>,
 ): Promise<ExitCode> {
-  const { world, connection, signal, input, isPiped: endsAnswers } = context;
+  const { world, connections, signal, input, isPiped: endsAnswers } = context;
+  const { state, native, redis } = connections;
+  const { hosts, db, access } = state.endpoint;
+  const { r = state.quorums.r, w = state.quorums.w } = chosen.settings;
+  const settings = { ...chosen.settings, r, w };
+  const { effect } = chosen;
+  const command = state.isInMulti ? (session: Session) => queueCommand(session, chosen) : chosen.command;
   // mget adds one listener per key, which is not a leak.
   setMaxListeners(0, signal);
   const { network, clock, shares, env } = world;
   const csv = settings.csv ? new CsvOutput(world.output) : undefined;
   const output = csv ?? world.output;
-  const client = () => connection.client(signal, settings);
+  const client = () => native.client(signal, settings);
   try {
-    const { hosts, db, access } = connection;
     const exitCode = await command({
       settings,
       output,
@@ -233,6 +274,7 @@ async function runCommand(
       input,
       isPiped: endsAnswers,
       client,
+      redis,
       hosts,
       db,
       access,
@@ -241,7 +283,8 @@ async function runCommand(
     return exitCode;
   } catch (error) {
     if (error instanceof OutputClosed) return DONE;
-    writeError(output, viewError(error, effect, connection.hosts), {
+    state.onRefusedLine();
+    writeError(output, viewError(error, effect, hosts), {
       program: 'kvcli',
       effect,
       json: settings.json && !settings.csv,

@@ -6,38 +6,38 @@ import type { CliClient, Connect } from './client.js';
 import type { Endpoint } from './endpoint.js';
 import type { Settings } from './session.js';
 
-/** Connects on first use. After a failure, the next use tries again. */
+/** Connects on first use. After a failure or a change of the endpoint, the next use connects again. */
 export class LazyClient {
-  readonly hosts: readonly string[];
-  readonly db: Endpoint['db'];
-  readonly access: Endpoint['access'];
-  readonly #zone: Endpoint['zone'];
+  readonly #endpoint: () => Endpoint;
   readonly #connect: Connect;
   #client: Promise<CliClient> | undefined;
+  #connectedTo: Endpoint | undefined;
   #label: string | undefined;
 
-  constructor(connect: Connect, { hosts, db, zone, access }: Endpoint) {
+  constructor(connect: Connect, endpoint: () => Endpoint) {
     this.#connect = connect;
-    this.hosts = hosts;
-    this.db = db;
-    this.#zone = zone;
-    this.access = access;
+    this.#endpoint = endpoint;
   }
 
   async client(signal: AbortSignal, settings?: Settings): Promise<CliClient> {
+    const endpoint = this.#endpoint();
+    const { hosts, db, zone } = endpoint;
     const timeoutMs = settings?.timeoutMs;
     // A longer --timeout also extends the connection attempt, which includes the DNS lookup.
     const connectTimeoutMs = Math.max(timeoutMs ?? 0, CONNECT_TIMEOUT_MS_DEFAULT);
     // A joining node can already report its status and log level. It rejects other requests itself.
     const options = {
       allowJoining: true,
-      ...(this.db === undefined ? {} : { db: this.db }),
-      ...(this.#zone === undefined ? {} : { zone: this.#zone }),
+      ...(db === undefined ? {} : { db }),
+      ...(zone === undefined ? {} : { zone }),
       ...(timeoutMs === undefined ? {} : { timeoutMs, connectTimeoutMs }),
     };
-    this.#client ??= this.access().then((access) =>
-      this.#connect([...this.hosts], { ...options, ...access }),
-    );
+    if (this.#client === undefined || this.#connectedTo !== endpoint) {
+      this.#connectedTo = endpoint;
+      this.#client = this.close()
+        .then(endpoint.access)
+        .then((access) => this.#connect([...hosts], { ...options, ...access }));
+    }
     const connecting = this.#client;
     try {
       return await untilAborted(connecting, signal);
@@ -49,11 +49,11 @@ export class LazyClient {
     }
   }
 
-  /** The prompt text, which names the connected node and, as in redis-cli, a database other than 0. */
-  async label(): Promise<string> {
-    if (this.#client === undefined) return 'not connected> ';
+  /** Names the connected node, if there is one. */
+  async label(): Promise<string | undefined> {
+    if (this.#client === undefined) return undefined;
     this.#label ??= await this.#client.then(nodeLabel).catch(() => undefined);
-    return `${this.#label ?? this.hosts[0]}${this.db ? `[${this.db}]` : ''}> `;
+    return this.#label ?? this.#endpoint().hosts[0];
   }
 
   async close(): Promise<void> {

@@ -6,6 +6,7 @@
 import { definite } from '../src/base/errors.js';
 import type { Clock } from '../src/ports/clock.js';
 import type { Network } from '../src/ports/network.js';
+import type { Reply } from '../src/wire/resp/reply-reader.js';
 import type { Access } from './access.js';
 import type { CliClient, RequestOptions, RingMember } from './client.js';
 import type { Output } from './output/output.js';
@@ -35,15 +36,28 @@ export interface Settings {
   readonly keys: ByteEncoding;
 }
 
+export interface SendOptions {
+  /** Use RESP3 for this command. */
+  readonly resp3: boolean;
+  readonly onPush: (push: Reply) => void;
+}
+
+export interface RedisSender {
+  /** @throws KvError if no reply arrives; indeterminate once the command has been sent. */
+  send(session: Session, args: readonly string[], options: SendOptions): Promise<Reply>;
+}
+
 export interface Session {
   readonly settings: Settings;
   readonly output: Output;
   /** The addresses given by the user, in the order in which they are tried. */
   readonly hosts: readonly string[];
-  /** The database from `--db`, the URL or `$QUORAL_DB`, which `client` applies by itself. Undefined if none is named. */
+  /** The database from SELECT, `--db`, the URL or `$QUORAL_DB`, which `client` applies by itself. Undefined if none is named. */
   readonly db?: number | undefined;
   /** Connects at the first call; later calls get the same client. */
   readonly client: () => Promise<CliClient>;
+  /** Carries the user's Redis commands, on one connection for all lines of a prompt or a script. */
+  readonly redis: RedisSender;
   /** Standard input. Undefined when it carries the commands themselves. */
   readonly input: AsyncIterable<Uint8Array> | undefined;
   /** Set for piped commands: every result ends with a newline, and a missing key prints an empty line. */

@@ -1,23 +1,20 @@
 /**
- * `redis COMMAND [ARG...]`: sends one command to a node over the Redis protocol and prints the reply. Apart from following
- * a subscription, a wait or a flush, kvcli does not interpret the command; the node rejects unknown ones. Each command uses a new connection, so
- * connection state does not carry over.
+ * `redis COMMAND [ARG...]`: sends one command to a node over the Redis protocol and prints the reply. The node, not
+ * kvcli, rejects an unknown command.
  */
 
-import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { waitArgumentOf } from '../../src/collections/wait-argument.js';
 import type { Reply } from '../../src/wire/resp/reply-reader.js';
 import { adviceOnAccess } from '../output/access-advice.js';
 import { type ErrorView, writeError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type CommandHint, hintOf, namesText, redisCommands } from '../redis/command-docs.js';
+import { ConnectionState, nameOf } from '../redis/connection-state.js';
 import { errorOfReply, INDEFINITE } from '../redis/error-reply.js';
-import { isFlush, requestLong } from '../redis/long-request.js';
-import { openSessionRedis } from '../redis/open.js';
+import { KeptConnection } from '../redis/kept-connection.js';
 import { replyBytes, replyJson, replyText } from '../redis/reply-text.js';
 import { followSubscription, isSubscription } from '../redis/subscription.js';
 import { ABSENT, DONE, type ExitCode, FAILED, type Session, type Settings } from '../session.js';
-import { losslessBytes, showBytes } from '../text/byte-encoding.js';
+import { showBytes } from '../text/byte-encoding.js';
 import { UsageError } from '../usage-error.js';
 
 type ErrorReply = Extract<Reply, { bytes: Uint8Array }>;
@@ -41,6 +38,8 @@ const MULTILINE_COMMANDS = new Set([
   'MEMORY MALLOC-STATS',
 ]);
 const WRONG_ARGUMENTS = /^ERR wrong number of arguments/;
+/** kvcli's own commands follow these. They have no keys or values, so any encoding suits them. */
+const ENDPOINT_COMMANDS = new Set(['select', 'auth']);
 
 /**
  * Sends `words` as one command, over RESP3 if `resp3` is set.
@@ -51,7 +50,7 @@ export async function redis(
   args: readonly string[],
   options: { resp3: boolean },
 ): Promise<ExitCode> {
-  checkSettings(session.settings);
+  if (!ENDPOINT_COMMANDS.has(nameOf(args))) checkSettings(session.settings);
   if (args.length === 0) throw new UsageError('missing Redis command', { advice: SEE_HELP });
   const reply = await (isSubscription(args)
     ? followSubscription(session, args, { ...options, show: (push) => show(session, push, false) })
@@ -59,7 +58,14 @@ export async function redis(
   if (reply === undefined) return DONE;
   if (reply.type === 'error') return printError(session, args, reply);
   await show(session, reply, hasMultilineReply(args));
+  if (nameOf(args) === 'exec' && reply.type === 'array' && reply.items.some(({ type }) => type === 'error'))
+    return FAILED;
   return reply.type === 'nil' ? ABSENT : DONE;
+}
+
+/** Whether the command can get several replies, which a shared connection would give to later commands. */
+export function needsOwnConnection(args: readonly string[]): boolean {
+  return isSubscription(args) || /^[ps]?unsubscribe$/.test(nameOf(args));
 }
 
 /** `redis --help [COMMAND]`: prints the usage and all command names, or the syntax of one command. */
@@ -95,46 +101,18 @@ async function sendCommand(
   args: readonly string[],
   { resp3 }: { resp3: boolean },
 ): Promise<Reply> {
-  const { r, w, timeoutMs = REQUEST_TIMEOUT_MS_DEFAULT } = session.settings;
   // Push messages are printed in order, before the reply.
   let shown = Promise.resolve();
   const onPush = (push: Reply) => {
     shown = shown.then(() => show(session, push, false));
   };
-  const opened = await openSessionRedis(session, { greeting: resp3 ? ['HELLO', '3'] : undefined, onPush });
-  const { connection } = opened;
+  const own = needsOwnConnection(args) ? new KeptConnection(new ConnectionState(session)) : undefined;
   try {
-    if (resp3 && opened.reply.type === 'error') return opened.reply;
-    if (session.db) {
-      const selected = await connection.request(['SELECT', String(session.db)], timeoutMs);
-      if (selected.type === 'error') return selected;
-    }
-    if (r !== undefined || w !== undefined) {
-      const set = await connection.request(['QUORAL', 'LEVEL', String(r ?? 0), String(w ?? 0)], timeoutMs);
-      if (set.type === 'error') return set;
-    }
-    const reply = await (mayTakeLong(args, session.settings)
-      ? requestLong(session, connection, args)
-      : connection.request(args, timeoutMs + waitMsOf(args)));
-    if (connection.hasExtra)
-      session.output.note('kvcli: the node sent additional replies, which are not shown');
-    return reply;
+    return await (own ?? session.redis).send(session, args, { resp3, onPush });
   } finally {
-    connection.close();
+    own?.close();
     await shown;
   }
-}
-
-/** Any command on data may be long, or wait for a transaction. CLIENT REPLY and SHUTDOWN may get no reply at all. */
-function mayTakeLong(args: readonly string[], { timeoutMs }: Settings): boolean {
-  if (isFlush(args)) return true;
-  return timeoutMs === undefined && waitMsOf(args) === 0 && !/^(client|shutdown)$/i.test(args[0]!);
-}
-
-function waitMsOf([name = '', ...args]: readonly string[]): number {
-  const wait = waitArgumentOf(name.toLowerCase(), args.map(losslessBytes));
-  // The node may reply late, while it settles a pop whose outcome is unknown.
-  return wait === undefined ? 0 : (wait.waitMs ?? Infinity) + REQUEST_TIMEOUT_MS_MAX;
 }
 
 function show({ output, settings }: Session, reply: Reply, isPlain: boolean): Promise<void> {

@@ -5,13 +5,20 @@ import type { Effect } from '../output/error-view.js';
 import type { ExitCode, Session, Settings } from '../session.js';
 import { endpointFlagsOf, type GlobalOptions, settingsOf } from './global-options.js';
 
-/** Runs the chosen command. `settings` are the global options; `endpoint` is -h with the login and TLS options. */
-export type RunCommand = (chosen: {
+/** A parsed command line. `settings` are the global options; `endpoint` is -h with the login and TLS options. */
+export interface Chosen {
+  /** With its group, as in `user add`. */
+  readonly name: string;
+  readonly words: readonly string[];
+  /** The command's own options. */
+  readonly options: Readonly<Record<string, unknown>>;
   readonly settings: Settings;
   readonly endpoint: EndpointFlags;
   readonly effect: Effect;
   readonly command: (session: Session) => Promise<ExitCode>;
-}) => Promise<void>;
+}
+
+export type RunCommand = (chosen: Chosen) => Promise<void>;
 
 /**
  * Builds a commander action that passes the parsed arguments and options to a command. The effect may depend on the
@@ -31,6 +38,9 @@ export function actionMaker(run: RunCommand): ActionMaker {
       const words = parsed.flat().filter((word): word is string => typeof word === 'string');
       const global = chosen.optsWithGlobals<GlobalOptions>();
       await run({
+        name: chosen.parent?.parent ? `${chosen.parent.name()} ${chosen.name()}` : chosen.name(),
+        words,
+        options,
         settings: settingsOf(global),
         endpoint: endpointFlagsOf(global),
         effect: typeof effect === 'string' ? effect : effect(options),

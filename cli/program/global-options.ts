@@ -46,8 +46,8 @@ export function endpointFlagsOf(options: GlobalOptions): EndpointFlags {
   return { ...options, host: hostOf(options) };
 }
 
-/** The global options without those that select the connection, to prepend to each line of the prompt. */
-export function withoutEndpoint(args: readonly string[]): string[] {
+/** The global options without those that the connection keeps, to prepend to each line of the prompt. */
+export function lineOptions(args: readonly string[]): string[] {
   const withValue = [
     '--host',
     '--port',
@@ -57,8 +57,8 @@ export function withoutEndpoint(args: readonly string[]): string[] {
   const kept: string[] = [];
   for (let i = 0; i < args.length; i += 1) {
     const word = args[i]!;
-    if (['-h', '-p', ...withValue].includes(word)) i += 1;
-    else if (!/^(-h|-p|--tls$)/.test(word) && !withValue.includes(word.split('=')[0]!)) kept.push(word);
+    if (['-h', '-p', '-r', '-w', ...withValue].includes(word)) i += 1;
+    else if (!/^(-[hprw]|--tls$)/.test(word) && !withValue.includes(word.split('=')[0]!)) kept.push(word);
   }
   return kept;
 }

@@ -76,6 +76,15 @@ export async function normalizeCommand(
   return isLiteral ? { words: explicit } : { words: explicit, implicitRedis: words.slice(at) };
 }
 
+/** The name of the Redis command in normalized words, in lower case. Undefined for kvcli's own commands. */
+export function redisNameIn(program: Command, words: readonly string[]): string | undefined {
+  const plain = words.filter((word) => word !== '--');
+  const at = optionsEnd(program, plain, 0);
+  return plain[at] === VERBATIM_COMMAND
+    ? plain[optionsEnd(program, plain, at + 1)]?.toLowerCase()
+    : undefined;
+}
+
 function hasRedisOption(name: string, args: readonly string[]): boolean {
   const [wordsBefore, pattern] = OPTIONS.get(name) ?? [0, undefined];
   // A dash means standard input, which only kvcli's own command reads.

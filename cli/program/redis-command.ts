@@ -24,7 +24,7 @@ export function addRedisCommand(program: Command, action: ActionMaker): void {
 
 const REDIS_HELP = `
 Put options before COMMAND: everything after it is sent to the node verbatim. Replies are formatted as in redis-cli,
-and are raw if redirected. Each command uses a new connection, so connection state does not carry over.
+and are raw if redirected. SELECT, AUTH and MULTI carry over only between the lines of a prompt or a piped script.
 -r and -w apply to the command.
 
 Exit codes: 0 reply, 1 nil, 2 error or no reply.

@@ -7,6 +7,8 @@ export interface LineRunnerOptions {
   readonly run: (words: readonly string[], signal: AbortSignal) => Promise<ExitCode>;
   /** Reports a syntax error in a line. */
   readonly note: (line: string) => void;
+  /** Asked before each command. */
+  readonly mustStop?: () => boolean;
   /** Clears the screen, if there is one. */
   readonly clear: () => void;
 }
@@ -23,7 +25,7 @@ export class LineRunner {
     this.#options = options;
   }
 
-  /** Returns true if the line asks to exit. */
+  /** Returns true if no further line may run. */
   async onLine(line: string): Promise<boolean> {
     if (line.trimStart().startsWith('#')) return false;
     const { words, unclosed } = tokenize(line);
@@ -35,6 +37,7 @@ export class LineRunner {
     if (first === undefined) return false;
     if (words.length === 1 && EXIT_COMMANDS.has(first)) return true;
     if (words.length === 1 && first === 'clear') this.#options.clear();
+    else if (this.#options.mustStop?.()) return true;
     else await this.#execute(words.map((word) => word.text));
     return false;
   }

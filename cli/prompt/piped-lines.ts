@@ -9,15 +9,27 @@ import { LineRunner, type LineRunnerOptions } from './line-runner.js';
 /** Allows for a value in which every byte is escaped. */
 const LINE_BYTES_MAX = 2 * VALUE_BYTES_MAX + 64 * 1024;
 
+interface ScriptOptions extends Pick<LineRunnerOptions, 'run' | 'note'> {
+  /** Why further commands would not do what the script means, if that is so. */
+  readonly stopReason?: () => string | undefined;
+}
+
 /** Resolves with the worst exit code. @param signal interrupts the running command, and prevents the later ones. */
 export async function runPipedLines(
   input: AsyncIterable<Uint8Array>,
-  options: Omit<LineRunnerOptions, 'clear'>,
+  options: ScriptOptions,
   signal?: AbortSignal,
 ): Promise<ExitCode> {
-  const runner = new LineRunner({ ...options, clear: () => {} });
+  let lineNumber = 0;
+  const mustStop = (): boolean => {
+    const reason = options.stopReason?.();
+    if (reason !== undefined) runner.fail(`stopped before line ${lineNumber}, because ${reason}`);
+    return reason !== undefined;
+  };
+  const runner = new LineRunner({ ...options, mustStop, clear: () => {} });
   signal?.addEventListener('abort', () => runner.interrupt(), { once: true });
   for await (const { number, bytes } of readLines(await asUtf8(input), LINE_BYTES_MAX)) {
+    lineNumber = number;
     if (signal?.aborted) {
       runner.fail(`interrupted before line ${number}`);
       break;

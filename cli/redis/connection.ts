@@ -100,6 +100,10 @@ export class RedisConnection implements ConnectionHandler {
     options.network.connect(host, this, (connection) => this.#onConnect(connection));
   }
 
+  get isOpen(): boolean {
+    return this.#failure === undefined;
+  }
+
   /** Whether more replies came than there were requests. */
   get hasExtra(): boolean {
     return this.#extra > 0;

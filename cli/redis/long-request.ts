@@ -4,12 +4,15 @@
  */
 import { formatDuration } from '../../src/base/duration.js';
 import { indefinite, KvError, requireKvError } from '../../src/base/errors.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { formatCount } from '../../src/base/quantity.js';
+import { waitArgumentOf } from '../../src/collections/wait-argument.js';
 import type { Timer } from '../../src/ports/clock.js';
 import type { Address } from '../../src/ports/network.js';
 import type { Reply } from '../../src/wire/resp/reply-reader.js';
 import { startSteps } from '../output/progress.js';
-import type { Session } from '../session.js';
+import type { Session, Settings } from '../session.js';
+import { losslessBytes } from '../text/byte-encoding.js';
 import type { RedisConnection } from './connection.js';
 import { openSessionRedis } from './open.js';
 
@@ -18,12 +21,36 @@ const POLL_MS = 1000;
 const SILENCE_MS = 30_000;
 const MAY_CONTINUE = 'the flush may still be running';
 
-export function isFlush([name = '']: readonly string[]): boolean {
+/** Sends a user's command, with the timeout that suits it. @throws KvError as `RedisConnection.request` does. */
+export function requestCommand(
+  session: Session,
+  connection: RedisConnection,
+  args: readonly string[],
+): Promise<Reply> {
+  const { timeoutMs = REQUEST_TIMEOUT_MS_DEFAULT } = session.settings;
+  return mayTakeLong(args, session.settings)
+    ? requestLong(session, connection, args)
+    : connection.request(args, timeoutMs + waitMsOf(args));
+}
+
+/** Any command on data may be long, or wait for a transaction. CLIENT REPLY and SHUTDOWN may get no reply at all. */
+function mayTakeLong(args: readonly string[], { timeoutMs }: Settings): boolean {
+  if (isFlush(args)) return true;
+  return timeoutMs === undefined && waitMsOf(args) === 0 && !/^(client|shutdown)$/i.test(args[0]!);
+}
+
+function waitMsOf([name = '', ...args]: readonly string[]): number {
+  const wait = waitArgumentOf(name.toLowerCase(), args.map(losslessBytes));
+  // The node may reply late, while it settles a pop whose outcome is unknown.
+  return wait === undefined ? 0 : (wait.waitMs ?? Infinity) + REQUEST_TIMEOUT_MS_MAX;
+}
+
+function isFlush([name = '']: readonly string[]): boolean {
   return /^flush(all|db)$/i.test(name);
 }
 
 /** Sends the command, and polls until its reply. @throws KvError as `RedisConnection.request` does. */
-export async function requestLong(
+async function requestLong(
   session: Session,
   connection: RedisConnection,
   args: readonly string[],

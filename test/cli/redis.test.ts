@@ -271,14 +271,14 @@ t.test('no timer is left, and a large reply comes whole', async (t) => {
   t.equal(clock.pending, 0);
 });
 
-t.test('at the prompt: each line a connection; no option of kvcli after the command', async (t) => {
+t.test('at the prompt: one connection; no option of kvcli after the command', async (t) => {
   const network = new FakeRedis(([name]) => (name === 'GET' ? '$1\r\nv\r\n' : '-ERR no\r\n'));
   const input = 'redis GET -r\nredis NOPE\nredis --json GET k\n';
   const { exitCode, output } = await kvcli(['--timeout', '500'], { network, input });
   t.equal(exitCode, 2);
   t.equal(output.text, 'v\n"v"\n');
   t.strictSame(output.notes, ['(error) ERR no']);
-  t.equal(network.hosts.length, 3);
+  t.equal(network.hosts.length, 1);
 });
 
 t.test('a blocking command gets the time that it asks for', async (t) => {

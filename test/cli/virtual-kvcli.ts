@@ -1,6 +1,6 @@
 /** Runs kvcli against real nodes on a virtual network. */
 import { PassThrough, Readable } from 'node:stream';
-import { runKvcli } from '../../cli/kvcli-main.js';
+import { runKvcli, type World } from '../../cli/kvcli-main.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type KvClient, openClient } from '../../src/client/kv-client.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
@@ -17,7 +17,7 @@ export function interruptible(cluster: Cluster, signal: AbortSignal, ...args: st
   return kvcliWith(cluster, args, { signal });
 }
 
-export interface VirtualOptions {
+export interface VirtualOptions extends Partial<Pick<World, 'input' | 'env'>> {
   readonly signal?: AbortSignal;
   readonly isTerminal?: boolean;
   /** Sees the client before kvcli does. */
@@ -27,7 +27,7 @@ export interface VirtualOptions {
 export async function kvcliWith(
   cluster: Cluster,
   args: readonly string[],
-  { signal = new AbortController().signal, isTerminal, onClient }: VirtualOptions,
+  { signal = new AbortController().signal, isTerminal, onClient, ...world }: VirtualOptions,
 ) {
   const output = new MemoryOutput(isTerminal);
   const hasher = await loadKeyHasher();
@@ -48,6 +48,7 @@ export async function kvcliWith(
     input: Readable.from([]),
     terminal: new PassThrough(),
     signal,
+    ...world,
   });
   const exitCode = await cluster.until(running);
   return {
