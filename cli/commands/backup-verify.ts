@@ -5,6 +5,7 @@ import { summaryFields, summaryText } from '../backup/summary.js';
 import { writeLine } from '../output/output.js';
 import { startProgress } from '../output/progress.js';
 import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
+import { showJson } from '../text/byte-encoding.js';
 import { UsageError } from '../usage-error.js';
 import type { BackupOptions } from './backup.js';
 
@@ -30,10 +31,7 @@ export async function verifyBackupFile(
     return FAILED;
   }
   const file = { header: backup.header, totals: backup.totals, fileBytes: backup.doneBytes };
-  await writeLine(
-    output,
-    settings.json ? JSON.stringify(summaryFields(file)) : `verified ${summaryText(file)}`,
-  );
+  await writeLine(output, settings.json ? showJson(summaryFields(file)) : `verified ${summaryText(file)}`);
   return DONE;
 }
 

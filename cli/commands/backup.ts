@@ -14,6 +14,7 @@ import { OutputClosed, writeLine } from '../output/output.js';
 import { type Progress, startProgress } from '../output/progress.js';
 import { writeWarning } from '../output/warning.js';
 import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
+import { showJson } from '../text/byte-encoding.js';
 import { AtomicFile, isSameFile } from '../transfer/files.js';
 import { UsageError } from '../usage-error.js';
 
@@ -136,7 +137,7 @@ function reportFailure({ output, settings, hosts }: Session, error: unknown): vo
 
 function summaryLine({ file, pauseMs }: Taken, elapsedMs: number, isJson: boolean): string {
   if (isJson)
-    return JSON.stringify({
+    return showJson({
       ...summaryFields(file),
       pauseMs: Math.round(pauseMs),
       elapsedMs: Math.round(elapsedMs),

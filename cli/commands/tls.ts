@@ -7,6 +7,7 @@ import { messageOf } from '../../src/base/errors.js';
 import { writeLine } from '../output/output.js';
 import { DONE, type ExitCode, type Session } from '../session.js';
 import { systemCode } from '../system-error.js';
+import { showJson } from '../text/byte-encoding.js';
 import { shellWord } from '../text/shell-word.js';
 import { makeTrialCertificates, TRIAL_DAYS, type TrialCertificates } from '../tls/certificates.js';
 import { UsageError } from '../usage-error.js';
@@ -31,7 +32,7 @@ export async function initTls(
     `nodes:    kvd --tls-cert ${shellWord(cert)} --tls-key ${shellWord(key)} --tls-ca ${shellWord(ca)} ...`,
     `clients:  kvcli --tls-ca ${shellWord(ca)} ...`,
   ];
-  await writeLine(output, settings.json ? JSON.stringify({ ca, cert, key, hosts }) : lines.join('\n'));
+  await writeLine(output, settings.json ? showJson({ ca, cert, key, hosts }) : lines.join('\n'));
   return DONE;
 }
 

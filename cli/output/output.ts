@@ -4,6 +4,7 @@
  */
 import { ErrorOutput } from '../../src/os/error-output.js';
 import { fileError, systemCode } from '../system-error.js';
+import { showJson } from '../text/byte-encoding.js';
 import { type Colour, colour, wantsColour } from './colour.js';
 import { filterOutput } from './terminal-filter.js';
 
@@ -53,7 +54,7 @@ export function writeLine(output: Output, line: string): Promise<void> {
 
 /** Writes one JSON value on one line. */
 export function writeJson(output: Output, value: unknown): Promise<void> {
-  return output.write(`${JSON.stringify(value)}\n`);
+  return output.write(`${showJson(value)}\n`);
 }
 
 interface TerminalStream extends NodeJS.WritableStream {
@@ -117,7 +118,8 @@ export class StreamOutput implements Output {
   }
 
   note(line: string): void {
-    this.#notes.write(filterOutput(`${line}\n`, this.isErrorTerminal));
+    // Messages are not data, and redirected ones are read on a terminal later.
+    this.#notes.write(filterOutput(`${line}\n`, true));
   }
 
   /** Resolves when all output has been written, or has failed. */

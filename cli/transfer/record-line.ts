@@ -35,7 +35,7 @@ import {
 } from '../../src/collections/collection.js';
 import { collectionFromJson, valueJson } from '../../src/collections/json.js';
 import { fragmentFromJson } from '../../src/collections/stream/from-json.js';
-import { fromBase64, jsonBytes, textOf, utf8Of } from '../text/byte-encoding.js';
+import { fromBase64, jsonBytes, showJson, textOf, utf8Of } from '../text/byte-encoding.js';
 import { parseExpiry } from './expiry.js';
 import { type OtherField, objectionToRecord } from './foreign-record.js';
 import { type AnyValue, rowCount, SpooledCollection } from './large/spooled-collection.js';
@@ -78,7 +78,7 @@ export function* splitRecord({ value, ...record }: WholeRecord): Generator<Recor
 
 /** Formats a record, without a trailing newline. */
 export function formatRecord(record: RecordLine): string {
-  return JSON.stringify(recordJson(record));
+  return showJson(recordJson(record));
 }
 
 export function recordJson({ key, value, db, expiresAtMs, part }: RecordLine): object {

@@ -12,15 +12,16 @@ export function consoleLog(name: string, level: LogLevel): Log {
     const time = new Date().toISOString();
     return `${JSON.stringify({ level: 'warn', time, node: name, count, msg })}\n`;
   });
-  const terminal = { write: (line: string) => output.write(escapeControls(line)) };
-  return jsonLog(name, level, process.stderr.isTTY ? terminal : output);
+  return jsonLog(name, level, output);
 }
 
 /** A log whose lines carry the node's name. Levels below `level` cost nothing. */
 export function jsonLog(name: string, level: LogLevel, output: { write(line: string): void }): Log {
   const formatters = { level: (label: string) => ({ level: label }) };
   const timestamp = pino.stdTimeFunctions.isoTime;
-  return new PinoLog(pino({ level, base: { node: name }, formatters, timestamp }, output));
+  // A log file ends up on a terminal too, through tail or a pager.
+  const escaped = { write: (line: string) => output.write(escapeControls(line)) };
+  return new PinoLog(pino({ level, base: { node: name }, formatters, timestamp }, escaped));
 }
 
 class PinoLog implements Log {

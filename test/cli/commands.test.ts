@@ -291,3 +291,8 @@ test('help shows commands, global options and exit codes', async (t) => {
     /may have happened\. The value and expiry time\nare absolute/,
   );
 });
+
+test('redirected JSON has no raw control characters', async (t) => {
+  const { output } = await kvcli([], { input: 'set k \u009b\u202e\nget k --json\nexport -' });
+  t.equal(output.text.match(/"value":"\\u009b\\u202e"/g)?.length, 2);
+});

@@ -57,6 +57,12 @@ t.test('a terminal of unknown size has room for a table', async (t) => {
   }
 });
 
+t.test('redirected standard error has no raw control characters', async (t) => {
+  const errors = new PassThrough();
+  new StreamOutput(new PassThrough(), errors, {}).note(JSON.stringify('\u009b2J'));
+  t.equal(String(await once(errors, 'data')), '"\\u009b2J"\n');
+});
+
 t.test('unread lines on standard error are dropped beyond a limit', async (t) => {
   const unread = new PassThrough();
   const output = new StreamOutput(new PassThrough(), unread, {});

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { jsonLog } from '../../src/os/console-log.js';
 import { until } from '../process/program.js';
 import { skip } from '../support/skip.js';
 
@@ -25,6 +26,12 @@ function start() {
   child.stderr.pause();
   return child;
 }
+
+t.test('a log that is not a terminal has no raw control characters either', async (t) => {
+  const lines: string[] = [];
+  jsonLog('n1', 'info', { write: (line) => lines.push(line) }).info('denied', { key: '\u009b2J' });
+  t.matchStrict(lines, [/"key":"\\u009b2J"/]);
+});
 
 t.test('an unread log does not block the process, and reports the dropped lines', async (t) => {
   const child = start();
