@@ -1,11 +1,15 @@
 /** DEL and UNLINK of several keys: a transaction by default, and single deletes where that is refused. */
 import t from 'tap';
+import { heldError } from '../../../src/base/errors.js';
 import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { Space } from '../../../src/storage/space.js';
+import { HolderWaits } from '../../../src/transactions/contention/holder-waits.js';
 import { show } from '../../clients/resp-reply.js';
+import { patch } from '../../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { longTest } from '../../support/long-test.js';
-import { RespClient } from '../../support/resp-client.js';
+import { encodeCommand, RespClient } from '../../support/resp-client.js';
+import { leavePending } from '../../transactions/readers/rig.js';
 import { countersOn } from '../../transactions/rig.js';
 
 const keysOf = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
@@ -36,6 +40,53 @@ t.test('the mode decides whether DEL is a transaction, and absent keys get no to
   await client.lines('RESET', 'SELECT 3', 'MSET k0 1 k1 1');
   t.equal(await remove(keysOf(2)), ':2 atomic');
   t.strictSame([cluster.stored('a', 'none'), cluster.stored('a', 'other')], [undefined, undefined]);
+});
+
+t.test('a DEL whose wait for a locked key is cut short deletes nothing', async (t) => {
+  const { cluster, client } = await start({ options: { transactionLimits: { small: { keysMax: 2 } } } });
+  const waiting = async () => {
+    const deleter = await RespClient.connect(cluster, 'b');
+    deleter.send(encodeCommand(['DEL', 'held', 'free']));
+    await cluster.run(1200);
+    return deleter;
+  };
+  const ways = {
+    close: async () => (await waiting()).close(),
+    'half-close': async () => (await waiting()).end(),
+    async timeout() {
+      const undo = patch(HolderWaits.prototype, { behind: () => Promise.reject(heldError()) });
+      t.matchStrict((await waiting().finally(undo)).replies, [/has locked the key$/]);
+    },
+    async shutdown() {
+      const deleter = await waiting();
+      await cluster.stop('b');
+      t.strictSame(deleter.replies, ['-BUSY this node is stopping; try another node']);
+    },
+  };
+  await leavePending(cluster, { held: 'v', k0: 'v', k1: 'v' });
+  for (const [way, cutShort] of Object.entries(ways)) {
+    await client.run('SET', 'free', 'v');
+    await cutShort();
+    await cluster.run(200);
+    t.equal(await client.run('EXISTS', 'free'), ':1', way);
+  }
+});
+
+longTest('after a half-close, a refused DEL is split, but not one that has timed out', async (t) => {
+  const transactionLimits = { small: { keysMax: 2 }, large: { keysMax: 2 } };
+  const { cluster, fill } = await start({ nodes: ['a'], options: { transactionLimits } });
+  await fill(keysOf(3));
+  await leavePending(cluster, { held: 'v', other: 'v' });
+  for (const [keys, reply] of [
+    [['held', 'k0'], /^-QUORUM_TIMEOUT/],
+    [keysOf(3), /^:3$/],
+  ] as const) {
+    const deleter = await RespClient.connect(cluster, 'a');
+    deleter.send(encodeCommand(['DEL', ...keys]));
+    deleter.end();
+    await cluster.eventually(() => deleter.isClosed, 20_000);
+    t.matchStrict(deleter.replies, [reply]);
+  }
 });
 
 longTest('an entry that is cached during an invalidation keeps its index', async (t) => {

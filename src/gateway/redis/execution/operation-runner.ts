@@ -1,6 +1,6 @@
 /** Runs commands as operations: in a sequence (`key-sequence.ts`), or each as its own request to the service. */
 
-import { assert, requireKvError } from '../../../base/errors.js';
+import { assert, isHeldError } from '../../../base/errors.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { Executed } from '../../../service/executor.js';
 import type { Message } from '../../../service/pubsub/topics.js';
@@ -20,6 +20,7 @@ import {
 } from './key-writes.js';
 import { commandProgram, scriptProgram } from './list-program.js';
 import type { ManyValues } from './many-values.js';
+import { isRefusal } from './refusal.js';
 import { type Counted, runCounted } from './run-statistics.js';
 import { countLookUp, getByOperation, type Runner } from './runner.js';
 import { transactGuessing } from './script-guesses.js';
@@ -98,8 +99,9 @@ export class OperationRunner implements Runner {
     const deleting = this.#transact(context, { ...asTransaction(request), isSplittableDelete: true }, args);
     context.replyWith(
       deleting.catch((error: unknown) => {
-        // A second delete could remove values that were written after the first.
-        if (!requireKvError(error).definite) throw error;
+        // After an indeterminate error, a second delete could remove values that were written after the first. After a wait that
+        // was cut short, single deletes would remove only the keys that are not locked.
+        if (!isRefusal(this.#session, error) || isHeldError(error)) throw error;
         host.service.transactionCounters.splitDeletes++;
         return writeEach();
       }),
