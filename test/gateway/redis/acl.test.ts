@@ -12,6 +12,22 @@ const NO_KEY = '-NOPERM this user has no permissions to access one of the keys u
 const rig = await SecuredRig.formed(['a', 'b', 'c']);
 const { admin, cluster } = rig;
 
+t.test('changing a function needs every key of every database', async (t) => {
+  const library = "#!lua name=l\nredis.register_function('f', function() end)";
+  for (const [rules, expected] of [
+    ['~a* +@all', /no permissions to read and write all keys/],
+    ['~* +@all -select', /no permissions to run the 'select' command/],
+    ['~* +function +select', /^(\+OK|"l")$/],
+  ] as const) {
+    const author = await rig.user('author', rules);
+    for (const words of [['LOAD', library], ['DELETE', 'l'], ['FLUSH']]) {
+      t.matchStrict(await author.run('FUNCTION', ...words), expected);
+      t.matchStrict(await admin.run('ACL', 'DRYRUN', 'author', 'FUNCTION', ...words), expected);
+    }
+  }
+  await admin.lines('ACL DELUSER author', 'ACL LOG RESET');
+});
+
 t.test('pipelined commands run as the user that was logged in at their position', async (t) => {
   await admin.lines('MSET a:1 one b:1 two');
   await rig.user('ann', '~a:* +@all');

@@ -10,6 +10,7 @@ import type { CallerAccess } from '../../../service/access/caller-access.js';
 import type { Grants } from '../../../service/access/grants.js';
 import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import { type KeyDenial, keyDenial } from '../../../service/access/key-denial.js';
+import { type Permission, SELECT } from '../../../service/access/permission.js';
 import { NAME_BYTES_MAX } from '../../../service/pubsub/topics.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorText } from '../errors.js';
@@ -25,7 +26,7 @@ import {
 
 /** What a user may not do. `index` is that of the first denied channel or key in the arguments. */
 export type Denied =
-  | { readonly what: 'command' }
+  | { readonly what: 'command'; readonly permission: Permission }
   | { readonly what: 'all-keys' }
   | { readonly what: 'channel'; readonly index: number }
   | { readonly what: 'key'; readonly index: number; readonly access: KeyAccess; readonly why: KeyDenial };
@@ -50,12 +51,11 @@ export function findDenied(
   offset = 0,
 ): Denied | undefined {
   if (!command.needsLogin) return undefined;
-  const { keys, topics } = command;
+  const { keys, topics, permission } = command;
   if (topics !== undefined && listensToSentinel(command, args, offset)) return undefined;
-  if (!grants.allows(command.permission) && !command.isForAllUsers) return { what: 'command' };
+  if (!grants.allows(permission) && !command.isForAllUsers) return { what: 'command', permission };
   if (topics !== undefined) return findDeniedTopic(grants, topics, args, offset);
-  if (keys === undefined)
-    return command.needsAllKeys && !grants.allowsAllKeys(READ_WRITE) ? { what: 'all-keys' } : undefined;
+  if (keys === undefined) return findDeniedScope(grants, command);
   const first = firstKeyIndex(keys, args, offset);
   const othersAccess = keyAccessOf(command, args, offset);
   const last = lastKeyIndex(keys, args, offset);
@@ -69,6 +69,13 @@ export function findDenied(
   if (index === undefined) return undefined;
   const why = keyDenial(grants, WRITE, database, args.view(index));
   return why && { what: 'key', index, access: WRITE, why };
+}
+
+/** For a command that names no key, but may affect any. */
+function findDeniedScope(grants: Grants, command: KnownCommand): Denied | undefined {
+  if (command.needsAllKeys && !grants.allowsAllKeys(READ_WRITE)) return { what: 'all-keys' };
+  if (command.needsAllDatabases && !grants.allows(SELECT)) return { what: 'command', permission: SELECT };
+  return undefined;
 }
 
 /** Whether the request subscribes to nothing but Sentinel's events, which every user may. */
@@ -123,8 +130,8 @@ function refuse(
   denied: Denied,
   wasQueued: boolean,
 ): string {
-  const { permission } = command;
   if (denied.what === 'command') {
+    const { permission } = denied;
     access.commandProblem(permission);
     if (wasQueued) return `${RULES_CHANGED} execute the command or subcommand`;
     return `NOPERM this user has no permissions to run the '${permission.name}' command`;

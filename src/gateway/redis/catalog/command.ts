@@ -84,6 +84,8 @@ export interface Definition<Context = never> {
   readonly isForAllUsers?: boolean;
   /** A user needs to read and write every key. */
   readonly needsAllKeys?: boolean;
+  /** A user also needs `select`. */
+  readonly needsAllDatabases?: boolean;
   /** The channels or patterns that a user needs access to: from argument 1 to `last`, where −1 is the last argument. */
   readonly topics?: { readonly kind: TopicKind; readonly last: 1 | -1 } | undefined;
   readonly group: CommandGroup;

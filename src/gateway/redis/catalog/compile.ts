@@ -36,6 +36,7 @@ function compile<Context>(command: Definition<Context>, container?: Definition):
     needsView,
     isForAllUsers: command.isForAllUsers === true,
     needsAllKeys: command.needsAllKeys === true,
+    needsAllDatabases: command.needsAllDatabases === true,
     isForbiddenInMulti: command.isForbiddenInMulti ?? (group === 'quoral' || changesSubscriptions(command)),
     runsInScripts: command.runsInScripts === true,
     topics: command.topics,

@@ -249,7 +249,7 @@ async function dryRun(context: CommandContext, args: RequestArguments): Promise<
   const denied = findDenied(new Grants(user), command, args, 0, AFTER_NAME);
   if (denied === undefined) return OK;
   const refusal = (what: string) => replyOf(latin1Bytes(`This user has no permissions to ${what}`));
-  if (denied.what === 'command') return refusal(`run the '${name}' command`);
+  if (denied.what === 'command') return refusal(`run the '${denied.permission.name}' command`);
   const noun = command.topics === undefined ? 'key' : 'channel';
   return refusal(
     denied.what === 'all-keys'

@@ -23,7 +23,7 @@ const SHOWN_BYTES_MAX = 128;
  * A function runs with its caller's access, so a user who may change one could reach the keys of all others. A transaction that is
  * discarded could not undo the change.
  */
-const CHANGE = { needsAllKeys: true, isForbiddenInMulti: true } as const;
+const CHANGE = { needsAllKeys: true, needsAllDatabases: true, isForbiddenInMulti: true } as const;
 
 export const FUNCTION_COMMANDS: readonly Command[] = [
   callCommand('fcall', 'Runs a stored function atomically.', false),
