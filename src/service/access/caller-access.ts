@@ -1,6 +1,6 @@
 /** One caller's login state, and the checks on its requests. Every protocol is authorized here. */
 
-import { latin1 } from '../../base/bytes.js';
+import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { userKey } from '../../base/databases.js';
 import { definite, type KvError } from '../../base/errors.js';
 import type { Log, LogFields } from '../../ports/log.js';
@@ -114,6 +114,16 @@ export class CallerAccess {
   allKeysProblem(access: KeyAccess): KvError | undefined {
     if (this.principal.grants?.allowsAllKeys(access) === true) return undefined;
     return this.loginProblem() ?? this.#deny('key', '*', `to ${access === READ ? 'read' : 'write'} all keys`);
+  }
+
+  /** The error for a caller that may not write every key with this prefix, which is in Latin-1. The denial is recorded. */
+  prefixWriteProblem(database: number, prefix: string): KvError | undefined {
+    const problem = database === 0 ? this.loginProblem() : this.commandProblem(SELECT);
+    if (problem !== undefined) return problem;
+    if (prefix === '') return this.allKeysProblem(WRITE);
+    if (this.principal.grants?.allowsPrefix(WRITE, latin1Bytes(prefix)) === true) return undefined;
+    const shown = prefix.slice(0, KEY_BYTES_LOGGED);
+    return this.#deny('key', `${shown}*`, `to write every key that starts with ${JSON.stringify(shown)}`);
   }
 
   /** The error for a caller that may not use the channel or pattern. The denial is recorded. */

@@ -68,6 +68,13 @@ export class CacheKeys {
     return false;
   }
 
+  /** The patterns that no pattern of `other` covers. Each prefix is in Latin-1. */
+  patternsBeyond(other: CacheKeys): { database: number; prefix: string }[] {
+    return this.ranges
+      .filter(({ from }) => !other.ranges.some((range) => from.startsWith(range.from)))
+      .map(({ from }) => ({ database: from.charCodeAt(0), prefix: from.slice(1) }));
+  }
+
   hasAllOf(database: number): boolean {
     return this.ranges.some(({ from }) => from === String.fromCharCode(database));
   }

@@ -1,5 +1,5 @@
 /** The parameters that CONFIG SET stores for the whole cluster. A value is Latin-1 text, and is empty by default. */
-import { definite } from '../../base/errors.js';
+import { definite, type KvError } from '../../base/errors.js';
 import { SETTINGS_KEY } from '../../base/system-keys.js';
 import { SETTINGS_LEVEL } from '../../membership/config/feature-level.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
@@ -73,9 +73,15 @@ export class ClusterSettings {
     };
   }
 
-  /** Stores the changes atomically, and waits for the live members to apply them. @throws KvError, which may be indeterminate. */
-  async set(changes: Settings): Promise<void> {
+  /**
+   * Stores the changes atomically, and waits for the live members to apply them.
+   * @param problemWith may refuse the changes, given the settings that they would replace.
+   * @throws KvError, which may be indeterminate.
+   */
+  async set(changes: Settings, problemWith?: (present: Settings) => KvError | undefined): Promise<void> {
     await this.#record.update((settings) => {
+      const problem = problemWith?.(settings);
+      if (problem !== undefined) throw problem;
       const isSame = [...changes].every(([name, value]) => (settings.get(name) ?? '') === value);
       return isSame ? settings : new Map([...settings, ...changes]);
     });

@@ -1,5 +1,7 @@
 /** How CONFIG and INFO show the cache (`cli/docs/cache.md`). */
 import { latin1 } from '../../../base/bytes.js';
+import type { KvError } from '../../../base/errors.js';
+import type { CallerAccess } from '../../../service/access/caller-access.js';
 import { CACHE_KEYS_SETTING, CacheKeys } from '../../../service/eviction/cache-keys.js';
 import type { RedisHost } from '../host.js';
 
@@ -15,6 +17,14 @@ export const CACHE_KEYS = {
       return typeof stored === 'string' ? stored : undefined;
     },
     stored: (value: Uint8Array) => CacheKeys.normalize(latin1(value)),
+    /** Eviction deletes keys. A value replaces all patterns, so a user may repeat those that others have declared. */
+    accessProblem(access: CallerAccess, before: string, after: string): KvError | undefined {
+      for (const { database, prefix } of CacheKeys.of(after).patternsBeyond(CacheKeys.of(before))) {
+        const problem = access.prefixWriteProblem(database, prefix);
+        if (problem !== undefined) return problem;
+      }
+      return undefined;
+    },
   },
 };
 

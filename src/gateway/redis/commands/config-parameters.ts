@@ -5,7 +5,9 @@
 
 import { latin1 } from '../../../base/bytes.js';
 import { DATABASE_COUNT } from '../../../base/databases.js';
+import type { KvError } from '../../../base/errors.js';
 import type { LogLevel } from '../../../ports/log.js';
+import type { CallerAccess } from '../../../service/access/caller-access.js';
 import { canonicalFlags, flagsProblem, NOTIFY_SETTING } from '../../../service/events/flags.js';
 import type { RuntimeConfig } from '../../../service/runtime-config.js';
 import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
@@ -30,6 +32,8 @@ export interface Parameter {
     readonly apply?: (host: RedisHost, value: Uint8Array) => void;
     /** For a setting of the cluster: converts a valid value into the text to store under the parameter's name. */
     readonly stored?: (value: Uint8Array) => string;
+    /** For a setting of the cluster that needs more than `config|set`: why the caller may not replace its stored text. */
+    readonly accessProblem?: (access: CallerAccess, before: string, after: string) => KvError | undefined;
   };
 }
 

@@ -1,11 +1,14 @@
 /** CONFIG: reads the node's parameters, and sets those that can change at runtime. */
 
 import { latin1 } from '../../../base/bytes.js';
+import type { KvError } from '../../../base/errors.js';
 import { Glob } from '../../../base/glob.js';
 import { spend } from '../../../base/work-meter.js';
+import type { CallerAccess } from '../../../service/access/caller-access.js';
+import type { Settings } from '../../../service/system/cluster-settings.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { CommandFlag } from '../catalog/command.js';
-import { SYNTAX_ERROR } from '../errors.js';
+import { errorTextOf, SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { OK } from '../replies.js';
 import { PARAMETERS, type Parameter, parameterNamed } from './config-parameters.js';
@@ -97,18 +100,35 @@ function set(context: CommandContext, args: RequestArguments): void {
   if (args.count % 2 !== 0) return context.fail(SYNTAX_ERROR);
   const changes = changesFrom(context, args);
   if (typeof changes === 'string') return context.fail(changes);
+  const { host, session } = context;
+  const settings = new Map<string, string>();
+  for (const { parameter, value } of changes)
+    if (parameter.change?.stored !== undefined) settings.set(parameter.name, parameter.change.stored(value));
+  const problemWith = (present: Pick<Settings, 'get'>) =>
+    accessProblem(session.store.access, present, settings);
+  // This node's copy keeps a denied request out of the audit log. It may be outdated, so the update checks again.
+  const denial = problemWith(host.service.settings);
+  if (denial !== undefined) return context.fail(errorTextOf(denial));
   // Logged first, because a change may raise the log level.
   context.audit({ parameters: changes.map(({ parameter, value }) => `${parameter.name}=${latin1(value)}`) });
-  const { host } = context;
   const applyHere = () => {
     for (const { parameter, value } of changes) parameter.change?.apply?.(host, value);
     return OK;
   };
-  const settings = new Map<string, string>();
-  for (const { parameter, value } of changes)
-    if (parameter.change?.stored !== undefined) settings.set(parameter.name, parameter.change.stored(value));
   if (settings.size === 0) context.reply(applyHere());
-  else context.replyWith(host.service.settings.set(settings).then(applyHere));
+  else context.replyWith(host.service.settings.set(settings, problemWith).then(applyHere));
+}
+
+function accessProblem(
+  access: CallerAccess,
+  present: Pick<Settings, 'get'>,
+  changes: Settings,
+): KvError | undefined {
+  for (const [name, value] of changes) {
+    const problem = parameterNamed(name)?.change?.accessProblem?.(access, present.get(name) ?? '', value);
+    if (problem !== undefined) return problem;
+  }
+  return undefined;
 }
 
 interface Change {
