@@ -8,9 +8,11 @@ import { LEASES_LEVEL, RECEIPTS_LEVEL } from '../membership/config/feature-level
 import type { MemoryBudget } from '../scheduling/memory/budget.js';
 import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { TransactionLimits } from '../transactions/limits.js';
-import type { LongQueue } from '../transactions/long/queue.js';
+import type { KillOutcome, LongQueue } from '../transactions/long/queue.js';
 import type { Body } from '../wire/body.js';
 import type { Authenticator } from './access/authenticator.js';
+import type { CallerAccess } from './access/caller-access.js';
+import { KILL_CLIENT } from './access/permission.js';
 import type { Caller } from './access/principal.js';
 import type { Blocking } from './blocking/blocking.js';
 import { ClientClaims } from './client-claims.js';
@@ -124,9 +126,11 @@ export class Service {
     return this.#backend.transactions.counters;
   }
 
-  /** Ends a long script of this node, which then has no effect. @returns whether there was one. */
-  killScript(onlyFunction = false): boolean {
-    return this.#backend.transactions.longQueue.killScript(onlyFunction);
+  /** Ends a long script of this node, which then has no effect. That of another user needs `client|kill`. */
+  killScript(access: CallerAccess, onlyFunction: boolean): KillOutcome {
+    const mayKill = (user: string) =>
+      user === access.principal.name || access.commandProblem(KILL_CLIENT) === undefined;
+    return this.#backend.transactions.longQueue.killScript(onlyFunction, mayKill);
   }
 
   get runningFunction(): LongQueue['runningFunction'] {

@@ -83,6 +83,8 @@ export interface WorkerProgram<R> {
   readonly input: unknown;
   /** Buffers that never change. A value that a run writes from one of them returns as its position, and needs no further copy. */
   readonly lent?: readonly Uint8Array[];
+  /** The name of the user for which it runs. */
+  readonly user: string;
   /** SCRIPT KILL may end it. */
   readonly isScript: boolean;
   /** The first stored function that it calls. */

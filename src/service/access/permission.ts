@@ -61,6 +61,7 @@ export const LOAD_FUNCTION = permission('function|load', 'write', 'slow', 'scrip
 export const SET_USER = permission('acl|setuser', 'admin', 'slow', 'dangerous');
 export const RESTORE = permission('quoral|restore', 'admin', 'slow', 'dangerous');
 export const MONITOR = permission('monitor', 'admin', 'slow', 'dangerous');
+export const KILL_CLIENT = permission('client|kill', 'admin', 'slow', 'dangerous', 'connection');
 export const SHUTDOWN = permission('shutdown', 'admin', 'slow', 'dangerous');
 export const REPAIR = permission('quoral|repair', 'admin', 'slow', 'dangerous');
 export const CHANGE_CLUSTER = permission('quoral|change-cluster', 'admin', 'slow', 'dangerous');

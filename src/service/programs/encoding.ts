@@ -92,6 +92,7 @@ export function workerProgramOf<Input, Result>(
   };
   return {
     input: whole,
+    user,
     isScript: false,
     answer: programNode.answer,
     resultOf(wire) {

@@ -11,6 +11,7 @@ import { STATE_CACHE_BYTES } from './blocking-states.js';
 
 /** A transaction from its first long run until a run counts or it ends. */
 export interface LongJob {
+  readonly user: string;
   readonly isScript: boolean;
   readonly functionName?: string | undefined;
   readonly owner: {
@@ -21,6 +22,8 @@ export interface LongJob {
   /** Only the queue sets it. All further runs fail with it. */
   stoppedBy: KvError | undefined;
 }
+
+export type KillOutcome = 'killed' | 'denied' | 'none';
 
 export interface Turn {
   readonly task: unknown;
@@ -84,13 +87,14 @@ export class LongQueue {
     this.#jobs.delete(job);
   }
 
-  /** Ends the script that has the worker, or else the oldest that needs it. @returns whether there was one. */
-  killScript(onlyFunction = false): boolean {
+  /** Ends the script that has the worker, or else the oldest that needs it, if `mayKill` accepts its user. */
+  killScript(onlyFunction: boolean, mayKill: (user: string) => boolean): KillOutcome {
     const job = this.#firstScript(onlyFunction);
-    if (job === undefined) return false;
+    if (job === undefined) return 'none';
+    if (!mayKill(job.user)) return 'denied';
     job.stoppedBy = killedError();
     this.#interrupt(job, job.stoppedBy);
-    return true;
+    return 'killed';
   }
 
   /** The call that FUNCTION KILL would end. */

@@ -50,6 +50,7 @@ const RELOAD_STEPS_PER_BYTE = 4;
 
 export class LongRuns<R> implements LongJob {
   readonly owner: RunOwner;
+  readonly user: string;
   readonly isScript: boolean;
   readonly functionName: string | undefined;
   stoppedBy: KvError | undefined;
@@ -58,6 +59,7 @@ export class LongRuns<R> implements LongJob {
   readonly #seed: number;
 
   constructor(job: RunOwner, program: WorkerProgram<R>, parts: LongRunParts) {
+    this.user = program.user;
     this.isScript = program.isScript;
     this.functionName = program.functionName;
     this.owner = job;

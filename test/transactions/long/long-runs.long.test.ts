@@ -185,6 +185,29 @@ t.test('SCRIPT KILL ends the script on the worker, also one that has written, an
   t.strictSame(await other.lines('EXISTS k l', 'SCRIPT KILL'), [':0', NOT_BUSY]);
 });
 
+t.test("killing another user's script or function needs client|kill", async (t) => {
+  const rig = await SecuredRig.formed(['a'], { workLimits: { loopSteps: 1 } });
+  await rig.admin.run('FUNCTION', 'LOAD', "#!lua name=l\nredis.register_function('f', function() end)");
+  const rules = '~* +@all -@admin';
+  const [owner, sameUser] = [await rig.user('owner', rules), await rig.user('owner', rules)];
+  const writer = await rig.user('writer', rules);
+  const operator = await rig.user('operator', '+@scripting +client|kill');
+  slowWorker(t, 1000);
+  t.equal(await writer.run('SCRIPT', 'KILL'), NOT_BUSY);
+  for (const [kind, killer, ...lines] of [
+    ['SCRIPT', sameUser, 'EVAL return 1 k'],
+    ['FUNCTION', operator, 'FCALL f 1 k'],
+    ['SCRIPT', sameUser, 'MULTI', 'FCALL f 1 k', 'EXEC'],
+  ] as const) {
+    const replies = owner.pipeline(lines.map((line) => line.split(' ')));
+    await rig.cluster.run(300);
+    t.matchStrict(await writer.run(kind, 'KILL'), /^-NOPERM .* another user.*'client\|kill'/);
+    t.equal(await killer.run(kind, 'KILL'), '+OK');
+    t.matchStrict(show((await rig.cluster.until(replies)).at(-1)!), /Script killed/);
+  }
+  t.matchStrict(await rig.admin.run('ACL', 'LOG'), /"count", :3, .*"client\|kill", "username", "writer"/);
+});
+
 t.test('a script that waits for the worker is dropped when its client leaves', async (t) => {
   slowWorker(t, 1000);
   const leaving = await connect();

@@ -20,6 +20,8 @@ const SCRIPT_INDEX = 1;
 const COUNT_INDEX = 2;
 const FIRST_KEY_INDEX = 3;
 const SHA_LENGTH = 40;
+const NOT_OWN_SCRIPT =
+  "NOPERM the script belongs to another user, so killing it needs the 'client|kill' permission";
 
 export const SCRIPT_COMMANDS: readonly Command[] = [
   evalCommand('eval', 'Runs a Lua script atomically.', 'script', false),
@@ -173,8 +175,9 @@ async function flush({ host: { scripts } }: Session, args: RequestArguments): Pr
 }
 
 /** Unlike Redis, it also ends a script that has written, because no write takes effect before the commit. */
-export function kill({ host }: Session, onlyFunction: boolean): Prepared {
-  if (!host.service.killScript(onlyFunction))
-    throw new ReplyError('NOTBUSY No scripts in execution right now.');
+export function kill({ host, store }: Session, onlyFunction: boolean): Prepared {
+  const outcome = host.service.killScript(store.access, onlyFunction);
+  if (outcome === 'denied') throw new ReplyError(NOT_OWN_SCRIPT);
+  if (outcome === 'none') throw new ReplyError('NOTBUSY No scripts in execution right now.');
   return replying(OK);
 }
