@@ -46,7 +46,7 @@ import {
   sumLike,
 } from './requests/atomic-requests.js';
 import { getRequest, keyBytes } from './requests/operations.js';
-import { type Entry, readEntry } from './requests/replies.js';
+import { type Entry, readEntry, textOf } from './requests/replies.js';
 import { Pauses } from './timing/pauses.js';
 import { showKey } from './transport/errors.js';
 import type { Request } from './transport/request.js';
@@ -341,8 +341,4 @@ export abstract class AtomicClient extends WatchClient {
   protected async runRequest<T>(make: () => Request): Promise<T> {
     return (await this.#dispatcher.run(make())) as T;
   }
-}
-
-function textOf(value: Uint8Array | null): string | null {
-  return value === null ? null : decoder.decode(value);
 }

@@ -27,6 +27,7 @@ import {
   sumLike,
 } from '../requests/atomic-requests.js';
 import { collectionOf, type GivenCollection } from '../requests/given-collection.js';
+import { textOf } from '../requests/replies.js';
 import type { Request } from '../transport/request.js';
 
 /** The transaction chooses the timeout, signal and quorum of its commands, and none of them waits or ignores an error. */
@@ -36,7 +37,6 @@ export type StepOptions = { readonly [Name in keyof ReadOptions | 'waitMs' | 'if
 type Stored = true | null;
 
 const NONE = {};
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 export abstract class TransactionAtomics extends CollectionMethods<StepOptions, StepOptions> {
   /** Adds to an integer, keeps its expiry, and resolves with the sum. */
@@ -155,8 +155,4 @@ export abstract class TransactionAtomics extends CollectionMethods<StepOptions, 
 function readIsStored(result: Body): Stored | undefined {
   const done = readDone(result);
   return done === false ? null : done;
-}
-
-function textOf(value: Uint8Array | null): string | null {
-  return value && decoder.decode(value);
 }

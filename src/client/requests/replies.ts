@@ -28,6 +28,10 @@ const NODE_OFFSET = 8;
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
+export function textOf(value: Uint8Array | null): string | null {
+  return value && decoder.decode(value);
+}
+
 export function readText(frame: Frame): string | null | undefined {
   if (frame.type === ABSENT) return null;
   const from = valueOffset(frame, 0);
