@@ -172,6 +172,21 @@ for (const close of ['close', 'end'] as const)
     );
   });
 
+t.test('the commands of a cancelled batch do not run again alone', async (t) => {
+  const cluster = await formed();
+  cluster.network.pieceBytesMax = 0;
+  await leavePending(cluster, HELD);
+  const touch = (first: string, second: string) => ['EVAL', TOUCH, '2', first, second, second];
+  const leaving = await send(cluster, 'b', touch('k0', 'k1'), touch('free', 'other'));
+  const staying = await send(cluster, 'b', ...Array(50).fill(['INCR', 'k0']));
+  await cluster.run(1200);
+  leaving.end();
+  await cluster.eventually(() => leaving.isClosed);
+  t.matchStrict(leaving.replies, [/^-CONNECTION_LOST/, /^-CONNECTION_LOST/]);
+  await cluster.stop('b');
+  t.equal(staying.replies.filter((reply) => reply.startsWith('-BUSY')).length, 50);
+});
+
 t.test('a client that has only closed its side gets the reply to a request that waits briefly', async (t) => {
   const cluster = await formed();
   const resume = await leavePending(cluster, HELD);

@@ -2,11 +2,11 @@
  * The rule for held commands (`held-commands.ts`) on one key. Their line is the key's chain in `pipeline-order.ts`. A batch is one atomic
  * operation (`execution/key-sequence.ts`), so its commands share a consensus round and a record.
  */
-import { KvError } from '../../../base/errors.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { Session } from '../execution/command-context.js';
 import { KeySequence } from '../execution/key-sequence.js';
 import { OperationRunner } from '../execution/operation-runner.js';
+import { isRefusal } from '../execution/refusal.js';
 import { type HeldCommands, windowAfter } from './held-commands.js';
 import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.js';
 import { mayBeBatched } from './pipeline-rule.js';
@@ -60,7 +60,7 @@ export class KeyBatches implements BatchRule {
       answered = await sequence.commitLeading(this.#session.store, key, ANSWER_BYTES_MAX);
       window = windowAfter(answered);
     } catch (error) {
-      answered = failuresOf(error, members.length);
+      answered = failuresOf(this.#session, error, members.length);
       sequence.failLeading(answered, error);
     }
     if (answered === members.length) return;
@@ -85,10 +85,10 @@ export class KeyBatches implements BatchRule {
 }
 
 /**
- * How many commands of a failed batch get its error. A definite error may be due to any one of them, so the first runs again alone,
+ * How many commands of a failed batch get its error. A refusal may be due to any one of them, so the first runs again alone,
  * unless it has used up its time.
  */
-function failuresOf(error: unknown, count: number): number {
-  if (!(error instanceof KvError && error.definite)) return count;
+function failuresOf(session: Session, error: unknown, count: number): number {
+  if (!isRefusal(session, error)) return count;
   return error.code === 'QUORUM_TIMEOUT' ? 1 : 0;
 }

@@ -6,7 +6,6 @@
  *
  * A script with one declared key is held only behind one with the same key, because a long run of others is faster in parallel.
  */
-import { KvError } from '../../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../../../base/limits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorTextOf } from '../errors.js';
@@ -16,6 +15,7 @@ import { PIPELINED_BYTES_MAX, runList } from '../execution/command-list.js';
 import { listProgram } from '../execution/list-program.js';
 import { transactCounted } from '../execution/operation-runner.js';
 import type { Prepared } from '../execution/preparation.js';
+import { isRefusal } from '../execution/refusal.js';
 import { type HeldCommands, requestBytesOf, windowAfter } from './held-commands.js';
 import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.js';
 import type { Decision, PipelineOrder } from './pipeline-order.js';
@@ -100,13 +100,13 @@ export class ScriptBatches implements BatchRule {
     try {
       replies = await this.#transact(batch);
     } catch (error) {
-      if (!(error instanceof KvError && error.definite)) {
+      if (!isRefusal(this.#session, error)) {
         for (const { entry } of batch) entry.invocation.fail(errorTextOf(error));
         return;
       }
     }
     const rest = batch.slice(replies.length);
-    // A definite error may be due to any one script, so each runs again alone. After a short batch, the next locks fewer keys in vain.
+    // A refusal may be due to any one script, so each runs again alone. After a short batch, the next locks fewer keys in vain.
     for (const script of rest) script.window = windowAfter(replies.length);
     this.#held.holdAgain(rest);
     for (const [i, reply] of replies.entries()) batch[i]!.entry.invocation.reply(replyOfBuffered(reply));
