@@ -252,6 +252,7 @@ function tombstonesLine({ waiting, collected, expired, waitsFor }: ReportedPart<
 
 function loadFacts(status: ReportedStatus): Fact[] {
   const { storage = {}, requests = {}, connections = {}, cpu = {} } = status;
+  const { reads, writes, failures } = clientRequestsOf(status);
   const totals = status.antiEntropy?.totals ?? {};
   return [
     [
@@ -266,7 +267,7 @@ function loadFacts(status: ReportedStatus): Fact[] {
     ...buildFacts(storage),
     [
       'requests',
-      `${count(requests.reads)} reads, ${count(requests.writes)} writes, ${count(requests.failures)} failures, ${count(requests.inFlight)} in flight`,
+      `${count(reads)} reads, ${count(writes)} writes, ${count(failures)} failures, ${count(requests.inFlight)} in flight`,
     ],
     [
       'repairs',

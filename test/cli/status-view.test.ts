@@ -293,3 +293,9 @@ test('a disk that is almost full, or full, gets a warning with the next step', a
   t.matchStrict(lines('low'), [/^disk almost full \(1.* free\); new data is refused below 2.*: delete keys/]);
   t.matchStrict(lines('full'), [/^disk full \(1.* free\); refusing new data: delete keys/]);
 });
+
+test("the verbose status counts all of the clients' requests, not only plain ones", async (t) => {
+  const requests = { reads: 0, writes: 0, failures: 0, inFlight: 4 };
+  const status = healthy('n1', { requests, clientRequests: { reads: 2, writes: 300, failures: 3 } });
+  t.matchStrict(shown(status, [], true), /2 reads, 300 writes, 3 failures, 4 in flight/);
+});
