@@ -156,7 +156,10 @@ class Run {
   async #checkCompatibility({ stopped }: Tally): Promise<Compatibility | undefined> {
     const { mode, role } = this.#options;
     if (mode !== 'dry-run' || role !== 'source' || stopped !== undefined) return undefined;
-    const found = await checkCompatibility((commands) => this.#sides!.redis.send(0, commands), this.#session);
+    const found = await checkCompatibility(
+      (commands) => this.#sides!.redis.send(undefined, commands),
+      this.#session,
+    );
     for (const warning of warningsOf(found)) this.#warn(warning);
     return found;
   }

@@ -1,4 +1,7 @@
-/** Reads the contents and the TTL that a key had at one instant, with whichever commands the source permits. */
+/**
+ * Reads the contents and the TTL that a key had at one instant, with whichever commands the source permits. A read does not wait for
+ * the reply to MULTI: it changes nothing, and its result is taken only from EXEC.
+ */
 
 import { Semaphore } from '../../../src/base/semaphore.js';
 import type { Clock } from '../../../src/ports/clock.js';

@@ -51,6 +51,8 @@ const CONNECT_ADVICE: readonly (readonly [RegExp, (role: Role) => string])[] = [
 
 export class Pipeline implements ConnectionHandler {
   readonly role: Role;
+  /** The database that the server last confirmed. Only {@link select} changes it. */
+  database = 0;
   readonly #options: PipelineOptions;
   readonly #reader = new ReplyReader(LIMITS);
   readonly #waiters: Waiter[] = [];
@@ -83,12 +85,11 @@ export class Pipeline implements ConnectionHandler {
     return new Promise((resolve, reject) => this.#enqueue(commands, resolve, reject));
   }
 
-  /** Sends a command on which all later ones depend. If the server refuses it, none of them gets its reply. */
-  require(command: Command): void {
-    const onReplies = ([reply]: Reply[]) => {
-      if (reply?.type === 'error') this.#failWith(`refused ${command.join(' ')}: ${errorOf(reply)}`);
-    };
-    this.#enqueue([command], onReplies, () => {});
+  /** Resolves with the error if the server refuses. The caller must send nothing meanwhile. */
+  async select(database: number): Promise<string | undefined> {
+    const error = errorOf((await this.send([['SELECT', String(database)]]))[0]);
+    if (error === undefined) this.database = database;
+    return error;
   }
 
   close(): void {
@@ -118,6 +119,7 @@ export class Pipeline implements ConnectionHandler {
 
   #enqueue(commands: readonly Command[], resolve: Waiter['resolve'], reject: Waiter['reject']): void {
     if (this.#failure !== undefined) return reject(this.#failure);
+    if (commands.length === 0) return resolve([]);
     const { clock } = this.#options;
     if (this.#unsent === '') clock.defer(() => this.#flush());
     for (const command of commands) {

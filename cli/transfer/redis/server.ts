@@ -3,18 +3,10 @@
 import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
 import { Semaphore } from '../../../src/base/semaphore.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { UsageError } from '../../usage-error.js';
 import type { StoreKey } from '../migration/store.js';
 import { checkRole, infoIn, ServerCondition } from './condition.js';
-import {
-  type Command,
-  errorOf,
-  itemsIn,
-  Pipeline,
-  type PipelineOptions,
-  type Role,
-  stringIn,
-} from './pipeline.js';
+import { Dispatcher, type Request, SelectRefused } from './dispatcher.js';
+import { type Command, itemsIn, Pipeline, type PipelineOptions, type Role, stringIn } from './pipeline.js';
 import { type Login, logIn, type Survey, type SurveyOptions, survey } from './survey.js';
 
 export interface ServerOptions extends PipelineOptions, SurveyOptions {
@@ -42,13 +34,12 @@ export class RedisServer {
   readonly survey: Survey;
   readonly checksFieldTtls: boolean;
   readonly condition: ServerCondition;
-  readonly #pipeline: Pipeline;
+  readonly #dispatcher: Dispatcher;
   readonly #options: ServerOptions;
   readonly #window: Semaphore;
   readonly #selectable = new Map<number, Promise<boolean>>();
+  readonly #used = new Set<number>();
   #checkedAtMs: number;
-  /** The database that the commands sent so far leave selected. */
-  #selected = 0;
 
   private constructor(
     pipeline: Pipeline,
@@ -57,7 +48,7 @@ export class RedisServer {
   ) {
     this.role = pipeline.role;
     this.databases = new Set(found.survey.databases.map(({ number }) => number));
-    this.#pipeline = pipeline;
+    this.#dispatcher = new Dispatcher(pipeline);
     this.#options = options;
     this.checksFieldTtls = found.survey.hasFieldTtls && !options.dropsFieldTtls;
     this.survey = found.survey;
@@ -75,19 +66,9 @@ export class RedisServer {
       const condition = new ServerCondition(options.role);
       condition.update(info);
       const found = await survey(pipeline, infoIn(info), options);
-      // Refused only if the survey could not leave database 0 either.
-      const error = errorOf((await pipeline.send([['SELECT', '0']]))[0]);
-      if (error !== undefined && !/^(NOPERM|ERR) /.test(error))
-        throw new UsageError(`the ${options.role} refused SELECT: ${error}`, { advice: 'try again' });
-      const other = found.databases.find(({ number }) => number !== 0);
-      if (error !== undefined && other !== undefined)
-        throw new UsageError(
-          `the ${options.role} has keys in database ${other.number}, but refused SELECT: ${error}`,
-          {
-            advice: 'allow SELECT, or copy database 0 only with redis://HOST/0',
-          },
-        );
-      return new RedisServer(pipeline, options, { survey: found, condition });
+      const server = new RedisServer(pipeline, options, { survey: found, condition });
+      if (options.role === 'source') for (const database of server.databases) await server.#use(database);
+      return server;
     } catch (error) {
       pipeline.close();
       throw error;
@@ -97,14 +78,15 @@ export class RedisServer {
   /**
    * Runs the commands back to back in one database, once they and `replyBytes` fit the server's window. Redis evicts
    * before each command, so commands that exceed the window run alone, and only the last may have a large reply.
-   * @throws UsageError if the connection has failed.
+   * @throws SelectRefused; UsageError if the connection has failed.
    */
-  send(database: number, commands: readonly Command[], replyBytes = 0): Promise<Reply[]> {
-    return this.#window.run(replyBytes + bytesOfCommands(commands), () => {
-      if (database !== this.#selected) this.#pipeline.require(['SELECT', String(database)]);
-      this.#selected = database;
-      return this.#pipeline.send(commands);
-    });
+  send(database: Request['database'], commands: readonly Command[], replyBytes = 0): Promise<Reply[]> {
+    return this.#send({ database, commands }, replyBytes);
+  }
+
+  /** Like {@link send}, for writes that must not run outside a transaction. It costs one more round trip. */
+  transact(database: number, commands: readonly Command[]): Promise<Reply[]> {
+    return this.#send({ database, commands, isTransaction: true }, 0);
   }
 
   /** Opens another connection with the same login. The caller must close it. @throws UsageError */
@@ -118,16 +100,15 @@ export class RedisServer {
   }
 
   /** Whether {@link send} may use this database. */
-  async canSelect(database: number): Promise<boolean> {
-    if (database === 0 || this.databases.has(database)) return true;
+  canSelect(database: number): Promise<boolean> {
     if (!this.#selectable.has(database)) {
-      const probe = this.send(0, [
-        ['SELECT', String(database)],
-        ['SELECT', '0'],
-      ]);
+      const onError = (error: unknown) => {
+        if (error instanceof SelectRefused && error.isPermanent && !this.#used.has(database)) return false;
+        throw error;
+      };
       this.#selectable.set(
         database,
-        probe.then(([reply]) => reply?.type !== 'error'),
+        this.#use(database).then(() => true, onError),
       );
     }
     return this.#selectable.get(database)!;
@@ -136,10 +117,10 @@ export class RedisServer {
   /** Updates the condition. @throws UsageError if the server has become stale, or the connection has failed. */
   async check(): Promise<void> {
     this.#checkedAtMs = this.#options.clock.monotonicMs();
-    if (this.survey.usesRole) checkRole((await this.send(this.#selected, [['ROLE']]))[0]);
+    if (this.survey.usesRole) checkRole((await this.send(undefined, [['ROLE']]))[0]);
     // Each denied command would count in the server's ACL log.
     if (!this.survey.hasInfo) return;
-    this.condition.update((await this.send(this.#selected, [['INFO']], INFO_BYTES))[0]);
+    this.condition.update((await this.send(undefined, [['INFO']], INFO_BYTES))[0]);
     this.#window.resize(this.condition.windowBytes);
   }
 
@@ -166,7 +147,22 @@ export class RedisServer {
   }
 
   close(): void {
-    this.#pipeline.close();
+    this.#dispatcher.close();
+  }
+
+  #send(request: Request, replyBytes: number): Promise<Reply[]> {
+    return this.#window.run(replyBytes + bytesOfCommands(request.commands), () =>
+      this.#dispatcher.send(request),
+    );
+  }
+
+  /** @throws SelectRefused unless the connection can switch between this database and those used so far. */
+  async #use(database: number): Promise<void> {
+    const { returnError } = this.survey;
+    if (database !== 0) await this.send(database, []);
+    this.#used.add(database);
+    if (returnError !== undefined && this.#used.has(0) && this.#used.size > 1)
+      throw new SelectRefused(this.role, 0, returnError);
   }
 
   /** Asks for as many keys of `keyBytes` as fit the window, and reserves room for longer ones. */

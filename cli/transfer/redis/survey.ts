@@ -30,6 +30,8 @@ export interface Database {
 export interface Survey {
   /** The databases to read. Those known to be empty are left out. */
   readonly databases: readonly Database[];
+  /** The error of SELECT 0. A connection starts in that database, but then cannot return to it. */
+  readonly returnError: string | undefined;
   readonly hasInfo: boolean;
   /** Whether only ROLE shows the state of replication. */
   readonly usesRole: boolean;
@@ -86,12 +88,17 @@ export async function survey(pipeline: Pipeline, info: string, options: SurveyOp
   const isLinkInInfo = /^(role:master|master_link_status:)/m.test(info);
   const usesRole = !isLinkInInfo && checkRole((await pipeline.send([['ROLE']]))[0]);
   const isLinkKnown = isLinkInInfo || usesRole || role === 'master';
+  const returnError = await pipeline.select(0);
+  // A server without INFO and HELLO reveals that it is part of a cluster only in this way.
+  const triesSelect = options.database === 0 && !options.isShard && returnError === undefined;
   const databases = await databasesOf(pipeline, info, options);
+  if (triesSelect && /cluster mode/.test((await pipeline.select(1)) ?? '')) throw clusterError(pipeline.role);
   const hasTransactions = await permitsTransactions(pipeline);
   return {
     hasInfo: info !== '',
     usesRole,
     databases,
+    returnError,
     hasTransactions,
     hasSharedTransactions: hasTransactions && !options.isShard,
     // Without arguments, a server that has the command reports a wrong number of them, or a missing permission.
@@ -146,9 +153,6 @@ async function databasesOf(pipeline: Pipeline, info: string, options: SurveyOpti
   const found = await probeDatabase(pipeline, options.database);
   if (typeof found === 'string')
     throw new UsageError(`the ${pipeline.role} refused SELECT ${options.database}: ${found}`);
-  // A server without INFO and HELLO reveals that it is part of a cluster only in this way.
-  if (!options.isShard && /cluster mode/.test(errorOf((await pipeline.send([['SELECT', '1']]))[0]) ?? ''))
-    throw clusterError(pipeline.role);
   return [found];
 }
 
@@ -174,9 +178,9 @@ async function probeDatabases(pipeline: Pipeline, { isShard }: SurveyOptions): P
   );
 }
 
-/** Resolves with the error if the database cannot be selected. Database 0 must come first. */
+/** Resolves with the error if the database cannot be selected. */
 async function probeDatabase(pipeline: Pipeline, number: number): Promise<Database | string> {
-  const error = number === 0 ? undefined : errorOf((await pipeline.send([['SELECT', String(number)]]))[0]);
+  const error = number === pipeline.database ? undefined : await pipeline.select(number);
   if (error !== undefined) return error;
   const [size] = await pipeline.send([['DBSIZE']]);
   return { number, keys: size?.type === 'integer' ? integerIn(size) : undefined };

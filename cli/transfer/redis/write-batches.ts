@@ -131,7 +131,7 @@ export class WriteBatches {
   }
 
   async #transact(database: number, commands: readonly Command[]): Promise<readonly Reply[] | undefined> {
-    const replies = await this.#server.send(database, [['MULTI'], ...commands, ['EXEC']]);
+    const replies = await this.#server.transact(database, commands);
     requireNoError(replies);
     return replies.at(-1)?.type === 'nil' ? undefined : itemsIn(replies.at(-1));
   }

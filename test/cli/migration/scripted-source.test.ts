@@ -76,9 +76,10 @@ t.test('a source that fails during the scan leaves the run incomplete', async (t
 
 t.test('a database that cannot be selected is never read in the place of another', async (t) => {
   const source = { SCAN: scanOf('0', 'k'), INFO: bulk('# Keyspace\r\ndb3:keys=1\r\n') };
-  t.matchStrict((await dryRun(source, 'redis://source')).notes, /keys in database 3, but refused SELECT/);
-  const { json } = await dryRun({ ...source, 'SELECT 0': '+OK\r\n' }, 'redis://source');
-  t.matchStrict(`${json().keys} ${json().stopped}`, /^0 .*refused SELECT 3/);
+  for (const replies of [source, { ...source, 'SELECT 0': '+OK\r\n' }]) {
+    const { exitCode, notes } = await dryRun(replies, 'redis://source');
+    t.matchStrict(`${exitCode} ${notes}`, /^2 .*refused SELECT 3/);
+  }
 });
 
 t.test(
