@@ -58,7 +58,8 @@ export async function openSides(
   };
   try {
     const serverOptions = await serverOptionsOf(session, options);
-    const connect = async () => servers[servers.push(await RedisServer.open(serverOptions)) - 1]!;
+    const connect = async (isWriter = false) =>
+      servers[servers.push(await RedisServer.open({ ...serverOptions, isWriter })) - 1]!;
     const redis = await connect();
     const limits = await limitsOf(session, role === 'source' && mode === 'dry-run');
     const hasCluster = limits !== DEFAULT_LIMITS;
@@ -80,7 +81,7 @@ export async function openSides(
       ...reading,
       replaces,
       leftovers,
-      writer: await connect(),
+      writer: await connect(true),
     });
     // Redis replaces a delivery time that its own clock has not reached.
     const precision = { hasStreamCounters: target.hasStreamCounters, hasDeliveryTimes: false };

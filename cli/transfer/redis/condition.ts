@@ -1,5 +1,5 @@
 /** The state of a Redis server that can change during a run: its free memory, its evictions and its link to a primary. */
-import { plural } from '../../../src/base/quantity.js';
+import { formatBytes, plural } from '../../../src/base/quantity.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
 import { type Role, stringIn } from './pipeline.js';
@@ -11,14 +11,16 @@ const HEADROOM_SHARE = 1 / 4;
 /** The allocator rounds a size up by at most a quarter. */
 const SINGLE_REPLY_SHARE = 4 / 5;
 /** Every connection has a reply buffer of this size, so a smaller window would save nothing. */
-const WINDOW_BYTES_MIN = 16 * 1024;
+export const WINDOW_BYTES_MIN = 16 * 1024;
+/** Of the replies that were lost with a connection. */
+const LOST_SHARE = 1 / 4;
 const WINDOW_BYTES_WITHOUT_INFO = 256 * 1024;
 /** By default, a primary pings every 10 seconds, and a replica drops the link only after 60 without data. */
 const PRIMARY_SILENCE_SECONDS_MAX = 15;
 
 export class ServerCondition {
-  /** How many bytes of requests and replies the server may hold for us. They count against its `maxmemory`. */
-  windowBytes = WINDOW_BYTES_WITHOUT_INFO;
+  /** The fewest bytes of replies that the server owed when it closed a connection. */
+  lostReplyBytes = Number.POSITIVE_INFINITY;
   /** A value exceeded the window, and the server did not permit reading it in pieces. */
   hasDeniedPieces = false;
   /** The keys evicted since the first update, whichever client caused it. Undefined if the server does not tell. */
@@ -27,6 +29,8 @@ export class ServerCondition {
   /** Infinite if it has no limit, or does not tell. */
   headroomBytes = Number.POSITIVE_INFINITY;
   readonly #role: Role;
+  #memoryWindowBytes = WINDOW_BYTES_WITHOUT_INFO;
+  #outputWindowBytes = Number.POSITIVE_INFINITY;
   #evictedTotal: number | undefined;
   /** The server evicts keys at its limit, but has never had to. */
   #isBeforeFirstEviction = false;
@@ -36,13 +40,26 @@ export class ServerCondition {
     this.#role = role;
   }
 
+  /** How many bytes of requests and replies the server may hold for us, under its `maxmemory` and `client-output-buffer-limit`. */
+  get windowBytes(): number {
+    return Math.max(WINDOW_BYTES_MIN, Math.floor(Math.min(this.#memoryWindowBytes, this.#outputWindowBytes)));
+  }
+
+  /** The server has closed a connection while it owed these bytes. Returns false if the window cannot shrink any more. */
+  shrinkWindow(owedBytes: number): boolean {
+    if (this.#outputWindowBytes <= WINDOW_BYTES_MIN) return false;
+    this.lostReplyBytes = Math.min(this.lostReplyBytes, owedBytes);
+    this.#outputWindowBytes = Math.min(this.#outputWindowBytes, owedBytes) * LOST_SHARE;
+    return true;
+  }
+
   /** Takes a reply to INFO, which may be an error. @throws UsageError if the server is a stale replica. */
   update(reply: Reply | undefined): void {
     const info = infoIn(reply);
     const limit = numberIn(info, 'maxmemory');
     if (limit !== undefined) {
       this.headroomBytes = headroomBytesOf(info, limit);
-      this.windowBytes = Math.max(WINDOW_BYTES_MIN, Math.floor(this.headroomBytes * HEADROOM_SHARE));
+      this.#memoryWindowBytes = this.headroomBytes * HEADROOM_SHARE;
     }
     const total = numberIn(info, 'evicted_keys');
     if (total !== undefined) this.#countEvictions(total);
@@ -66,6 +83,10 @@ export class ServerCondition {
     if (this.hasDeniedPieces)
       warnings.push(
         `the ${this.#role} refused WATCH or MULTI, so large values could not be read in pieces; give its user the rules +watch +multi +exec`,
+      );
+    if (Number.isFinite(this.lostReplyBytes))
+      warnings.push(
+        `the ${this.#role} closed a connection, probably at its client-output-buffer-limit, so kvcli went on with ${formatBytes(this.windowBytes)} of replies at a time`,
       );
     if (this.evicted)
       warnings.push(

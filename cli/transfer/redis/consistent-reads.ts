@@ -9,7 +9,7 @@ import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import type { StoreKey } from '../migration/store.js';
 import { accepted, KeyChanged } from './key-replies.js';
 import { type Command, errorOf, integerIn, itemsIn } from './pipeline.js';
-import type { RedisServer } from './server.js';
+import { ReadLost, type RedisServer } from './server.js';
 
 type Contents = readonly [contents: Reply, ttlMs: number];
 
@@ -54,11 +54,14 @@ export class ConsistentReads {
   async watched(key: StoreKey, read: () => Promise<void>): Promise<number | Obstacle> {
     if (!this.#source.survey.hasTransactions) return 'denied';
     return this.#transactions.run(EXCLUSIVE, async () => {
+      const { reconnections, role } = this.#source;
       const [watch] = await this.#source.send(key.database, [['WATCH', key.name]]);
       if (watch?.type === 'error') return 'denied';
       // EXEC must end the WATCH after a failed read too.
       const [contents] = await Promise.allSettled([read()]);
       const results = await this.#transact(key, [], 0);
+      if (this.#source.reconnections !== reconnections)
+        throw new ReadLost(`the ${role} closed the connection`);
       if (contents.status === 'rejected') throw contents.reason;
       return results === undefined ? 'out of memory' : integerIn(results[0]);
     });

@@ -199,7 +199,8 @@ export class KeyReader {
     const exceedsWindow = replyBytes > condition.windowBytes;
     const risksEviction = exceedsWindow && condition.risksFirstEviction(replyBytes);
     const lacksRoom = exceedsWindow || memoryOf(size) > BYTES_IN_FLIGHT_MAX;
-    if (!fitsOneReply(size) || risksEviction || (lacksRoom && attempt === 1)) {
+    const risksDisconnect = replyBytes >= condition.lostReplyBytes;
+    if (!fitsOneReply(size) || risksEviction || risksDisconnect || (lacksRoom && attempt === 1)) {
       const found = await (type === 'string'
         ? this.#stringInPieces(key, size)
         : this.#collectionInPieces(reading, { ...size, type }));

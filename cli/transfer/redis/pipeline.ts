@@ -49,6 +49,9 @@ const CONNECT_ADVICE: readonly (readonly [RegExp, (role: Role) => string])[] = [
   [/^/, (role) => `check the URL, and that the ${role} is running`],
 ];
 
+/** The server has closed a connection on which it had replied. */
+export class ConnectionClosed extends UsageError {}
+
 export class Pipeline implements ConnectionHandler {
   readonly role: Role;
   /** The database that the server last confirmed. Only {@link select} changes it. */
@@ -114,7 +117,11 @@ export class Pipeline implements ConnectionHandler {
       const advice = CONNECT_ADVICE.find(([pattern]) => pattern.test(cause))![1](this.role);
       return this.#failWith(`cannot be reached: ${cause}`, advice);
     }
-    this.#failWith('closed the connection', this.#adviceOnSilence());
+    this.#failWith(
+      'closed the connection',
+      this.#adviceOnSilence(),
+      this.#hasReplied ? ConnectionClosed : UsageError,
+    );
   }
 
   #enqueue(commands: readonly Command[], resolve: Waiter['resolve'], reject: Waiter['reject']): void {
@@ -163,9 +170,9 @@ export class Pipeline implements ConnectionHandler {
       : 'if it requires TLS, use rediss://';
   }
 
-  #failWith(predicate: string, advice?: string): void {
+  #failWith(predicate: string, advice?: string, Failure = UsageError): void {
     const message = `the ${this.role} ${this.#options.address} ${predicate}`;
-    this.#fail(new UsageError(message, advice === undefined ? {} : { advice }));
+    this.#fail(new Failure(message, advice === undefined ? {} : { advice }));
   }
 
   #fail(error: UsageError): void {

@@ -62,7 +62,7 @@ export class RedisStore implements Store {
     return RedisFeed.open(this.server, {
       database: this.#scope.database,
       covers: (key) => this.covers(key),
-      readGroups: (key) => this.#reader.readGroups(key),
+      readGroups: (key) => this.server.repeating(() => this.#reader.readGroups(key)),
     });
   }
 
@@ -74,7 +74,10 @@ export class RedisStore implements Store {
   async #inDatabase(database: number, read: () => Promise<boolean>): Promise<boolean> {
     const { server } = this;
     try {
-      return (server.databases.has(database) || (await server.canSelect(database))) && (await read());
+      return (
+        (server.databases.has(database) || (await server.canSelect(database))) &&
+        (await server.repeating(read))
+      );
     } catch (error) {
       if (error instanceof KeyProblem && error.reason === 'source' && server.role === 'target')
         throw new KeyProblem('target', error.message);

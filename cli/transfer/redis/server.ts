@@ -1,18 +1,32 @@
-/** A connection to a running Redis or Valkey, which keeps the requests and replies in flight within the server's free memory. */
+/**
+ * A connection to a running Redis or Valkey, which keeps the requests and replies in flight within the server's free memory. A limit on
+ * its output buffers shows only when it closes the connection, so reads then continue on a new one, with a smaller window.
+ */
 
 import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
 import { Semaphore } from '../../../src/base/semaphore.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import { UsageError } from '../../usage-error.js';
 import type { StoreKey } from '../migration/store.js';
-import { checkRole, infoIn, ServerCondition } from './condition.js';
+import { checkRole, infoIn, ServerCondition, WINDOW_BYTES_MIN } from './condition.js';
 import { Dispatcher, type Request, SelectRefused } from './dispatcher.js';
-import { type Command, itemsIn, Pipeline, type PipelineOptions, type Role, stringIn } from './pipeline.js';
-import { type Login, logIn, type Survey, type SurveyOptions, survey } from './survey.js';
+import {
+  type Command,
+  ConnectionClosed,
+  itemsIn,
+  Pipeline,
+  type PipelineOptions,
+  type Role,
+  stringIn,
+} from './pipeline.js';
+import { type Login, logIn, runIdIn, type Survey, type SurveyOptions, survey } from './survey.js';
 
 export interface ServerOptions extends PipelineOptions, SurveyOptions {
   readonly login: Login | undefined;
   /** The user accepts that the fields of a hash lose their TTLs. */
   readonly dropsFieldTtls: boolean;
+  /** The connection is never replaced, because a write would lose its WATCH. */
+  readonly isWriter?: boolean;
 }
 
 /** The memory that the server needs for one word of a request or reply, beside its bytes. */
@@ -27,18 +41,32 @@ export function bytesOfCommands(commands: readonly Command[]): number {
   return bytes;
 }
 
+/** The connection has been replaced, and {@link RedisServer.repeating} starts the read again. */
+export class ReadLost extends UsageError {}
+
+interface Link {
+  readonly dispatcher: Dispatcher;
+  /** The estimated size of the replies that have not arrived. */
+  owedBytes: number;
+  /** Set once the server has closed the connection. Resolves with the error for its requests. */
+  ending?: Promise<UsageError>;
+}
+
 export class RedisServer {
+  /** How often the connection has been replaced, which ends any WATCH. */
+  reconnections = 0;
   readonly role: Role;
   /** The databases that are known to have had keys. The owner adds to them. */
   readonly databases: Set<number>;
   readonly survey: Survey;
   readonly checksFieldTtls: boolean;
   readonly condition: ServerCondition;
-  readonly #dispatcher: Dispatcher;
   readonly #options: ServerOptions;
   readonly #window: Semaphore;
   readonly #selectable = new Map<number, Promise<boolean>>();
   readonly #used = new Set<number>();
+  #link: Link;
+  #isClosed = false;
   #checkedAtMs: number;
 
   private constructor(
@@ -48,7 +76,7 @@ export class RedisServer {
   ) {
     this.role = pipeline.role;
     this.databases = new Set(found.survey.databases.map(({ number }) => number));
-    this.#dispatcher = new Dispatcher(pipeline);
+    this.#link = { dispatcher: new Dispatcher(pipeline), owedBytes: 0 };
     this.#options = options;
     this.checksFieldTtls = found.survey.hasFieldTtls && !options.dropsFieldTtls;
     this.survey = found.survey;
@@ -78,7 +106,7 @@ export class RedisServer {
   /**
    * Runs the commands back to back in one database, once they and `replyBytes` fit the server's window. Redis evicts
    * before each command, so commands that exceed the window run alone, and only the last may have a large reply.
-   * @throws SelectRefused; UsageError if the connection has failed.
+   * @throws SelectRefused or ReadLost; UsageError if the connection has failed.
    */
   send(database: Request['database'], commands: readonly Command[], replyBytes = 0): Promise<Reply[]> {
     return this.#send({ database, commands }, replyBytes);
@@ -89,8 +117,19 @@ export class RedisServer {
     return this.#send({ database, commands, isTransaction: true }, 0);
   }
 
+  /** Runs `read` again whenever the connection is replaced under it, so that it can plan for the smaller window. */
+  async repeating<T>(read: () => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await read();
+      } catch (error) {
+        if (!(error instanceof ReadLost)) throw error;
+      }
+    }
+  }
+
   /** Opens another connection with the same login. The caller must close it. @throws UsageError */
-  async connectAgain(onPush: (push: Reply) => void): Promise<Pipeline> {
+  async connectAgain(onPush: (push: Reply) => void = () => {}): Promise<Pipeline> {
     const pipeline = new Pipeline({ ...this.#options, onPush });
     await logIn(pipeline, this.#options.login).catch((error: unknown) => {
       pipeline.close();
@@ -117,10 +156,10 @@ export class RedisServer {
   /** Updates the condition. @throws UsageError if the server has become stale, or the connection has failed. */
   async check(): Promise<void> {
     this.#checkedAtMs = this.#options.clock.monotonicMs();
-    if (this.survey.usesRole) checkRole((await this.send(undefined, [['ROLE']]))[0]);
+    if (this.survey.usesRole) checkRole(await this.#ask('ROLE'));
     // Each denied command would count in the server's ACL log.
     if (!this.survey.hasInfo) return;
-    this.condition.update((await this.send(undefined, [['INFO']], INFO_BYTES))[0]);
+    this.condition.update(await this.#ask('INFO', INFO_BYTES));
     this.#window.resize(this.condition.windowBytes);
   }
 
@@ -147,19 +186,60 @@ export class RedisServer {
   }
 
   close(): void {
-    this.#dispatcher.close();
+    this.#isClosed = true;
+    this.#link.dispatcher.close();
+  }
+
+  async #ask(command: string, replyBytes = 0): Promise<Reply | undefined> {
+    return (await this.repeating(() => this.send(undefined, [[command]], replyBytes)))[0];
   }
 
   #send(request: Request, replyBytes: number): Promise<Reply[]> {
-    return this.#window.run(replyBytes + bytesOfCommands(request.commands), () =>
-      this.#dispatcher.send(request),
-    );
+    // A request that waits for the window was planned for this connection, and fails with it.
+    const link = this.#link;
+    return this.#window.run(replyBytes + bytesOfCommands(request.commands), async () => {
+      link.owedBytes += replyBytes;
+      try {
+        return await link.dispatcher.send(request);
+      } catch (error) {
+        if (!(error instanceof ConnectionClosed)) throw error;
+        link.ending ??= this.#onClosed(error, link.owedBytes);
+        throw await link.ending;
+      } finally {
+        link.owedBytes -= replyBytes;
+      }
+    });
+  }
+
+  async #onClosed(error: ConnectionClosed, owedBytes: number): Promise<UsageError> {
+    if (this.#options.isWriter || owedBytes <= WINDOW_BYTES_MIN) return error;
+    let pipeline: Pipeline | undefined;
+    const { runId } = this.survey;
+    const advice = 'check its log, and raise its client-output-buffer-limit if that was exceeded';
+    if (runId === undefined) return new UsageError(error.message, { advice });
+    try {
+      pipeline = await this.connectAgain();
+      const [info] = await pipeline.send([['INFO'], ...(this.#options.isShard ? [['READONLY']] : [])]);
+      // A SCAN cursor is valid only in the process that issued it.
+      if (runIdIn(infoIn(info)) !== runId || this.#isClosed) return error;
+      if (!this.condition.shrinkWindow(owedBytes)) return new UsageError(error.message, { advice });
+      this.#window.resize(this.condition.windowBytes);
+      this.#link = { dispatcher: new Dispatcher(pipeline), owedBytes: 0 };
+      this.reconnections += 1;
+      pipeline = undefined;
+      return new ReadLost(error.message, { advice });
+    } catch (failure) {
+      if (failure instanceof UsageError) return error;
+      throw failure;
+    } finally {
+      pipeline?.close();
+    }
   }
 
   /** @throws SelectRefused unless the connection can switch between this database and those used so far. */
   async #use(database: number): Promise<void> {
     const { returnError } = this.survey;
-    if (database !== 0) await this.send(database, []);
+    if (database !== 0) await this.repeating(() => this.send(database, []));
     this.#used.add(database);
     if (returnError !== undefined && this.#used.has(0) && this.#used.size > 1)
       throw new SelectRefused(this.role, 0, returnError);
@@ -167,8 +247,10 @@ export class RedisServer {
 
   /** Asks for as many keys of `keyBytes` as fit the window, and reserves room for longer ones. */
   #scan(database: number, cursor: string, keyBytes: number): Promise<Reply[]> {
-    const count = Math.min(SCAN_COUNT_MAX, Math.ceil(this.condition.windowBytes / (keyBytes + WORD_BYTES)));
-    const page = this.send(database, [['SCAN', cursor, 'COUNT', String(count)]], count * KEY_BYTES_MAX);
+    const page = this.repeating(() => {
+      const count = Math.min(SCAN_COUNT_MAX, Math.ceil(this.condition.windowBytes / (keyBytes + WORD_BYTES)));
+      return this.send(database, [['SCAN', cursor, 'COUNT', String(count)]], count * KEY_BYTES_MAX);
+    });
     // The failure is thrown when the caller asks for that page, if it ever does.
     page.catch(() => {});
     return page;

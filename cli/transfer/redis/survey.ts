@@ -106,13 +106,17 @@ export async function survey(pipeline: Pipeline, info: string, options: SurveyOp
     version:
       Number.parseFloat(/^redis_version:(.*)/m.exec(info)?.[1] ?? fieldIn(hello, 'version') ?? '') ||
       undefined,
-    runId: /^run_id:(\w+)/m.exec(info)?.[1],
+    runId: runIdIn(info),
     functionLibraries:
       functions?.type === 'array' ? functions.items.length : (numberIn(info, 'number_of_libraries') ?? 0),
     isNode: /^server_name:quoral/im.test(info),
     warnings:
       pipeline.role === 'target' ? [] : [...memoryWarnings(info), ...(isLinkKnown ? [] : [LINK_WARNING])],
   };
+}
+
+export function runIdIn(info: string): string | undefined {
+  return /^run_id:(\w+)/m.exec(info)?.[1];
 }
 
 function requireScan(role: Role, error: string | undefined): void {
