@@ -9,6 +9,7 @@ import { readPassword, resolveTls, type TlsFlags } from '../../access.js';
 import type { Session } from '../../session.js';
 import { UsageError } from '../../usage-error.js';
 import { levelError, type Retries } from '../cluster-keys.js';
+import { userWithRules } from '../cluster-view.js';
 import { type Role, stringIn } from '../redis/pipeline.js';
 import { RedisStore } from '../redis/redis-store.js';
 import { RedisTarget } from '../redis/redis-target.js';
@@ -18,6 +19,7 @@ import type { RedisUrl } from '../redis/url.js';
 import { ClusterStore, DEFAULT_LIMITS } from './cluster-store.js';
 import type { Mode } from './copier.js';
 import type { Scope, Sides, StoreKey } from './store.js';
+import { TrialCluster } from './trial-cluster.js';
 
 export interface SidesOptions {
   /** Of Redis. */
@@ -53,7 +55,9 @@ export async function openSides(
 ): Promise<OpenSides> {
   const { role, mode, scope, follows, retries, replaces } = options;
   const servers: RedisServer[] = [];
+  let trial: TrialCluster | undefined;
   const close = () => {
+    trial?.close();
     for (const server of servers) server.close();
   };
   try {
@@ -64,7 +68,10 @@ export async function openSides(
     const limits = await limitsOf(session, role === 'source' && mode === 'dry-run');
     const hasCluster = limits !== DEFAULT_LIMITS;
     const reader = follows && hasCluster ? await withMajorityReads(session) : session;
-    const cluster = new ClusterStore(reader, { limits, scope, retries, isSource: role === 'target' });
+    const clusterOptions = { limits, scope, retries, isSource: role === 'target' };
+    if (role === 'source' && mode === 'dry-run' && hasCluster && (await userWithRules(session)))
+      trial = await TrialCluster.open(reader, clusterOptions);
+    const cluster = trial ?? new ClusterStore(reader, clusterOptions);
     const collectionBytesMax = limits.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
     const reading = { scope, collectionBytesMax, canWait: follows };
     const common = { redis, hasCluster, close };
@@ -80,6 +87,8 @@ export async function openSides(
     const target = new RedisTarget(session, redis, {
       ...reading,
       replaces,
+      isDryRun: mode === 'dry-run',
+      hasGuards: !replaces || follows,
       leftovers,
       writer: await connect(true),
     });

@@ -14,11 +14,15 @@ import { RedisStore, type RedisStoreOptions } from './redis-store.js';
 import { bytesOfCommands, type RedisServer } from './server.js';
 import { commandsToBuild } from './value-commands.js';
 import { requireNoError, WriteBatches } from './write-batches.js';
+import { WriteTrial } from './write-trial.js';
 
 export interface RedisTargetOptions extends RedisStoreOptions {
   /** A second connection, because the transaction of a read would end the WATCH of a write. */
   readonly writer: RedisServer;
   readonly replaces: boolean;
+  readonly isDryRun: boolean;
+  /** Whether the run needs WATCH, for a write that must not replace, or for a delete. */
+  readonly hasGuards: boolean;
   /** The temporary keys that a failed connection could not delete. The next connection deletes them. */
   readonly leftovers: Set<StoreKey>;
 }
@@ -39,6 +43,8 @@ export class RedisTarget extends RedisStore implements Target {
   readonly #writer: RedisServer;
   readonly #batches: WriteBatches;
   readonly #leftovers: Set<StoreKey>;
+  readonly #trial: WriteTrial | undefined;
+  readonly #hasGuards: boolean;
 
   constructor(session: Session, server: RedisServer, options: RedisTargetOptions) {
     super(session, server, options);
@@ -48,13 +54,17 @@ export class RedisTarget extends RedisStore implements Target {
     this.#clock = session.clock;
     this.#writer = options.writer;
     this.#leftovers = options.leftovers;
+    this.#trial = options.isDryRun ? new WriteTrial(server) : undefined;
+    this.#hasGuards = options.hasGuards;
     this.#batches = new WriteBatches(options.writer, session.clock);
   }
 
-  async requireStorable({ database }: StoreKey, { value }: KeyState): Promise<void> {
+  async requireStorable(key: StoreKey, state: KeyState): Promise<void> {
+    const [{ database }, { value }] = [key, state];
     if (typeOfAny(value) === 'stream' && this.#version < STREAMS_VERSION_MIN)
       throw new KeyProblem('type', `a stream needs Redis ${STREAMS_VERSION_MIN} or later`);
-    if (await this.server.canSelect(database)) return;
+    if (await this.server.canSelect(database))
+      return this.#trial?.require(key, this.#trialCommands(key, state));
     const remedy = `copy it into another with --db ${database} and redis://HOST/DATABASE`;
     throw new KeyProblem('database', `the target refused SELECT ${database}; ${remedy}`);
   }
@@ -72,11 +82,9 @@ export class RedisTarget extends RedisStore implements Target {
         key,
         guard: this.replaces ? undefined : guard,
         bytes: bytesOfCommands(building),
-        commands: () => [['UNLINK', key.name], ...building, this.#expiryOf(key, state)],
+        commands: () => this.#replacement(key, state, building),
       });
-    // A transaction does not undo its earlier commands if one fails, as those of a stream can.
-    if (value instanceof Uint8Array || (value.length <= STEP_BYTES && value.type !== 'stream'))
-      return commit([...commandsToBuild(key.name, value, this)]);
+    if (isBuiltInPlace(value)) return commit([...commandsToBuild(key.name, value, this)]);
     const temporary = { database: key.database, name: TEMPORARY_PREFIX + randomUUID() };
     let outcome: 'written' | 'refused' | undefined;
     try {
@@ -107,6 +115,24 @@ export class RedisTarget extends RedisStore implements Target {
     this.#leftovers.delete(temporary);
   }
 
+  /** Includes each kind of command that {@link write} would send. */
+  *#trialCommands(key: StoreKey, state: KeyState): Generator<Command> {
+    if (this.#hasGuards) yield ['WATCH', key.name];
+    if (isBuiltInPlace(state.value))
+      return yield* this.#replacement(key, state, commandsToBuild(key.name, state.value, this));
+    const temporary = TEMPORARY_PREFIX + randomUUID();
+    for (const step of stepsOf(commandsToBuild(temporary, state.value, this))) {
+      yield* checkedStep(temporary, step);
+      // Only a stream has other commands in its later steps.
+      if (typeOfAny(state.value) !== 'stream') break;
+    }
+    yield* this.#replacement(key, state, [['RENAME', temporary, key.name]]);
+  }
+
+  #replacement(key: StoreKey, state: KeyState, building: Iterable<Command>): Command[] {
+    return [['UNLINK', key.name], ...building, this.#expiryOf(key, state)];
+  }
+
   #expiryOf({ name }: StoreKey, { endsAtMs }: KeyState): Command {
     const ttlMs = Math.ceil(endsAtMs - this.#clock.monotonicMs());
     return Number.isFinite(ttlMs) ? ['PEXPIRE', name, String(ttlMs)] : ['PERSIST', name];
@@ -116,8 +142,7 @@ export class RedisTarget extends RedisStore implements Target {
   async #build({ database, name }: StoreKey, value: AnyValue, onBytes: OnBytes | undefined): Promise<void> {
     let [doneBytes, isFirst] = [0, true];
     for (const step of stepsOf(commandsToBuild(name, value, this))) {
-      const commands = [['EXISTS', name], ...step, ['PEXPIRE', name, TEMPORARY_TTL_MS]];
-      const results = await this.#batches.runUnwatched(database, commands);
+      const results = await this.#batches.runUnwatched(database, checkedStep(name, step));
       requireNoError(results);
       if (!isFirst && integerIn(results[0]) === 0)
         throw new KeyProblem('target', 'the target lost the value while it was written; raise its maxmemory');
@@ -126,6 +151,15 @@ export class RedisTarget extends RedisStore implements Target {
       onBytes?.('written', doneBytes, value.length);
     }
   }
+}
+
+/** A transaction does not undo its earlier commands if one fails, as those of a stream can. */
+function isBuiltInPlace(value: AnyValue): boolean {
+  return value instanceof Uint8Array || (value.length <= STEP_BYTES && value.type !== 'stream');
+}
+
+function checkedStep(name: string, step: readonly Command[]): Command[] {
+  return [['EXISTS', name], ...step, ['PEXPIRE', name, TEMPORARY_TTL_MS]];
 }
 
 function* stepsOf(commands: Iterable<Command>): Generator<Command[]> {

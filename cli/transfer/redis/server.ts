@@ -131,10 +131,7 @@ export class RedisServer {
   /** Opens another connection with the same login. The caller must close it. @throws UsageError */
   async connectAgain(onPush: (push: Reply) => void = () => {}): Promise<Pipeline> {
     const pipeline = new Pipeline({ ...this.#options, onPush });
-    await logIn(pipeline, this.#options.login).catch((error: unknown) => {
-      pipeline.close();
-      throw error;
-    });
+    await logIn(pipeline, this.#options.login);
     return pipeline;
   }
 

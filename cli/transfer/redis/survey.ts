@@ -59,12 +59,13 @@ const LINK_WARNING = 'cannot check whether the source is a stale replica; allow 
 /** A server that accepts more database numbers than this probably ignores SELECT. */
 const DATABASES_PROBED_MAX = 1024;
 
-/** @throws UsageError */
+/** @throws UsageError, after it has closed the pipeline. */
 export async function logIn(pipeline: Pipeline, login: Login | undefined): Promise<void> {
   if (login === undefined) return;
   const words = login.username === undefined ? [login.password] : [login.username, login.password];
   const error = errorOf((await pipeline.send([['AUTH', ...words.map((word) => latin1(word))]]))[0]);
   if (error === undefined) return;
+  pipeline.close();
   if (/no password is set|without any password/.test(error))
     throw new UsageError(`the ${pipeline.role} has no password`, {
       advice: 'give none, or name a user in the URL',
