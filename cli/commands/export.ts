@@ -12,10 +12,12 @@ import type { ScanEntry } from '../client.js';
 import { errorLine, viewError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { type Progress, startProgress } from '../output/progress.js';
+import { writeWarning } from '../output/warning.js';
 import { DONE, type ExitCode, FAILED, nextTurn, readOptions, type Session } from '../session.js';
 import { decodeArgument, shortKey } from '../text/byte-encoding.js';
 import { clientKey, type Retries, scanCluster, withAttempts } from '../transfer/cluster-keys.js';
 import { readWhole, valueIn, type WholeEntry } from '../transfer/cluster-values.js';
+import { FILTERED, viewWarning } from '../transfer/cluster-view.js';
 import {
   type ExportFormat,
   formatOfPath,
@@ -54,13 +56,16 @@ export async function exportRecords(
   const { output, clock } = session;
   const startedMs = clock.monotonicMs();
   const isToFile = path !== '-';
+  const writer = writerOf(session, path, options);
+  const prefix = decodeArgument(options.prefix ?? '', session.settings.keys, 'prefix');
+  const wasFiltered = await warnOfView(session, prefix);
   // A progress bar would be mixed with the data on the terminal.
   const quiet = options.quiet || (!isToFile && output.isTerminal);
   const progress = startProgress({ output, clock, label: 'export', totalBytes: undefined, quiet });
   const exported = { records: 0, bytes: 0 };
   try {
-    const records = scanRecords(session, options, progress);
-    const batches = batchesOf(records, writerOf(session, path, options), exported);
+    const records = scanRecords(session, prefix, options, progress);
+    const batches = batchesOf(records, writer, exported);
     if (isToFile) await writeFile(session, path, batches, { exported, progress });
     else await writeAll(batches, (data) => output.write(data), { exported, progress });
   } finally {
@@ -70,8 +75,16 @@ export async function exportRecords(
     output.note(`kvcli: export interrupted after ${plural(exported.records, 'record')}`);
     return FAILED;
   }
-  await summarize(session, { ...exported, elapsedMs: clock.monotonicMs() - startedMs, isToFile });
+  const filtered = wasFiltered || (await warnOfView(session, prefix));
+  await summarize(session, { ...exported, elapsedMs: clock.monotonicMs() - startedMs, isToFile, filtered });
   return DONE;
+}
+
+/** Resolves with whether the user's rules may hide keys from the export. */
+async function warnOfView(session: Session, prefix: Uint8Array): Promise<boolean> {
+  const warning = await viewWarning(session, session.db, prefix);
+  if (warning !== undefined) writeWarning(session, warning);
+  return warning !== undefined;
 }
 
 interface Counting {
@@ -107,18 +120,18 @@ function forTable({ head, line }: RecordWriter, database: number): RecordWriter 
 
 async function* scanRecords(
   session: Session,
+  prefix: Uint8Array,
   options: ExportOptions,
   progress: Progress,
 ): AsyncGenerator<RecordLine> {
   const { settings } = session;
-  const prefix =
-    options.prefix === undefined ? {} : { prefix: decodeArgument(options.prefix, settings.keys, 'prefix') };
+  const range = prefix.length === 0 ? {} : { prefix };
   const onRetry = (error: unknown) => {
     if (!options.quiet && !settings.json)
       progress.note(`kvcli: retrying after ${errorLine(viewError(error, 'reads'), 'reads')}`);
   };
   const retries = { attempts: options.attempts, onRetry };
-  for await (const entry of scanCluster(session, retries, { ...prefix, values: true })) {
+  for await (const entry of scanCluster(session, retries, { ...range, values: true })) {
     const { db = 0, key, expiresAtMs } = entry;
     if (entry.isTooLarge) yield* largeRecords(session, { retries, progress }, entry);
     else yield { key, db, value: valueIn(entry), expiresAtMs };
@@ -200,10 +213,18 @@ async function writeAll(
 
 function summarize(
   { output, settings }: Session,
-  { records, bytes, elapsedMs, isToFile }: Exported & { elapsedMs: number; isToFile: boolean },
+  {
+    records,
+    bytes,
+    elapsedMs,
+    isToFile,
+    filtered,
+  }: Exported & { filtered: boolean; elapsedMs: number; isToFile: boolean },
 ): Promise<void> | void {
   const text = `exported ${plural(records, 'record')}, ${formatBytes(bytes)}, in ${formatDuration(elapsedMs)}`;
-  const line = settings.json ? JSON.stringify({ records, bytes, elapsedMs: Math.round(elapsedMs) }) : text;
+  const line = settings.json
+    ? JSON.stringify({ records, bytes, elapsedMs: Math.round(elapsedMs), filtered })
+    : text + (filtered ? `; ${FILTERED}` : '');
   // Standard output carries the data when there is no file.
   if (!isToFile) return output.note(line);
   return settings.json ? writeJson(output, JSON.parse(line)) : writeLine(output, line);

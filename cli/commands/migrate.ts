@@ -14,6 +14,7 @@ import { Migration, type MigrationOptions, workOf } from '../transfer/migration/
 import { type OpenSides, openSides, type SidesOptions } from '../transfer/migration/open-sides.js';
 import { type Outcome, report, type Tally } from '../transfer/migration/report.js';
 import type { Scope, Store, StoreKey } from '../transfer/migration/store.js';
+import { clusterViewWarning, redisViewWarning } from '../transfer/migration/views.js';
 import { parseRedisUrl, type RedisUrl } from '../transfer/redis/url.js';
 import { UsageError } from '../usage-error.js';
 import { checkRejects, type RejectsOptions } from './import.js';
@@ -69,6 +70,7 @@ class Run {
   /** The evictions that earlier connections saw. */
   #evicted = 0;
   #resent = 0;
+  #isFiltered = false;
 
   constructor(session: Session, options: MigrateOptions & Omit<SidesOptions, 'retries'>, findings: Findings) {
     this.#session = session;
@@ -92,8 +94,12 @@ class Run {
       if (!sides.hasCluster)
         this.#warn(`cannot connect to the cluster at ${hosts.join(', ')}, so the default limits apply`);
       this.#warnOfReplica();
+      this.#warnOfView(await redisViewWarning(sides.redis, this.#options));
+      this.#warnOfView(await clusterViewWarning(this.#session, sides, this.#options));
       if (follows && !this.#options.isShard && sides.hasCluster) await this.#warnOfKeysIn(sides.target);
       const tally = await (request === undefined ? this.#runOnce(sides) : this.#follow(sides, request));
+      if (tally.stopped === undefined && !this.#isFiltered)
+        this.#warnOfView(await clusterViewWarning(this.#session, sides, this.#options));
       const compatibility = await this.#checkCompatibility(tally);
       const { condition } = this.#sides!.redis;
       for (const warning of condition.warnings()) this.#warn(warning);
@@ -105,6 +111,7 @@ class Run {
         compatibility,
         findings: this.#findings,
         warnings: [...this.#warnings],
+        filtered: this.#isFiltered,
         evicted: condition.evicted === undefined ? undefined : condition.evicted + this.#evicted,
         resent: this.#resent,
         elapsedMs: clock.monotonicMs() - startedMs,
@@ -170,6 +177,12 @@ class Run {
         return this.#warn(
           `${target.name} is not empty, and --follow deletes only what it has written; remove any keys of a rehearsal or an earlier move first`,
         );
+  }
+
+  #warnOfView(warning: string | undefined): void {
+    if (warning === undefined) return;
+    this.#isFiltered = true;
+    this.#warn(warning);
   }
 
   #warnOfReplica(): void {

@@ -6,6 +6,7 @@ import { VALUE_TYPES, type ValueType } from '../../../src/collections/collection
 import { errorLine, viewError } from '../../output/error-view.js';
 import { writeJson, writeLine } from '../../output/output.js';
 import type { Session } from '../../session.js';
+import { FILTERED } from '../cluster-view.js';
 import type { Compatibility } from '../compatibility/compatibility.js';
 import type { Role } from '../redis/pipeline.js';
 import type { Mode } from './copier.js';
@@ -39,6 +40,8 @@ export interface Outcome {
   readonly compatibility: Compatibility | undefined;
   readonly findings: Findings;
   readonly warnings: readonly string[];
+  /** Access rules may have hidden keys from the run. */
+  readonly filtered: boolean;
   /** The keys that Redis evicted during the run, if it tells. */
   readonly evicted: number | undefined;
   /** The requests to the cluster that were retried. */
@@ -79,6 +82,7 @@ function jsonOf({
   compatibility,
   findings,
   warnings,
+  filtered,
   evicted,
   resent,
   elapsedMs,
@@ -94,6 +98,7 @@ function jsonOf({
     resent,
     elapsedMs: Math.round(elapsedMs),
     stopped: tally.stopped ?? null,
+    filtered,
     ...tally.follow,
     ...(compatibility && { compatibility }),
     warnings,
@@ -103,7 +108,7 @@ function jsonOf({
 
 async function writeText(
   session: Session,
-  { mode, role, tally, findings, evicted, resent, elapsedMs }: Outcome,
+  { mode, role, tally, findings, filtered, evicted, resent, elapsedMs }: Outcome,
 ): Promise<void> {
   const [{ output }, { follow }] = [session, tally];
   for (const finding of findings.listed)
@@ -131,6 +136,7 @@ async function writeText(
     );
   if (tally.stopped !== undefined) parts.push(red('incomplete'));
   else if (findings.total === 0) parts.push(words.noneFailed);
+  if (filtered) parts.push(FILTERED);
   await writeLine(output, parts.join('; '));
 }
 
