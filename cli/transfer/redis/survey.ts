@@ -110,7 +110,7 @@ export async function survey(pipeline: Pipeline, info: string, options: SurveyOp
     runId: runIdIn(info),
     functionLibraries:
       functions?.type === 'array' ? functions.items.length : (numberIn(info, 'number_of_libraries') ?? 0),
-    isNode: /^server_name:quoral/im.test(info),
+    isNode: isNode(info),
     warnings:
       pipeline.role === 'target' ? [] : [...memoryWarnings(info), ...(isLinkKnown ? [] : [LINK_WARNING])],
   };
@@ -118,6 +118,10 @@ export async function survey(pipeline: Pipeline, info: string, options: SurveyOp
 
 export function runIdIn(info: string): string | undefined {
   return /^run_id:(\w+)/m.exec(info)?.[1];
+}
+
+function isNode(info: string): boolean {
+  return /^server_name:quoral/im.test(info);
 }
 
 function requireScan(role: Role, error: string | undefined): void {
@@ -153,7 +157,10 @@ export function databasesIn(info: string): Database[] {
 }
 
 async function databasesOf(pipeline: Pipeline, info: string, options: SurveyOptions): Promise<Database[]> {
-  if (options.database === undefined && /^# Keyspace/m.test(info)) return databasesIn(info);
+  const listed = databasesIn(info);
+  // A node also lists none if too few members respond in time.
+  const mayBeUncounted = listed.length === 0 && isNode(info) && pipeline.role === 'source';
+  if (options.database === undefined && /^# Keyspace/m.test(info) && !mayBeUncounted) return listed;
   if (options.database === undefined) return probeDatabases(pipeline, options);
   const found = await probeDatabase(pipeline, options.database);
   if (typeof found === 'string')
@@ -176,7 +183,7 @@ async function probeDatabases(pipeline: Pipeline, { isShard }: SurveyOptions): P
     break;
   }
   throw new UsageError(
-    `cannot list the databases of the ${pipeline.role}: INFO is unavailable, and ${cause}`,
+    `cannot list the databases of the ${pipeline.role}: INFO does not show them, and ${cause}`,
     {
       advice: 'allow INFO or SELECT, or name one database in the URL, as in redis://HOST/0',
     },

@@ -110,6 +110,17 @@ t.test(
   },
 );
 
+t.test('a node that could not count its keys is not taken for empty', async (t) => {
+  const replies = {
+    INFO: bulk('server_name:quoral\r\n# Keyspace\r\n'),
+    SCAN: scanOf('0', 'k'),
+    TYPE: '+none\r\n',
+    SELECT: '+OK\r\n',
+    'SELECT 2': '-ERR DB index is out of range\r\n',
+  };
+  t.equal((await dryRun(replies, 'redis://source')).json().keys, 2);
+});
+
 t.test('a replica whose primary is silent gets a warning before its link times out', async (t) => {
   const INFO = bulk('master_link_status:up\r\nmaster_last_io_seconds_ago:40\r\n');
   const { json } = await dryRun({ INFO, SCAN: scanOf('0') });
