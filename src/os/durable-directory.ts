@@ -42,8 +42,11 @@ export async function syncDirectory(path: string): Promise<void> {
   }
 }
 
-/** Windows cannot fsync a directory, and neither can some network and FUSE file systems. */
+/**
+ * Windows cannot fsync a directory, and neither can some network and FUSE file systems. EBADF comes from those that fsync only
+ * descriptors that are open for writing, which a directory never is.
+ */
 function isUnsupported({ code }: NodeJS.ErrnoException): boolean {
-  if (code === 'EINVAL' || code === 'ENOTSUP') return true;
+  if (code === 'EINVAL' || code === 'ENOTSUP' || code === 'ENOSYS' || code === 'EBADF') return true;
   return process.platform === 'win32' && (code === 'EPERM' || code === 'EISDIR');
 }

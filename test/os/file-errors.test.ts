@@ -165,6 +165,9 @@ t.test('a directory fsync may be unsupported, but must not fail', async (t) => {
   const cases = [
     ['win32', 'EPERM', true],
     ['linux', 'EINVAL', true],
+    ['linux', 'EBADF', true],
+    ['linux', 'ENOSYS', true],
+    ['linux', 'EIO', false],
     ['linux', 'EPERM', false],
     ['win32', 'EIO', false],
   ] as const;
