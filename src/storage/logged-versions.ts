@@ -23,6 +23,7 @@ import {
   writeHeader,
 } from '../version/record.js';
 import { RecordRef } from '../version/record-ref.js';
+import { isSharedVersion } from '../version/version.js';
 import { SecretHash } from './secret-hash.js';
 import { TableMemory } from './table-memory.js';
 import { finish } from './tree-hash.js';
@@ -93,8 +94,9 @@ export class LoggedVersions {
     return true;
   }
 
-  /** Whether a key with this hash has this version. The key itself is not needed, because no version is issued twice. */
+  /** Whether the key with this hash has this version. The version must identify the key, so a shared one is never found. */
   has(hashHi: number, hashLo: number, time: number, node: number): boolean {
+    if (isSharedVersion(node)) return false;
     const table = this.#tables[slotOf(hashHi)];
     const at = table === undefined ? -1 : table.find(this.#tagOf(hashLo));
     return at >= 0 && table!.words[at + NODE] === (node | 0) && timeAt(table!.words, at) === time;

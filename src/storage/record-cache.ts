@@ -30,6 +30,7 @@ import {
 import { discardBuffer, returnableBuffer } from '../base/returnable-memory.js';
 import { KeyRef } from '../ring/key-ref.js';
 import { RECORD_PREFIX_BYTES, recordNode, recordTime } from '../version/record.js';
+import { isSharedVersion } from '../version/version.js';
 import { HashIndex } from './hash-index.js';
 
 export interface RecordCacheOptions {
@@ -185,11 +186,12 @@ export class RecordCache {
   }
 
   /**
-   * Finds an entry by key hash and version, or returns −1. The key itself is not needed, because no version is issued
-   * twice.
+   * Finds an entry by key hash and version, or returns −1. The version must identify the key, so a shared one is never
+   * found.
    * @returns a handle, as {@link find} does.
    */
   findVersion(hashHi: number, hashLo: number, time: number, node: number): number {
+    if (isSharedVersion(node)) return -1;
     const index = this.#index;
     for (let slot = index.first(hashLo); slot >= 0; slot = index.next(slot, hashLo)) {
       const handle = index.positionAt(slot) * 8;

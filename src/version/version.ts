@@ -36,6 +36,17 @@ export const VERSION_BYTES = 12;
 /** The lowest bit of a version's node: set in the expired form of a record. */
 export const EXPIRED_BIT = 1;
 
+/** The node field of a flush's tombstones: the highest that is no expired form. */
+export const FLUSH_NODE = 0xffff_fffe;
+
+/**
+ * Whether several keys may have a version with this node field. Any other version belongs to one key, so a lookup by hash and
+ * version cannot find the wrong record (`src/docs/invariants.md`).
+ */
+export function isSharedVersion(node: number): boolean {
+  return node === FLUSH_NODE;
+}
+
 export interface Version {
   readonly time: number;
   readonly node: number;

@@ -1,14 +1,9 @@
 /** What the store answers from: the cache, the queue beside it, the engine, and nothing when the record is corrupt. */
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import {
-  COLD,
-  COMMITTED,
-  CORRUPT,
-  MISSING,
-  QUEUED,
-  type RecordStore,
-} from '../../src/storage/record-store.js';
+import { flushVersion } from '../../src/replication/coordinator/flush-fences.js';
+import { LoggedVersions } from '../../src/storage/logged-versions.js';
+import { COLD, COMMITTED, CORRUPT, MISSING, QUEUED, RecordStore } from '../../src/storage/record-store.js';
 import { encodeRecord, recordTime } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from '../replication/replica-rig.js';
@@ -337,3 +332,31 @@ t.test('reads from the page cache are limited per turn, by count and by size', a
     t.matchStrict(find(store, keys[perTurn]!, true), /^committed/);
   }
 });
+
+async function withLoggedVersions(): Promise<{ store: RecordStore; versions: LoggedVersions }> {
+  const versions = new LoggedVersions(new SeededRandom(1));
+  versions.limitBytes = Infinity;
+  return { store: new RecordStore({ ...(await replicaRig()), versions }), versions };
+}
+
+function tombstoneOf(time: number, node: number): Uint8Array {
+  return encodeRecord({ time, node, tombstone: true, expiryMs: 0, value: new Uint8Array(0) }, HASH_LO);
+}
+
+t.test(
+  'a lookup without the key finds no tombstone of a flush, which may be that of another key',
+  async (t) => {
+    const { store, versions } = await withLoggedVersions();
+    const cases = [
+      [2, true],
+      [3, true],
+      [flushVersion(10).node, false],
+    ] as const;
+    for (const [node, isFound] of cases) {
+      store.put(HASH_HI, HASH_LO, keyRef('k').bytes, 0, 1, new RecordRef().setWhole(tombstoneOf(10, node)));
+      versions.set(keyRef('k'), tombstoneOf(10, node), 0);
+      t.equal(store.findCachedVersion(HASH_HI, HASH_LO, 10, node), isFound, 'cached');
+      t.equal(store.hasLogged(HASH_HI, HASH_LO, 10, node), isFound, 'logged');
+    }
+  },
+);

@@ -8,6 +8,7 @@ import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { isExpired, isProvisional, isTombstone, recordNode, recordTime } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
+import { isSharedVersion } from '../../version/version.js';
 import { COMPARED_MAX, isComparedShape, isSame, VersionList } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
 import type { Placement, ReplicaPeer, Responder } from '../peer.js';
@@ -43,10 +44,14 @@ export interface ComparisonListener {
   onDone(comparison: Comparison): void;
 }
 
-/** Only an individual read waits for an intent, and learns the GC watermark. */
+/**
+ * Only an individual read waits for an intent, learns the GC watermark, and names its key. Without the key, a peer of 0.5.0 would
+ * confirm a shared version from another key's tombstone.
+ */
 function isResultFor(responder: Responder, { bytes, start }: RecordBytes): boolean {
   if (isProvisional(bytes, start)) return responder.onIntent !== undefined;
-  return !isTombstone(bytes, start) || responder.onWatermark === undefined;
+  if (!isTombstone(bytes, start)) return true;
+  return responder.onWatermark === undefined && !isSharedVersion(recordNode(bytes, start));
 }
 
 export class Comparison implements InFlight {
