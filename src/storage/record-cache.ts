@@ -186,6 +186,14 @@ export class RecordCache {
   }
 
   /**
+   * Call this before a {@link put} whose key was looked up elsewhere. A put recognizes the key of the last {@link find} by its
+   * position and hash, but a reused buffer may now hold another key with that hash.
+   */
+  forgetLastFind(): void {
+    this.#lastKey = undefined;
+  }
+
+  /**
    * Finds an entry by key hash and version, or returns −1. The version must identify the key, so a shared one is never
    * found.
    * @returns a handle, as {@link find} does.

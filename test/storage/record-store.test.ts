@@ -360,3 +360,15 @@ t.test(
     }
   },
 );
+
+t.test('an overwrite spares a key with the same hash that was just read from the same buffer', async (t) => {
+  const { store, versions } = await withLoggedVersions();
+  put(store, 'k', 'a');
+  versions.set(keyRef('l'), tombstoneOf(5, 2), 0);
+  const key = keyRef('k');
+  store.find(HASH_HI, HASH_LO, key.bytes, 0, 1);
+  key.bytes.set(keyRef('l').bytes);
+  t.ok(store.findLogged(key));
+  store.put(HASH_HI, HASH_LO, key.bytes, 0, 1, new RecordRef().setWhole(tombstoneOf(20, 2)));
+  t.strictSame([find(store, 'k'), find(store, 'l')], ['queued a', 'queued ']);
+});
