@@ -14,6 +14,7 @@ import { slotOf } from '../../src/ring/slot.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { legacyReplica } from '../legacy-retries/legacy-replica.js';
+import { SAME_HASH } from '../support/colliding-keys.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from './replica-rig.js';
 
 function record(time: number, value: string, hashLo = HASH_LO): RecordRef {
@@ -281,9 +282,9 @@ t.test('promises in a slot that has moved away are dropped, on disk too', async 
   const promises = new KeyPromises(rig.clock, rig.committer);
   promises.make(rig.key('k'), 20, 2);
   promises.onPlacement(since(1));
-  t.equal(promises.blockerOf(HASH_HI, HASH_LO, 19, 2)?.time, 20);
+  t.equal(promises.blockerOf(keyRef('k'), 19, 2)?.time, 20);
   promises.onPlacement({ ...since(2), owners: () => [] });
-  t.equal(promises.blockerOf(HASH_HI, HASH_LO, 19, 2), undefined);
+  t.equal(promises.blockerOf(keyRef('k'), 19, 2), undefined);
   await rig.settle();
   t.equal((await restarted(rig)).size, 0);
 });
@@ -368,7 +369,7 @@ t.test('a new owner receives the outstanding promises of earlier epochs', async 
   t.ok(promises.slotsWithOutstanding(true).has(slot), 'the owners have changed');
   promises.make(key, 30, 2);
   t.ok(promises.slotsWithOutstanding(true).has(slot), 'another one does not end it');
-  promises.onAccepted(HASH_HI, HASH_LO, 30, 2);
+  promises.onAccepted(keyRef('k'), 30, 2);
   promises.make(key, 40, 2);
   t.strictSame(
     [promises.slotsWithOutstanding().has(slot), promises.slotsWithOutstanding(true).has(slot)],
@@ -401,7 +402,7 @@ t.test('an ended promise is evicted after the request lifetime, on disk too', as
   const rig = await replicaRig();
   const promises = new KeyPromises(rig.clock, rig.committer);
   promises.make(rig.key('k'), 20, 2);
-  promises.onAccepted(HASH_HI, HASH_LO, 20, 2);
+  promises.onAccepted(keyRef('k'), 20, 2);
   promises.evictEnded();
   t.equal(promises.size, 1);
   rig.clock.advance(REQUEST_TIMEOUT_MS_MAX + 1);
@@ -420,7 +421,7 @@ t.test('a promise outstanding for longer than the request lifetime is reported a
   const [left] = promises.overdueKeys();
   t.equal(new TextDecoder().decode(left?.key()), 'k');
   t.strictSame([left?.hashHi, left?.hashLo], [HASH_HI, HASH_LO]);
-  promises.onAccepted(HASH_HI, HASH_LO, 20, 2);
+  promises.onAccepted(keyRef('k'), 20, 2);
   t.strictSame(promises.overdueKeys(), []);
 });
 
@@ -433,7 +434,7 @@ t.test('abandoned promises are reported for the given slots', async (t) => {
   rig.clock.advance(301);
   t.equal(promises.abandonedIn(slots).length, 1);
   t.strictSame(promises.abandonedIn(new Set([slotOf(HASH_HI) + 1])), []);
-  promises.onAccepted(HASH_HI, HASH_LO, 20, 2);
+  promises.onAccepted(keyRef('k'), 20, 2);
   t.strictSame(promises.abandonedIn(slots), []);
 });
 
@@ -441,19 +442,17 @@ t.test('promises survive a restart, ended ones for the request lifetime', async 
   const rig = await replicaRig();
   const hasher = await loadKeyHasher();
   const key = hashedKey(hasher);
-  const [hi, lo] = [hasher.hi, hasher.lo];
   new KeyPromises(rig.clock, rig.committer).make(key, 20, 2);
   await rig.settle();
   const later = await restarted(rig);
-  t.equal(later.blockerOf(hi, lo, 19, 2)?.time, 20);
-  t.equal(later.blockerOf(hi, lo, 20, 2), undefined);
-  later.onAccepted(hi, lo, 20, 2);
-  t.equal(later.statusOf(hi, lo, 19, 2), 'skippable');
-  t.equal(later.statusOf(hi, lo, 20, 2), 'skippable', 'it may have been inherited');
+  t.equal(later.blockerOf(key, 19, 2)?.time, 20);
+  t.equal(later.blockerOf(key, 20, 2), undefined);
+  later.onAccepted(key, 20, 2);
+  t.equal(later.statusOf(key, 19, 2), 'skippable');
+  t.equal(later.statusOf(key, 20, 2), 'skippable', 'it may have been inherited');
   rig.clock.advance(REQUEST_TIMEOUT_MS_MAX + 1);
-  key.set(new TextEncoder().encode('other'), 0, 5, HASH_HI, HASH_LO);
-  later.make(key, 40, 2);
-  t.equal(later.statusOf(hi, lo, 19, 2), 'clear');
+  later.make(keyRef('other'), 40, 2);
+  t.equal(later.statusOf(key, 19, 2), 'clear');
   await rig.settle();
   t.equal((await restarted(rig)).size, 1, 'only the open one is stored');
 });
@@ -468,10 +467,10 @@ t.test('over the limit, ended promises are evicted early and reported as possibl
   };
   for (const lo of [1, 2]) t.ok(promises.make(keyOf(lo), 20, 2) > 0);
   t.equal(promises.make(keyOf(3), 20, 2), 0, 'all are open');
-  promises.onAccepted(HASH_HI, 1, 20, 2);
+  promises.onAccepted(keyOf(1), 20, 2);
   t.ok(promises.make(keyOf(3), 20, 2) > 0);
-  t.equal(promises.statusOf(HASH_HI, 1, 19, 2), 'skippable');
-  t.equal(promises.statusOf(HASH_HI, 1, 21, 2), 'clear', 'a later version is not affected');
+  t.equal(promises.statusOf(keyOf(1), 19, 2), 'skippable');
+  t.equal(promises.statusOf(keyOf(1), 21, 2), 'clear', 'a later version is not affected');
 });
 
 t.test('a promise in the entry of an evicted one has nothing of the other key', async (t) => {
@@ -480,12 +479,12 @@ t.test('a promise in the entry of an evicted one has nothing of the other key', 
   const [evicted, key] = [keyRef('a longer key'), keyRef('k')];
   evicted.hashLo = HASH_LO + 1;
   for (const time of [10, 12]) promises.make(evicted, time, 2);
-  promises.onAccepted(HASH_HI, evicted.hashLo, 12, 2);
+  promises.onAccepted(evicted, 12, 2);
   rig.clock.advance(REQUEST_TIMEOUT_MS_MAX + 1);
   promises.make(key, 20, 2, { time: 15, node: 2 });
   t.equal(promises.size, 1);
   t.strictSame(
-    [5, 12, 17].map((time) => promises.statusOf(HASH_HI, HASH_LO, time, 2)),
+    [5, 12, 17].map((time) => promises.statusOf(keyRef('k'), time, 2)),
     ['clear', 'clear', 'skippable'],
   );
   rig.clock.advance(REQUEST_TIMEOUT_MS_MAX + 1);
@@ -494,7 +493,7 @@ t.test('a promise in the entry of an evicted one has nothing of the other key', 
     ['k'],
   );
   promises.release(key, 20, 2);
-  t.equal(promises.blockerOf(HASH_HI, HASH_LO, 5, 2), undefined, 'no earlier promise applies again');
+  t.equal(promises.blockerOf(keyRef('k'), 5, 2), undefined, 'no earlier promise applies again');
 });
 
 for (const [when, entriesMax] of [
@@ -513,13 +512,13 @@ for (const [when, entriesMax] of [
     };
     for (key.hashLo = 0; key.hashLo < left; key.hashLo++) {
       promises.make(key, 20, 2);
-      Object.defineProperty(promises.blockerOf(key.hashHi, key.hashLo, 0, 0), 'hasEnded', { get });
+      Object.defineProperty(promises.blockerOf(key, 0, 0), 'hasEnded', { get });
     }
     rig.clock.advance(REQUEST_TIMEOUT_MS_MAX + 1);
     let refused = 0;
     for (; key.hashLo < left + made; key.hashLo++) {
       if (promises.make(key, 20, 2) === 0) refused++;
-      promises.onAccepted(key.hashHi, key.hashLo, 20, 2);
+      promises.onAccepted(key, 20, 2);
     }
     t.ok(looks <= 2 * made, `${looks} looks`);
     t.equal(refused, 0);
@@ -529,3 +528,24 @@ for (const [when, entriesMax] of [
     t.equal(promises.size, left, 'the open ones stay');
   });
 }
+
+t.test('a promise neither blocks nor ends with the writes of another key with the same hash', async (t) => {
+  const rig = await replicaRig();
+  rig.promises.make(keyRef('l'), 20, 2);
+  t.equal(await applied(rig, 10), '1 applied');
+  rig.promises.make(keyRef('k'), 30, 2);
+  t.equal(await applied(rig, 25), '1 barred 30.2');
+  t.equal(await applied(rig, 30), '1 applied existed');
+  rig.clock.advance(REQUEST_TIMEOUT_MS_MAX + 1);
+  t.strictSame(
+    rig.promises.overdueKeys().map((key) => key.id()),
+    ['l'],
+  );
+});
+
+t.test('keys with the same hash each keep their promise in a restart', async (t) => {
+  const rig = await replicaRig();
+  for (const key of SAME_HASH) rig.promises.make(keyRef(key), 20, 2);
+  await rig.settle();
+  t.equal((await restarted(rig)).size, SAME_HASH.length);
+});

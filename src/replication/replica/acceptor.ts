@@ -41,7 +41,7 @@ export class Acceptor {
   readonly #gates: Gates;
   readonly #waiting: WaitingPrepares;
   readonly #mustWait = ({ key, ballot }: Prepare): boolean =>
-    this.#parts.promises.rivalOf(key.hashHi, key.hashLo, ballot.node) !== undefined;
+    this.#parts.promises.rivalOf(key, ballot.node) !== undefined;
 
   constructor(parts: ReplicaOptions, records: LocalRecords, replier: Replier, gates: Gates) {
     this.#gates = gates;
@@ -72,7 +72,7 @@ export class Acceptor {
     const { votes, promises, gcWatermarks } = this.#parts;
     const records = this.#records;
     const replier = this.#replier;
-    const { hashHi, hashLo } = key;
+    const { hashHi } = key;
     this.promisedBytes = undefined;
     // An inherited promise does not prevent this: only an atomic operation can resolve it.
     const vote = votes.onSlot(slotOf(hashHi));
@@ -84,10 +84,10 @@ export class Acceptor {
     const state = isPaged ? records.findWhole(key) : records.find(key);
     if (state === CORRUPT) return replier.refuseCorrupt(key, client, id);
     if (this.#competesWithHeld(ballotTime, ballotNode)) this.#parts.onContention?.(key);
-    const higher = promises.blockerOf(hashHi, hashLo, ballotTime, ballotNode);
+    const higher = promises.blockerOf(key, ballotTime, ballotNode);
     if (higher !== undefined)
       return client.onReply(id, replier.reply.named('stale', higher.time, higher.node));
-    const rival = promises.rivalOf(hashHi, hashLo, ballotNode);
+    const rival = promises.rivalOf(key, ballotNode);
     if (rival !== undefined) {
       const prepare = {
         key: key.copy(),
@@ -179,7 +179,7 @@ export class Acceptor {
     if (isBlocked || records.put(key, base) === 0) recentRepairs.markUsedAsBase(hashHi, hashLo, time, node);
     else {
       recentRepairs.remember(hashHi, hashLo, time, node);
-      promises.onAccepted(hashHi, hashLo, time, node);
+      promises.onAccepted(key, time, node);
     }
     return true;
   }
@@ -199,7 +199,7 @@ export class Acceptor {
     const records = this.#records;
     if (!records.canVote(key) || records.findWhole(key) === CORRUPT) return undefined;
     // If this replica blocked the proposal, only all the others together could decide it.
-    if (promises.blockerOf(key.hashHi, key.hashLo, time, node) !== undefined) return undefined;
+    if (promises.blockerOf(key, time, node) !== undefined) return undefined;
     return records.compareToHeld(time, node) === 0 && time > gcWatermarks.proposed(slotOf(key.hashHi))
       ? store
       : undefined;

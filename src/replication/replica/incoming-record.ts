@@ -74,8 +74,7 @@ export class IncomingRecord implements AcceptFacts {
 
   get isBlocked(): boolean {
     const { promises } = this.#parts;
-    const { hashHi, hashLo } = this.#key;
-    return promises.size > 0 && promises.blockerOf(hashHi, hashLo, this.time, this.node) !== undefined;
+    return promises.size > 0 && promises.blockerOf(this.#key, this.time, this.node) !== undefined;
   }
 
   get hasInheritedPromise(): boolean {
@@ -89,12 +88,11 @@ export class IncomingRecord implements AcceptFacts {
   get spanStatus(): SpanStatus {
     const { promises, legacyTable } = this.#parts;
     const { time, node } = this;
-    const { hashHi, hashLo } = this.#key;
-    const status = promises.statusOf(hashHi, hashLo, time, node);
+    const status = promises.statusOf(this.#key, time, node);
     // A later proposer may be a retry with the same legacy id, and this replica may have reported to it that the ballot
     // was never accepted.
     const mayBeDenied =
-      status === 'own' && legacyTable.isBallot(time, node) && !promises.isLatest(hashHi, hashLo, time, node);
+      status === 'own' && legacyTable.isBallot(time, node) && !promises.isLatest(this.#key, time, node);
     return mayBeDenied ? 'skippable' : status;
   }
 

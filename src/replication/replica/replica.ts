@@ -259,7 +259,7 @@ export class Replica {
     const { hashHi, hashLo } = key;
     const records = this.#records;
     const replier = this.#replier;
-    if (promises.size > 0) promises.onAccepted(hashHi, hashLo, time, node);
+    if (promises.size > 0) promises.onAccepted(key, time, node);
     if (state === CORRUPT) trees.forget(slotOf(hashHi));
     const existed = state !== MISSING && state !== CORRUPT && records.hasValue() ? 1 : 0;
     const { heldTime, heldNode } = records;
@@ -316,7 +316,7 @@ export class Replica {
           reply.unsure(this.#incoming.vote !== 'granted').passed(verdict === 'unsure-passed'),
         );
       case 'blocked': {
-        const promise = promises.blockerOf(key.hashHi, key.hashLo, time, node)!;
+        const promise = promises.blockerOf(key, time, node)!;
         // A local coordinator may make the key's next promise during the reply.
         const isAbandoned = promises.isAbandoned(promise);
         client.onReply(id, reply.named('barred', promise.time, promise.node));

@@ -1,5 +1,6 @@
 /** One entry of the promise table in `key-promises.ts`. */
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
+import type { KeyRef } from '../../../ring/key-ref.js';
 import { KeyEntry } from '../../recent-keys.js';
 import type { PromiseSpan } from './promise-span.js';
 
@@ -23,6 +24,13 @@ export class KeyPromise extends KeyEntry {
   retainUntilMs = 0;
   /** This promise and the key's earlier ones. */
   spans: PromiseSpan | undefined;
+
+  isFor({ bytes, start, length }: KeyRef): boolean {
+    const { id } = this;
+    if (id.length !== length) return false;
+    for (let i = 0; i < length; i++) if (id.charCodeAt(i) !== bytes[start + i]) return false;
+    return true;
+  }
 
   /** Makes this an outstanding promise to the ballot. */
   setBallot(time: number, node: number, promisedAtMs: number): void {

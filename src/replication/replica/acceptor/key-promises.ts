@@ -14,12 +14,12 @@
  * key: it takes part only in prepare rounds until an atomic operation has rewritten the key.
  */
 
-import { latin1, latin1Bytes, readU64, viewOf, wholeOf, writeU64 } from '../../../base/bytes.js';
+import { latin1Bytes, readU64, viewOf, wholeOf, writeU64 } from '../../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import type { Clock } from '../../../ports/clock.js';
 import type { StorageEngine } from '../../../ports/storage-engine.js';
 import type { KeyHasher } from '../../../ring/hash.js';
-import { KeyRef } from '../../../ring/key-ref.js';
+import { hashedKey, KeyRef } from '../../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../../ring/slot.js';
 import type { GroupCommitter } from '../../../storage/group-committer.js';
 import {
@@ -78,6 +78,7 @@ export class KeyPromises {
   #placement: Placement | undefined;
   /** The entries of the keys on which this replica is non-voting. */
   readonly #nonVoting = new Set<KeyPromise>();
+  readonly #isNonVoting = (promise: KeyPromise): boolean => this.#nonVoting.has(promise);
   /** An upper bound on the ballot times of promises that were evicted early. */
   #forgottenTime = 0;
   /**
@@ -137,14 +138,13 @@ export class KeyPromises {
 
   /** Inherits a previous owner's promise, unless this replica has one with the same or a higher ballot. */
   inherit(engine: StorageEngine, hasher: KeyHasher, { key, ballot }: TransferredPromise): void {
-    hasher.hash(key);
-    const { hi, lo } = hasher;
-    const known = this.#entries.get(hi, lo);
+    const ref = hashedKey(hasher, key);
+    const known = this.#find(ref);
     if (known !== undefined && compareVersions(ballot.time, ballot.node, known.time, known.node) <= 0) return;
     // The inherited promise may already have ended.
     if (known !== undefined) this.#startVoting(known);
-    this.#store(hi, latin1(key), ballot.time, ballot.node);
-    this.#restore(engine, hasher, key, this.#value.bytes, Number.NEGATIVE_INFINITY);
+    this.#store(ref.hashHi, ref.id(), ballot.time, ballot.node);
+    this.#restore(engine, ref, this.#value.bytes, Number.NEGATIVE_INFINITY);
   }
 
   /** @returns the batch that the promise commits in; 0 if storage has failed. */
@@ -155,12 +155,20 @@ export class KeyPromises {
     return this.#committer.putWithin(this.#storageKey.ofId(hashHi, id), this.#value);
   }
 
+  #find(key: KeyRef): KeyPromise | undefined {
+    const first = this.#entries.get(key.hashHi, key.hashLo);
+    return first === undefined || first.isFor(key) ? first : this.#findColliding(key);
+  }
+
+  /** Separate from {@link #find}, which would otherwise allocate the closure's context on every call. */
+  #findColliding(key: KeyRef): KeyPromise | undefined {
+    return this.#entries.get(key.hashHi, key.hashLo, (promise) => promise.isFor(key));
+  }
+
   /** Makes the key's entry the newest, and creates it unless it is `known`. */
   #enter(known: KeyPromise | undefined, hashHi: number, hashLo: number, id: string): KeyPromise {
     const promise = known ?? this.#entries.add(hashHi, hashLo);
     if (known !== undefined) this.#entries.touch(known);
-    // The entry may have belonged to a key whose hash bits collide.
-    promise.signedHi = hashHi | 0;
     promise.id = id;
     return promise;
   }
@@ -175,11 +183,9 @@ export class KeyPromises {
     if (this.#nonVoting.size > 0) this.#nonVoting.delete(promise);
   }
 
-  /** Whether an inherited promise keeps this replica's record of the key from counting towards quorums. */
+  /** Whether an inherited promise keeps this replica's record of a key with this hash from counting towards quorums. */
   isNonVotingKey(hashHi: number, hashLo: number): boolean {
-    if (this.#nonVoting.size === 0) return false;
-    const promise = this.#entries.get(hashHi, hashLo);
-    return promise !== undefined && this.#nonVoting.has(promise);
+    return this.#nonVoting.size > 0 && this.#entries.get(hashHi, hashLo, this.#isNonVoting) !== undefined;
   }
 
   *nonVotingKeys(): Iterable<KeyRef> {
@@ -199,7 +205,7 @@ export class KeyPromises {
         if (entries.length === 0) return;
         for (const [key, value] of entries)
           if (value.length === VERSION_BYTES)
-            this.#restore(engine, hasher, keyOfEngineKey(recordKeyOfPromise(key)), value);
+            this.#restore(engine, hashedKey(hasher, keyOfEngineKey(recordKeyOfPromise(key))), value);
       }
     } finally {
       await iterator.close();
@@ -208,27 +214,25 @@ export class KeyPromises {
 
   #restore(
     engine: StorageEngine,
-    hasher: KeyHasher,
-    key: Uint8Array,
+    key: KeyRef,
     value: Uint8Array,
     promisedAtMs = this.#clock.monotonicMs(),
   ): void {
-    hasher.hash(key);
-    const { hi, lo } = hasher;
+    const { hashHi, hashLo } = key;
     const [time, node] = [readU64(viewOf(value), 0), viewOf(value).getUint32(8)];
     const now = this.#clock.monotonicMs();
-    const promise = this.#enter(this.#entries.get(hi, lo), hi, lo, latin1(key));
+    const promise = this.#enter(this.#find(key), hashHi, hashLo, key.id());
     promise.setBallot(time, node, promisedAtMs);
     promise.since = 0;
     promise.setPrevious(time, node, promisedAtMs);
     promise.spans = new PromiseSpan(undefined, { time, node }, now, undefined);
-    promise.hasEnded = holds(engine, engineKey(slotOf(hi), key), lo, time, node);
+    promise.hasEnded = holds(engine, engineKey(slotOf(hashHi), key.key()), hashLo, time, node);
     promise.retainFrom(now);
   }
 
   /** The promise that blocks this version, if any. Valid until the next promise is made. */
-  blockerOf(hashHi: number, hashLo: number, time: number, node: number): KeyPromise | undefined {
-    const promise = this.#entries.get(hashHi, hashLo);
+  blockerOf(key: KeyRef, time: number, node: number): KeyPromise | undefined {
+    const promise = this.#find(key);
     if (promise === undefined) return undefined;
     return compareVersions(time, node, promise.time, promise.node) < 0 ? promise : undefined;
   }
@@ -237,8 +241,8 @@ export class KeyPromises {
    * A recent outstanding promise to another proposer. It is protected briefly; otherwise two proposers could keep
    * preempting each other. A proposer runs one ballot per key at a time, so it has given up its own earlier one.
    */
-  rivalOf(hashHi: number, hashLo: number, node: number): KeyPromise | undefined {
-    const promise = this.#entries.get(hashHi, hashLo);
+  rivalOf(key: KeyRef, node: number): KeyPromise | undefined {
+    const promise = this.#find(key);
     if (promise === undefined || promise.hasEnded || this.isAbandoned(promise)) return undefined;
     return promise.node === node ? undefined : promise;
   }
@@ -251,7 +255,7 @@ export class KeyPromises {
     time: number,
     node: number,
   ): boolean {
-    const promise = this.#entries.get(key.hashHi, key.hashLo);
+    const promise = this.#find(key);
     if (promise === undefined || promise.hasEnded) return false;
     const [outstandingTime, outstandingNode] = promise.hasBallot(ballotTime, ballotNode)
       ? [promise.previousTime, promise.previousNode]
@@ -260,13 +264,13 @@ export class KeyPromises {
   }
 
   /** Whether the key's latest promise was made to this ballot. */
-  isLatest(hashHi: number, hashLo: number, time: number, node: number): boolean {
-    return this.#entries.get(hashHi, hashLo)?.hasBallot(time, node) === true;
+  isLatest(key: KeyRef, time: number, node: number): boolean {
+    return this.#find(key)?.hasBallot(time, node) === true;
   }
 
   /** Whether a promise of this replica, made within the lifetime of a request, lets an atomic operation skip this version. */
-  statusOf(hashHi: number, hashLo: number, time: number, node: number): SpanStatus {
-    const promise = this.#entries.get(hashHi, hashLo);
+  statusOf(key: KeyRef, time: number, node: number): SpanStatus {
+    const promise = this.#find(key);
     const status = promise?.spans?.statusOf(time, node) ?? 'clear';
     const isIncomplete = time <= this.#forgottenTime;
     return status === 'clear' && isIncomplete ? 'skippable' : status;
@@ -324,17 +328,12 @@ export class KeyPromises {
     const now = this.#clock.monotonicMs();
     if (this.#skipped > 0 && this.#entries.size < this.#entriesMax) this.#skipped--;
     else this.evictEnded(key.length);
-    const known = this.#entries.get(key.hashHi, key.hashLo);
+    const known = this.#find(key);
     const isOutstanding = known !== undefined && !known.hasEnded;
-    // Two keys whose hash bits collide cannot both have an outstanding promise.
-    if (isOutstanding && known.hashHi !== key.hashHi) return 0;
     if (known === undefined && this.#entries.size >= this.#entriesMax) return 0;
-    const isSameKey = known?.hashHi === key.hashHi;
-    const id = isSameKey ? known.id : key.id();
+    const id = known?.id ?? key.id();
     const seq = this.#store(key.hashHi, id, time, node);
     if (seq === 0) return 0;
-    // A colliding key's history is replaced by an upper bound.
-    if (known !== undefined && !isSameKey) this.#forget(known);
     const promise = this.#enter(known, key.hashHi, key.hashLo, id);
     if (!isOutstanding) {
       promise.since = this.since(slotOf(key.hashHi));
@@ -344,7 +343,7 @@ export class KeyPromises {
     promise.setBallot(time, node, now);
     promise.retainFrom(now);
     let { spans } = promise;
-    if (spans !== undefined && !isSameKey) spans.reset(held, { time, node }, now, undefined);
+    if (spans !== undefined && known === undefined) spans.reset(held, { time, node }, now, undefined);
     else if (spans?.isOwnPromiseTo(time, node) !== true)
       spans = new PromiseSpan(held, { time, node }, now, spans);
     spans.narrow(base);
@@ -354,7 +353,7 @@ export class KeyPromises {
 
   /** The proposer has proposed nothing under this ballot, and never will. */
   release(key: KeyRef, time: number, node: number): void {
-    const promise = this.#entries.get(key.hashHi, key.hashLo);
+    const promise = this.#find(key);
     if (promise === undefined) return;
     promise.spans = promise.spans?.without(time, node);
     if (promise.hasEnded || !promise.hasBallot(time, node)) return;
@@ -363,9 +362,9 @@ export class KeyPromises {
   }
 
   /** Ends the key's promise if the accepted version is at or above its ballot. */
-  onAccepted(hashHi: number, hashLo: number, time: number, node: number): void {
-    const promise = this.#entries.get(hashHi, hashLo);
-    if (promise === undefined || promise.hashHi !== hashHi) return;
+  onAccepted(key: KeyRef, time: number, node: number): void {
+    const promise = this.#find(key);
+    if (promise === undefined) return;
     if (compareVersions(time, node, promise.time, promise.node) < 0) return;
     promise.hasEnded = true;
     promise.retainFrom(this.#clock.monotonicMs());
