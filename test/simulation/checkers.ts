@@ -16,6 +16,7 @@ import {
   findUnserializable,
   historiesByKey,
 } from './checkers/transactions.js';
+import { findReusedVersions } from './checkers/unique-versions.js';
 import { findSetbacks } from './checkers/version-order.js';
 import { findDisorder, findUncommitted, findUnserializableWatches } from './checkers/watches.js';
 import { findStaleReads } from './checkers/weak-reads.js';
@@ -61,6 +62,11 @@ const versionOrder: Checker = {
   name: 'version order',
   check: (run) =>
     [...run.sightings].flatMap(([key, seen]) => findSetbacks(seen, run).map((text) => `${key}: ${text}`)),
+};
+
+const uniqueVersions: Checker = {
+  name: 'unique versions',
+  check: ({ settled }) => [...new Set(settled.flatMap(({ stored }) => findReusedVersions(stored)))],
 };
 
 const weakReads: Checker = {
@@ -159,6 +165,7 @@ export const ALL_CHECKERS: readonly Checker[] = [
   convergence,
   linearizability,
   versionOrder,
+  uniqueVersions,
   weakReads,
   lostWrites,
   stayAway,

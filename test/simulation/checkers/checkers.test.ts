@@ -1,6 +1,7 @@
 /** Each checker says nothing of what is right, and finds one planted thing that is wrong. */
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { FLUSH_NODE } from '../../../src/version/version.js';
 import type { DecodedRecord } from '../../support/decoded-record.js';
 import { isLinearizable, type Operation } from '../../support/linearizability.js';
 import { broken, registerHistory } from '../../support/linearizability-histories.js';
@@ -9,6 +10,7 @@ import { findLostWrites } from './lost-writes.js';
 import { findReplicaDifferences } from './replicas.js';
 import { findScanProblems, type Scan } from './scans.js';
 import { findReturned } from './stay-away.js';
+import { findReusedVersions } from './unique-versions.js';
 import { findSetbacks, type Sighting } from './version-order.js';
 import { findStaleReads, type QuorumOperation } from './weak-reads.js';
 
@@ -217,6 +219,18 @@ t.test('replicas', async (t) => {
   t.equal(differences(record(1, 'x'), { ...record(1, 'x'), expiryMs: 9 }), 1, 'another expiry');
   t.equal(differences(record(1, 'x'), undefined), 1, 'nothing');
   t.equal(differences(record(1, 'x'), record(1, 'x'), record(1, 'x')), 1, 'a non-owner has it');
+});
+
+t.test('unique versions', async (t) => {
+  const disk = (key: string, node: number, tombstone = false) =>
+    new Map([[key, { version: { time: 1, node }, tombstone, expiryMs: 0, value: new Uint8Array(0) }]]);
+  const reused = (...disks: Map<string, DecodedRecord>[]): number =>
+    findReusedVersions(new Map(disks.map((records, i) => [`n${i}`, records]))).length;
+  t.equal(reused(disk('k', 2), disk('k', 2), disk('l', 4)), 0);
+  t.equal(reused(disk('k', 2), disk('l', 2)), 1);
+  t.equal(reused(disk('k', 2), disk('l', 3, true)), 1, 'an expired form');
+  t.equal(reused(disk('k', FLUSH_NODE, true), disk('l', FLUSH_NODE, true)), 0, 'a flush');
+  t.equal(reused(disk('k', FLUSH_NODE), disk('l', FLUSH_NODE)), 1, 'values under the version of a flush');
 });
 
 t.test('growth', async (t) => {

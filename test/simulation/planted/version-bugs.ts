@@ -1,5 +1,7 @@
-/** Rules of the versions that a replica keeps for its uncached records. */
+/** Rules of versions, and of those that a replica keeps for its uncached records. */
 import { LoggedVersions } from '../../../src/storage/logged-versions.js';
+import { HybridClock } from '../../../src/version/hybrid-clock.js';
+import { COUNTER_LIMIT } from '../../../src/version/version.js';
 import { type GivenOptions, TINY_CACHE_BYTES } from '../options.js';
 import { SHORT } from './checked-bugs.js';
 import { simulated } from './finders.js';
@@ -30,4 +32,20 @@ const confirmsAnyVersion: PlantedBug = {
   plant: () => patch(LoggedVersions.prototype, { has: () => true }),
 };
 
-export const VERSION_BUGS: readonly PlantedBug[] = [outlivesWrite, confirmsAnyVersion];
+const issuedTwice: PlantedBug = {
+  name: 'a node issues one version for several keys',
+  run: simulated(SHORT),
+  violation: /^unique versions: /,
+  plant() {
+    const { issue } = HybridClock.prototype;
+    return patch(HybridClock.prototype, {
+      issue(atLeast) {
+        const time = issue.call(this, atLeast);
+        const rounded = time - (time % (100 * COUNTER_LIMIT));
+        return rounded > atLeast ? rounded : time;
+      },
+    });
+  },
+};
+
+export const VERSION_BUGS: readonly PlantedBug[] = [outlivesWrite, confirmsAnyVersion, issuedTwice];
