@@ -12,6 +12,7 @@
  */
 
 import { assert } from '../base/errors.js';
+import type { KeyRef } from '../ring/key-ref.js';
 import { SLOT_COUNT, slotOf } from '../ring/slot.js';
 import {
   hasExpiry,
@@ -62,6 +63,8 @@ const BUILT = 2;
 const SEED_A = 0x9747b28c | 0;
 const SEED_B = 0x5bd1e995;
 
+export type TreeKey = Pick<KeyRef, 'hashHi' | 'hashLo' | 'database' | 'id'>;
+
 /** The newest write to a key while its slot is being built. The header has the record's version and flags. */
 interface BufferedWrite {
   readonly hashHi: number;
@@ -97,8 +100,8 @@ export class SlotTrees {
   #builtCount = 0;
   /** Slots that are being built, and to which a stored record has been added. */
   readonly #hasAdded = new Uint8Array(SLOT_COUNT);
-  /** Writes to slots that are being built, by slot and then by the remaining 52 bits of the key's hash. */
-  readonly #bufferedWrites = new Map<number, Map<number, BufferedWrite>>();
+  /** Writes to slots that are being built, by slot and then by key. */
+  readonly #bufferedWrites = new Map<number, Map<string, BufferedWrite>>();
   // The last computed hash, returned in fields to avoid an allocation.
   #hashA = 0;
   #hashB = 0;
@@ -135,29 +138,28 @@ export class SlotTrees {
   /**
    * Replaces one record with another. Each is given as a buffer and an offset, where −1 means no record. This runs for
    * every write, so it allocates only on the first use of a page and while the slot is being built.
-   * The halves of the hash may be signed, which saves boxing them.
    */
   replace(
-    hashHi: number,
-    hashLo: number,
+    key: TreeKey,
     oldBytes: Uint8Array,
     oldStart: number,
     newBytes: Uint8Array,
     newStart: number,
-    database = 0,
   ): void {
+    // Signed halves need no boxing.
+    const hashHi = key.hashHi | 0;
     const slot = slotOf(hashHi);
     const state = this.#states[slot];
     if (state === NOT_BUILT) return;
     // Once records are being added, the snapshot holds exactly the old record of a key without a buffered write. It may
     // have been added already, so it must be taken out; the order does not matter.
-    if (state === BUILDING && (this.#hasAdded[slot] === 0 || this.#isBuffered(slot, hashHi, hashLo)))
-      this.#bufferWrite(slot, hashHi, hashLo, newBytes, newStart, database);
-    else this.#swap(slot, hashHi, hashLo, oldBytes, oldStart, newBytes, newStart, database);
+    if (state === BUILDING && (this.#hasAdded[slot] === 0 || this.#isBuffered(slot, key)))
+      this.#bufferWrite(slot, key, newBytes, newStart);
+    else this.#swap(slot, hashHi, key.hashLo | 0, oldBytes, oldStart, newBytes, newStart, key.database);
   }
 
-  #isBuffered(slot: number, hashHi: number, hashLo: number): boolean {
-    return this.#bufferedWrites.get(slot)?.has(idOf(hashHi, hashLo)) === true;
+  #isBuffered(slot: number, key: TreeKey): boolean {
+    return this.#bufferedWrites.get(slot)?.has(key.id()) === true;
   }
 
   /** The root of a slot, in two halves; 0 and 0 when it is empty. */
@@ -284,11 +286,12 @@ export class SlotTrees {
   }
 
   /** Adds a stored record to a slot that is being built, unless a buffered write supersedes it. */
-  add(hashHi: number, hashLo: number, bytes: Uint8Array, start: number, database = 0): void {
+  add(key: TreeKey, bytes: Uint8Array, start: number): void {
+    const { hashHi, hashLo, database } = key;
     const slot = slotOf(hashHi);
     if (this.#states[slot] !== BUILDING) return; // The tree was invalidated in the meantime.
     this.#hasAdded[slot] = 1;
-    if (this.#isBuffered(slot, hashHi, hashLo)) return;
+    if (this.#isBuffered(slot, key)) return;
     this.#swap(slot, hashHi, hashLo, bytes, -1, bytes, start, database);
   }
 
@@ -480,21 +483,15 @@ export class SlotTrees {
     this.#young?.toggle(slot, w2, w3, this.#hashA, this.#hashB, tombstones);
   }
 
-  #bufferWrite(
-    slot: number,
-    hashHi: number,
-    hashLo: number,
-    bytes: Uint8Array,
-    start: number,
-    database: number,
-  ): void {
+  #bufferWrite(slot: number, key: TreeKey, bytes: Uint8Array, start: number): void {
+    const { hashHi, hashLo, database } = key;
     let keys = this.#bufferedWrites.get(slot);
     if (keys === undefined) {
       keys = new Map();
       this.#bufferedWrites.set(slot, keys);
     }
     const header = start < 0 ? undefined : headerOf(bytes, start);
-    keys.set(idOf(hashHi, hashLo), { hashHi, hashLo, header, database });
+    keys.set(key.id(), { hashHi, hashLo, header, database });
   }
 
   /** Hashes five words to 64 bits in two lanes, finalized like the 128-bit variant of MurmurHash3. */
@@ -554,9 +551,4 @@ function hashBytes(a: number, b: number): Uint8Array {
 
 function rowOf(slot: number): number {
   return (slot & (PAGE_SLOTS - 1)) * ROW_WORDS;
-}
-
-/** Identifies a key within its slot: the hash without the slot's bits, which fits in a safe integer. */
-function idOf(hashHi: number, hashLo: number): number {
-  return (hashHi & 0xfffff) * 4294967296 + (hashLo >>> 0);
 }

@@ -12,7 +12,6 @@
  * records that a sweep reads are added to their index.
  */
 
-import { databaseOf } from '../base/databases.js';
 import { messageOf } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
@@ -153,28 +152,26 @@ export class TreeBuilder {
   }
 
   #add(engineKey: Uint8Array, record: Uint8Array): void {
-    const { trees, hasher, onCorrupt, clock } = this.#options;
+    const { trees, provisional, onCorrupt, clock } = this.#options;
     const slot = slotOfEngineKey(engineKey);
     // Also in a slot that gets no tree, which may last for as long as one of its records is corrupt.
-    if (isProvisional(record)) this.#addProvisional(engineKey, record);
+    if (isProvisional(record)) provisional.fill(this.#keyOf(engineKey), record);
     if (holdsRoot(record)) this.#options.onRoot?.(slot);
     if (!trees.isBuilding(slot)) return;
-    const keyLength = engineKey.length - SLOT_BYTES;
-    hasher.hashRange(engineKey, SLOT_BYTES, keyLength);
-    const { hi, lo } = hasher;
-    if (checkRecord(record, lo))
-      return trees.add(hi, lo, record, 0, databaseOf(engineKey, SLOT_BYTES, keyLength));
+    const key = this.#keyOf(engineKey);
+    if (checkRecord(record, key.hashLo)) return trees.add(key, record, 0);
     trees.forget(slot);
     this.#retryAtMs.set(slot, clock.monotonicMs() + RETRY_MS);
     onCorrupt(engineKey, record);
   }
 
-  #addProvisional(engineKey: Uint8Array, record: Uint8Array): void {
-    const { hasher, provisional } = this.#options;
+  /** Valid until the next call. */
+  #keyOf(engineKey: Uint8Array): KeyRef {
+    const { hasher } = this.#options;
     const keyLength = engineKey.length - SLOT_BYTES;
     hasher.hashRange(engineKey, SLOT_BYTES, keyLength);
     this.#key.set(engineKey, SLOT_BYTES, keyLength, hasher.hi, hasher.lo);
-    provisional.fill(this.#key, record);
+    return this.#key;
   }
 
   #abandon(slots: readonly Slot[]): void {

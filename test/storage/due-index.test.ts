@@ -153,7 +153,7 @@ function slot(storedUpTo = 0) {
       record ?? NONE,
       record === undefined ? -1 : 0,
     ] as const;
-    trees.replace(key.hashHi, key.hashLo, ...change);
+    trees.replace(key, ...change);
     if (isIndexed) index.replace(key, ...change);
     if (record === undefined) records.delete(number);
     else records.set(number, record);
@@ -232,7 +232,7 @@ t.test(
         const older = new SlotTrees();
         older.declareBuilt(0);
         for (const [number, record] of records)
-          if (recordTime(record) <= horizon) older.replace(0, keyOf(number).hashLo, NONE, -1, record, 0);
+          if (recordTime(record) <= horizon) older.replace(keyOf(number), NONE, -1, record, 0);
         if (digest.join() !== older.digest([0]).join()) return false;
         if (trees.tombstonesUpTo(0, horizon) !== older.tombstonesIn(0)) return false;
       }
@@ -252,7 +252,7 @@ t.test('rebuilding a tree does not count its young records twice', async (t) => 
   const digest = trees.digestUpTo(0, STEP);
   trees.beginBuilding(0);
   t.equal(trees.digestUpTo(0, STEP), undefined);
-  trees.add(0, keyOf(1).hashLo, young, 0);
+  trees.add(keyOf(1), young, 0);
   trees.finishBuilding(0);
   t.ok(digest);
   t.strictSame(trees.digestUpTo(0, STEP), digest);
@@ -275,7 +275,7 @@ t.test('a rebuilt tree is right, whenever writes arrive during the build', async
     apply(early);
     for (const [i, [number, record]] of [...rebuilt.records].entries()) {
       apply(late[2 * i] ?? []);
-      rebuilt.trees.add(0, keyOf(number).hashLo, record, 0);
+      rebuilt.trees.add(keyOf(number), record, 0);
       apply(late[2 * i + 1] ?? []);
     }
     rebuilt.trees.finishBuilding(0);

@@ -7,6 +7,7 @@ import {
   PAGE_SLOTS,
   PAGE_WORDS,
   SlotTrees,
+  type TreeKey,
 } from '../../src/storage/slot-trees.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { fc } from '../support/fast-check.js';
@@ -41,6 +42,10 @@ function recordOf(fields: Pick<Item, 'time' | 'node'>, tombstone = false, expiry
   return encodeRecord({ ...fields, tombstone, expiryMs, value }, 0);
 }
 
+function keyOf({ hashHi, hashLo }: Item): TreeKey {
+  return { hashHi, hashLo, database: 0, id: () => `${hashHi}:${hashLo}` };
+}
+
 function emptyTrees(): SlotTrees {
   const trees = new SlotTrees();
   for (let slot = 0; slot < SLOT_COUNT; slot++) trees.declareBuilt(slot);
@@ -48,11 +53,11 @@ function emptyTrees(): SlotTrees {
 }
 
 function put(trees: SlotTrees, of: Item, old?: Uint8Array, record = recordOf(of)): void {
-  trees.replace(of.hashHi, of.hashLo, old ?? NONE, old === undefined ? -1 : 0, record, 0);
+  trees.replace(keyOf(of), old ?? NONE, old === undefined ? -1 : 0, record, 0);
 }
 
 function remove(trees: SlotTrees, of: Item): void {
-  trees.replace(of.hashHi, of.hashLo, recordOf(of), 0, NONE, -1);
+  trees.replace(keyOf(of), recordOf(of), 0, NONE, -1);
 }
 
 /** All levels of one slot, in hex. */
@@ -205,7 +210,7 @@ t.test('counts follow flags, and the lowest expiry is a bound', async (t) => {
   t.strictSame(trees.counts(SLOT), { records: 2, tombstones: 0, expiring: 1, lowestExpiryMs: EXPIRY_MS });
   put(trees, a, expiring, tombstone);
   t.strictSame(trees.counts(SLOT), { records: 2, tombstones: 1, expiring: 0, lowestExpiryMs: EXPIRY_MS });
-  trees.replace(a.hashHi, a.hashLo, tombstone, 0, NONE, -1);
+  trees.replace(keyOf(a), tombstone, 0, NONE, -1);
   t.strictSame(trees.counts(SLOT), { records: 1, tombstones: 0, expiring: 0, lowestExpiryMs: EXPIRY_MS });
   trees.beginBuilding(SLOT);
   trees.finishBuilding(SLOT);
@@ -234,7 +239,7 @@ t.test('during a build, a write counts once, and an invalidation wins', async (t
   t.notOk(trees.finishBuilding(SLOT), 'it was never begun');
   trees.beginBuilding(SLOT);
   put(trees, newer, recordOf(a));
-  trees.add(a.hashHi, a.hashLo, recordOf(a), 0);
+  trees.add(keyOf(a), recordOf(a), 0);
   t.ok(trees.finishBuilding(SLOT));
   t.equal(shape(trees), shape(treeOf([newer])));
   t.equal(trees.builtCount, 1);
@@ -242,13 +247,13 @@ t.test('during a build, a write counts once, and an invalidation wins', async (t
   trees.beginBuilding(SLOT);
   t.equal(trees.builtCount, 0);
   trees.forget(SLOT);
-  trees.add(a.hashHi, a.hashLo, recordOf(a), 0);
+  trees.add(keyOf(a), recordOf(a), 0);
   t.notOk(trees.finishBuilding(SLOT));
   t.notOk(trees.isBuilt(SLOT));
 
   trees.beginBuilding(SLOT);
-  trees.replace(a.hashHi, a.hashLo, recordOf(a), 0, NONE, -1);
-  trees.add(a.hashHi, a.hashLo, recordOf(a), 0);
+  trees.replace(keyOf(a), recordOf(a), 0, NONE, -1);
+  trees.add(keyOf(a), recordOf(a), 0);
   t.ok(trees.finishBuilding(SLOT));
   t.equal(shape(trees), shape(emptyTrees()), 'a key that went while it was being built');
 });

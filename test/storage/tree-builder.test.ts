@@ -2,6 +2,7 @@ import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
+import { hashedKey } from '../../src/ring/key-ref.js';
 import { SLOT_COUNT, slotOf } from '../../src/ring/slot.js';
 import { Scheduler } from '../../src/scheduling/scheduler.js';
 import { GroupCommitter } from '../../src/storage/group-committer.js';
@@ -14,6 +15,7 @@ import { RETRY_MS, TreeBuilder } from '../../src/storage/tree-builder.js';
 import { loadCheckpoint, writeCheckpoint } from '../../src/storage/tree-checkpoint.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
+import { SAME_HASH } from '../support/colliding-keys.js';
 import { fc } from '../support/fast-check.js';
 import { inLong } from '../support/long.js';
 import { VirtualClock } from '../support/virtual-clock.js';
@@ -89,7 +91,7 @@ class Rig {
     const record = encodeRecord({ ...fields, value: tombstone ? new Uint8Array(0) : key }, lo);
     const state = this.store.find(hi, lo, key, 0, key.length);
     const oldStart = state === MISSING ? -1 : this.store.start;
-    this.trees.replace(hi, lo, this.store.bytes, oldStart, record, 0);
+    this.trees.replace(hashedKey(hasher, key), this.store.bytes, oldStart, record, 0);
     this.store.put(hi, lo, key, 0, key.length, new RecordRef().setWhole(record));
   }
 
@@ -107,8 +109,7 @@ class Rig {
     for (const [id, record] of this.disk.content) {
       const key = Buffer.from(id, 'latin1');
       if (key[0] === 0xff) continue;
-      hasher.hash(key.subarray(2));
-      trees.replace(hasher.hi, hasher.lo, NONE, -1, record, 0);
+      trees.replace(hashedKey(hasher, key.subarray(2)), NONE, -1, record, 0);
     }
     return trees;
   }
@@ -339,4 +340,15 @@ t.test('an incomplete checkpoint is ignored', async (t) => {
     await next.build();
     t.strictSame(differing(next.trees, await next.expected()), [], name);
   }
+});
+
+t.test('a write during the build does not hide another key with the same hash', async (t) => {
+  const rig = await Rig.open();
+  const [written, other] = SAME_HASH;
+  for (let slot = 0; slot < SLOT_COUNT; slot++) if (slot !== slotOfKey(other)) rig.trees.declareBuilt(slot);
+  rig.put(other);
+  rig.builder.wake();
+  rig.put(written);
+  await rig.build();
+  t.equal(rig.trees.recordsIn(slotOfKey(other)), 2);
 });

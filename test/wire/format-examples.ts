@@ -230,7 +230,7 @@ const ROOT = Uint8Array.from(Buffer.from('6c1a8a0c35ff41d6', 'hex'));
 /** Hash trees of a replica that has the one record of the examples. */
 const TREES = new SlotTrees();
 TREES.declareBuilt(SLOT);
-TREES.replace(HASH_HI, HASH_LO, RECORD, -1, RECORD, 0);
+TREES.replace({ hashHi: HASH_HI, hashLo: HASH_LO, database: 0, id: () => '' }, RECORD, -1, RECORD, 0);
 const RANGE = {
   from: Uint8Array.of(0x02, 0x68),
   prefix: text('user:'),

@@ -128,7 +128,7 @@ export class LocalRecords {
     this.#parts.onStored?.(key);
     // These come first, because the put overwrites what the lookup found.
     const heldStart = this.heldTime === 0 ? -1 : store.start;
-    trees.replace(key.hashHi | 0, key.hashLo | 0, store.bytes, heldStart, bytes, start, key.database);
+    trees.replace(key, store.bytes, heldStart, bytes, start);
     dueIndex.replace(key, store.bytes, heldStart, bytes, start);
     const isDeleted = isTombstone(bytes, start);
     const isStateNew = heldStart < 0 || isDeleted !== isTombstone(store.bytes, heldStart);

@@ -93,7 +93,7 @@ export class Maintenance {
     )
       return 0;
     const { store, trees, dueIndex } = this.#parts;
-    trees.replace(key.hashHi, key.hashLo, store.bytes, store.start, store.bytes, -1, key.database);
+    trees.replace(key, store.bytes, store.start, store.bytes, -1);
     dueIndex.replace(key, store.bytes, store.start, store.bytes, -1);
     return this.#records.remove(key);
   }

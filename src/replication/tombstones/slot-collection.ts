@@ -140,7 +140,7 @@ export class SlotCollection {
     const tombstones = await surveySlot(this.#options, slot, (key, record) => {
       survey.reads++;
       if (recordTime(record) > horizon) return false;
-      tree.add(key.hashHi, key.hashLo, record, 0);
+      tree.add(key, record, 0);
       return isTombstone(record);
     });
     tree.finishBuilding(slot);
