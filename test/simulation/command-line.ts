@@ -20,6 +20,7 @@ export const USAGE = `npm run sim -- [options]
   --pages                 like --transactions, on collections with tiny pages
   --queues                with blocking pops and streams, for 30 virtual seconds by default; --pages makes their pages tiny
   --large                 with thresholds so low that most transactions are large or long; alone, it implies --transactions
+  --colliding             with four keys that have the same hash
   --latency 300ms         in three regions, with unequal round trips up to this, and jitter
   --beyond                losses beyond the tolerated faults, on 1 to 5 nodes; takes only --nodes, --engine and --trace
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
@@ -74,6 +75,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       pages: { type: 'boolean', default: false },
       large: { type: 'boolean', default: false },
       queues: { type: 'boolean', default: false },
+      colliding: { type: 'boolean', default: false },
       latency: { type: 'string' },
       scenario: { type: 'string' },
       explore: { type: 'boolean', default: false },
@@ -103,6 +105,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ...(values.pages ? { pages: true } : {}),
     ...(values.large ? { large: true } : {}),
     ...(values.queues ? { queues: true } : {}),
+    ...(values.colliding ? { colliding: true } : {}),
     ...(values.latency === undefined ? {} : { latencyMs: parseLatencyMs(values.latency) }),
   };
   const { scenario, explore, name, list, messages } = values;
@@ -144,6 +147,7 @@ export function commandOf(seed: number, given: GivenOptions): string {
     pages,
     queues,
     large,
+    colliding,
     latencyMs,
   } = given;
   const parts = [
@@ -154,6 +158,7 @@ export function commandOf(seed: number, given: GivenOptions): string {
     ...(pages ? ['--pages'] : []),
     ...(queues ? ['--queues'] : []),
     ...(large ? ['--large'] : []),
+    ...(colliding ? ['--colliding'] : []),
     ...(latencyMs === undefined ? [] : [`--latency ${latencyMs}ms`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),

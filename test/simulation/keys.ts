@@ -1,4 +1,5 @@
 /** The keys of a run, by what is done to them. */
+import { SAME_HASH } from '../support/colliding-keys.js';
 import type { SimulationOptions } from './options.js';
 import { JOB_KEYS } from './queues/layout.js';
 import { groupsOf } from './transactions/groups.js';
@@ -31,7 +32,11 @@ export interface Keys {
 }
 
 export function keysOf(options: SimulationOptions): Keys {
-  const names = (kind: string, count: number) => Array.from({ length: count }, (_, i) => `${kind}${i}`);
+  const names = (kind: string, count: number) => {
+    const numbered = Array.from({ length: count }, (_, i) => `${kind}${i}`);
+    const colliding = options.colliding ? SAME_HASH.filter((key) => key.startsWith(kind)) : [];
+    return [...new Set([...numbered, ...colliding])];
+  };
   const hot = names('hot', options.hotKeys);
   const cold = names('cold', options.coldKeys);
   const brief = names('brief', options.expiringKeys);

@@ -75,6 +75,8 @@ export interface SimulationOptions {
   readonly pages?: true;
   /** Tiny thresholds (`transactions/large.ts`). Without `queues`, it implies `transactions`. It is never drawn. */
   readonly large?: true;
+  /** Adds a hot, a cold and a growing key with the hash of the first hot key. It is never drawn. */
+  readonly colliding?: true;
   /** With `ordered`: the cluster starts below the feature level of the index, and is upgraded under load. */
   readonly upgrade?: boolean;
   /** Spreads the machines over three regions, with round trips of up to this long between them. It is never drawn. */

@@ -1,11 +1,14 @@
 /** Runs of the simulator with the seeds of `simulator.txt` and the faults that they draw, and one run without faults. */
 import t from 'tap';
+import { longTest } from '../support/long-test.js';
 import { sampledSeeds } from '../support/seeds.js';
 import type { GivenOptions } from './options.js';
 import { LENGTH, runAll } from './seed-runs.js';
 import { simulate } from './simulator.js';
 
 t.test('fixed seeds, some faults each', (t) => runAll(t, sampledSeeds('simulator', 2), LENGTH));
+
+longTest('keys with the same hash', (t) => runAll(t, [2], { colliding: true, nodes: 3, virtualSeconds: 15 }));
 
 t.test('no faults: nothing fails', async (t) => {
   // Requests have enough time, no table is full, and no operator asks a node to repair what it does not keep.
