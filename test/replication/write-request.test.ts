@@ -1,12 +1,13 @@
 /** The outcome of a write that needs a resend, tested against scripted replicas. */
 import t from 'tap';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { FROM_FRAME } from '../../src/base/origin.js';
 import type { Responder } from '../../src/replication/peer.js';
 import { Reply } from '../../src/replication/reply.js';
 import { coordinating } from './coordinator-rig.js';
 import { keyRef } from './replica-rig.js';
 
-function writing({ coordinator, peers, sent } = coordinating(2), w = 2) {
+function writing({ coordinator, peers, sent } = coordinating(2), w = 2, timeoutMs = 1000) {
   let answer = '';
   let error = '';
   const responder: Responder = {
@@ -20,7 +21,7 @@ function writing({ coordinator, peers, sent } = coordinating(2), w = 2) {
       answer = `${code}${definite ? '!' : '?'}`;
     },
   };
-  coordinator.put(keyRef('k'), new Uint8Array(1), 0, 1, 0, w, 1000, responder, 1);
+  coordinator.put(keyRef('k'), new Uint8Array(1), 0, 1, 0, w, timeoutMs, responder, 1);
   const [first, second] = [peers[0]!, peers[1]!];
   return { coordinator, first, second, id: sent()[0]!.id, answer: () => answer, error: () => error };
 }
@@ -35,16 +36,20 @@ t.test('a failed write that one replica accepted is indeterminate', async (t) =>
   t.equal(answer(), 'QUORUM_UNAVAILABLE?');
 });
 
-t.test('a quorum that is complete only after the deadline is reported as late', async (t) => {
-  const rig = coordinating(2);
-  const { coordinator, first, second, id, answer, error } = writing(rig);
-  coordinator.onReply(first, id, reply.applied(false));
-  const afterStallMs = rig.clock.monotonicMs() + 2000;
-  rig.clock.monotonicMs = () => afterStallMs;
-  coordinator.onReply(second, id, reply.applied(false));
-  t.equal(answer(), 'QUORUM_TIMEOUT?');
-  t.matchStrict(error(), /^the replies for "k" came after the deadline/);
-});
+for (const [limit, timeoutMs, stallMs] of [
+  ['the deadline', 1000, 2000],
+  ['the longest timeout', 6 * REQUEST_TIMEOUT_MS_MAX, REQUEST_TIMEOUT_MS_MAX + 1],
+] as const)
+  t.test(`a quorum that is complete only after ${limit} is reported as late`, async (t) => {
+    const rig = coordinating(2);
+    const { coordinator, first, second, id, answer, error } = writing(rig, 2, timeoutMs);
+    coordinator.onReply(first, id, reply.applied(false));
+    const afterStallMs = rig.clock.monotonicMs() + stallMs;
+    rig.clock.monotonicMs = () => afterStallMs;
+    coordinator.onReply(second, id, reply.applied(false));
+    t.equal(answer(), 'QUORUM_TIMEOUT?');
+    t.matchStrict(error(), /^the replies for "k" came after the deadline/);
+  });
 
 t.test('a write that no replica accepted fails definitely', async (t) => {
   const { coordinator, first, second, id, answer } = writing();
