@@ -6,14 +6,12 @@ import { databaseOf } from '../../base/databases.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { Version } from '../../version/version.js';
+import { FLUSH_NODE, type Version } from '../../version/version.js';
 
 /** A fence ends by itself if it is not renewed for this long. */
 const LEASE_MS = 10_000;
 /** A flush counts as deleting for this long after it has sent keys. */
 const DELETING_MS = 3000;
-/** The highest node field that is no expired form. */
-const TOMBSTONE_NODE = 0xffff_fffe;
 
 export interface FlushScope {
   readonly id: string;
@@ -30,7 +28,7 @@ interface Entry extends FlushScope {
 
 /** The version of a flush's tombstones: above every other version up to the fence's time. */
 export function flushVersion(time: number): Version {
-  return { time, node: TOMBSTONE_NODE };
+  return { time, node: FLUSH_NODE };
 }
 
 /** Whether a flush of this database, or of all, deletes the stored key `bytes[start, start + length)`. */
