@@ -1,6 +1,7 @@
 /**
  * A flush of one key (`src/docs/flush.md`). Nodes 0 to 2 are its replicas, and node 3 coordinates one more write, plain or atomic.
  * No clock moves by itself, and the flush may leave out any minority at each step. A write is one step on a majority.
+ * The writer may lose its hold or its fence at any time.
  */
 import { includes, type Model } from './search.js';
 
@@ -11,6 +12,10 @@ const LATER_LOST = 'a later write survives';
 export const FLUSH_RULES = {
   'take the bound from a majority': OLD_REMAINS,
   'hold atomic operations until the fence is known': OLD_REMAINS,
+  'start again if a live member took no hold': OLD_REMAINS,
+  'start again if a hold has lapsed': OLD_REMAINS,
+  'start again if a member has restarted': OLD_REMAINS,
+  'fail if an operation has passed a lapsed fence': OLD_REMAINS,
   'an atomic operation finds an old key absent': OLD_REMAINS,
   'list uncommitted tombstones': OLD_REMAINS,
   'list keys whose newest version is above the fence': OLD_REMAINS,
@@ -21,6 +26,13 @@ export const FLUSH_RULES = {
   'the tombstone has the version of the fence': LATER_LOST,
 } as const;
 
+/** How a live writer can be without its hold, and the rule for that case. */
+const UNHELD = {
+  late: 'start again if a live member took no hold',
+  lapsed: 'start again if a hold has lapsed',
+  restarted: 'start again if a member has restarted',
+} as const;
+
 type Content = 'none' | 'old' | 'new';
 /** The versions of the flush are odd, so that they sort after the writes of their time. */
 type Held = readonly [version: number, content: Content];
@@ -28,13 +40,14 @@ type Held = readonly [version: number, content: Content];
 interface State {
   readonly held: readonly Held[];
   readonly clocks: readonly number[];
-  readonly phase: 'old' | 'start' | 'fence' | 'list' | 'delete' | 'done';
+  readonly phase: 'old' | 'start' | 'confirm' | 'fence' | 'list' | 'delete' | 'done';
   readonly fence: number;
   /** Sets of replicas. */
   readonly fenced: number;
   readonly linked: number;
-  /** What the writer has heard of the flush. `missed` if it got no hold. */
-  readonly writer: 'idle' | 'missed' | 'holding' | 'aware';
+  /** What the writer knows of the flush. `missed` if it is not live, and `unfenced` if its fence has lapsed. */
+  readonly writer: 'idle' | 'missed' | 'holding' | 'aware' | 'unfenced' | keyof typeof UNHELD;
+  readonly isBreached: boolean;
   readonly write: 'none' | 'overlapping' | 'later' | 'excepted';
   readonly hasStray: boolean;
   readonly hasRestarted: boolean;
@@ -68,8 +81,10 @@ export function flushModel(without?: keyof typeof FLUSH_RULES): Model<State> {
         const bound = newestOf(state, set)[0];
         const held = { fence: Math.max(bound, clocks[WRITER]!), writer: 'holding' } as const;
         yield [`bound from ${set}`, { phase: 'fence', fence: bound, writer: 'missed' }];
-        yield [`bound from ${set} and the writer`, { phase: 'fence', ...held }];
+        yield [`bound from ${set}, before the writer's`, { phase: 'confirm', fence: bound, writer: 'late' }];
+        yield [`bound from ${set} and the writer`, { phase: 'confirm', ...held }];
       }
+    if (phase === 'confirm') yield* confirmSteps(state);
     if (phase === 'fence') yield* fenceSteps(state);
     if (phase === 'list')
       for (const set of MAJORITIES) {
@@ -88,12 +103,21 @@ export function flushModel(without?: keyof typeof FLUSH_RULES): Model<State> {
       }
   }
 
+  function* confirmSteps({ writer, clocks, fence }: State): Steps {
+    if (writer === 'holding') {
+      yield ['the hold lapses', { writer: 'lapsed' }];
+      yield ['the writer restarts', { writer: 'restarted' }];
+    }
+    if (writer === 'holding' || !has(UNHELD[writer as keyof typeof UNHELD]))
+      yield ['confirmed', { phase: 'fence', writer: 'aware', clocks: raised(clocks, 1 << WRITER, fence) }];
+    else yield ['start again', { phase: 'start', writer: 'idle', fence: 0 }];
+  }
+
   function* fenceSteps(state: State): Steps {
     const { fence, clocks, fenced, linked } = state;
     for (const i of membersOf(0b111 & ~fenced)) {
       const own = { fenced: fenced | (1 << i), clocks: raised(clocks, 1 << i, fence) };
-      const writer = state.writer === 'holding' ? 'aware' : state.writer;
-      yield [`fence ${i} and the writer`, { ...own, writer, clocks: raised(own.clocks, 1 << WRITER, fence) }];
+      yield [`fence ${i} and the writer`, { ...own, clocks: raised(own.clocks, 1 << WRITER, fence) }];
       const left = has('disconnect a peer that does not confirm') ? linked & ~(1 << i) : linked;
       yield [`fence ${i} alone`, { ...own, linked: left }];
     }
@@ -104,7 +128,7 @@ export function flushModel(without?: keyof typeof FLUSH_RULES): Model<State> {
   function* writeSteps(state: State): Steps {
     const { clocks, fence, phase, writer } = state;
     const version = clocks[WRITER]! + 2;
-    const write = phase === 'start' || phase === 'fence' ? 'overlapping' : 'later';
+    const write = ['start', 'confirm', 'fence'].includes(phase) ? 'overlapping' : 'later';
     for (const set of MAJORITIES.filter((each) => includes(state.linked, each))) {
       const [base, content] = newestOf(state, set);
       if (base >= version) {
@@ -120,12 +144,16 @@ export function flushModel(without?: keyof typeof FLUSH_RULES): Model<State> {
       // The documented exception: a node that the flush cannot reach builds on the old value.
       const isExcepted = writer === 'missed' && result === 'old';
       const held = stored(state, set, [version, result]);
-      yield [`append on ${set}`, { ...next, held, write: isExcepted ? 'excepted' : write }];
+      const isBreached = writer === 'unfenced' && phase !== 'done' && content !== 'none' && base <= fence;
+      yield [`append on ${set}`, { ...next, held, isBreached, write: isExcepted ? 'excepted' : write }];
     }
   }
 
   function* faultSteps(state: State): Steps {
     const { clocks, linked, phase } = state;
+    if (state.writer === 'aware' && state.write === 'none')
+      yield ['the fence lapses', { writer: 'unfenced' }];
+    if (state.writer === 'unfenced') yield ['the fence is renewed', { writer: 'aware' }];
     for (const i of REPLICAS) {
       if (!state.hasStray && phase === 'start') {
         const held = stored(state, 1 << i, [OLD_VERSION + 4, 'none']);
@@ -151,6 +179,7 @@ export function flushModel(without?: keyof typeof FLUSH_RULES): Model<State> {
       fenced: 0,
       linked: 0b111,
       writer: 'idle',
+      isBreached: false,
       write: 'none',
       hasStray: false,
       hasRestarted: false,
@@ -169,7 +198,8 @@ export function flushModel(without?: keyof typeof FLUSH_RULES): Model<State> {
     violation(state) {
       if (state.phase !== 'done' || state.write === 'excepted') return undefined;
       const reads = MAJORITIES.map((set) => newestOf(state, set));
-      if (reads.some(([, content]) => content === 'old')) return OLD_REMAINS;
+      const hasFailed = state.isBreached && has('fail if an operation has passed a lapsed fence');
+      if (!hasFailed && reads.some(([, content]) => content === 'old')) return OLD_REMAINS;
       // The unfinished delete may take effect at any time.
       const isLost = ([version, content]: Held) => content === 'none' && version !== OLD_VERSION + 4;
       return state.write === 'later' && reads.some(isLost) ? LATER_LOST : undefined;
