@@ -2,10 +2,13 @@
 import t from 'tap';
 import { definite } from '../../src/base/errors.js';
 import { boundaryPast, positionOf } from '../../src/base/key-range.js';
+import { PeerLink } from '../../src/links/peer-link.js';
 import { pause } from '../../src/ports/pause.js';
+import { FlushFences } from '../../src/replication/coordinator/flush-fences.js';
 import { Grants } from '../../src/service/access/grants.js';
 import { FULL_ACCESS } from '../../src/service/access/rules.js';
 import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
+import { FLUSH_FENCE } from '../../src/service/flush/rpcs.js';
 import { LeafStore } from '../../src/storage/ordered/leaf-store.js';
 import { Space } from '../../src/storage/space.js';
 import { Steps } from '../../src/transactions/steps.js';
@@ -190,6 +193,90 @@ longTest('counters that every node increments throughout are reset exactly once'
   isOver = true;
   t.strictSame(await cluster.until(Promise.all(counting)), [[1], [1], [1]]);
 });
+
+/** Makes peers answer like release 0.5.0, which ignores `ifHeld` and reports nothing. @returns the undo. */
+function withOldPeers(): () => void {
+  const { call } = PeerLink.prototype;
+  return patch(PeerLink.prototype, {
+    call(rpc, request, timeoutMs) {
+      if (rpc.type !== FLUSH_FENCE.type) return call.call(this, rpc, request, timeoutMs) as never;
+      return call.call(this, rpc, { ...request, ifHeld: undefined }, timeoutMs).then(() => ({})) as never;
+    },
+  });
+}
+
+/** Runs a fault during which `c` appends to an old key, by calling `append`. */
+type Fault = (cluster: Cluster, append: () => Promise<unknown>) => Promise<unknown>;
+
+const stallOf =
+  (stallMs: number): Fault =>
+  async (cluster, append) => {
+    cluster.pause('a');
+    await cluster.run(stallMs);
+    await append();
+    cluster.resume('a');
+  };
+
+const LOST_HOLDS: Record<string, { fault: Fault; delayMs?: number; isMixed?: true }> = {
+  'its node stalls': { fault: stallOf(1500) },
+  'its node stalls until its links close': { fault: stallOf(8000) },
+  'a member gets the hold late': { delayMs: 600, fault: (_, append) => append() },
+  'a member gets everything very late': { delayMs: 1500, fault: (_, append) => append() },
+  'a member gets the fence late': { fault: delayFence },
+  'a member of release 0.5.0 gets the fence late': { fault: delayFence, isMixed: true },
+  'a member restarts': {
+    async fault(cluster, append) {
+      await cluster.restart('c');
+      await append();
+    },
+  },
+};
+
+async function delayFence(cluster: Cluster, append: () => Promise<unknown>): Promise<void> {
+  cluster.network.setDelayOneWay('a', 'c', [1800, 1800]);
+  cluster.network.setDelayOneWay('a', 'b', [1800, 1800]);
+  await cluster.run(1100);
+  await append();
+  for (const name of 'bc') cluster.network.setDelayOneWay('a', name, undefined);
+}
+
+const appendOn = async (cluster: Cluster) =>
+  (await RespClient.connect(cluster, 'c')).run('APPEND', OLD[0]!, 'x');
+
+for (const [name, { fault, delayMs = 0, isMixed }] of Object.entries(LOST_HOLDS))
+  t.test(`a flush deletes a key that an atomic operation has extended, if ${name}`, async (t) => {
+    const cluster = await filled();
+    if (isMixed) t.teardown(withOldPeers());
+    const holds = t.capture(FlushFences.prototype, 'hold', FlushFences.prototype.hold);
+    const redis = await RespClient.connect(cluster, 'a');
+    // The fault begins before b's report arrives.
+    cluster.network.setDelayOneWay('b', 'a', [200, 200]);
+    if (delayMs > 0) cluster.network.setDelayOneWay('a', 'c', [delayMs, delayMs]);
+    redis.send(encodeCommand(['FLUSHALL']));
+    await cluster.run(15);
+    t.equal(holds().length, delayMs > 0 ? 2 : 3);
+    await fault(cluster, async () => t.equal(await appendOn(cluster), ':5'));
+    await cluster.eventually(() => redis.replies.length > 0, 60_000);
+    t.strictSame(redis.replies, ['+OK']);
+    t.strictSame(await keysOn(cluster, 'b'), []);
+  });
+
+for (const [name, isUsed, isMixed] of [
+  ['succeeds if no operation has passed it', false, false],
+  ['fails if an operation has passed it', true, false],
+  ['fails if a member of release 0.5.0 may have passed it', true, true],
+] as const)
+  longTest(`a flush whose fence has lapsed spares later writes, and ${name}`, async (t) => {
+    const cluster = await filled();
+    if (isMixed) t.teardown(withOldPeers());
+    const finish = await stalledFlush(cluster);
+    await listerOn(cluster).write(['later']);
+    await stallOf(11_000)(cluster, async () => isUsed && appendOn(cluster));
+    await cluster.run(100);
+    await cluster.linked();
+    t.matchStrict(await finish(), isUsed ? /^-TIMEOUT old keys may remain.*may have happened/ : /^\+OK/);
+    t.strictSame(await keysOn(cluster), isUsed ? ['later', OLD[0]] : ['later']);
+  });
 
 longTest('a flush outlasts the tombstone grace period, and its tombstones are collected', async (t) => {
   const cluster = await filled({ options: { tombstoneGraceMs: 30_000 } });

@@ -7,9 +7,15 @@ import { isSystemKey } from '../../base/system-keys.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { FLUSH_NODE, type Version } from '../../version/version.js';
+import type { RoundTrips } from '../round-trips.js';
 
-/** A fence ends by itself if it is not renewed for this long. */
-const LEASE_MS = 10_000;
+/** Half the default timeout, so that the held operations still succeed if the flush has failed. */
+const HOLD_MS = 1000;
+const HOLD_ROUND_TRIPS = 15;
+/** A fence lapses if it is not renewed for this long. */
+export const FENCE_LEASE_MS = 10_000;
+/** A fence that has lapsed for this long counts as breached, so that proposers need not check it for ever. */
+const LAPSED_MS_MAX = 600_000;
 /** A flush counts as deleting for this long after it has sent keys. */
 const DELETING_MS = 3000;
 
@@ -24,6 +30,18 @@ interface Entry extends FlushScope {
   readonly time?: number;
   /** Monotonic. */
   readonly untilMs: number;
+  readonly isHeld: boolean;
+}
+
+export type FenceReport = {
+  /** The hold is in force, or was until the fence replaced it. */
+  readonly held: boolean;
+  /** An atomic operation may have built on an old key while the fence had lapsed. */
+  readonly breached: boolean;
+};
+
+export function holdMsOf(roundTrips: RoundTrips): number {
+  return roundTrips.waitMs(HOLD_MS, HOLD_ROUND_TRIPS);
 }
 
 /** The version of a flush's tombstones: above every other version up to the fence's time. */
@@ -45,6 +63,8 @@ export function isFlushed(
 export class FlushFences {
   readonly #clock: Clock;
   readonly #running = new Map<string, Entry>();
+  /** Only a flush whose end this node misses leaves its id here. */
+  readonly #breached = new Set<string>();
   /** When to forget each ended flush, oldest first. A relayed renewal can arrive after the end. */
   readonly #ended = new Map<string, number>();
   /** The fence's time of the flush that has last deleted keys here. */
@@ -56,12 +76,24 @@ export class FlushFences {
 
   /** Delays new proposals until the flush's fence is {@link set}, or for `holdMs`. */
   hold({ id, database }: FlushScope, holdMs: number): void {
-    if (!this.#running.has(id)) this.#put({ id, database, untilMs: this.#clock.monotonicMs() + holdMs });
+    if (!this.#running.has(id))
+      this.#put({ id, database, untilMs: this.#clock.monotonicMs() + holdMs, isHeld: true });
   }
 
   /** Sets or renews a fence. The hybrid clock must have reached its time. */
   set({ id, database }: FlushScope, time: number): void {
-    this.#put({ id, database, time, untilMs: this.#clock.monotonicMs() + LEASE_MS });
+    this.#put({
+      id,
+      database,
+      time,
+      untilMs: this.#clock.monotonicMs() + FENCE_LEASE_MS,
+      isHeld: this.reportOn(id).held,
+    });
+  }
+
+  reportOn(id: string): FenceReport {
+    this.#expire();
+    return { held: this.#running.get(id)?.isHeld === true, breached: this.#breached.has(id) };
   }
 
   end(id: string): void {
@@ -71,7 +103,8 @@ export class FlushFences {
       this.#ended.delete(each);
     }
     this.#running.delete(id);
-    if (!this.#ended.has(id)) this.#ended.set(id, nowMs + LEASE_MS);
+    this.#breached.delete(id);
+    if (!this.#ended.has(id)) this.#ended.set(id, nowMs + FENCE_LEASE_MS);
   }
 
   /** Whether a proposer must wait before it takes a version for this key. */
@@ -79,10 +112,17 @@ export class FlushFences {
     return this.#running.size > 0 && this.#covering(key).some(({ time }) => time === undefined);
   }
 
-  /** The time of a fence that deletes the key's records of time `from`, and spares those of time `to`. */
+  /**
+   * The time of a fence that deletes the key's records of time `from`, and spares those of time `to`. Without one, the caller builds on
+   * such a record, and so breaches any fence that has lapsed.
+   */
   between(key: KeyRef, from: number, to = Number.POSITIVE_INFINITY): number | undefined {
     if (this.#running.size === 0) return undefined;
-    return this.#covering(key).find(({ time }) => time !== undefined && from <= time && time < to)?.time;
+    const nowMs = this.#clock.monotonicMs();
+    const fences = this.#covering(key).filter(({ time }) => time !== undefined && from <= time && time < to);
+    const inForce = fences.find(({ untilMs }) => untilMs > nowMs);
+    if (inForce === undefined) for (const { id } of fences) this.#breach(id);
+    return inForce?.time;
   }
 
   onDelete(time: number): void {
@@ -98,9 +138,21 @@ export class FlushFences {
     if (!this.#ended.has(entry.id)) this.#running.set(entry.id, entry);
   }
 
-  #covering({ bytes, start, length }: KeyRef): Entry[] {
+  #breach(id: string): void {
+    this.#running.delete(id);
+    this.#breached.add(id);
+  }
+
+  #expire(): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const { id, untilMs } of this.#running.values()) if (untilMs <= nowMs) this.#running.delete(id);
+    for (const { id, time, untilMs } of this.#running.values()) {
+      if (time === undefined && untilMs <= nowMs) this.#running.delete(id);
+      else if (untilMs + LAPSED_MS_MAX <= nowMs) this.#breach(id);
+    }
+  }
+
+  #covering({ bytes, start, length }: KeyRef): Entry[] {
+    this.#expire();
     return [...this.#running.values()].filter(({ database }) => isFlushed(database, bytes, start, length));
   }
 }

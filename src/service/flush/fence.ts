@@ -1,15 +1,18 @@
 /** The fence of one flush, on the node that runs it (`src/docs/flush.md`): sets it, deletes keys up to it, and ends it. */
+import { definite, indefinite, KvError } from '../../base/errors.js';
 import type { Timer } from '../../ports/clock.js';
-import type { FlushScope } from '../../replication/coordinator/flush-fences.js';
+import { FENCE_LEASE_MS, type FlushScope } from '../../replication/coordinator/flush-fences.js';
 import type { Placement, ReplicaPeer } from '../../replication/peer.js';
-import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
-import type { RequestOf } from '../../wire/peer-rpc.js';
+import { slotOf } from '../../ring/slot.js';
+import { isObservable } from '../cluster/clock-advance.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
-import { lackOfQuorum, neededOf, type QuorumRounds, type Retry } from './quorum-rounds.js';
-import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from './rpcs.js';
+import { Hold } from './hold.js';
+import { Coverage, lackOfQuorum, neededOf, type QuorumRounds, Retry } from './quorum-rounds.js';
+import { FLUSH_FENCE, FLUSH_KEYS, isBehindFence } from './rpcs.js';
 
 const RENEWAL_MS = 1000;
-const NO_SLOTS: ReadonlySet<number> = new Set();
+/** One stall can use up the time for retries, and cost an attempt to notice it and another to find the slow members. */
+const ATTEMPTS_MIN = 4;
 
 export interface FenceOptions {
   readonly parts: ClusterParts;
@@ -22,67 +25,71 @@ export interface FenceOptions {
   readonly w: number;
 }
 
-/** The members that have replied, each with the slots on which it does not count. */
-type Replies = Map<ReplicaPeer, ReadonlySet<number>>;
-
 export class Fence {
   /** No write that was acknowledged before the hold has a later version time. */
   time = 0;
   readonly #options: FenceOptions;
+  readonly #hold: Hold;
   readonly #scope: FlushScope;
   #renewal: Timer | undefined;
+  #renewedMs = 0;
+  #hasMissedRenewal = false;
 
-  private constructor(options: FenceOptions) {
+  private constructor(options: FenceOptions, hold: Hold) {
     const { database, ports } = options;
     this.#options = options;
+    this.#hold = hold;
     this.#scope = { id: [ports.random.u32(), ports.random.u32()].join('-'), database };
   }
 
-  /** Finds the fence's time, while the members hold their atomic operations. It changes no key. @throws KvError */
-  static hold(options: FenceOptions): Promise<Fence> {
-    return options.rounds.repeat(async (placement) => {
-      const fence = new Fence(options);
-      let isHeld = false;
+  /**
+   * Finds a fence that every live member has taken in place of its hold.
+   * @returns undefined if the members would ignore its time. @throws KvError
+   */
+  static async hold(options: FenceOptions): Promise<Fence | undefined> {
+    const hold = new Hold(options.parts, options.rounds, options.r);
+    const attempt = async (placement: Placement) => {
+      const fence = new Fence(options, hold);
+      let result: Fence | Retry | undefined;
       try {
-        const retry = await fence.#hold(placement);
-        isHeld = retry === undefined;
-        return retry ?? fence;
+        result = await fence.#attempt(placement);
+        return result;
       } finally {
-        if (!isHeld) await fence.end();
+        if (result !== fence) await fence.end();
       }
-    });
+    };
+    try {
+      return await options.rounds.repeat(attempt, ATTEMPTS_MIN);
+    } catch (error) {
+      // Under a fence, atomic operations delete keys.
+      throw error instanceof KvError && hold.mayHaveFenced
+        ? indefinite(error.code, error.message, error)
+        : error;
+    }
   }
 
-  async #hold(placement: Placement): Promise<Retry | undefined> {
-    const replies: Replies = new Map();
-    let highest = 0;
-    const problem = await this.#options.rounds.run({
-      rpc: FLUSH_HOLD,
-      requestFor: () => ({ epoch: placement.epoch, ...this.#scope }),
-      onReply(member, { time, nonVoting }) {
-        replies.set(member, new Set(nonVoting));
-        highest = Math.max(highest, time);
-      },
-      hasQuorum: () => this.#uncoveredSlot(placement, replies) === undefined,
-    });
-    this.time = highest;
-    return this.#checkCoverage(placement, replies, problem);
+  async #attempt(placement: Placement): Promise<Fence | Retry | undefined> {
+    const time = await this.#hold.take(this.#scope, placement);
+    if (time instanceof Retry) return time;
+    if (!isObservable(this.#options.parts, time)) return undefined;
+    this.time = time;
+    this.#renewLater();
+    return (await this.#hold.confirm(this.#scope, time)) ?? this;
   }
 
   /** Afterwards, every new write that is acknowledged has a later version time. @throws KvError */
   async begin(): Promise<void> {
     await this.#options.rounds.repeat(async (placement) => {
-      const replies: Replies = new Map();
+      const coverage = new Coverage(placement, this.#options.r);
       const problem = await this.#options.rounds.run({
         rpc: FLUSH_FENCE,
         requestFor: () =>
           ({ step: 'begin', epoch: placement.epoch, ...this.#scope, time: this.time }) as const,
-        onReply: (member) => replies.set(member, NO_SLOTS),
-        hasQuorum: () => this.#uncoveredSlot(placement, replies) === undefined,
+        onReply: (member) => coverage.add(member),
+        hasQuorum: () => coverage.isComplete,
       });
-      return this.#checkCoverage(placement, replies, problem);
+      return coverage.check(problem);
     });
-    this.#renewLater();
   }
 
   /**
@@ -124,43 +131,56 @@ export class Fence {
     return failed;
   }
 
+  /**
+   * Confirms that no live member has built on an old key after its fence lapsed. Starting again would not do, because a second fence
+   * would delete all writes since this one.
+   * @throws KvError
+   */
+  async requireUnbreached(): Promise<void> {
+    const { rounds } = this.#options;
+    const step = { step: 'set', ...this.#scope, time: this.time, relays: false } as const;
+    await rounds.repeat(async () => {
+      await rounds.awaitReturn(this.#hold.members);
+      const names: string[] = [];
+      const failures = await rounds.askEach(
+        rounds.liveMembers(),
+        FLUSH_FENCE,
+        step,
+        ({ name }, { breached }) => {
+          // Release 0.5.0 does not report `breached`.
+          if (breached ?? this.#mayHaveLapsed()) names.push(name);
+        },
+      );
+      if (names.length > 0)
+        throw definite(
+          'TIMEOUT',
+          `old keys may remain, so run the flush again: a stall let its fence lapse on ${names.join(', ')}`,
+        );
+      const failure = failures.find(({ error }) => !isBehindFence(error));
+      return failure && new Retry(failure.error);
+    }, ATTEMPTS_MIN);
+  }
+
   /** A member that misses this ends the hold or the fence by itself. */
   end(): Promise<unknown> {
     if (this.#renewal !== undefined) this.#options.ports.clock.clearTimer(this.#renewal);
-    return this.#announce({ step: 'end', id: this.#scope.id, relays: true });
+    return this.#options.rounds.announce({ step: 'end', id: this.#scope.id, relays: true });
   }
 
   /** A renewal also informs members that have connected or restarted since. */
   #renewLater(): void {
-    this.#renewal = this.#options.ports.clock.setTimer(RENEWAL_MS, () => {
+    const { ports, rounds } = this.#options;
+    this.#renewedMs = ports.clock.monotonicMs();
+    this.#renewal = ports.clock.setTimer(RENEWAL_MS, () => {
+      this.#hasMissedRenewal = this.#mayHaveLapsed();
       this.#renewLater();
-      void this.#announce({ step: 'set', ...this.#scope, time: this.time, relays: true });
+      void rounds.announce({ step: 'set', ...this.#scope, time: this.time, relays: true });
     });
   }
 
-  #announce(step: RequestOf<typeof FLUSH_FENCE>): Promise<unknown> {
-    return this.#options.rounds.run({
-      rpc: FLUSH_FENCE,
-      requestFor: () => step,
-      onReply() {},
-      hasQuorum: () => true,
-    });
-  }
-
-  #checkCoverage(placement: Placement, replies: Replies, problem: string): Retry | undefined {
-    const slot = this.#uncoveredSlot(placement, replies);
-    if (slot === undefined) return undefined;
-    const owners = placement.owners(slot);
-    return lackOfQuorum(slot, owners, neededOf(this.#options.r, placement.readQuorum, owners), problem);
-  }
-
-  #uncoveredSlot(placement: Placement, replies: Replies): number | undefined {
-    for (let slot = 0; slot < SLOT_COUNT; slot++) {
-      const owners = placement.owners(slot);
-      let votes = 0;
-      for (const owner of owners) if (replies.get(owner)?.has(slot) === false) votes++;
-      if (votes < neededOf(this.#options.r, placement.readQuorum, owners)) return slot;
-    }
-    return undefined;
+  /** Whether this node has ever stalled for nearly as long as the members keep a fence. */
+  #mayHaveLapsed(): boolean {
+    const sinceMs = this.#options.ports.clock.monotonicMs() - this.#renewedMs;
+    return this.#hasMissedRenewal || sinceMs >= FENCE_LEASE_MS - RENEWAL_MS;
   }
 }

@@ -1,35 +1,33 @@
 /** A member's side of a flush (`src/docs/flush.md`): it reports its highest version, takes the fence, and stores the tombstones. */
-import { definite, requireKvError } from '../../base/errors.js';
+import { requireKvError } from '../../base/errors.js';
 import { spend } from '../../base/work-meter.js';
 import type { PeerLink } from '../../links/peer-link.js';
 import { pause } from '../../ports/pause.js';
-import { type FlushScope, flushVersion } from '../../replication/coordinator/flush-fences.js';
+import { type FlushScope, flushVersion, holdMsOf } from '../../replication/coordinator/flush-fences.js';
 import { Outcomes } from '../../replication/replica/outcomes.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
+import { ALL_SLOTS } from '../../ring/slot.js';
 import { encodeRecord, sealRecord } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { requireEpoch } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { requireDurablyPast, requireObserved } from '../cluster/clock-advance.js';
 import type { ClusterParts } from '../cluster/parts.js';
-import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from './rpcs.js';
+import { type FenceStep, FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from './rpcs.js';
 
-/** Half the default timeout, so that the held operations still succeed if the flush has failed. */
-const HOLD_MS = 1000;
-const HOLD_ROUND_TRIPS = 15;
 /** A peer that takes longer to confirm a fence is disconnected. */
 const RELAY_MS = 2000;
+/** The same for a peer that is not live, for which the hold may have waited already. */
+const SUSPECT_RELAY_MS = 250;
 const BOUND_POLL_MS = 10;
 const STEPS_PER_KEY = 400;
 const NO_VALUE = new Uint8Array(0);
 
-type FenceStep = RequestOf<typeof FLUSH_FENCE>;
-
 export class FlushMember {
   readonly handlers = [
     handle(FLUSH_HOLD, (request) => this.#onHold(request)),
-    handle(FLUSH_FENCE, (request) => this.#onFence(request).then(() => ({}))),
+    handle(FLUSH_FENCE, (request) => this.#onFence(request)),
     handle(FLUSH_KEYS, (request) => this.#parts.memory.pace(this.#onKeys(request))),
   ];
   readonly #parts: ClusterParts;
@@ -47,19 +45,21 @@ export class FlushMember {
   #onHold(request: RequestOf<typeof FLUSH_HOLD>): ReplyOf<typeof FLUSH_HOLD> {
     const { coordinator, hybridClock, accepted, replica, votes } = this.#parts;
     requireEpoch(request, coordinator.placement.epoch);
-    coordinator.flushFences.hold(request, coordinator.roundTrips.waitMs(HOLD_MS, HOLD_ROUND_TRIPS));
-    if (!replica.isServing) throw definite('STORAGE_FAILED', 'its storage has failed');
+    coordinator.flushFences.hold(request, holdMsOf(coordinator.roundTrips) + (request.extraMs ?? 0));
     return {
       time: Math.max(1, hybridClock.current(), accepted.time),
-      nonVoting: votes.nonVotingSlots(),
+      // A node whose storage has failed still coordinates, so its time counts.
+      nonVoting: replica.isServing ? votes.nonVotingSlots() : ALL_SLOTS,
     };
   }
 
-  async #onFence(request: FenceStep): Promise<void> {
-    if (request.step === 'begin') return this.#begin(request);
-    if (request.step === 'set') this.#set(request);
-    else this.#end(request.id);
+  async #onFence(request: FenceStep): Promise<ReplyOf<typeof FLUSH_FENCE>> {
+    const { flushFences } = this.#parts.coordinator;
+    if (request.step === 'begin') return this.#begin(request).then(() => ({}));
+    if (request.step === 'end') this.#end(request.id);
+    else if (request.ifHeld !== true || flushFences.reportOn(request.id).held) this.#set(request);
     if (request.relays) await this.#relay({ ...request, relays: false });
+    return request.step === 'set' ? flushFences.reportOn(request.id) : {};
   }
 
   #end(id: FenceStep['id']): void {
@@ -93,7 +93,7 @@ export class FlushMember {
   async #relay(step: FenceStep): Promise<PeerLink[]> {
     const unconfirmed: PeerLink[] = [];
     const relay = (link: PeerLink) =>
-      link.call(FLUSH_FENCE, step, RELAY_MS).catch((error) => {
+      link.call(FLUSH_FENCE, step, link.isLive ? RELAY_MS : SUSPECT_RELAY_MS).catch((error) => {
         requireKvError(error);
         unconfirmed.push(link);
       });

@@ -3,7 +3,6 @@ import { latin1 } from '../../base/bytes.js';
 import { indefinite, KvError } from '../../base/errors.js';
 import { FENCED_FLUSH_LEVEL } from '../../membership/config/feature-level.js';
 import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.js';
-import { isObservable } from '../cluster/clock-advance.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
 import { Fence } from './fence.js';
 import { FlushMember } from './flush-member.js';
@@ -57,6 +56,7 @@ export class Flushes {
         await deletePage(page, fence, request);
         deleted += page.length;
       }
+      await fence?.requireUnbreached();
     } catch (error) {
       // Under a fence, atomic operations delete keys too.
       if (!(error instanceof KvError) || (deleted === 0 && fence === undefined)) throw error;
@@ -71,8 +71,7 @@ export class Flushes {
     const [parts, ports] = [this.#parts, this.#ports];
     if (parts.coordinator.placement.featureLevel < FENCED_FLUSH_LEVEL) return undefined;
     const fence = await Fence.hold({ parts, ports, rounds: this.#rounds, database, r, w });
-    if (isObservable(parts, fence.time)) return fence;
-    await fence.end();
+    if (fence !== undefined) return fence;
     ports.log.warn(
       'a flush may delete concurrent writes, because some versions are about a day or more ahead of the clock',
     );

@@ -1,15 +1,17 @@
 /** The peer RPCs of a flush (`src/docs/flush.md`). */
 import { DATABASE_COUNT } from '../../base/databases.js';
+import type { KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { FENCED_FLUSH_LEVEL } from '../../membership/config/feature-level.js';
 import { slotSchema } from '../../replication/slot-schemas.js';
 import { VERSION_TIME_MAX } from '../../version/version.js';
 import { senderEpoch } from '../../wire/epoch.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
+import { peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 
 export const FLUSHED_KEYS_MAX = 1024;
+export const EXTRA_HOLD_MS_MAX = 10_000;
 
 const id = s.where(s.string, (text) => text.length <= 64);
 const scope = { id, database: s.optional(s.integer(0, DATABASE_COUNT - 1)) };
@@ -18,7 +20,8 @@ const userKey = s.where(s.bytes, (key) => key.length > 0 && key.length <= KEY_BY
 
 export const FLUSH_HOLD = peerRpc('FLUSH_HOLD', 0x88, {
   level: FENCED_FLUSH_LEVEL,
-  request: s.map({ epoch: senderEpoch, ...scope }),
+  /** `extraMs` lengthens the hold, for a slow link. Release 0.5.0 ignores it. */
+  request: s.map({ epoch: senderEpoch, ...scope, extraMs: s.optional(s.integer(0, EXTRA_HOLD_MS_MAX)) }),
   /** `time` is at least that of every version that the member has issued or accepted. */
   reply: s.map({ time, nonVoting: s.array(slotSchema) }),
 });
@@ -28,12 +31,19 @@ export const FLUSH_FENCE = peerRpc('FLUSH_FENCE', 0x89, {
   mayWait: true,
   request: s.steps({
     begin: { epoch: senderEpoch, ...scope, time },
-    /** With `relays`, the receiver passes the step on to its peers. */
-    set: { ...scope, time, relays: s.boolean },
+    /** With `relays`, the receiver passes the step on to its peers. With `ifHeld`, it takes the fence only in place of its hold. */
+    set: { ...scope, time, relays: s.boolean, ifHeld: s.optional(s.boolean) },
     end: { id, relays: s.boolean },
   }),
-  reply: s.empty,
+  /** The reply to `set` is a `FenceReport`, except from release 0.5.0. */
+  reply: s.map({ held: s.optional(s.boolean), breached: s.optional(s.boolean) }),
 });
+export type FenceStep = RequestOf<typeof FLUSH_FENCE>;
+
+/** Whether a member refused a fence because its clock cannot reach it. It then issues no version above the fence either. */
+export function isBehindFence({ code }: KvError): boolean {
+  return code === 'TOO_LARGE';
+}
 
 export const FLUSH_KEYS = peerRpc('FLUSH_KEYS', 0x8a, {
   level: FENCED_FLUSH_LEVEL,
