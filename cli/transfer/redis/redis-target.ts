@@ -30,6 +30,8 @@ export interface RedisTargetOptions extends RedisStoreOptions {
 const TEMPORARY_PREFIX = 'quoral-export:';
 /** A temporary key outlives a killed export by this time. */
 const TEMPORARY_TTL_MS = '600000';
+/** A key whose TTL has run out during its copy must still outlive its RENAME. */
+const RENAMED_TTL_MS_MIN = 100;
 const STEP_BYTES = 256 * 1024;
 /** XGROUP CREATECONSUMER and XTRIM MINID. */
 const STREAMS_VERSION_MIN = 6.2;
@@ -77,19 +79,23 @@ export class RedisTarget extends RedisStore implements Target {
   ): Promise<'written' | 'refused'> {
     const { value } = state;
     this.server.databases.add(key.database);
-    const commit = (building: readonly Command[]) =>
+    const commit = (bytes: number, commands: () => readonly Command[]) =>
       this.#batches.add({
         key,
         guard: this.replaces ? undefined : guard,
-        bytes: bytesOfCommands(building),
-        commands: () => this.#replacement(key, state, building),
+        bytes,
+        commands,
       });
-    if (isBuiltInPlace(value)) return commit([...commandsToBuild(key.name, value, this)]);
+    if (isBuiltInPlace(value)) {
+      const building = [...commandsToBuild(key.name, value, this)];
+      return commit(bytesOfCommands(building), () => this.#replacement(key, state, building));
+    }
     const temporary = { database: key.database, name: TEMPORARY_PREFIX + randomUUID() };
     let outcome: 'written' | 'refused' | undefined;
     try {
       await this.#build(temporary, value, onBytes);
-      outcome = await commit([['RENAME', temporary.name, key.name]]);
+      const renaming = () => this.#renaming(temporary, key, state);
+      outcome = await commit(bytesOfCommands(renaming()), renaming);
       return outcome;
     } finally {
       if (outcome !== 'written') await this.#discard(temporary).catch(() => this.#leftovers.add(temporary));
@@ -126,15 +132,20 @@ export class RedisTarget extends RedisStore implements Target {
       // Only a stream has other commands in its later steps.
       if (typeOfAny(state.value) !== 'stream') break;
     }
-    yield* this.#replacement(key, state, [['RENAME', temporary, key.name]]);
+    yield* this.#renaming({ ...key, name: temporary }, key, state);
   }
 
   #replacement(key: StoreKey, state: KeyState, building: Iterable<Command>): Command[] {
     return [['UNLINK', key.name], ...building, this.#expiryOf(key, state)];
   }
 
-  #expiryOf({ name }: StoreKey, { endsAtMs }: KeyState): Command {
-    const ttlMs = Math.ceil(endsAtMs - this.#clock.monotonicMs());
+  /** The temporary key may have expired or been evicted, so only RENAME, which then fails, may touch the key. */
+  #renaming(temporary: StoreKey, key: StoreKey, state: KeyState): Command[] {
+    return [this.#expiryOf(temporary, state, RENAMED_TTL_MS_MIN), ['RENAME', temporary.name, key.name]];
+  }
+
+  #expiryOf({ name }: StoreKey, { endsAtMs }: KeyState, ttlMsMin = 0): Command {
+    const ttlMs = Math.max(ttlMsMin, Math.ceil(endsAtMs - this.#clock.monotonicMs()));
     return Number.isFinite(ttlMs) ? ['PEXPIRE', name, String(ttlMs)] : ['PERSIST', name];
   }
 

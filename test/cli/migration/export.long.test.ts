@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import t, { type Test } from 'tap';
 import { startNode } from '../../../cli/embed.js';
+import { WriteBatches } from '../../../cli/transfer/redis/write-batches.js';
 import { testWith } from '../../clients/tools.js';
 import { freePorts } from '../../process/ports.js';
 import {
@@ -136,6 +137,29 @@ await test('--prefix, --db and the URL select keys and databases', SAMPLE, async
   for (const args of [['--dry-run'], []])
     t.strictSame(listed(await run(target, '--prefix', 'te', ...args)), ['database 9/tenth']);
 });
+
+await test(
+  'a key stays as it was if the target loses its replacement before the rename',
+  LARGE,
+  async (t) => {
+    const select = ['SELECT', 15];
+    const target = await sourceWith(t, [select, ['SET', 'large', 'old', 'EX', 3600]]);
+    const { add } = WriteBatches.prototype;
+    t.capture(
+      WriteBatches.prototype,
+      'add',
+      async function (this: WriteBatches, write: Parameters<typeof add>[0]) {
+        await send(target, [
+          select,
+          ['EVAL', "redis.call('DEL', redis.call('KEYS', 'quoral-export:*')[1])", 0],
+        ]);
+        return add.call(this, write);
+      },
+    );
+    t.strictSame(listed(await run(target, '--replace')), ['target 15/large']);
+    t.strictSame([await keysIn(target), (await dump(target)).expiries.size], [['15/large'], 1]);
+  },
+);
 
 await test('a target without room fails the export, and the dry run warns of it', LARGE, async (t) => {
   for (const policy of ['noeviction', 'allkeys-lru']) {
