@@ -63,7 +63,10 @@ export interface RingInfo
 }
 
 export interface CliClient
-  extends Pick<KvClient, 'readParts' | 'writeParts' | 'compareAndExpire' | 'pinTo' | 'top'> {
+  extends Pick<
+    KvClient,
+    'readParts' | 'writeParts' | 'compareAndExpire' | 'writeRevocably' | 'revoke' | 'pinTo' | 'top'
+  > {
   /** The default timeout of an operation. */
   readonly timeoutMs: number;
   getAny(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;

@@ -1,6 +1,6 @@
 /**
- * One import run. Each record becomes a write with an absolute expiry time. Such a write is idempotent, so it is
- * retried even after an indeterminate outcome; only a concurrent writer of the same key could observe the repeat.
+ * One import run. Each record becomes a write with an absolute expiry time. After an indeterminate outcome, the
+ * write is revoked and then repeated; only a concurrent writer of the same key could observe the repeat.
  *
  * Records are stored concurrently, but those with the same key in file order. A record that fails is reported with its
  * number and does not stop the import. The parts of a large collection count as one record, which is stored alone.
@@ -17,7 +17,7 @@ import { DONE, type ExitCode, FAILED, nextTurn, type Session } from '../session.
 import { fileError } from '../system-error.js';
 import { jsonBytes, shortKey } from '../text/byte-encoding.js';
 import { clientKey, withAttempts } from '../transfer/cluster-keys.js';
-import { storeValue } from '../transfer/cluster-values.js';
+import { ClusterWriter } from '../transfer/cluster-writer.js';
 import type { AtomicFile } from '../transfer/files.js';
 import { InFlight } from '../transfer/in-flight.js';
 import type { Item } from '../transfer/input/item.js';
@@ -66,7 +66,7 @@ interface Failure {
 
 export class ImportRun {
   readonly #session: Session;
-  readonly #client: CliClient;
+  readonly #writer: ClusterWriter;
   readonly #options: RunOptions;
   readonly #input: ImportInput;
   readonly #rejects: AtomicFile | undefined;
@@ -100,7 +100,7 @@ export class ImportRun {
     rejects: AtomicFile | undefined;
   }) {
     this.#session = options.session;
-    this.#client = options.client;
+    this.#writer = new ClusterWriter(options.session, options.client);
     this.#options = options.options;
     this.#input = options.input;
     this.#rejects = options.rejects;
@@ -235,12 +235,10 @@ export class ImportRun {
 
   /** Writes the record, with retries. Returns the last error, or undefined on success. */
   #send(key: Uint8Array, { value, expiresAtMs }: WholeRecord): Promise<unknown> {
-    const write = { key, value, ...(expiresAtMs !== null && { expiresAtMs }) };
+    const expiry = () => (expiresAtMs === null ? {} : { expiresAtMs });
     const retries = { attempts: this.#options.attempts, onRetry: () => this.#resent++ };
     const store = () =>
-      this.#progress.largeValues.track(1, (onBytes) =>
-        storeValue(this.#session, this.#client, write, onBytes),
-      );
+      this.#progress.largeValues.track(1, (onBytes) => this.#writer.store({ key, value }, expiry, onBytes));
     return withAttempts(this.#session, retries, store).then(
       () => undefined,
       (error: unknown) => error,

@@ -3,7 +3,9 @@ import { definite, KvError } from '../../src/base/errors.js';
 import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { formatCount } from '../../src/base/quantity.js';
 import type { SetOptions } from '../../src/client/index.js';
+import type { IdTrace } from '../../src/client/transport/request.js';
 import type { Value } from '../../src/collections/collection.js';
+import type { Version } from '../../src/version/version.js';
 import type { AnyEntry, CliClient, RequestOptions, TypedValue } from '../client.js';
 import type { OnBytes } from '../output/large-values.js';
 import { type Session, writeOptions } from '../session.js';
@@ -23,8 +25,9 @@ export interface WholeEntry extends Pick<AnyEntry, 'version' | 'expiresAtMs'> {
 export interface ValueWrite extends Pick<SetOptions, 'ttlMs' | 'expiresAtMs'> {
   readonly key: Uint8Array;
   readonly value: AnyValue;
-  /** Only for a collection. */
-  readonly if?: 'absent';
+  readonly if?: 'absent' | Version;
+  /** Receives the request id, unless the value is uploaded. */
+  readonly trace?: IdTrace;
 }
 
 /** A node stores a collection from one request in one step, which delays its other clients. */
@@ -66,26 +69,28 @@ export async function readWhole(
   }
 }
 
-/** A string is a plain write, and a collection an atomic one, which has no write quorum to choose. */
+/** An atomic write, which has no write quorum to choose. Resolves with whether the condition held. */
 export async function storeValue(
   { settings, clock, signal }: Session,
   client: CliClient,
-  { key, value, ...given }: ValueWrite,
+  { key, value, trace = {}, ...given }: ValueWrite,
   onBytes?: OnBytes,
-): Promise<unknown> {
-  if (value instanceof Uint8Array) return client.set(key, value, { ...writeOptions(settings), ...given });
+): Promise<boolean> {
   const options = { ...writeOptions({ ...settings, w: undefined }), ...given };
-  if (value.length <= ONE_REQUEST_BYTES_MAX) return client.setCollection(key, inMemory(value), options);
+  if (value instanceof Uint8Array) return client.writeRevocably(key, value, options, trace);
+  if (value.length <= ONE_REQUEST_BYTES_MAX)
+    return client.writeRevocably(key, inMemory(value), options, trace);
   const { parts, collectionBytesMax = VALUE_BYTES_MAX, nowMs = clock.wallMs() } = await client.storeLimits();
   if (value.length > collectionBytesMax) {
     const sizes = `${formatCount(value.length)} bytes, more than ${formatCount(collectionBytesMax)}`;
     throw definite('TOO_LARGE', `the ${value.type} has ${sizes} (kvd --max-collection-size)`);
   }
-  if (!parts) return client.setCollection(key, inMemory(value), options);
+  if (!parts) return client.writeRevocably(key, inMemory(value), options, trace);
   // A TTL would count from the end of the upload.
   const { ttlMs, ...others } = options;
   const upload = { ...others, signal, ...(ttlMs !== undefined && { expiresAtMs: nowMs + ttlMs }) };
-  return inTurn(client, () => client.writeParts(key, value.type, countedParts(value, onBytes), upload));
+  const send = () => client.writeParts(key, value.type, countedParts(value, onBytes), upload);
+  return (await inTurn(client, send)) !== null;
 }
 
 export function valueIn({ value, collection }: TypedValue): Value {
@@ -141,6 +146,6 @@ function inTurn<T>(client: CliClient, transfer: () => Promise<T>): Promise<T> {
   return result;
 }
 
-function hasCode(error: unknown, code: KvError['code']): boolean {
+export function hasCode(error: unknown, code: KvError['code']): boolean {
   return error instanceof KvError && error.code === code;
 }

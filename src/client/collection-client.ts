@@ -1,18 +1,19 @@
 /** The client's operations on whole collections, and how it sends the commands of `collections/`. */
 
 import type { BytesLike } from '../base/bytes.js';
-import type { ValueType } from '../collections/collection.js';
+import type { Value, ValueType } from '../collections/collection.js';
 import { waitArgumentOf } from '../collections/wait-argument.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
+import type { RequestId } from '../wire/request-id.js';
 import type { Reply } from '../wire/resp/reply-reader.js';
 import { AtomicClient } from './atomic-client.js';
 import type { Converter } from './collections/results.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { ExpiryWarning } from './expiry-warning.js';
 import { completeReply, type LongRead } from './long-replies.js';
-import type { ReadOptions, SetCollectionOptions, SetOptions } from './options/options.js';
+import type { OperationOptions, ReadOptions, SetCollectionOptions, SetOptions } from './options/options.js';
 import { expiryFields, setCollectionRequest } from './requests/atomic-requests.js';
 import {
   type Command,
@@ -24,10 +25,11 @@ import {
 import { collectionOf, type GivenCollection } from './requests/given-collection.js';
 import { getRequest } from './requests/operations.js';
 import { readAnyEntry, readHeader, readType } from './requests/replies.js';
+import { type RevocableOptions, revocableRequest, revocationRequest, revokes } from './requests/revocable.js';
 import { limitsRequest, type StoreLimits } from './requests/store-limits.js';
 import { commitRequest } from './requests/transaction-requests.js';
 import type { AnyEntry } from './requests/typed-value.js';
-import type { ReplyReader } from './transport/request.js';
+import type { IdTrace, ReplyReader } from './transport/request.js';
 import type { Settings } from './transport/settings.js';
 import { Waits } from './waits.js';
 
@@ -120,6 +122,23 @@ export class CollectionClient extends AtomicClient {
     };
     const { timeoutMs = this.targetOf(key, options).timeoutMs, signal } = options;
     return (await this.runRequest(() => commitRequest(commit, undefined, { timeoutMs, signal }))) === true;
+  }
+
+  /** For kvcli: stores a value atomically, or deletes the key for null. Resolves with whether the condition held. */
+  writeRevocably(
+    key: Uint8Array,
+    value: Value | null,
+    options: RevocableOptions,
+    trace: IdTrace,
+  ): Promise<boolean> {
+    return this.runRequest(() => revocableRequest(this.targetOf(key, options), value, trace));
+  }
+
+  /** For kvcli: writes the key again unchanged. Resolves with whether the failed request `id` can no longer take effect. */
+  async revoke(key: Uint8Array, id: RequestId | undefined, options: OperationOptions): Promise<boolean> {
+    const trace: IdTrace = { retryStampMin: id?.stamp ?? 0 };
+    await this.runRequest(() => revocationRequest(this.targetOf(key, options), trace));
+    return id !== undefined && trace.id !== undefined && revokes(trace.id, id);
   }
 
   #getAny<T>(key: BytesLike, options: ReadOptions, readReply: ReplyReader<T>, noValue: boolean): Promise<T> {

@@ -64,7 +64,9 @@ export class FakeClient implements CliClient {
   /** Tests of backups replace it. */
   beginBackup = (): Promise<RunningBackup> => Promise.reject(definite('UNKNOWN_TYPE', 'unknown type 0x1b'));
   storeLimits = async () => ({ anyType: true, collectionBytesMax: undefined, nowMs: undefined });
-  getHeader = needsRealNodes;
+  getHeader = async (key: Uint8Array) => this.#entryOf(key);
+  /** No write of this client takes effect after its error. */
+  revoke = async () => true;
   compareAndExpire = needsRealNodes;
   readParts = needsRealNodes;
   space: CliClient['space'] = needsRealNodes;
@@ -126,6 +128,14 @@ export class FakeClient implements CliClient {
       return this.#versions.get(nameOf(key))!;
     });
   }
+
+  writeRevocably: CliClient['writeRevocably'] = async (key, value, options, trace) => {
+    trace.id = { client: 1, sequence: 1, acknowledged: 1, stamp: 1, isRetry: false };
+    if (value === null) return needsRealNodes();
+    if (isCollection(value)) return (await this.setCollection(key, value, options)) !== null;
+    await this.set(key, value, options);
+    return true;
+  };
 
   async ttl(key: Uint8Array, options: RequestOptions = {}): Promise<number | null> {
     await this.#read('ttl', key, options);

@@ -10,9 +10,10 @@ import { COLLECTIONS_LEVEL, STREAMS_LEVEL } from '../../../src/membership/config
 import type { CliClient, RequestOptions } from '../../client.js';
 import { errorLine, viewError } from '../../output/error-view.js';
 import type { OnBytes } from '../../output/large-values.js';
-import { readOptions, type Session, writeOptions } from '../../session.js';
+import { readOptions, type Session } from '../../session.js';
 import { clientKey, type Retries, scanCluster, withAttempts } from '../cluster-keys.js';
-import { readWhole, storeValue } from '../cluster-values.js';
+import { readWhole } from '../cluster-values.js';
+import { ClusterWriter } from '../cluster-writer.js';
 import { closeValue, typeOfAny } from '../large/spooled-collection.js';
 import { KeyProblem } from './findings.js';
 import { ClusterFeed } from './follow/cluster-feed.js';
@@ -62,6 +63,7 @@ export class ClusterStore implements Target {
   readonly #retries: Retries;
   readonly #readOptions: RequestOptions;
   #client: CliClient | undefined;
+  #writer: ClusterWriter | undefined;
   #feed: ClusterFeed | undefined;
   #estimateBytes = ESTIMATE_BYTES_INITIAL;
   /** The cluster's clock minus kvcli's monotonic one. */
@@ -101,14 +103,14 @@ export class ClusterStore implements Target {
   async has(key: StoreKey): Promise<boolean> {
     const bytes = this.#locate(key);
     if (bytes instanceof KeyProblem) return false;
-    return this.#ask('reads', (client) => client.exists(bytes, this.#readOptions));
+    return this.#readSettled(bytes, (client) => client.exists(bytes, this.#readOptions));
   }
 
   async read(key: StoreKey, use: (state: KeyState) => Promise<void>, onBytes?: OnBytes): Promise<boolean> {
     const bytes = this.#locate(key);
     if (bytes instanceof KeyProblem) return false;
     return this.#reads.run(1, async () => {
-      const entry = await this.#ask('reads', (client) =>
+      const entry = await this.#readSettled(bytes, (client) =>
         readWhole(client, bytes, this.#readOptions, onBytes),
       );
       this.#estimateBytes = Math.max(
@@ -140,22 +142,21 @@ export class ClusterStore implements Target {
     onBytes?: OnBytes,
   ): Promise<'written'> {
     const write = { key: this.#require(key), value };
-    await this.#ask('writes', (client) => {
+    const expiry = () => {
       const ttlMs = Math.max(1, Math.ceil(endsAtMs - this.#session.clock.monotonicMs()));
-      return storeValue(this.#session, client, Number.isFinite(ttlMs) ? { ...write, ttlMs } : write, onBytes);
-    });
+      return Number.isFinite(ttlMs) ? { ttlMs } : {};
+    };
+    await this.#ask('writes', (writer) => writer.store(write, expiry, onBytes));
     return 'written';
   }
 
   async delete(key: StoreKey, guard: Guard): Promise<'written' | 'refused'> {
     const bytes = this.#require(key);
-    const options = writeOptions({ ...this.#session.settings, w: undefined });
     for (let attempt = 0; attempt < DELETE_ATTEMPTS_MAX; attempt++) {
-      const header = await this.#ask('reads', (client) => client.getHeader(bytes, this.#readOptions));
+      const header = await this.#readSettled(bytes, (client) => client.getHeader(bytes, this.#readOptions));
       if (header === null) return 'written';
       if (!(await guard())) return 'refused';
-      if (await this.#ask('writes', (client) => client.compareAndDelete(bytes, header.version, options)))
-        return 'written';
+      if (await this.#ask('writes', (writer) => writer.delete(bytes, header.version))) return 'written';
     }
     return 'refused';
   }
@@ -209,12 +210,24 @@ export class ClusterStore implements Target {
     return bytes;
   }
 
+  /** What a read finds proves nothing while an earlier write can still take effect. */
+  #readSettled<T>(key: Uint8Array, read: (client: CliClient) => Promise<T>): Promise<T> {
+    return this.#ask('reads', async (writer, client) => {
+      await writer.settle(key);
+      return read(client);
+    });
+  }
+
   /** Sends a request, with retries. @throws KeyProblem */
-  async #ask<T>(effect: 'reads' | 'writes', request: (client: CliClient) => Promise<T>): Promise<T> {
+  async #ask<T>(
+    effect: 'reads' | 'writes',
+    request: (writer: ClusterWriter, client: CliClient) => Promise<T>,
+  ): Promise<T> {
     this.#client ??= await this.#session.client();
-    const client = this.#client;
+    this.#writer ??= new ClusterWriter(this.#session, this.#client);
+    const [writer, client] = [this.#writer, this.#client];
     try {
-      return await withAttempts(this.#session, this.#retries, () => request(client));
+      return await withAttempts(this.#session, this.#retries, () => request(writer, client));
     } catch (error) {
       if (!(error instanceof KvError) || error.code === 'ABORTED') throw error;
       throw new KeyProblem('cluster', errorLine(viewError(error, effect), effect));

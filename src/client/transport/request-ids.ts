@@ -30,8 +30,12 @@ export class RequestIds {
   attempt(request: Request, connection: NodeConnection, nowMs: number): Body | undefined {
     const isRetry = request.isInDoubt;
     if (!isRetry) this.#renew(request, connection, nowMs);
-    const { requestId, legacyId } = request;
-    if (requestId !== undefined) return { request: requestIdField(this.#issuer.attempt(requestId, isRetry)) };
+    const { requestId, legacyId, trace } = request;
+    let id = requestId && this.#issuer.attempt(requestId, isRetry);
+    if (id !== undefined && trace?.retryStampMin !== undefined)
+      id = { ...id, isRetry: true, stamp: Math.max(id.stamp, trace.retryStampMin) };
+    if (trace !== undefined) trace.id = id;
+    if (id !== undefined) return { request: requestIdField(id) };
     return legacyId && legacyIdFields(legacyId, isRetry, nowMs);
   }
 

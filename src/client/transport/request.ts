@@ -23,6 +23,7 @@ import {
   SET,
   TRANSACT,
 } from '../../wire/message-type.js';
+import type { RequestId } from '../../wire/request-id.js';
 import type { OpenRequest } from '../../wire/request-issuer.js';
 import type { ClientConnection, ClientNode } from './client-node.js';
 import type { LegacyId } from './legacy-id.js';
@@ -49,6 +50,14 @@ export interface NodeFeature {
   readonly name: string;
   /** Completes "this node runs a release …". */
   readonly lack: string;
+}
+
+/** Shows a CHANGE's request id to its caller. */
+export interface IdTrace {
+  /** Of the latest attempt, and so of every attempt that is in doubt. */
+  id?: RequestId | undefined;
+  /** If set, every attempt goes out as a retry with at least this stamp. */
+  readonly retryStampMin?: number;
 }
 
 /** The slot has not been computed yet, or the request has no key. */
@@ -107,6 +116,7 @@ export class Request {
    */
   requestId: OpenRequest | undefined = undefined;
   legacyId: LegacyId | undefined = undefined;
+  trace: IdTrace | undefined = undefined;
   /** CHANGE: how many times its request id was refused. */
   refusals = 0;
   /** CHANGE: reads the result from the map that `readReply` returns. */

@@ -1,0 +1,118 @@
+/**
+ * The writes of an import (`src/docs/migration.md`). A write without a reply may wait in a socket for any time, so its key is
+ * not used again until that write can no longer take effect. Each write is also conditional on what the key held, so that one
+ * which outlives a failed run does not replace a later value.
+ */
+import { latin1 } from '../../src/base/bytes.js';
+import { assert, indefinite, KvError } from '../../src/base/errors.js';
+import type { IdTrace } from '../../src/client/transport/request.js';
+import type { Version } from '../../src/version/version.js';
+import type { CliClient, RequestOptions } from '../client.js';
+import type { OnBytes } from '../output/large-values.js';
+import { type Session, writeOptions } from '../session.js';
+import { hasCode, storeValue, type ValueWrite } from './cluster-values.js';
+
+type Condition = ValueWrite['if'];
+
+/** A write with an indeterminate outcome. */
+interface Doubt {
+  readonly trace: IdTrace;
+  readonly condition: Condition;
+  readonly error: KvError;
+}
+
+/** Another client keeps writing the key, so the next write has no condition. */
+const CONFLICTS_MAX = 3;
+
+const doubtsOfClients = new WeakMap<CliClient, Map<string, Doubt>>();
+
+/** Each method makes one attempt, and is safe to call again. A key may have one call in flight. @throws KvError */
+export class ClusterWriter {
+  readonly #session: Session;
+  readonly #client: CliClient;
+  readonly #options: RequestOptions;
+  /** By key. All writers of a client share it, because a following run makes new ones when it connects again. */
+  readonly #doubts: Map<string, Doubt>;
+
+  constructor(session: Session, client: CliClient) {
+    this.#session = session;
+    this.#client = client;
+    this.#options = writeOptions({ ...session.settings, w: undefined });
+    this.#doubts = doubtsOfClients.get(client) ?? new Map();
+    doubtsOfClients.set(client, this.#doubts);
+  }
+
+  /** @param expiry is called just before the write, so that a TTL is current. */
+  async store(
+    { key, value }: Pick<ValueWrite, 'key' | 'value'>,
+    expiry: () => Pick<ValueWrite, 'ttlMs' | 'expiresAtMs'>,
+    onBytes?: OnBytes,
+  ): Promise<void> {
+    const [session, client] = [this.#session, this.#client];
+    await this.settle(key);
+    // Only a plain write has a quorum to choose.
+    if (value instanceof Uint8Array && session.settings.w !== undefined) {
+      const options = { ...writeOptions(session.settings), ...expiry() };
+      return void (await this.#attempt(key, undefined, () => client.set(key, value, options)));
+    }
+    for (let conflicts = 0; ; conflicts++) {
+      const condition = conflicts < CONFLICTS_MAX ? await this.#stateOf(key) : undefined;
+      const write = { key, value, ...expiry(), ...(condition && { if: condition }) };
+      const send = (trace: IdTrace) => storeValue(session, client, { ...write, trace }, onBytes);
+      if (await this.#attempt(key, condition, send)) return;
+      assert(condition !== undefined, 'only a conditional write is declined');
+    }
+  }
+
+  /** Resolves with whether the key had this version. */
+  async delete(key: Uint8Array, version: Version): Promise<boolean> {
+    await this.settle(key);
+    const options = { ...this.#options, if: version };
+    return this.#attempt(key, version, (trace) => this.#client.writeRevocably(key, null, options, trace));
+  }
+
+  /** The fence: resolves once no earlier write of this client can change the key. */
+  async settle(key: Uint8Array): Promise<void> {
+    const doubt = this.#doubts.size === 0 ? undefined : this.#doubts.get(latin1(key));
+    if (doubt === undefined) return;
+    const { code, message } = doubt.error;
+    const isSettled = await this.#revoke(key, doubt).catch((error: unknown) => {
+      // The caller must not take a definite failure of the fence for that of the write.
+      throw error instanceof KvError ? indefinite(error.code, error.message) : error;
+    });
+    if (!isSettled) throw indefinite(code, `${message}; the write cannot be revoked, so it was not repeated`);
+    this.#doubts.delete(latin1(key));
+  }
+
+  async #revoke(key: Uint8Array, { trace: { id }, condition }: Doubt): Promise<boolean> {
+    if (id === undefined && condition === undefined) return false;
+    if (await this.#client.revoke(key, id, this.#options)) return true;
+    if (id !== undefined) return false;
+    // An upload has no id. The revocation has given a value a new version, but cannot end an absence.
+    const state = await this.#stateOf(key);
+    if (typeof state !== 'object' || typeof condition !== 'object')
+      return state !== undefined && state !== condition;
+    return state.time !== condition.time || state.node !== condition.node;
+  }
+
+  async #attempt<T>(key: Uint8Array, condition: Condition, send: (trace: IdTrace) => Promise<T>): Promise<T> {
+    const trace: IdTrace = {};
+    try {
+      return await send(trace);
+    } catch (error) {
+      if (error instanceof KvError && !error.definite)
+        this.#doubts.set(latin1(key), { trace, condition, error });
+      throw error;
+    }
+  }
+
+  /** Undefined for a user who may only write. */
+  async #stateOf(key: Uint8Array): Promise<Condition> {
+    try {
+      return (await this.#client.getHeader(key, this.#options))?.version ?? 'absent';
+    } catch (error) {
+      if (!hasCode(error, 'PERMISSION_DENIED')) throw error;
+      return undefined;
+    }
+  }
+}

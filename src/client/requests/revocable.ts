@@ -1,0 +1,48 @@
+/** Atomic writes that their caller can revoke after an indeterminate outcome (`docs/migration.md`). */
+import type { Value } from '../../collections/collection.js';
+import { NO_VERSION, type Version } from '../../version/version.js';
+import type { RequestId } from '../../wire/request-id.js';
+import type { ReplaceOptions } from '../options/options.js';
+import type { IdTrace, Request } from '../transport/request.js';
+import {
+  type AtomicTarget,
+  readDone,
+  removeRequest,
+  replaceRequest,
+  setCollectionRequest,
+} from './atomic-requests.js';
+
+export interface RevocableOptions extends ReplaceOptions {
+  readonly if?: 'absent' | Version;
+}
+
+/** Its result is whether the condition held. @param value null deletes the key. */
+export function revocableRequest(
+  target: AtomicTarget & { readonly options: RevocableOptions },
+  value: Value | null,
+  trace: IdTrace,
+): Request {
+  const { if: condition = 'always', ...options }: RevocableOptions = target.options;
+  let request: Request;
+  if (value === null) request = removeRequest({ ...target, options }, condition, readDone);
+  else if (value instanceof Uint8Array)
+    request = replaceRequest({ ...target, options }, value, condition, readDone);
+  else request = setCollectionRequest(target, value.encode(), readDone);
+  request.trace = trace;
+  return request;
+}
+
+/** A write whose condition never holds. It goes out as a retry, so the node still commits a receipt for it. */
+export function revocationRequest(target: AtomicTarget, trace: IdTrace): Request {
+  const options = { ...target.options, if: NO_VERSION };
+  return revocableRequest({ ...target, options }, new Uint8Array(0), trace);
+}
+
+/**
+ * Whether the receipt of `later` makes nodes refuse `earlier` for ever: first as acknowledged, and once that receipt is dropped,
+ * by the horizons that its stamp leaves.
+ */
+export function revokes(later: RequestId, earlier: RequestId): boolean {
+  const acknowledges = later.client === earlier.client && later.acknowledged > earlier.sequence;
+  return acknowledges && later.isRetry && later.stamp >= earlier.stamp;
+}
