@@ -1,7 +1,7 @@
 /** `--follow`: runs rounds until the cut-over is done, and connects again whenever a side fails. */
 import { formatDuration } from '../../../../src/base/duration.js';
 import { KvError } from '../../../../src/base/errors.js';
-import { formatCount, plural } from '../../../../src/base/quantity.js';
+import { plural } from '../../../../src/base/quantity.js';
 import { LargeValues } from '../../../output/large-values.js';
 import { pause, type Session } from '../../../session.js';
 import { UsageError } from '../../../usage-error.js';
@@ -36,8 +36,6 @@ export interface FollowerParts {
 const ROUND_INTERVAL_MS = 100;
 const NOTE_INTERVAL_MS = 2000;
 const KEYS_SHOWN_MAX = 5;
-/** With fewer keys, a source that has shrunk says nothing about its persistence. */
-const RESTART_KEYS_MIN = 100;
 
 export class Follower {
   readonly #parts: FollowerParts;
@@ -48,7 +46,7 @@ export class Follower {
   readonly #counts = { changes: 0, comparisons: 1 };
   #rounds: Rounds | undefined;
   #cutOver: CutOver | undefined;
-  #source: Pick<Store, 'runId' | 'keyCount'> | undefined;
+  #source: Pick<Store, 'keyCount'> | undefined;
   /** When the last round that ended had begun. */
   #heardAtMs: number;
   #notedAtMs = Number.NEGATIVE_INFINITY;
@@ -87,7 +85,6 @@ export class Follower {
       const sides = given ?? (await reconnect());
       const parts = { session, sides, warn, keys: this.#keys, largeValues: this.#largeValues };
       rounds = new Rounds({ ...parts, options: this.#options, onGap: (cause) => this.#onGap(cause) });
-      this.#requireKeysKept(sides.source);
       await rounds.open(this.#source === undefined);
       if (this.#source !== undefined) this.#onGap('connected again');
       [this.#rounds, this.#source] = [rounds, sides.source];
@@ -148,24 +145,6 @@ export class Follower {
     if ((await this.#pollRequest())?.isOverdue(clock.monotonicMs())) throw error;
     if (this.#failures === 0 || this.#isNoteDue())
       this.#lines.announce('disconnected', `${error.message}; connecting again`);
-  }
-
-  /** The copy may be all that is left of the data, so a source that has lost its keys must not empty the target. */
-  #requireKeysKept({ name, runId, keyCount }: Store): void {
-    const { size } = this.#keys.ledger;
-    if (
-      runId === this.#source?.runId ||
-      keyCount === undefined ||
-      size < RESTART_KEYS_MIN ||
-      keyCount >= size / 2
-    )
-      return;
-    throw new RunStopped(
-      `${name} has restarted with ${plural(keyCount, 'key')} instead of ${formatCount(size)}`,
-      {
-        advice: 'the copies were kept; restore the source, or use them',
-      },
-    );
   }
 
   #onGap(cause: string): void {

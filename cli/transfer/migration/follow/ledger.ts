@@ -26,6 +26,8 @@ const LOAD_MAX = 3 / 4;
 export class Ledger {
   /** The entries of each type. */
   readonly counts = new Map<ValueType, number>();
+  /** Those that have had an entry. */
+  readonly databases = new Set<number>();
   readonly #tables = Array.from({ length: TABLES }, () => new Table());
   /** The digests of writes with an indeterminate outcome, by key. */
   readonly #doubts = new Map<string, Set<bigint>>();
@@ -34,6 +36,17 @@ export class Ledger {
 
   get size(): number {
     return this.#tables.reduce((sum, { size }) => sum + size, 0);
+  }
+
+  /** The values that this run has written, and that have not expired. */
+  countCopies(nowMs: number): number {
+    let count = 0;
+    for (const { records } of this.#tables)
+      for (let at = 0; at < records.byteLength; at += RECORD_BYTES) {
+        const isOwn = records.getBigUint64(at + KEY) !== 0n && (records.getUint8(at + FLAGS) & OWN) !== 0;
+        if (isOwn && records.getFloat64(at + ENDS_AT) > nowMs) count++;
+      }
+    return count;
   }
 
   get(key: StoreKey): LedgerEntry | undefined {
@@ -53,6 +66,7 @@ export class Ledger {
   set(key: StoreKey, { type, digest, endsAtMs, isOwn }: LedgerEntry): void {
     const [table, hash] = this.#locate(key);
     this.#remove(key, table, hash);
+    this.databases.add(key.database);
     const at = table.insert(hash);
     table.records.setBigUint64(at + DIGEST, digest);
     table.records.setFloat64(at + ENDS_AT, endsAtMs);

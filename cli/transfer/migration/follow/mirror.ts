@@ -16,6 +16,8 @@ export interface MirrorParts {
   readonly clock: Clock;
   readonly isShard: boolean;
   readonly ttlToleranceMs: number;
+  /** Throws if the keys that were just found absent have been lost, not deleted. */
+  readonly requireNoLoss: () => Promise<void>;
 }
 
 export interface Update {
@@ -117,6 +119,7 @@ export class Mirror {
   }
 
   async #delete(key: StoreKey, entry: LedgerEntry | undefined): Promise<Update> {
+    if (entry === undefined || this.#lasts(entry)) await this.#parts.requireNoLoss();
     const outcome = await this.#copier.sides.target.delete(key, () => this.#isOwnOrAbsent(key));
     if (outcome === 'refused') this.#requireNoExtra(await this.#copier.inTarget(key));
     this.#ledger.delete(key);

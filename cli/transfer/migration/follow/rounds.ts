@@ -10,6 +10,7 @@ import type { MigrationOptions } from '../migration.js';
 import { type ChangeFeed, FeedRefused, idOf, type Sides, type StoreKey } from '../store.js';
 import { GroupWatch } from './group-watch.js';
 import type { KeyStates } from './key-states.js';
+import { LossGuard } from './loss-guard.js';
 import { Mirror, type Update } from './mirror.js';
 import { Pass } from './pass.js';
 
@@ -43,6 +44,7 @@ export class Rounds {
   readonly #tasks: KeyTasks;
   readonly #groups: { readonly source: GroupWatch; readonly target: GroupWatch };
   #sourceFeed: ChangeFeed | undefined;
+  #lossGuard: LossGuard | undefined;
   #targetFeed: ChangeFeed | 'refused' | undefined;
   #round = { changed: [] as StoreKey[], hasFailures: false };
 
@@ -52,7 +54,8 @@ export class Rounds {
     const { clock } = session;
     const copier = new Copier({ ...parts, ttlToleranceMs: options.ttlToleranceMs });
     this.#parts = parts;
-    this.#mirror = new Mirror({ ...options, copier, ledger: keys.ledger, clock });
+    const requireNoLoss = () => this.#lossGuard!.hear();
+    this.#mirror = new Mirror({ ...options, copier, ledger: keys.ledger, clock, requireNoLoss });
     this.#tasks = new KeyTasks(options.concurrency, (key, problem) => this.#onProblem(key, problem));
     const watch = () => new GroupWatch({ streams: keys.streams, copier, tasks: this.#tasks, clock });
     this.#groups = { source: watch(), target: watch() };
@@ -60,8 +63,12 @@ export class Rounds {
 
   /** @param isFirst nothing has been copied yet, so the first pass need not read the target. */
   async open(isFirst: boolean): Promise<void> {
-    const { source } = this.#parts.sides;
-    this.#sourceFeed = await source.openFeed();
+    const { sides, keys, session } = this.#parts;
+    const { source } = sides;
+    const feed = await source.openFeed();
+    this.#sourceFeed = feed;
+    this.#lossGuard = new LossGuard({ source, feed, ledger: keys.ledger, clock: session.clock });
+    await this.#lossGuard.requireKeysKept();
     if (isFirst) this.pass = new Pass('copying', [[source, this.#task((key) => this.#mirror.copy(key))]]);
     else await this.#beginComparison();
   }
@@ -88,7 +95,7 @@ export class Rounds {
 
   async #copyChanges(isFinal: boolean): Promise<void> {
     const { backlog, problems } = this.#parts.keys;
-    const changes = await this.#sourceFeed!.next();
+    const changes = await this.#lossGuard!.next();
     await this.#onGap(changes.gap);
     for (const key of changes.keys) backlog.add(key);
     for (const key of await this.#groups.source.changedStreams(this.#sourceFeed!, changes, isFinal))

@@ -58,3 +58,53 @@ t.test('the cut-over gives up if every comparison loses its connection', async (
   world.every(2000, () => world.source.epoch++);
   t.ok((await world.run(0)).stopped?.includes('the connection to the source broke'));
 });
+
+const COPIES = 120;
+
+function fill({ source }: World, prefix = '', expiry = {}): void {
+  for (let i = 0; i < COPIES; i++) source.set({ database: 0, name: `${prefix}${i}` }, { text: 'a' }, expiry);
+}
+
+const LOSSES: Readonly<Record<string, (world: World) => void>> = {
+  'on an open connection': ({ source }) => source.reset([]),
+  'while it is disconnected, and gets as many others': (world) => {
+    world.source.epoch++;
+    world.source.reset([]);
+    fill(world, 'other');
+  },
+  'in the middle of a round': (world) => {
+    const { source } = world;
+    fill(world);
+    source.onRequest = () => source.reset([]);
+  },
+};
+
+for (const [name, lose] of Object.entries(LOSSES))
+  t.test(`the copies are kept if the source loses its keys ${name}`, async (t) => {
+    const world = new World();
+    fill(world);
+    world.at(2000, () => lose(world));
+    t.ok((await world.run(4000)).stopped?.includes('the source has lost 120 of 120 copied keys'));
+    t.equal(world.target.cells.size, COPIES);
+  });
+
+const REMOVALS: typeof LOSSES = {
+  'deletes by name': ({ source }) => {
+    for (const { key } of source.cells.values()) source.delete(key);
+  },
+  SWAPDB: ({ source }) => source.swap(),
+  'a flush of half the keys': ({ source }) => source.reset([...source.cells.values()].slice(COPIES / 2)),
+  'expiries during a gap': (world) => {
+    fill(world, '', { endsAtMs: 3000 });
+    world.at(999, () => world.source.epoch++);
+  },
+};
+
+for (const [name, remove] of Object.entries(REMOVALS))
+  t.test(`the run follows ${name}`, async (t) => {
+    const world = new World();
+    fill(world);
+    world.at(2000, () => remove(world));
+    t.equal((await world.run(4000)).stopped, undefined);
+    t.strictSame([...world.target.cells.keys()].sort(), [...world.source.cells.keys()].sort());
+  });

@@ -65,7 +65,6 @@ export class MemoryServer {
   failureRate = 0;
   /** Runs before each request on a key, and may throw. */
   onRequest: (request: 'has' | 'read' | 'write' | 'delete', key: StoreKey) => void = () => {};
-  runId = 0;
   /** A connection breaks when this changes. */
   epoch = 0;
 
@@ -127,7 +126,7 @@ export class MemoryServer {
 export class MemoryStore implements Target {
   readonly name: string;
   readonly keyCount: number;
-  readonly runId: string;
+  readonly runId = undefined;
   readonly replaces: boolean;
   readonly #server: MemoryServer;
   #epoch: number;
@@ -135,7 +134,6 @@ export class MemoryStore implements Target {
   constructor(server: MemoryServer) {
     this.name = `the ${server.role}`;
     this.keyCount = server.cells.size;
-    this.runId = String(server.runId);
     this.replaces = server.replaces;
     this.#server = server;
     this.#epoch = server.epoch;

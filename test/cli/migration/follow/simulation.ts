@@ -66,7 +66,6 @@ class Simulation {
     for (let i = 0; i < RESTART_KEYS; i++) source.set({ database: 0, name: `k${i}` }, { text: `${i}` });
     this.#world.at(20_000, () => {
       source.reset([]);
-      source.runId++;
       source.epoch++;
     });
   }
@@ -146,7 +145,7 @@ class Simulation {
     const { stopped, listed, follow } = result;
     const { source, target } = this.#world;
     if (this.#has.restart) {
-      if (!stopped?.includes('has restarted') || target.cells.size !== RESTART_KEYS)
+      if (!stopped?.includes('has lost') || target.cells.size !== RESTART_KEYS)
         yield 'the copies of a source that lost its keys were not kept';
     } else if (this.#has.endlessWriter) {
       if (stopped === undefined && listed['0:busy'] === undefined) yield 'a writer went unreported';
