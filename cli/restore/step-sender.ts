@@ -27,7 +27,6 @@ type RestoreBody = RequestOf<typeof RESTORE_RPC>;
 /** Only an operator can remove these causes. */
 const NEEDS_OPERATOR: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'NO_SPACE',
-  'PERMISSION_DENIED',
   'AUTH_REQUIRED',
   'AUTH_FAILED',
 ]);

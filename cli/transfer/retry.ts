@@ -13,6 +13,7 @@ const FINAL_CODES = new Set([
   'TOO_LARGE',
   'WRONG_TYPE',
   'UNKNOWN_TYPE',
+  'PERMISSION_DENIED',
   'PROTOCOL',
   'ABORTED',
   'CLOSED',

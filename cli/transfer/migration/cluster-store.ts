@@ -15,8 +15,10 @@ import { clientKey, type Retries, scanCluster, withAttempts } from '../cluster-k
 import { readWhole } from '../cluster-values.js';
 import { ClusterWriter } from '../cluster-writer.js';
 import { closeValue, typeOfAny } from '../large/spooled-collection.js';
+import { isTransient } from '../retry.js';
 import { KeyProblem } from './findings.js';
 import { ClusterFeed } from './follow/cluster-feed.js';
+import { KeyRefused } from './key-refused.js';
 import {
   type ChangeFeed,
   covers,
@@ -230,7 +232,8 @@ export class ClusterStore implements Target {
       return await withAttempts(this.#session, this.#retries, () => request(writer, client));
     } catch (error) {
       if (!(error instanceof KvError) || error.code === 'ABORTED') throw error;
-      throw new KeyProblem('cluster', errorLine(viewError(error, effect), effect));
+      const Problem = error.definite && !isTransient(error) ? KeyRefused : KeyProblem;
+      throw new Problem('cluster', errorLine(viewError(error, effect), effect));
     }
   }
 }

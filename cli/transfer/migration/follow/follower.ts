@@ -166,7 +166,12 @@ export class Follower {
       this.#lines.announce('problem', `${keyText(key, session)}: ${problem.message}`);
     }
     const steps = `stop the writers, then ${request.instruction}`;
-    const failing = `ready, but ${plural(problems.size, 'key')} would fail the run; correct that, or if you can do without them, ${steps}`;
+    const awaited = [...problems.values()].filter(({ mayPass }) => mayPass).length;
+    const remedy =
+      awaited === 0
+        ? 'correct that, or if you can do without them,'
+        : `kvcli keeps trying ${plural(awaited, 'key')} and cannot finish meanwhile; once that has passed,`;
+    const failing = `ready, but ${plural(problems.size, 'key')} would fail the run; ${remedy} ${steps}`;
     this.#lines.announce('ready', problems.size === 0 ? `ready: ${steps}` : failing, {
       problems: problems.size,
     });

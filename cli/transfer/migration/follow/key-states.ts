@@ -2,12 +2,20 @@
 import { formatCount } from '../../../../src/base/quantity.js';
 import type { Clock } from '../../../../src/ports/clock.js';
 import { isFailure, KeyBusy, type KeyProblem, type Problem, STRICT_STOP } from '../findings.js';
+import { mayPass } from '../key-refused.js';
 import { idOf, type StoreKey } from '../store.js';
 import { Backlog } from './backlog.js';
 import type { Streams } from './group-watch.js';
 import { Ledger } from './ledger.js';
 import type { Update } from './mirror.js';
 import { RunStopped } from './run-stopped.js';
+
+interface OpenProblem {
+  readonly key: StoreKey;
+  readonly problem: Problem;
+  /** The cut-over waits for it. */
+  readonly mayPass?: boolean;
+}
 
 const RETRY_DELAY_MS = 5000;
 /** Each takes memory, and no such run can succeed. */
@@ -18,7 +26,7 @@ export class KeyStates {
   readonly backlog: Backlog;
   readonly streams: Streams = new Map();
   /** The keys on which the sides do not agree, and will not without a change or a retry. */
-  readonly problems = new Map<string, { readonly key: StoreKey; readonly problem: Problem }>();
+  readonly problems = new Map<string, OpenProblem>();
   /** The keys that have been written in the target, and not yet read back. */
   readonly unconfirmed = new Map<string, StoreKey>();
   readonly #isStrict: boolean;
@@ -44,7 +52,8 @@ export class KeyStates {
       this.backlog.setSize(key, problem.bytes);
       return this.backlog.add(key);
     }
-    this.problems.set(idOf(key), { key, problem: { reason, message } });
+    this.problems.set(idOf(key), { key, problem: { reason, message }, mayPass: mayPass(problem) });
+    // A refused key is tried again too, because no feed reports a change of permissions.
     if (isFailure(reason)) this.backlog.add(key, RETRY_DELAY_MS);
     if (this.#isStrict) throw new RunStopped(STRICT_STOP);
     if (this.problems.size > PROBLEMS_MAX)

@@ -4,7 +4,8 @@
  */
 import type { Session } from '../../../session.js';
 import { Copier, type CopierParts } from '../copier.js';
-import { isFailure, KeyBusy, type KeyProblem } from '../findings.js';
+import { KeyBusy, type KeyProblem } from '../findings.js';
+import { mayPass } from '../key-refused.js';
 import { KeyTasks } from '../key-tasks.js';
 import type { MigrationOptions } from '../migration.js';
 import { type ChangeFeed, FeedRefused, idOf, type Sides, type StoreKey } from '../store.js';
@@ -168,7 +169,7 @@ export class Rounds {
 
   #onProblem(key: StoreKey, problem: KeyProblem): void {
     if (problem instanceof KeyBusy) this.#round.changed.push(key);
-    else if (isFailure(problem.reason)) this.#round.hasFailures = true;
+    else if (mayPass(problem)) this.#round.hasFailures = true;
     this.#parts.keys.onProblem(key, problem);
   }
 }

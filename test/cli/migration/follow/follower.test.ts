@@ -1,5 +1,6 @@
 import t from 'tap';
 import { KeyBusy, KeyProblem } from '../../../../cli/transfer/migration/findings.js';
+import { redisProblem } from '../../../../cli/transfer/migration/key-refused.js';
 import { World } from './world.js';
 
 const KEY = { database: 0, name: 'k' };
@@ -36,6 +37,21 @@ t.test('the cut-over waits for a source that fails to read a key for a while', a
   t.strictSame((await world.run(1000)).listed, {});
   t.equal(target.get(KEY)?.content.text, 'a');
 });
+
+for (const [error, untilMs, listed, isStopped] of [
+  ['NOPERM no access', Number.POSITIVE_INFINITY, { '0:k': 'source' }, false],
+  ['NOPERM no access', 500, {}, false],
+  ['BUSY with a script', Number.POSITIVE_INFINITY, { '0:k': 'source' }, true],
+] as const)
+  t.test(`the cut-over with a key that gets ${error} for ${untilMs} ms`, async (t) => {
+    const world = new World();
+    world.source.set(KEY, { text: 'a' });
+    world.source.onRequest = () => {
+      if (world.clock.monotonicMs() < untilMs) throw redisProblem('source', 'Redis', error);
+    };
+    const result = await world.run(1000);
+    t.strictSame([result.listed, result.stopped !== undefined], [listed, isStopped]);
+  });
 
 t.test('a writer is reported although a long comparison has used up the quiet time', async (t) => {
   const world = new World();
