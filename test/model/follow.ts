@@ -21,6 +21,7 @@ export const FOLLOW_RULES = {
   'delete only own values': FOREIGN_DELETE,
   'delete atomically with the check': FOREIGN_DELETE,
   'own the value of an indeterminate write': FALSE_ALARM,
+  'revoke an indeterminate write': DIFFERENT,
 };
 
 /** The application writes 1 and 2. */
@@ -48,6 +49,8 @@ interface State {
   readonly phase: Phase;
   /** A write that has been decided: its database and value. */
   readonly step: readonly [number, number] | null;
+  /** A write without a reply, which can take effect at any time, even after the run. */
+  readonly late: State['step'];
   readonly events: number;
   readonly isRequested: boolean;
   readonly isLastRound: boolean;
@@ -86,10 +89,11 @@ export function followModel(without?: keyof typeof FOLLOW_RULES): Model<State> {
       step: null,
     } as const;
     yield ['the connections break', broken];
-    if (state.step === null || state.step[1] === ABSENT) return;
+    if (state.step === null) return;
     const [db, value] = state.step;
     const doubt = without === 'own the value of an indeterminate write' ? 0 : 1 << value;
     const doubts = replaced(state.doubts, db, state.doubts[db]! | doubt);
+    yield ['they break during a write', { ...broken, doubts, late: state.step }];
     yield ['they break after a write', { ...broken, doubts, target: replaced(target, db, value) }];
   }
 
@@ -140,6 +144,7 @@ export function followModel(without?: keyof typeof FOLLOW_RULES): Model<State> {
   function follower(state: State): Step {
     const { phase, step, changed, uncompared, unverified, source, target, written } = state;
     const first = (set: number) => (set & 1 ? 0 : 1);
+    if (state.late !== null && without !== 'revoke an indeterminate write') return ['revoke', { late: null }];
     if (step !== null) return write(state, step);
     if (phase === 'start') return begin(state);
     if (phase === 'copy' && changed !== 0) {
@@ -182,6 +187,7 @@ export function followModel(without?: keyof typeof FOLLOW_RULES): Model<State> {
       hasSwap: false,
       phase: 'start',
       step: null,
+      late: null,
       events: 0,
       isRequested: false,
       isLastRound: false,
@@ -190,6 +196,11 @@ export function followModel(without?: keyof typeof FOLLOW_RULES): Model<State> {
     },
     *steps(state) {
       if (state.phase !== 'done') yield* [follower(state), ...others(state)];
+      if (state.late === null) return;
+      const [db, value] = state.late;
+      if (value === ABSENT && state.target[db] === FOREIGN) return;
+      const [target, targetNotices] = [replaced(state.target, db, value), state.targetNotices | (1 << db)];
+      yield ['the late write lands', { late: null, target, targetNotices }];
     },
     violation({ phase, source, target, problems, hadForeignWrite, hasDeletedForeign }) {
       if (hasDeletedForeign) return FOREIGN_DELETE;
