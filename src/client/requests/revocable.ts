@@ -22,7 +22,8 @@ export function revocableRequest(
   value: Value | null,
   trace: IdTrace,
 ): Request {
-  const { if: condition = 'always', ...options }: RevocableOptions = target.options;
+  const { if: given, ...options }: RevocableOptions = target.options;
+  const condition = given ?? 'always';
   let request: Request;
   if (value === null) request = removeRequest({ ...target, options }, condition, readDone);
   else if (value instanceof Uint8Array)
