@@ -13,9 +13,10 @@ import { Follower } from '../transfer/migration/follow/follower.js';
 import { Migration, type MigrationOptions, workOf } from '../transfer/migration/migration.js';
 import { type OpenSides, openSides, type SidesOptions } from '../transfer/migration/open-sides.js';
 import { type Outcome, report, type Tally } from '../transfer/migration/report.js';
-import type { Scope, Store, StoreKey } from '../transfer/migration/store.js';
+import type { Scope, Store } from '../transfer/migration/store.js';
 import { clusterViewWarning, redisViewWarning } from '../transfer/migration/views.js';
 import { parseRedisUrl, type RedisUrl } from '../transfer/redis/url.js';
+import { Leftovers } from '../transfer/redis/write-fence.js';
 import { UsageError } from '../usage-error.js';
 import { checkRejects, type RejectsOptions } from './import.js';
 
@@ -62,7 +63,7 @@ function scopeOf({ db }: Session, { database }: RedisUrl, { role, prefix }: Migr
 class Run {
   readonly #session: Session;
   readonly #options: MigrateOptions & Omit<SidesOptions, 'retries'>;
-  readonly #leftovers = new Set<StoreKey>();
+  readonly #leftovers = new Leftovers();
   readonly #findings: Findings;
   readonly #warnings = new Set<string>();
   /** The last connections. */

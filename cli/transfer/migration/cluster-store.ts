@@ -58,7 +58,6 @@ export class ClusterStore implements Target {
   readonly name = 'the cluster';
   readonly replaces = true;
   readonly keyCount = undefined;
-  readonly runId = undefined;
   readonly #session: Session;
   readonly #options: ClusterOptions;
   readonly #reads = new Semaphore(1);

@@ -16,9 +16,10 @@ import { RedisTarget } from '../redis/redis-target.js';
 import { RedisServer, type ServerOptions } from '../redis/server.js';
 import { type Login, PERMISSIONS } from '../redis/survey.js';
 import type { RedisUrl } from '../redis/url.js';
+import { Leftovers } from '../redis/write-fence.js';
 import { ClusterStore, DEFAULT_LIMITS } from './cluster-store.js';
 import type { Mode } from './copier.js';
-import type { Scope, Sides, StoreKey } from './store.js';
+import type { Scope, Sides } from './store.js';
 import { TrialCluster } from './trial-cluster.js';
 
 export interface SidesOptions {
@@ -45,13 +46,13 @@ export interface OpenSides extends Sides {
 
 /**
  * The caller must close the result.
- * @param leftovers the same set for all connections of a run; an export keeps its undeleted temporary keys there.
+ * @param leftovers the same for all connections of a run.
  * @throws UsageError or KvError, before anything is written.
  */
 export async function openSides(
   session: Session,
   options: SidesOptions,
-  leftovers = new Set<StoreKey>(),
+  leftovers = new Leftovers(),
 ): Promise<OpenSides> {
   const { role, mode, scope, follows, retries, replaces } = options;
   const servers: RedisServer[] = [];

@@ -31,8 +31,6 @@ export interface Store {
   readonly name: string;
   /** About how many keys it had when it was opened, if it tells. */
   readonly keyCount: number | undefined;
-  /** Changes if the store may have lost its keys. */
-  readonly runId: string | undefined;
   /** Yields every key that exists from start to end, perhaps twice. */
   pages(): AsyncIterable<readonly StoreKey[]>;
   has(key: StoreKey): Promise<boolean>;

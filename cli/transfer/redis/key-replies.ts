@@ -1,6 +1,6 @@
 /** Converts Redis's error replies about one key into exceptions that do not stop the run. */
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { KeyProblem } from '../migration/findings.js';
+import { redisProblem } from '../migration/key-refused.js';
 import { errorOf } from './pipeline.js';
 
 /** What PTTL and HPTTL return for an absent key or field. */
@@ -15,5 +15,10 @@ export function accepted(reply: Reply | undefined): Reply {
   if (error === undefined) return reply!;
   throw /^(WRONGTYPE|NOGROUP|ERR no such key)/.test(error)
     ? new KeyChanged()
-    : new KeyProblem('source', `Redis replied with ${error}`);
+    : redisProblem('source', 'Redis', error);
+}
+
+/** Whether the user may not run the command, or the server has disabled it. */
+export function isDenial(reply: Reply | undefined): boolean {
+  return /^(NOPERM|ERR unknown command)/.test(errorOf(reply) ?? '');
 }

@@ -2,6 +2,7 @@
 import type { OnBytes } from '../../output/large-values.js';
 import type { Session } from '../../session.js';
 import { KeyProblem } from '../migration/findings.js';
+import { KeyRefused } from '../migration/key-refused.js';
 import {
   type ChangeFeed,
   covers,
@@ -23,17 +24,15 @@ export interface RedisStoreOptions extends ReaderOptions {
 export class RedisStore implements Store {
   readonly name: string;
   readonly keyCount: number | undefined;
-  readonly runId: string | undefined;
   protected readonly server: RedisServer;
   readonly #scope: Scope;
   readonly #reader: KeyReader;
 
   constructor(session: Session, server: RedisServer, options: RedisStoreOptions) {
-    const { databases, runId } = server.survey;
+    const { databases } = server.survey;
     this.name = `the ${server.role}`;
     const keyCount = databases.reduce((sum, { keys }) => sum + (keys ?? Number.NaN), 0);
     this.keyCount = Number.isNaN(keyCount) ? undefined : keyCount;
-    this.runId = runId;
     this.server = server;
     this.#scope = options.scope;
     this.#reader = new KeyReader(server, session, options);
@@ -80,7 +79,7 @@ export class RedisStore implements Store {
       );
     } catch (error) {
       if (error instanceof KeyProblem && error.reason === 'source' && server.role === 'target')
-        throw new KeyProblem('target', error.message);
+        throw new (error instanceof KeyRefused ? KeyRefused : KeyProblem)('target', error.message);
       throw error;
     }
   }

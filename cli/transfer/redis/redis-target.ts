@@ -14,6 +14,7 @@ import { RedisStore, type RedisStoreOptions } from './redis-store.js';
 import { bytesOfCommands, type RedisServer } from './server.js';
 import { commandsToBuild } from './value-commands.js';
 import { requireNoError, WriteBatches } from './write-batches.js';
+import { type Leftovers, TEMPORARY_PREFIX, WriteFence } from './write-fence.js';
 import { WriteTrial } from './write-trial.js';
 
 export interface RedisTargetOptions extends RedisStoreOptions {
@@ -23,11 +24,9 @@ export interface RedisTargetOptions extends RedisStoreOptions {
   readonly isDryRun: boolean;
   /** Whether the run needs WATCH, for a write that must not replace, or for a delete. */
   readonly hasGuards: boolean;
-  /** The temporary keys that a failed connection could not delete. The next connection deletes them. */
-  readonly leftovers: Set<StoreKey>;
+  readonly leftovers: Leftovers;
 }
 
-const TEMPORARY_PREFIX = 'quoral-export:';
 /** A temporary key outlives a killed export by this time. */
 const TEMPORARY_TTL_MS = '600000';
 /** A key whose TTL has run out during its copy must still outlive its RENAME. */
@@ -43,6 +42,7 @@ export class RedisTarget extends RedisStore implements Target {
   readonly #version: number;
   readonly #clock: Clock;
   readonly #writer: RedisServer;
+  readonly #fence: WriteFence;
   readonly #batches: WriteBatches;
   readonly #leftovers: Set<StoreKey>;
   readonly #trial: WriteTrial | undefined;
@@ -55,10 +55,11 @@ export class RedisTarget extends RedisStore implements Target {
     this.hasStreamCounters = this.#version >= STREAM_COUNTERS_VERSION_MIN;
     this.#clock = session.clock;
     this.#writer = options.writer;
-    this.#leftovers = options.leftovers;
+    this.#leftovers = options.leftovers.temporaries;
+    this.#fence = new WriteFence(options.writer, options.leftovers);
     this.#trial = options.isDryRun ? new WriteTrial(server) : undefined;
     this.#hasGuards = options.hasGuards;
-    this.#batches = new WriteBatches(options.writer, session.clock);
+    this.#batches = new WriteBatches(options.writer, session.clock, this.#fence);
   }
 
   async requireStorable(key: StoreKey, state: KeyState): Promise<void> {
@@ -109,6 +110,7 @@ export class RedisTarget extends RedisStore implements Target {
   override async check(isForced = false): Promise<void> {
     await super.check(isForced);
     await this.#writer.checkIfDue();
+    await this.#fence.settle();
     await Promise.all([...this.#leftovers].map((temporary) => this.#discard(temporary)));
   }
 

@@ -6,9 +6,11 @@ import { Semaphore } from '../../../src/base/semaphore.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { KeyProblem } from '../migration/findings.js';
+import { redisProblem } from '../migration/key-refused.js';
 import type { Guard, StoreKey } from '../migration/store.js';
 import { type Command, errorOf, itemsIn } from './pipeline.js';
 import type { RedisServer } from './server.js';
+import type { WriteFence } from './write-fence.js';
 
 export interface Write {
   readonly key: StoreKey;
@@ -31,13 +33,15 @@ const EXCLUSIVE = Number.MAX_SAFE_INTEGER;
 
 export class WriteBatches {
   readonly #server: RedisServer;
+  readonly #fence: WriteFence;
   readonly #clock: Clock;
   /** Any EXEC ends the connection's WATCH, so a batch excludes all other transactions. */
   readonly #transactions = new Semaphore(EXCLUSIVE);
   #queue: Queued[] = [];
   #isRunning = false;
 
-  constructor(server: RedisServer, clock: Clock) {
+  constructor(server: RedisServer, clock: Clock, fence: WriteFence) {
+    this.#fence = fence;
     this.#server = server;
     this.#clock = clock;
   }
@@ -54,7 +58,10 @@ export class WriteBatches {
 
   /** Runs a transaction between the batches, and resolves with its results. @throws KeyProblem if Redis refuses it. */
   runUnwatched(database: number, commands: readonly Command[]): Promise<readonly Reply[]> {
-    return this.#transactions.run(1, async () => (await this.#transact(database, commands))!);
+    return this.#transactions.run(1, async () => {
+      // A batch whose second WATCH was refused has left its first, which the first EXEC ends.
+      return (await this.#transact(database, commands)) ?? (await this.#transact(database, commands))!;
+    });
   }
 
   async #drain(): Promise<void> {
@@ -88,6 +95,7 @@ export class WriteBatches {
     const { database } = batch[0]!.key;
     let remaining = batch;
     try {
+      await this.#fence.watch(database);
       remaining = await this.#watchAndAsk(database, batch);
       if (await this.#execute(database, remaining)) return;
       if (remaining.length === 1 && ++remaining[0]!.conflicts === CONFLICTS_MAX)
@@ -118,7 +126,10 @@ export class WriteBatches {
   /** Resolves with false if a watched key has changed. */
   async #execute(database: number, writes: readonly Queued[]): Promise<boolean> {
     const commands = writes.map((write) => write.commands());
-    const results = await this.#transact(database, commands.flat());
+    const results = await this.#transact(database, commands.flat()).catch((error: unknown) => {
+      if (!(error instanceof KeyProblem)) this.#fence.onLost(database);
+      throw error;
+    });
     if (results === undefined) return false;
     let at = 0;
     for (const [i, { resolve, reject }] of writes.entries()) {
@@ -145,5 +156,5 @@ export function requireNoError(replies: readonly Reply[]): void {
 
 function problemIn(replies: readonly Reply[]): KeyProblem | undefined {
   const error = errorOf(replies.find(({ type }) => type === 'error'));
-  return error === undefined ? undefined : new KeyProblem('target', `the target replied with ${error}`);
+  return error === undefined ? undefined : redisProblem('target', 'the target', error);
 }

@@ -1,18 +1,14 @@
 /** Finds out for a dry run whether the target permits the writes of a key, without running any. */
+
 import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import type { StoreKey } from '../migration/store.js';
-import { type Command, errorOf } from './pipeline.js';
+import { isDenial } from './key-replies.js';
+import type { Command } from './pipeline.js';
 import type { RedisServer } from './server.js';
 import { requireNoError } from './write-batches.js';
 
 /** Enough for the arity of every command, which is all that Redis checks of a queued command's syntax. */
 const WORDS_MAX = 6;
-
-/** Whether the user may not run the command, or the server has disabled it. */
-export function isDenial(reply: Reply | undefined): boolean {
-  return /^(NOPERM|ERR unknown command)/.test(errorOf(reply) ?? '');
-}
 
 export class WriteTrial {
   readonly #server: RedisServer;

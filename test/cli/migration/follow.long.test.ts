@@ -1,5 +1,7 @@
 /** `--follow` between a real Redis and a node in this process, for each gap of CLIENT TRACKING. */
+import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
@@ -276,4 +278,84 @@ await test('a run that cannot follow or finish says so', async (t) => {
   run.interrupt();
   const { exitCode, json } = await run.result;
   t.strictSame([exitCode, json().stopped], [2, 'interrupted']);
+});
+
+/** A proxy that breaks the first connection to send `stale`, and delivers that request only when told to. */
+async function holdingProxy(t: Test, redis: string) {
+  const [host, port] = redis.split(':');
+  let deliver: (() => Promise<unknown>) | undefined;
+  const proxy = createServer((client) => {
+    const server = connect(Number(port), host);
+    for (const socket of [client, server]) socket.on('error', () => {}).unref();
+    server.on('data', (bytes) => client.write(bytes));
+    client.on('data', (bytes) => {
+      if (deliver !== undefined || !bytes.includes('stale')) return void server.write(bytes);
+      deliver = () => once(server.end(bytes), 'close');
+      client.destroy();
+    });
+  });
+  await once(proxy.listen(0, host), 'listening');
+  t.teardown(() => void proxy.close());
+  return { address: `${host}:${(proxy.address() as AddressInfo).port}`, deliver: () => deliver!() };
+}
+
+await test('a transaction of a lost connection does not run after the export', async (t) => {
+  const target = await startSource(t);
+  const proxy = await holdingProxy(t, target);
+  const run = following(t, node.address, ['export', `redis://${proxy.address}`, '--replace']);
+  await run.event('ready');
+  await send(node.address, lines('SET k stale'));
+  await run.event('disconnected');
+  await send(node.address, lines('DEL k'));
+  t.equal((await run.finish()).exitCode, 0);
+  await proxy.deliver();
+  t.strictSame(await differences(target), []);
+});
+
+await test('a transaction of a failed export does not undo the next one', async (t) => {
+  const target = await startSource(t);
+  const proxy = await holdingProxy(t, target);
+  for (const [value, exitCode] of [
+    ['stale', 2],
+    ['new', 0],
+  ]) {
+    await send(node.address, lines(`SET k ${value}`));
+    t.equal(
+      (await kvcli(node.address, ['export', `redis://${proxy.address}`, '--replace'])).exitCode,
+      exitCode,
+    );
+  }
+  await proxy.deliver();
+  t.strictSame(await differences(target), []);
+});
+
+await test('an export stops if it cannot revoke a lost transaction', async (t) => {
+  const proxy = await holdingProxy(t, await sourceWith(t, lines('ACL SETUSER u on >p ~k* +@all')));
+  await send(node.address, lines('SET k stale'));
+  const { exitCode, json } = await following(t, node.address, [
+    'export',
+    `redis://u:p@${proxy.address}`,
+  ]).finish();
+  t.matchStrict([exitCode, json().stopped], [2, /may still run/]);
+});
+
+await test('the cut-over does not wait for a key that gets NOPERM', async (t) => {
+  const source = await sourceWith(t, lines('SET k 1', 'HSET h f 1', 'ACL SETUSER u on >p ~* +@all -@hash'));
+  const run = following(t, node.address, ['import', `redis://u:p@${source}`, '--finish-timeout', '5s']);
+  await run.event('ready');
+  const { exitCode, json } = await run.finish();
+  t.strictSame([exitCode, json().stopped, listed(json())], [2, null, ['source h']]);
+});
+
+await test("the copies are kept if a replica's primary comes back empty", async (t) => {
+  const replica = await sourceWith(
+    t,
+    Array.from({ length: 100 }, (_, i) => ['SET', i, i]),
+  );
+  const primary = await startSource(t, '--repl-diskless-sync-delay', '0');
+  const run = following(t, node.address, ['import', `redis://${replica}`]);
+  await run.event('ready');
+  await send(replica, [['REPLICAOF', ...primary.split(':')]]);
+  t.matchStrict((await run.result).json().stopped, /has lost 100 of 100/);
+  t.equal((await dump(node.address)).contents.size, 100);
 });

@@ -126,7 +126,6 @@ export class MemoryServer {
 export class MemoryStore implements Target {
   readonly name: string;
   readonly keyCount: number;
-  readonly runId = undefined;
   readonly replaces: boolean;
   readonly #server: MemoryServer;
   #epoch: number;
