@@ -4,7 +4,7 @@ import { latin1Bytes } from '../../../src/base/bytes.js';
 import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
 import type { ValueType } from '../../../src/collections/collection.js';
 import type { Session } from '../../session.js';
-import { jsonBytes, showBytes } from '../../text/byte-encoding.js';
+import { jsonBytes, showBytes, showJson } from '../../text/byte-encoding.js';
 import type { AtomicFile } from '../files.js';
 import type { StoreKey } from './store.js';
 
@@ -104,7 +104,7 @@ export class Findings {
     if (count <= LISTED_MAX) this.listed.push(finding);
     const file = this.#file;
     if (file !== undefined)
-      this.#written = this.#written.then(() => file.write(`${JSON.stringify(findingJson(finding))}\n`));
+      this.#written = this.#written.then(() => file.write(`${showJson(findingJson(finding))}\n`));
     return this.#written;
   }
 }

@@ -1,8 +1,10 @@
 /** Tells the operator, on standard error, what a following run is doing. With `--json`, each line is an object. */
+
 import { formatDuration } from '../../../../src/base/duration.js';
 import { formatBytes, formatCount, plural } from '../../../../src/base/quantity.js';
 import type { Timer } from '../../../../src/ports/clock.js';
 import type { Session } from '../../../session.js';
+import { showJson } from '../../../text/byte-encoding.js';
 
 export interface Status {
   readonly phase: 'copying' | 'comparing' | 'following' | 'finishing' | 'reconnecting';
@@ -40,7 +42,7 @@ export class StatusLines {
     this.#timer = clock.setTimer(settings.json ? JSON_INTERVAL_MS : TEXT_INTERVAL_MS, () => {
       const status = statusOf();
       output.note(
-        settings.json ? JSON.stringify({ event: 'status', ...status }) : `${this.#label}: ${textOf(status)}`,
+        settings.json ? showJson({ event: 'status', ...status }) : `${this.#label}: ${textOf(status)}`,
       );
       this.start(statusOf);
     });
@@ -48,7 +50,7 @@ export class StatusLines {
 
   announce(event: Event, message: string, fields: Pick<Partial<Status>, 'problems'> = {}): void {
     const { settings, output } = this.#session;
-    output.note(settings.json ? JSON.stringify({ event, ...fields, message }) : `kvcli: ${message}`);
+    output.note(settings.json ? showJson({ event, ...fields, message }) : `kvcli: ${message}`);
   }
 
   stop(): void {
