@@ -14,10 +14,20 @@ interface Delay {
   readonly ms: number;
 }
 
+/** A point in the traffic of a route: the `count`th occurrence of `text`, or without it the `count`th chunk. */
+export interface Trigger {
+  readonly route: Route;
+  readonly text?: string;
+  readonly count: number;
+}
+
+type Observer = (from: string, to: string, chunk: Buffer) => void;
+
 export class FaultProxy extends LinkProxy {
   /** Socket reads that {@link drop} has discarded. */
   droppedChunks = 0;
   readonly #delays: Set<Delay>;
+  readonly #observers: Set<Observer>;
 
   /**
    * @param baseMs the delay without faults.
@@ -25,12 +35,33 @@ export class FaultProxy extends LinkProxy {
    */
   constructor(baseMs: LinkDelay, diallerOf?: DiallerOf) {
     const delays = new Set<Delay>();
-    super(
-      (from, to) =>
-        baseMs(from, to) + Math.max(0, ...[...delays].map(({ route, ms }) => (route(from, to) ? ms : 0))),
-      diallerOf,
-    );
+    const observers = new Set<Observer>();
+    super((from, to, chunk) => {
+      if (chunk !== undefined) for (const observe of observers) observe(from, to, chunk);
+      return (
+        baseMs(from, to) + Math.max(0, ...[...delays].map(({ route, ms }) => (route(from, to) ? ms : 0)))
+      );
+    }, diallerOf);
     this.#delays = delays;
+    this.#observers = observers;
+  }
+
+  /**
+   * Calls `action` before it forwards the trigger's chunk, so a fault that the action begins affects that chunk.
+   * @returns a function that cancels the action.
+   */
+  when({ route, text, count }: Trigger, action: () => void): () => void {
+    let left = count;
+    const cancel = () => this.#observers.delete(observe);
+    const observe: Observer = (from, to, chunk) => {
+      if (!route(from, to)) return;
+      left -= text === undefined ? 1 : chunk.toString('latin1').split(text).length - 1;
+      if (left > 0) return;
+      cancel();
+      action();
+    };
+    this.#observers.add(observe);
+    return cancel;
   }
 
   /** Adds latency to current and future connections. */

@@ -6,7 +6,7 @@ interface StreamEnds {
   readonly to: string;
   readonly source: Socket;
   readonly sink: Socket;
-  readonly delayMs: () => number;
+  readonly delayMs: (chunk?: Buffer) => number;
 }
 
 /** A half-close and a close travel behind the bytes. */
@@ -40,8 +40,9 @@ export class DelayedStream {
 
   push(item: Item): void {
     if (this.#ends.sink.destroyed) return;
-    this.#queue.push({ item, dueMs: performance.now() + this.#ends.delayMs() });
-    if (typeof item !== 'string') this.#queuedBytes += item.length;
+    const chunk = typeof item === 'string' ? undefined : item;
+    this.#queue.push({ item, dueMs: performance.now() + this.#ends.delayMs(chunk) });
+    this.#queuedBytes += chunk?.length ?? 0;
     this.#flush();
   }
 

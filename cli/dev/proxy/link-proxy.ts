@@ -10,7 +10,7 @@ import { DelayedStream } from './delayed-stream.js';
 import { type DiallerOf, isClient, quoralDialler } from './dialler.js';
 
 /** The one-way delay in milliseconds. It is called for each chunk, so it may vary. */
-export type LinkDelay = (from: string, to: string) => number;
+export type LinkDelay = (from: string, to: string, chunk?: Buffer) => number;
 
 const HOST = '127.0.0.1';
 
@@ -72,7 +72,8 @@ export class LinkProxy {
   }
 
   #forward(from: string, to: string, source: Socket, sink: Socket): DelayedStream {
-    const stream = new DelayedStream({ from, to, source, sink, delayMs: () => this.#delayMs(from, to) });
+    const delayMs = (chunk?: Buffer) => this.#delayMs(from, to, chunk);
+    const stream = new DelayedStream({ from, to, source, sink, delayMs });
     this.#streams.add(stream);
     sink.on('close', () => this.#streams.delete(stream));
     return stream;
