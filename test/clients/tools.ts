@@ -74,7 +74,7 @@ export class Tool {
 
   /** @param options `env` adds to this process's environment. Only root may pass a user. */
   constructor(
-    t: Test,
+    t: { teardown(end: () => Promise<void>): void },
     tool: ToolName | `./${string}`,
     args: readonly string[],
     options: Pick<SpawnOptions, 'uid' | 'gid' | 'cwd' | 'env'> = {},

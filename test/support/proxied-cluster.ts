@@ -57,7 +57,11 @@ export class ProxiedCluster {
 
   /** The nodes that a load balancer would list: started, and not being stopped. */
   get endpoints(): Endpoint[] {
-    return [...this.#serving].map((name) => this.#sites.get(name)!);
+    return [...this.#serving].map((name) => this.endpointOf(name));
+  }
+
+  endpointOf(name: string): Endpoint {
+    return this.#sites.get(name)!;
   }
 
   /** Starts `n1` to `n<count>` and waits until they form a healthy cluster. */

@@ -26,15 +26,15 @@ interface Draw {
 
 export const NODES_AT_START = 4;
 
-const requestsTo =
+export const requestsTo =
   (node: string): Route =>
   (from, to) =>
     isClient(from) && to === node;
-const repliesOf =
+export const repliesOf =
   (node: string): Route =>
   (from, to) =>
     from === node && isClient(to);
-const toPeersOf =
+export const toPeersOf =
   (node: string): Route =>
   (from, to) =>
     from === node && !isClient(to);
@@ -193,7 +193,7 @@ async function healAfter(ms: number, heal: Heal): Promise<void> {
   heal();
 }
 
-function shuffled<T>(items: readonly T[], random: Random): T[] {
+export function shuffled<T>(items: readonly T[], random: Random): T[] {
   const left = [...items];
   return items.map(() => left.splice(random.below(left.length), 1)[0]!);
 }

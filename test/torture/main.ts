@@ -6,18 +6,19 @@ import { messageOf } from '../../src/base/errors.js';
 import type { ProgramName } from '../process/program.js';
 import { measureErrorRates } from './error-rates.js';
 import { type Options, parseOptions, USAGE } from './options.js';
-import { reportOf } from './report.js';
+import { reportOf, reportOfTools } from './report.js';
 import { Run } from './run.js';
+import { ToolRun } from './tools/run.js';
 
 const options = optionsOrExit();
-const run = new Run(options);
+const run = options.tools.length > 0 ? new ToolRun(options) : new Run(options);
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.once(signal, () => void run.close().finally(() => process.exit(128 + constants.signals[signal])));
 console.log(options.repeatCommand);
 await run.execute();
-const { isOk, lines } = reportOf(run, options);
+const { isOk, lines } = run instanceof Run ? reportOf(run, options) : reportOfTools(run, options);
 // The error rates are measured without a proxy, so a run with latency would only repeat them.
-const problems = isOk && options.latencyMs === 0 ? await checkErrorRates() : [];
+const problems = isOk && run instanceof Run && options.latencyMs === 0 ? await checkErrorRates() : [];
 console.log([...lines, ...problems].join('\n'));
 if (problems.length > 0) console.log(`FAIL torture seed ${options.seed}: ${problems[0]!.split('\n')[0]}`);
 process.exitCode = isOk && problems.length === 0 ? 0 : 1;

@@ -5,15 +5,19 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseLatencyMs } from '../../cli/dev/latency.js';
 import { projectRoot } from '../support/project-root.js';
+import { TOOL_NAMES, type ToolName } from './tools/scenarios.js';
+import { trialsPerRound } from './tools/schedule.js';
 
 export const USAGE = `Usage: npm run torture -- [options]
 
   --seed N               fixes the fault schedule and the workload (default: random)
   --seconds N            how long new faults are started (default: 60)
   --faults N             stops after so many faults; there is no time limit without --seconds
+  --tools LIST           runs tools instead of clients, by default once under each fault: "all", or some of
+                         ${TOOL_NAMES.join(',')}
   --latency TIME         three regions, with unequal round trips up to this, and jitter
   --build DIR            runs the nodes of another built checkout
-  --client-build DIR     uses the client library of another built checkout
+  --client-build DIR     uses the client library and kvcli of another built checkout
   --read-quorum N        passed to the nodes
   --write-quorum N       passed to the nodes
   --hold-feature-level   passed to the nodes`;
@@ -23,6 +27,8 @@ export interface Options {
   /** No fault starts after either limit. */
   readonly seconds: number;
   readonly faults: number;
+  /** Empty for a run of clients. */
+  readonly tools: readonly ToolName[];
   /** The longest round trip between regions; 0 without regions. */
   readonly latencyMs: number;
   /** Roots of built checkouts. */
@@ -44,6 +50,7 @@ export function parseOptions(args: string[]): Options | undefined {
       seed: text,
       seconds: text,
       faults: text,
+      tools: text,
       latency: text,
       build: text,
       'client-build': text,
@@ -62,9 +69,15 @@ export function parseOptions(args: string[]): Options | undefined {
   const seedWords = values.seed === undefined ? ['--seed', seed] : [];
   const [build, clientBuild] = [builtCheckout(values.build), builtCheckout(values['client-build'])];
   const areCapable = [build, clientBuild].every((root) => existsSync(join(root, 'dist/src/transactions')));
+  const tools = values.tools === undefined ? [] : toolsOf(values.tools);
+  if (values.seconds === undefined && values.faults === undefined) {
+    if (tools.length === 0) values.seconds = '60';
+    else values.faults = `${trialsPerRound(tools)}`;
+  }
   return {
     seed,
-    seconds: limit('seconds', values.seconds ?? (values.faults === undefined ? '60' : undefined)),
+    tools,
+    seconds: limit('seconds', values.seconds),
     faults: limit('faults', values.faults),
     latencyMs: parseLatencyMs(values.latency ?? '0'),
     build,
@@ -73,6 +86,15 @@ export function parseOptions(args: string[]): Options | undefined {
     hasTransactions: areCapable && values['hold-feature-level'] !== true,
     repeatCommand: ['npm run torture --', ...seedWords, ...args].join(' '),
   };
+}
+
+function toolsOf(list: string): readonly ToolName[] {
+  if (list === 'all') return TOOL_NAMES;
+  return [...new Set(list.split(','))].map((word) => {
+    const name = TOOL_NAMES.find((each) => each === word);
+    if (name === undefined) throw new Error(`--tools has no tool named "${word}"`);
+    return name;
+  });
 }
 
 function limit(name: string, text: string | undefined): number {

@@ -6,6 +6,8 @@ import type { Options } from './options.js';
 import { checkPipelines } from './pipeline-order.js';
 import type { Run } from './run.js';
 import { checkKey, type Violation } from './safety.js';
+import type { ToolRun } from './tools/run.js';
+import { trialsPerRound } from './tools/schedule.js';
 
 /** A broken build violates most keys, and diagnosing each one is slow. */
 const VIOLATIONS_MAX = 10;
@@ -16,7 +18,7 @@ export interface Report {
   readonly lines: readonly string[];
 }
 
-export function reportOf(run: Run, { seed, repeatCommand, hasTransactions }: Options): Report {
+export function reportOf(run: Run, options: Options): Report {
   const { history, episodes, period, abortReason } = run;
   const { operations, byKey, transactions } = history;
   const violations: (Violation & { key: string })[] = [];
@@ -28,7 +30,7 @@ export function reportOf(run: Run, { seed, repeatCommand, hasTransactions }: Opt
     abortReason === undefined
       ? [checkAvailability(operations, episodes, period)]
       : [{ summary: 'aborted', problems: [abortReason] }];
-  if (abortReason === undefined && hasTransactions)
+  if (abortReason === undefined && options.hasTransactions)
     availability.push(checkTransactionErrors(transactions, episodes, period));
   const unserializable = findSerializabilityProblem(history.timedTransactions);
   const summary = `${operations.length} operations on ${byKey.size} keys, ${history.pipelines.length} pipelines, ${episodes.length} faults; ${availability.map((each) => each.summary).join('; ')}`;
@@ -40,12 +42,42 @@ export function reportOf(run: Run, { seed, repeatCommand, hasTransactions }: Opt
       : [`transactions are not strictly serializable\n    ${unserializable}`]),
     ...availability.flatMap((each) => each.problems),
   ];
-  if (problems.length === 0) return { isOk: true, lines: [`ok   torture seed ${seed}: ${summary}`] };
   const [first] = violations;
+  const evidence =
+    first === undefined ? [] : [`History of ${first.key}:`, ...historyLines(byKey.get(first.key)!, first)];
+  return conclude(options, summary, problems, evidence);
+}
+
+export function reportOfTools(
+  { trials, abortReason }: Pick<ToolRun, 'trials' | 'abortReason'>,
+  options: Options,
+): Report {
+  const tallies = options.tools.map((tool) => {
+    const own = trials.filter((trial) => trial.tool === tool);
+    return { tool, runs: own.length, successes: own.filter(({ outcome }) => outcome === 'succeeded').length };
+  });
+  const problems = trials.flatMap((trial) => trial.problems);
+  // A tool may fail under a fault, but then its target is not checked.
+  if (abortReason !== undefined) problems.push(abortReason);
+  else if (tallies.every(({ successes }) => successes === 0))
+    problems.push('no tool succeeded under a fault');
+  else
+    for (const { tool, runs, successes } of tallies)
+      if (successes === 0 && runs >= trialsPerRound([tool]))
+        problems.push(`${tool} succeeded under no fault`);
+  const shares = tallies.map(({ tool, runs, successes }) => `${tool} ${successes} of ${runs}`);
+  return conclude(options, `succeeded under a fault: ${shares.join(', ')}`, problems);
+}
+
+function conclude(
+  { seed, repeatCommand }: Options,
+  summary: string,
+  problems: readonly string[],
+  evidence: readonly string[] = [],
+): Report {
+  if (problems.length === 0) return { isOk: true, lines: [`ok   torture seed ${seed}: ${summary}`] };
   const lines = [
-    ...(first === undefined
-      ? []
-      : [`History of ${first.key}:`, ...historyLines(byKey.get(first.key)!, first)]),
+    ...evidence,
     ...problems,
     summary,
     `To repeat the schedule: ${repeatCommand}`,

@@ -22,6 +22,13 @@ const CALM_MS = 700;
 /** Fresh processes are slow until their code is optimized. These operations are checked for safety, but not for availability. */
 const WARM_UP_OPERATIONS = 1000;
 
+/** An empty cluster whose nodes will run as the options say. */
+export function createCluster({ seed, build, nodeOptions, latencyMs }: Options): Promise<ProxiedCluster> {
+  const program = join(build, 'dist/cli/kvd.js') as ProgramName;
+  const launch = { program, options: ['--cache-mb', `${CACHE_MB}`, ...nodeOptions] };
+  return ProxiedCluster.create(launch, latencyMs > 0 ? new Regions(seed, latencyMs) : undefined);
+}
+
 export class Run {
   readonly history = new History();
   readonly episodes: Episode[] = [];
@@ -56,13 +63,8 @@ export class Run {
   }
 
   async #execute(): Promise<void> {
-    const { seed, build, clientBuild, nodeOptions, hasTransactions, latencyMs } = this.#options;
-    const program = join(build, 'dist/cli/kvd.js') as ProgramName;
-    const launch = { program, options: ['--cache-mb', `${CACHE_MB}`, ...nodeOptions] };
-    const cluster = await ProxiedCluster.create(
-      launch,
-      latencyMs > 0 ? new Regions(seed, latencyMs) : undefined,
-    );
+    const { seed, clientBuild, hasTransactions, latencyMs } = this.#options;
+    const cluster = await createCluster(this.#options);
     this.#cluster = cluster;
     await cluster.form(NODES_AT_START);
     const random = new SeededRandom(seed);
