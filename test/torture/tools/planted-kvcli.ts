@@ -1,0 +1,32 @@
+/** kvcli with a planted bug: an import uses plain writes, and repeats one that is indeterminate. It loads modules, not the bundle. */
+import { runKvcli } from '../../../cli/kvcli-main.js';
+import { StreamOutput } from '../../../cli/output/output.js';
+import { ringShares } from '../../../cli/ring-shares.js';
+import { ClusterWriter } from '../../../cli/transfer/cluster-writer.js';
+import { connect, type KvClient } from '../../../src/client/index.js';
+import { SystemClock } from '../../../src/os/system-clock.js';
+import { TcpNetwork } from '../../../src/os/tcp-network.js';
+import { patch } from '../../simulation/planted/planted-bug.js';
+
+let client: KvClient;
+const { store } = ClusterWriter.prototype;
+patch(ClusterWriter.prototype, {
+  async store(write, expiry, ...rest) {
+    if (write.value instanceof Uint8Array) await client.set(write.key, write.value, expiry());
+    else await store.call(this, write, expiry, ...rest);
+  },
+});
+
+const output = new StreamOutput(process.stdout, process.stderr, process.env);
+const exitCode = await runKvcli(process.argv.slice(2), {
+  connect: async (...args) => (client = await connect(...args)),
+  network: (tls) => new TcpNetwork({ tls }),
+  shares: ringShares,
+  output,
+  clock: new SystemClock(),
+  env: process.env,
+  input: process.stdin,
+  terminal: process.stdout,
+  signal: new AbortController().signal,
+});
+process.exit(await output.end(exitCode));
