@@ -20,6 +20,8 @@ export const REDIS = 'redis';
 
 /** Above the longest timeout of a request. */
 const LONG_MS = 15_000;
+/** Above the 30 s after which kvcli gives up on a connection to Redis. */
+const LONG_FOR_REDIS_MS = 50_000;
 /** Above the hold of a flush, and below the default timeout of a request. */
 const SHORT_MS = 1500;
 /** Above the default timeout of a request. */
@@ -65,7 +67,7 @@ function delay(traffic: string, route: Route): ToolFault {
 function holdRequests(server: string): ToolFault {
   return {
     description: `hold client requests to ${server}`,
-    msMax: LONG_MS,
+    msMax: server === REDIS ? LONG_FOR_REDIS_MS : LONG_MS,
     begin: ({ proxy }) => proxy.hold(requestsTo(server)),
   };
 }

@@ -51,15 +51,20 @@ const TABLE = {
   'import-file': { ...CLUSTER_ONLY, run: importFile },
   'import-follow': {
     ...IMPORT,
-    run: (stage: Stage) => follow(stage, 'import', 'redis', duringImport(stage)),
+    run: (stage: Stage) => follow(stage, ['import'], 'redis', duringImport(stage)),
   },
   export: { ...EXPORT, run: exportRedis },
   'export-file': { ...EXPORT, usesRedis: false, run: exportFile },
   'export-follow': {
     ...EXPORT,
-    run: (stage: Stage) => follow(stage, 'export', 'cluster', duringExport(stage)),
+    run: (stage: Stage) => follow(stage, ['export'], 'cluster', duringExport(stage)),
   },
-  restore: { ...CLUSTER_ONLY, run: restore },
+  'export-follow-replace': {
+    ...EXPORT,
+    run: (stage: Stage) => follow(stage, ['export', '--replace'], 'cluster', duringExport(stage)),
+  },
+  restore: { ...CLUSTER_ONLY, run: (stage: Stage) => restore(stage, false) },
+  'restore-overwrite': { ...CLUSTER_ONLY, run: (stage: Stage) => restore(stage, true) },
   flush: { ...CLUSTER_ONLY, run: flush },
 };
 
@@ -112,10 +117,10 @@ async function exportFile(stage: Stage): Promise<boolean> {
 }
 
 /** The fault meets the copies of one wave of writes, which later waves make obsolete. */
-async function follow(stage: Stage, command: string, source: Side, trigger: Trigger): Promise<boolean> {
+async function follow(stage: Stage, command: string[], source: Side, trigger: Trigger): Promise<boolean> {
   const { application } = stage;
   await application.write(application.changes(), source, 'model');
-  const tool = stage.kvcli(command, stage.redisUrl, '--follow', '--json');
+  const tool = stage.kvcli(...command, stage.redisUrl, '--follow', '--json');
   await tool.says(/"event":"ready"/);
   stage.faultBy(trigger);
   for (let wave = 0; wave < WAVES; wave++) {
@@ -126,14 +131,15 @@ async function follow(stage: Stage, command: string, source: Side, trigger: Trig
   return stage.succeeds(tool);
 }
 
-async function restore(stage: Stage): Promise<boolean> {
+async function restore(stage: Stage, overwrites: boolean): Promise<boolean> {
   const { application, file } = stage;
   await application.write(application.allKeys(), 'cluster', 'model');
   const backup = stage.kvcli('backup', file);
   if (!(await stage.succeeds(backup))) throw new Error(`the backup failed without a fault\n${backup.tail()}`);
-  await application.write(application.changes(), 'cluster');
+  if (overwrites) await application.write(application.changes(), 'cluster');
+  else await application.clear('cluster');
   stage.faultBy({ route: (_, to) => to === stage.victim, text: VALUE, count: 20 });
-  return stage.succeeds(stage.kvcli('restore', file, '--overwrite'));
+  return stage.succeeds(stage.kvcli('restore', file, ...(overwrites ? ['--overwrite'] : [])));
 }
 
 /** Atomic operations keep some sets busy, and must not carry their old members past the flush. */
