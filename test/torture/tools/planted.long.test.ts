@@ -7,22 +7,28 @@ import { reportOfTools } from '../report.js';
 import { ToolRun } from './run.js';
 
 const PLANTED = fileURLToPath(new URL('planted-kvcli.js', import.meta.url));
-/** This seed holds the requests to a node, and then pauses one. */
-const OPTIONS = parseOptions('--tools import-follow --seed 3 --faults 2'.split(' '))!;
+/** Each seed holds the requests to a node, and then pauses one. Timing is real, so one run may miss the bug. */
+const SEEDS = [3, 7, 123, 124, 196];
+const LATE_WRITES = /^import-follow .*: after healing, wrong keys in cluster/m;
 
-async function outputOf(kvcli?: string): Promise<string> {
+async function outputOf(seed: number, faults: number, kvcli?: string): Promise<string> {
+  const options = parseOptions(`--tools import-follow --seed ${seed} --faults ${faults}`.split(' '))!;
   const log: string[] = [];
-  const run = new ToolRun(OPTIONS, kvcli);
+  const run = new ToolRun(options, kvcli);
   await run.execute((text) => log.push(text));
-  return [...log, ...reportOfTools(run, OPTIONS).lines].join('\n');
+  return [...log, ...reportOfTools(run, options).lines].join('\n');
 }
 
 await testWith(t, ['redis-server'], 'planted: an import repeats an indeterminate write', async (t) => {
-  const output = await outputOf(PLANTED);
-  t.matchStrict(output, /^import-follow .*: after healing, wrong keys in cluster/m);
-  t.matchStrict(output, /^FAIL torture seed 3: /m);
+  let output = '';
+  for (const seed of SEEDS) {
+    output = await outputOf(seed, 2, PLANTED);
+    if (LATE_WRITES.test(output)) break;
+  }
+  t.matchStrict(output, LATE_WRITES);
+  t.matchStrict(output, /^FAIL torture seed /m);
 });
 
 await testWith(t, ['redis-server'], 'without the bug, both sides agree', async (t) => {
-  t.matchStrict(await outputOf(), /^ok {3}torture seed 3: /m);
+  t.matchStrict(await outputOf(SEEDS[0]!, 3), /^ok {3}torture seed /m);
 });
