@@ -65,7 +65,14 @@ export interface RingInfo
 export interface CliClient
   extends Pick<
     KvClient,
-    'readParts' | 'writeParts' | 'compareAndExpire' | 'writeRevocably' | 'revoke' | 'pinTo' | 'top'
+    | 'readParts'
+    | 'writeParts'
+    | 'compareAndExpire'
+    | 'writeRevocably'
+    | 'setBounded'
+    | 'revoke'
+    | 'pinTo'
+    | 'top'
   > {
   /** The default timeout of an operation. */
   readonly timeoutMs: number;

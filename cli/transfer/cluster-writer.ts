@@ -1,7 +1,7 @@
 /**
  * The writes of an import (`src/docs/migration.md`). A write without a reply may wait in a socket for any time, so its key is
- * not used again until that write can no longer take effect. Each write is also conditional on what the key held, so that one
- * which outlives a failed run does not replace a later value.
+ * not used again until that write can no longer take effect. Each write is also bounded in its version time, or conditional on what
+ * the key held, which limits what it can replace if it outlives a failed run.
  */
 import { latin1 } from '../../src/base/bytes.js';
 import { assert, indefinite, KvError } from '../../src/base/errors.js';
@@ -13,6 +13,7 @@ import { type Session, writeOptions } from '../session.js';
 import { hasCode, storeValue, type ValueWrite } from './cluster-values.js';
 
 type Condition = ValueWrite['if'];
+type Expiry = Pick<ValueWrite, 'ttlMs' | 'expiresAtMs'>;
 
 /** A write with an indeterminate outcome. */
 interface Doubt {
@@ -45,11 +46,12 @@ export class ClusterWriter {
   /** @param expiry is called just before the write, so that a TTL is current. */
   async store(
     { key, value }: Pick<ValueWrite, 'key' | 'value'>,
-    expiry: () => Pick<ValueWrite, 'ttlMs' | 'expiresAtMs'>,
+    expiry: () => Expiry,
     onBytes?: OnBytes,
   ): Promise<void> {
     const [session, client] = [this.#session, this.#client];
     await this.settle(key);
+    if (value instanceof Uint8Array && (await this.#setBounded(key, value, expiry()))) return;
     // Only a plain write has a quorum to choose.
     if (value instanceof Uint8Array && session.settings.w !== undefined) {
       const options = { ...writeOptions(session.settings), ...expiry() };
@@ -84,10 +86,23 @@ export class ClusterWriter {
     this.#doubts.delete(latin1(key));
   }
 
-  async #revoke(key: Uint8Array, { trace: { id }, condition }: Doubt): Promise<boolean> {
-    if (id === undefined && condition === undefined) return false;
-    if (await this.#client.revoke(key, id, this.#options)) return true;
-    if (id !== undefined) return false;
+  /** Resolves with false, and without an effect, if the node is too old for a bound or its version time is beyond it. */
+  async #setBounded(key: Uint8Array, value: Uint8Array, expiry: Expiry): Promise<boolean> {
+    const options = Object.assign(writeOptions(this.#session.settings), expiry);
+    try {
+      await this.#attempt(key, undefined, (trace) => this.#client.setBounded(key, value, options, trace));
+      return true;
+    } catch (error) {
+      if (error instanceof KvError && error.code === 'CONFLICT' && error.definite) return false;
+      throw error;
+    }
+  }
+
+  async #revoke(key: Uint8Array, { trace, condition }: Doubt): Promise<boolean> {
+    const isRevocable = trace.id !== undefined || trace.timeMax !== undefined;
+    if (!isRevocable && condition === undefined) return false;
+    if (await this.#client.revoke(key, trace, this.#options)) return true;
+    if (isRevocable) return false;
     // An upload has no id. The revocation has given a value a new version, but cannot end an absence.
     const state = await this.#stateOf(key);
     if (typeof state !== 'object' || typeof condition !== 'object')

@@ -6,7 +6,6 @@ import { waitArgumentOf } from '../collections/wait-argument.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Version } from '../version/version.js';
-import type { RequestId } from '../wire/request-id.js';
 import type { Reply } from '../wire/resp/reply-reader.js';
 import { AtomicClient } from './atomic-client.js';
 import type { Converter } from './collections/results.js';
@@ -23,9 +22,15 @@ import {
   isExistsError,
 } from './requests/command-request.js';
 import { collectionOf, type GivenCollection } from './requests/given-collection.js';
-import { getRequest } from './requests/operations.js';
+import { getRequest, setRequest } from './requests/operations.js';
 import { readAnyEntry, readHeader, readType } from './requests/replies.js';
-import { type RevocableOptions, revocableRequest, revocationRequest, revokes } from './requests/revocable.js';
+import {
+  type RevocableOptions,
+  revocableRequest,
+  revocationRequest,
+  revokes,
+  revokingStamp,
+} from './requests/revocable.js';
 import { limitsRequest, type StoreLimits } from './requests/store-limits.js';
 import { commitRequest } from './requests/transaction-requests.js';
 import type { AnyEntry } from './requests/typed-value.js';
@@ -134,11 +139,20 @@ export class CollectionClient extends AtomicClient {
     return this.runRequest(() => revocableRequest(this.targetOf(key, options), value, trace));
   }
 
-  /** For kvcli: writes the key again unchanged. Resolves with whether the failed request `id` can no longer take effect. */
-  async revoke(key: Uint8Array, id: RequestId | undefined, options: OperationOptions): Promise<boolean> {
-    const trace: IdTrace = { retryStampMin: id?.stamp ?? 0 };
+  /** For kvcli: a plain write with a bound on its version time. @throws KvError `CONFLICT` if its node cannot keep a bound. */
+  setBounded(key: Uint8Array, value: Uint8Array, options: SetOptions, trace: IdTrace): Promise<unknown> {
+    return this.runRequest(() => {
+      const request = setRequest(key, value, options, this.targetOf(key, options).timeoutMs);
+      request.trace = trace;
+      return request;
+    });
+  }
+
+  /** For kvcli: writes the key again unchanged. Resolves with whether the failed write can no longer take effect. */
+  async revoke(key: Uint8Array, failed: IdTrace, options: OperationOptions): Promise<boolean> {
+    const trace: IdTrace = { retryStampMin: revokingStamp(failed) };
     await this.runRequest(() => revocationRequest(this.targetOf(key, options), trace));
-    return id !== undefined && trace.id !== undefined && revokes(trace.id, id);
+    return trace.id !== undefined && revokes(trace.id, failed);
   }
 
   #getAny<T>(key: BytesLike, options: ReadOptions, readReply: ReplyReader<T>, noValue: boolean): Promise<T> {

@@ -39,7 +39,7 @@ import {
 import type { Welcome } from './transport/node-connection.js';
 import type { NodePool } from './transport/node-pool.js';
 import type { Request } from './transport/request.js';
-import { lastAttemptMs, RequestIds } from './transport/request-ids.js';
+import { assignBound, lastAttemptMs, NO_BOUND, RequestIds } from './transport/request-ids.js';
 import { REQUESTS_MAX, RequestTable, SHARED_REQUESTS_MAX } from './transport/request-table.js';
 import { writeRequest } from './transport/request-writer.js';
 import {
@@ -340,6 +340,7 @@ export class Dispatcher implements NodeListener {
     if (connection === undefined) this.#park(request, nowMs);
     else if (request.feature !== undefined && !connection.features.includes(request.feature.name))
       this.#fail(request, noFeatureError(request, connection.label));
+    else if (!assignBound(request, connection, nowMs)) this.#fail(request, NO_BOUND);
     else this.#send(request, connection, nowMs);
   }
 

@@ -3,7 +3,7 @@
  * has it.
  */
 import { DATABASES_FEATURE } from '../base/databases.js';
-import { WAITING_FEATURE } from '../wire/client-messages.js';
+import { BOUNDED_FEATURE, WAITING_FEATURE } from '../wire/client-messages.js';
 import { declaredRpcs } from '../wire/peer-rpc.js';
 import { COMMAND_STEPS_FEATURE } from '../wire/requests/transact.js';
 
@@ -20,5 +20,5 @@ export function linkFeatures(): string[] {
 
 /** Advertised to clients. */
 export function clientFeatures(): string[] {
-  return [...linkFeatures(), DATABASES_FEATURE, COMMAND_STEPS_FEATURE, WAITING_FEATURE];
+  return [...linkFeatures(), DATABASES_FEATURE, COMMAND_STEPS_FEATURE, WAITING_FEATURE, BOUNDED_FEATURE];
 }

@@ -229,6 +229,7 @@ export class ServiceSession extends ClusterSession {
     timeoutMs: number,
     unguarded: Responder,
     token: number,
+    timeMax = 0,
   ): void {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
     const key = this.#storedRef(given);
@@ -237,7 +238,7 @@ export class ServiceSession extends ClusterSession {
     const problem = this.#checks.problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
     else if (!this.#claims.holdsWrite(key, length) && !this.#gate.holdsWrite(key))
-      this.#put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
+      this.#put(key, value, start, length, expiryMs, w, timeoutMs, responder, token, timeMax);
     else
       this.#putLater(
         key.copy(),
@@ -247,6 +248,7 @@ export class ServiceSession extends ClusterSession {
         timeoutMs,
         responder,
         token,
+        timeMax,
       );
   }
 
@@ -258,6 +260,7 @@ export class ServiceSession extends ClusterSession {
     timeoutMs: number,
     responder: Guard,
     token: number,
+    timeMax: number,
   ): void {
     const copy = value && copyBytes(value);
     const length = copy?.length ?? 0;
@@ -266,7 +269,7 @@ export class ServiceSession extends ClusterSession {
     const sinceMs = clock.monotonicMs();
     const put = (): void => {
       responder.heldMs = Math.round(clock.monotonicMs() - sinceMs);
-      this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token);
+      this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token, timeMax);
     };
     const fail = (error: KvError) => responder.onError(token, error.code, error.message, true);
     void this.#gate.put(key, timeoutMs, async () => {
@@ -289,11 +292,28 @@ export class ServiceSession extends ClusterSession {
     timeoutMs: number,
     responder: Responder,
     token: number,
+    timeMax: number,
   ): void {
     const wantsVersion = this.#wantsVersions || this.observer?.wantsOwnVersions === true;
-    // An atomic delete of an absent key writes nothing, and so would have no version of its own.
-    if (w !== 0 || value === undefined || !this.#coordinator.prefersAtomicWrite(key, wantsVersion))
-      return this.#coordinator.put(key, value, start, length, expiryMs, w, timeoutMs, responder, token);
+    // An atomic delete of an absent key writes nothing, and so would have no version of its own. Forwarding would drop a bound.
+    if (
+      w !== 0 ||
+      timeMax !== 0 ||
+      value === undefined ||
+      !this.#coordinator.prefersAtomicWrite(key, wantsVersion)
+    )
+      return this.#coordinator.put(
+        key,
+        value,
+        start,
+        length,
+        expiryMs,
+        w,
+        timeoutMs,
+        responder,
+        token,
+        timeMax,
+      );
     const execution = { requester: this.#requester(), origin: this.origin, timeoutMs, wantsVersion };
     const write = { key, value: value.subarray(start, start + length), expiryMs, execution };
     putAtomically(this.#backend.forwarding, this.#backend.executor.clock, write, responder, token);

@@ -11,7 +11,14 @@
  * version, because the write that replaces the record needs a higher one.
  */
 import type { Clock } from '../ports/clock.js';
-import { CLOCK_LEAP_MS, COUNTER_LIMIT, packTime, timeToWallMs, VERSION_TIME_MAX } from './version.js';
+import {
+  CLOCK_LEAP_MS,
+  COUNTER_LIMIT,
+  packTime,
+  STAMP_AHEAD_MAX,
+  timeToWallMs,
+  VERSION_TIME_MAX,
+} from './version.js';
 
 /** How far the durable bound is set ahead of the clock, in packed time (20 s). */
 const RESERVE = 20_000 * COUNTER_LIMIT;
@@ -30,9 +37,6 @@ const LEAP = CLOCK_LEAP_MS * COUNTER_LIMIT;
 
 /** A record with a higher time cannot be replaced, because doing so would exhaust the remaining times. */
 const REPLACED_MAX = TIME_MAX - LEAP;
-
-/** How far a client's stamp may move the clock ahead of the wall clock, in packed time (5 s). */
-const STAMP_AHEAD_MAX = 5000 * COUNTER_LIMIT;
 
 /** Both components of the clock at one moment, as packed times. */
 export interface ClockReading {

@@ -24,6 +24,9 @@ export const VERSION_EPOCH_MS = 1577836800000;
 /** Versions that one node can issue within one millisecond before its clock runs ahead. */
 export const COUNTER_LIMIT = 4096;
 
+/** How far a client's stamp may move the clock ahead of the wall clock, in packed time (5 s). */
+export const STAMP_AHEAD_MAX = 5000 * COUNTER_LIMIT;
+
 /** The largest packed time. */
 export const VERSION_TIME_MAX = Number.MAX_SAFE_INTEGER;
 

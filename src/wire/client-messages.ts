@@ -15,6 +15,7 @@ import {
   DELETE,
   DONE,
   FLAG_ANY_TYPE,
+  FLAG_BOUNDED,
   FLAG_EXPIRY_ABSOLUTE,
   FLAG_NO_VALUE,
   GET,
@@ -27,6 +28,8 @@ import type { Outbox } from './outbox.js';
 export const REQUEST_BODY_BYTES = 4;
 /** SET: the same four bytes · u64 TTL or absolute expiry in ms (0: none) · value. */
 export const SET_BODY_BYTES = 12;
+/** With FLAG_BOUNDED, a u64 version time precedes the value. */
+const BOUNDED_SET_BODY_BYTES = 20;
 /** VALUE: a record without its CRC. */
 export const VALUE_BODY_BYTES_MIN = 13;
 /** VALUE, in reply to FLAG_ANY_TYPE: the code of the value's type is in the flag bits from this one up. */
@@ -62,6 +65,9 @@ export function writeDelete(
 /** Listed in WELCOME by a node that knows the flag PATIENT. */
 export const WAITING_FEATURE = 'waiting';
 
+/** Listed in WELCOME by a node that knows the flag BOUNDED. */
+export const BOUNDED_FEATURE = 'bounded';
+
 /** The fields of a SET besides key and value. */
 export interface SetFields {
   /** Write quorum; 0 for the cluster's default. */
@@ -71,6 +77,8 @@ export interface SetFields {
   /** A TTL in milliseconds, or a Unix time in milliseconds if `absolute`; 0 for no expiry. */
   readonly expiry: number;
   readonly absolute: boolean;
+  /** The highest version time that the write may take; 0 for any. */
+  readonly timeMax?: number;
 }
 
 export function writeSet(
@@ -81,11 +89,20 @@ export function writeSet(
   fields: SetFields,
   commonFlags = 0,
 ): void {
-  const flags = commonFlags | (fields.absolute ? FLAG_EXPIRY_ABSOLUTE : 0);
-  const at = outbox.begin(SET, flags, id, key.length, SET_BODY_BYTES + value.length);
+  const { timeMax = 0 } = fields;
+  const flags =
+    commonFlags | (fields.absolute ? FLAG_EXPIRY_ABSOLUTE : 0) | (timeMax === 0 ? 0 : FLAG_BOUNDED);
+  const valueOffset = setValueOffset(flags);
+  const at = outbox.begin(SET, flags, id, key.length, valueOffset + value.length);
   const body = writeRequest(outbox, at, key, fields.w, fields.budgetMs);
   writeU64(outbox.view, body + 4, fields.expiry);
-  copyRange(outbox.bytes, body + SET_BODY_BYTES, value, 0, value.length);
+  if (timeMax !== 0) writeU64(outbox.view, body + SET_BODY_BYTES, timeMax);
+  copyRange(outbox.bytes, body + valueOffset, value, 0, value.length);
+}
+
+/** Where the value starts in the body of a SET with these flags. */
+export function setValueOffset(flags: number): number {
+  return (flags & FLAG_BOUNDED) === 0 ? SET_BODY_BYTES : BOUNDED_SET_BODY_BYTES;
 }
 
 function writeRequest(outbox: Outbox, at: number, key: Uint8Array, quorum: number, budgetMs: number): number {
@@ -110,6 +127,11 @@ export function readTimeoutField(frame: Frame): number {
 /** The expiry field of a SET. It can exceed 2^53 in a malformed request. */
 export function readExpiryField(frame: Frame): number {
   return readU64(frame.view, frame.bodyStart + 4);
+}
+
+/** The bound on the version time of a SET; 0 for none. */
+export function readTimeMaxField(frame: Frame): number {
+  return (frame.flags & FLAG_BOUNDED) === 0 ? 0 : readU64(frame.view, frame.bodyStart + SET_BODY_BYTES);
 }
 
 /** Replies to a GET with the record in `record[from, from + length)`, or only with its header if `noValue`. */

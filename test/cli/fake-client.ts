@@ -129,6 +129,11 @@ export class FakeClient implements CliClient {
     });
   }
 
+  setBounded: CliClient['setBounded'] = (key, value, options, trace) => {
+    trace.timeMax = 1;
+    return this.set(key, value, options);
+  };
+
   writeRevocably: CliClient['writeRevocably'] = async (key, value, options, trace) => {
     trace.id = { client: 1, sequence: 1, acknowledged: 1, stamp: 1, isRetry: false };
     if (value === null) return needsRealNodes();

@@ -85,14 +85,34 @@ const SEQUELS: readonly [name: string, sequel: (run: Run, key: string) => Promis
     ],
   ];
 
-for (const [name, sequel, expected] of SEQUELS)
-  t.test(`a late write does not undo ${name}`, async (t) => {
-    const run = await runOn(name);
-    run.hold('stale');
-    await t.rejects(run.write('stale'), /may have happened/);
-    await sequel(run, name);
-    t.equal(await valueAfterHealing(name), expected);
-  });
+function testSequels(kind: string, settings = {}, sequels = SEQUELS): void {
+  for (const [name, sequel, expected] of sequels)
+    t.test(`a late ${kind} does not undo ${name}`, async (t) => {
+      const key = `${kind}: ${name}`;
+      const run = await runOn(key, settings);
+      run.hold('stale');
+      await t.rejects(run.write('stale'), /may have happened/);
+      await sequel(run, key);
+      t.equal(await valueAfterHealing(key), expected);
+    });
+}
+
+testSequels('bounded write');
+// Only the run that sent a write knows its bound.
+testSequels(
+  'write with -w, within its bound,',
+  { w: 2, timeoutMs: 100 },
+  SEQUELS.filter(([name]) => name !== 'a second run'),
+);
+
+t.test('a string costs no atomic operation', async (t) => {
+  const run = await runOn('cheap');
+  const rounds = () =>
+    Promise.all(cluster.names.map(async (name) => (await cluster.requests(name)).atomicRounds!.toFixed()));
+  const before = await rounds();
+  await run.write('value');
+  t.strictSame(await rounds(), before);
+});
 
 t.test('a late delete does not remove a key that a comparison has found', async (t) => {
   const run = await runOn('found');
@@ -121,14 +141,6 @@ t.test('a key fails while an upload can still create it', async (t) => {
   t.equal(await run.delete(), 'written');
 });
 
-t.test('a plain write, which -w selects, is not repeated', async (t) => {
-  const run = await runOn('plain', { w: 2 });
-  run.hold('stale');
-  await t.rejects(run.write('stale'), /may have happened/);
-  await t.rejects(run.write('new'), /cannot be revoked/);
-  t.equal(await valueAfterHealing('plain'), 'stale');
-});
-
 t.test("a file's last record of a key wins", async (t) => {
   const input = Readable.from([
     Buffer.from('{"key":"file","value":"stale"}\n{"key":"file","value":"new"}\n'),
@@ -142,4 +154,25 @@ t.test("a file's last record of a key wins", async (t) => {
   });
   t.equal((await cluster.until(running)).exitCode, 0);
   t.equal(await valueAfterHealing('file'), 'new');
+});
+
+t.test('a write whose bound the versions have passed is stored all the same', async (t) => {
+  const run = await runOn('passed');
+  await run.has();
+  cluster.skew(far, 3_600_000);
+  await cluster.run(2000);
+  cluster.skew(far, 0);
+  await run.write('value');
+  t.equal(await cluster.until(app.get('passed')), 'value');
+});
+
+// From here on the version time stalls, an hour ahead, so writes have no bound.
+testSequels('conditional write');
+
+t.test('a plain write without a bound is not repeated', async (t) => {
+  const run = await runOn('plain', { w: 2 });
+  run.hold('stale');
+  await t.rejects(run.write('stale'), /may have happened/);
+  await t.rejects(run.write('new'), /cannot be revoked/);
+  t.equal(await valueAfterHealing('plain'), 'stale');
 });

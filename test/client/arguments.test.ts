@@ -60,7 +60,7 @@ t.test('a plausible mistake is refused with its cause', async (t) => {
 const NOT_FOR_APPLICATIONS = [
   ...['call', 'runCommand', 'runOperation', 'runRequest', 'targetOf', 'stopRenewals', 'learn', 'end'],
   ...['top', 'space', 'pinTo', 'restoreStep', 'beginBackup', 'readParts', 'writeParts', 'compareAndExpire'],
-  ...['writeRevocably', 'revoke'],
+  ...['writeRevocably', 'setBounded', 'revoke'],
 ];
 const WRONG = inLong<unknown[]>([undefined, null, 5n, 'x', [null], {}], [null]);
 const ARGUMENT_LISTS = [[], ['k'], [['k']], ['k', 'v'], ['k', 0, 1]].flatMap((first) =>

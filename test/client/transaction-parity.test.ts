@@ -24,7 +24,7 @@ const CLIENT_ONLY = {
   administration: ['ring', 'status', 'owners', 'repair', 'logLevel', 'changeCluster', 'planChange'],
   'reports for kvcli': ['top', 'space', 'storeLimits', 'getHeader'],
   'transfers for kvcli': ['restoreStep', 'beginBackup', 'readParts', 'writeParts', 'compareAndExpire'],
-  'imports for kvcli': ['writeRevocably', 'revoke'],
+  'imports for kvcli': ['writeRevocably', 'setBounded', 'revoke'],
   internal: ['learn', 'pinTo', 'runRequest', 'stopRenewals'],
 } as const;
 

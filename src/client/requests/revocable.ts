@@ -1,4 +1,4 @@
-/** Atomic writes that their caller can revoke after an indeterminate outcome (`docs/migration.md`). */
+/** Writes that their caller can revoke after an indeterminate outcome (`docs/migration.md`). */
 import type { Value } from '../../collections/collection.js';
 import { NO_VERSION, type Version } from '../../version/version.js';
 import type { RequestId } from '../../wire/request-id.js';
@@ -39,11 +39,17 @@ export function revocationRequest(target: AtomicTarget, trace: IdTrace): Request
   return revocableRequest({ ...target, options }, new Uint8Array(0), trace);
 }
 
+/** The lowest stamp that revokes a write. */
+export function revokingStamp({ id, timeMax }: IdTrace): number {
+  return timeMax === undefined ? (id?.stamp ?? 0) : timeMax + 1;
+}
+
 /**
  * Whether the receipt of `later` makes nodes refuse `earlier` for ever: first as acknowledged, and once that receipt is dropped,
- * by the horizons that its stamp leaves.
+ * by the horizons that its stamp leaves. A bounded write loses to the record with the receipt, whose time is at least the stamp.
  */
-export function revokes(later: RequestId, earlier: RequestId): boolean {
-  const acknowledges = later.client === earlier.client && later.acknowledged > earlier.sequence;
-  return acknowledges && later.isRetry && later.stamp >= earlier.stamp;
+export function revokes(later: RequestId, earlier: IdTrace): boolean {
+  const { id, timeMax } = earlier;
+  const acknowledges = later.client === id?.client && later.acknowledged > id.sequence;
+  return (acknowledges || timeMax !== undefined) && later.isRetry && later.stamp >= revokingStamp(earlier);
 }

@@ -3,8 +3,11 @@
  * never unsafe.
  */
 import type { ClockReading } from '../../version/hybrid-clock.js';
-import { COUNTER_LIMIT } from '../../version/version.js';
+import { COUNTER_LIMIT, STAMP_AHEAD_MAX } from '../../version/version.js';
 import { stampAbove } from '../../wire/request-issuer.js';
+
+/** How long a bounded write may take to get its version, in packed time (1 s). */
+const BOUND_LEAD = 1000 * COUNTER_LIMIT;
 
 export class NodeClock {
   readonly #physical: number;
@@ -28,7 +31,16 @@ export class NodeClock {
    * wall time would never catch up.
    */
   stamp(nowMs: number): number {
-    const physical = this.#physical + Math.floor((nowMs - this.#readAtMs) * COUNTER_LIMIT);
-    return stampAbove({ physical, logical: this.#logical });
+    return stampAbove({ physical: this.#physicalAt(nowMs), logical: this.#logical });
+  }
+
+  /** The bound for a write that is sent now. Undefined if versions are so far ahead that the node would refuse its revocation's stamp. */
+  bound(nowMs: number): number | undefined {
+    const timeMax = this.stamp(nowMs) + BOUND_LEAD;
+    return timeMax < this.#physicalAt(nowMs) + STAMP_AHEAD_MAX ? timeMax : undefined;
+  }
+
+  #physicalAt(nowMs: number): number {
+    return this.#physical + Math.floor((nowMs - this.#readAtMs) * COUNTER_LIMIT);
   }
 }

@@ -5,11 +5,13 @@
  * An id is kept exactly as long as some attempt has an indeterminate outcome. Once every attempt has definitely failed or
  * been refused, the next attempt starts a new request.
  */
+import { definite } from '../../base/errors.js';
 import { LEGACY_REQUEST_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { Body } from '../../wire/body.js';
-import { COMMAND, TRANSACT } from '../../wire/message-type.js';
+import { BOUNDED_FEATURE } from '../../wire/client-messages.js';
+import { COMMAND, SET, TRANSACT } from '../../wire/message-type.js';
 import { parseClock, replyTime, requestIdField } from '../../wire/request-id.js';
 import { REFUSALS_MAX, RequestIssuer } from '../../wire/request-issuer.js';
 import { isFallback, legacyIdFields, newLegacyId } from './legacy-id.js';
@@ -71,6 +73,17 @@ export class RequestIds {
     request.requestId = undefined;
     request.legacyId = undefined;
   }
+}
+
+export const NO_BOUND = definite('CONFLICT', 'the node cannot take a bounded write');
+
+/** Gives the next attempt of a bounded SET its bound. @returns false if the request needs one, and cannot have it on this connection. */
+export function assignBound({ type, trace }: Request, connection: NodeConnection, nowMs: number): boolean {
+  if (trace === undefined || type !== SET) return true;
+  trace.timeMax = connection.features.includes(BOUNDED_FEATURE)
+    ? connection.nodeClock?.bound(nowMs)
+    : undefined;
+  return trace.timeMax !== undefined;
 }
 
 /**

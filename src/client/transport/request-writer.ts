@@ -24,7 +24,7 @@ import type { Request } from './request.js';
 const TRANSACT_BUDGET_SHARE = 0.9;
 
 /** Reused for every SET to avoid an allocation. */
-const setFields = { w: 0, budgetMs: 0, expiry: 0, absolute: false };
+const setFields = { w: 0, budgetMs: 0, expiry: 0, absolute: false, timeMax: 0 };
 
 /**
  * Writes `request` under its current id.
@@ -59,6 +59,7 @@ export function writeRequest(
       setFields.budgetMs = budgetMs;
       setFields.expiry = request.expiry;
       setFields.absolute = request.expiryAbsolute;
+      setFields.timeMax = request.trace?.timeMax ?? 0;
       writeSet(outbox, request.id, request.key, request.value, setFields, flags);
       break;
     case DELETE:

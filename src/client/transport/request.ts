@@ -52,10 +52,11 @@ export interface NodeFeature {
   readonly lack: string;
 }
 
-/** Shows a CHANGE's request id to its caller. */
+/** Shows the caller what it needs to revoke a write: a CHANGE's request id, or a SET's bound. A SET with a trace is bounded. */
 export interface IdTrace {
   /** Of the latest attempt, and so of every attempt that is in doubt. */
   id?: RequestId | undefined;
+  timeMax?: number | undefined;
   /** If set, every attempt goes out as a retry with at least this stamp. */
   readonly retryStampMin?: number;
 }

@@ -8,7 +8,7 @@ import { OPERATION_NAMES } from '../../ops/table.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
 import type { CommandFeed } from '../../service/command-feed/command-feed.js';
 import { arrayField, type Body, bytesField, frameBody, isMap } from '../../wire/body.js';
-import { readExpiryField, SET_BODY_BYTES } from '../../wire/client-messages.js';
+import { readExpiryField, setValueOffset } from '../../wire/client-messages.js';
 import type { Frame } from '../../wire/frame.js';
 import {
   BLOCK,
@@ -89,8 +89,8 @@ function withUserKeys(stored: Words, database = 0): MonitoredCommand {
 function plainRequest(frame: Frame): Words {
   if (frame.type === GET) return [(frame.flags & FLAG_NO_VALUE) === 0 ? 'GET' : 'EXISTS', frame.key()];
   if (frame.type === DELETE) return ['DEL', frame.key()];
-  if (frame.type !== SET || frame.bodyLength < SET_BODY_BYTES) return [];
-  const words = ['SET', frame.key(), frame.body().subarray(SET_BODY_BYTES)];
+  if (frame.type !== SET || frame.bodyLength < setValueOffset(frame.flags)) return [];
+  const words = ['SET', frame.key(), frame.body().subarray(setValueOffset(frame.flags))];
   const expiry = readExpiryField(frame);
   if (expiry === 0) return words;
   return [...words, (frame.flags & FLAG_EXPIRY_ABSOLUTE) === 0 ? 'PX' : 'PXAT', String(expiry)];

@@ -27,8 +27,9 @@ import {
   REQUEST_BODY_BYTES,
   readExpiryField,
   readQuorumField,
+  readTimeMaxField,
   readTimeoutField,
-  SET_BODY_BYTES,
+  setValueOffset,
   writeAbsent,
   writeDone,
   writeValue,
@@ -425,8 +426,9 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   #onSet(frame: Frame): void {
-    if (!this.#parseKey(frame, SET_BODY_BYTES, true)) return;
-    const valueLength = frame.bodyLength - SET_BODY_BYTES;
+    const valueOffset = setValueOffset(frame.flags);
+    if (!this.#parseKey(frame, valueOffset, true)) return;
+    const valueLength = frame.bodyLength - valueOffset;
     if (valueLength > VALUE_BYTES_MAX) {
       const message = `a value of ${valueLength} bytes is over the limit of ${VALUE_BYTES_MAX}`;
       return this.refuse(frame, 'TOO_LARGE', message);
@@ -443,13 +445,14 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#store.put(
       this.#key,
       frame.bytes,
-      frame.bodyStart + SET_BODY_BYTES,
+      frame.bodyStart + valueOffset,
       valueLength,
       expiryMs,
       readQuorumField(frame),
       readTimeoutField(frame),
       this.#sets,
       frame.id,
+      readTimeMaxField(frame),
     );
   }
 

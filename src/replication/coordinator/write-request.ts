@@ -10,6 +10,7 @@ import { majority, quorumOf } from '../../membership/config/cluster-config.js';
 import { type EventSink, eventsOfWrite, onKey, withExpiry } from '../../ops/key-events.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { hasExpiry, isTombstone } from '../../version/record.js';
+import { exceedsBound, TOO_LATE } from '../../version/time-bound.js';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../wire/message-type.js';
 import { writeReplicaRead } from '../../wire/replica-messages.js';
 import { hasSelf, type Responder } from '../peer.js';
@@ -36,6 +37,8 @@ export class WriteRequest extends Request {
   #attempts = 0;
   #phase: 'new' | 'query' | 'accept' = 'new';
   #time = 0;
+  /** 0 for no bound. */
+  #timeMax = 0;
   #node = 0;
   /** A minority may hold an earlier version of this write, and a read with R = 1 may have returned it. */
   #mayHaveBeenSeen = false;
@@ -55,10 +58,12 @@ export class WriteRequest extends Request {
     timeoutMs: number,
     responder: Responder,
     token: number,
+    timeMax: number,
   ): void {
     this.init(key, timeoutMs, responder, token);
     this.context.counters.writes++;
     this.#w = w;
+    this.#timeMax = timeMax;
     this.#needed = this.#quorumSize();
     this.#attempts = 0;
     this.#phase = 'new';
@@ -232,6 +237,7 @@ export class WriteRequest extends Request {
     // The clock is above every version that this node has seen since it started. A replica with a higher one replies STALE.
     this.#time = context.hybridClock.issue(Math.max(this.#objections.highestTime, timeMin));
     if (this.#time === 0) return this.onClockNotReady();
+    if (exceedsBound(this.#time, this.#timeMax)) return this.fail(TOO_LATE.code, TOO_LATE.message, true);
     this.#node = context.versionNode;
     this.#accept.record.sealAs(this.#time, this.#node, this.key.hashLo);
     // Late replies to an earlier attempt or to the version query must not count for this round.
