@@ -3,7 +3,7 @@
  * how many blocks from the start are complete. A later run repeats only the blocks after those.
  *
  * Nodes refuse writes for a block that the marker counts as complete, and writes of an earlier run. A run that may have
- * such a write in flight waits for it to end before it finishes, so that no write of a restore follows its success.
+ * such a write in flight moves the clocks past that write's bound before it finishes, so that it loses to every later write.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -13,7 +13,7 @@ import { definite, KvError } from '../../src/base/errors.js';
 import { FUNCTIONS_KEY, isSystemKey, SETTINGS_KEY, USERS_KEY } from '../../src/base/system-keys.js';
 import { encodeValue } from '../../src/collections/collection.js';
 import { type BackupRecord, packRecords } from '../../src/wire/backup-records.js';
-import { RESTORE_SETTLE_MS } from '../../src/wire/restore-timing.js';
+import { RESTORE_SETTLE_MS, restoreTimeMax } from '../../src/wire/restore-timing.js';
 import { pause } from '../session.js';
 import { InFlight } from '../transfer/in-flight.js';
 import { type Begun, beginRestore, type RestorePlan } from './begin.js';
@@ -68,8 +68,8 @@ export class RestoreRun {
   #savedBlocks = 0;
   #saving: Promise<void> | undefined;
   #usersRecord: Uint8Array | undefined;
-  /** When the writes of an earlier run have ended (monotonic). */
-  #quietAtMs = 0;
+  /** For the writes of an earlier run. */
+  #earlierFence: Fence | undefined;
   #earlier: Begun['earlier'] = 'none';
   #failure: { readonly error: unknown } | undefined;
 
@@ -90,21 +90,21 @@ export class RestoreRun {
     const begun = await beginRestore(this.#sender, this.#options);
     this.#savedBlocks = begun.blocks;
     this.#earlier = begun.earlier;
-    if (begun.earlier !== 'none') this.#quietAtMs = this.#options.clock.monotonicMs() + RESTORE_SETTLE_MS;
+    if (begun.earlier !== 'none') this.#earlierFence = await this.#newFence();
     return begun;
   }
 
   /** Restores the records and then the system records, and deletes the marker. After an error, another run can resume. */
   async restore(blocks: Blocks): Promise<void> {
-    const { clock, run } = this.#options;
+    const { run } = this.#options;
     // A late write from another backup must not replace a record of this one.
-    if (this.#earlier === 'other') await this.#waitUntil(this.#quietAtMs);
+    if (this.#earlier === 'other') await this.#pass(this.#earlierFence);
     await this.#sendAll(blocks).catch((error: unknown) => this.#fail(error));
     await this.#inFlight.idle();
     await this.#saving;
     if (this.#failure !== undefined) throw this.#failure.error;
     await this.#sender.send({ step: 'progress', run, blocks: this.#startedBlocks });
-    await this.#waitUntil(this.#sender.hasDoubt ? clock.monotonicMs() + RESTORE_SETTLE_MS : this.#quietAtMs);
+    await this.#pass(this.#sender.hasDoubt ? await this.#newFence() : this.#earlierFence);
     if (this.#usersRecord !== undefined) await this.#restoreUsers(this.#usersRecord);
     for (const part of SYSTEM_PARTS) await this.#restorePart(part);
     await this.#sender.send({ step: 'finish', run });
@@ -133,9 +133,18 @@ export class RestoreRun {
     if (this.resent === resent && this.#earlier === 'none') this.addedUsers = added;
   }
 
-  async #waitUntil(atMs: number): Promise<void> {
+  async #newFence(): Promise<Fence> {
+    const { version } = await this.#sender.send({ step: 'inspect' });
+    return { time: restoreTimeMax(version[0]), atMs: this.#options.clock.monotonicMs() + RESTORE_SETTLE_MS };
+  }
+
+  /** The wait keeps versions from running ahead of the wall clocks, and covers older nodes, which bound no write. */
+  async #pass(fence: Fence | undefined): Promise<void> {
+    if (fence === undefined) return;
+    const { time, atMs } = fence;
     const { clock } = this.#options;
     if (atMs > clock.monotonicMs()) await pause(clock, atMs - clock.monotonicMs(), this.#signal);
+    await this.#sender.send({ step: 'clock', time });
   }
 
   async #sendAll(blocks: Blocks): Promise<void> {
@@ -239,6 +248,14 @@ export class RestoreRun {
     this.#failure ??= { error };
     this.#abort.abort();
   }
+}
+
+/** Covers the writes that the marker has stopped allowing. */
+interface Fence {
+  /** Their highest version time. */
+  readonly time: number;
+  /** When they have normally ended (monotonic). */
+  readonly atMs: number;
 }
 
 interface Batch {

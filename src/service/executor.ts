@@ -57,6 +57,8 @@ export interface Execution extends Partial<Payer> {
   readonly timeoutMs: number;
   /** The version must be that of exactly this write, so no later operation shares its record. */
   readonly wantsVersion?: boolean | undefined;
+  /** See {@link AtomicOperation.timeMax}. Such a write must not be forwarded. */
+  readonly timeMax?: number;
   readonly identity?: RetryIdentity | undefined;
   readonly order?: WriteOrder | undefined;
   /** A long write fails with {@link GAVE_UP}. Ignored below the feature level of large transactions. */
@@ -267,6 +269,10 @@ class AtomicStep implements AtomicOperation {
     this.#execution = execution;
     this.#callbacks = callbacks;
     this.#startMs = callbacks.meter.nowMs();
+  }
+
+  get timeMax(): number | undefined {
+    return this.#execution.timeMax;
   }
 
   get requester(): Requester {

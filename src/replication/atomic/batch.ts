@@ -16,6 +16,7 @@ import {
   provisionalBytes,
 } from '../../ops/key-view.js';
 import { POSTPONED, type Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
+import { exceedsBound, TOO_LATE } from '../../version/time-bound.js';
 import type { Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import type { RequestId } from '../../wire/request-id.js';
@@ -104,6 +105,10 @@ export class AtomicBatch implements Responder {
   /** Whether an operation has told its caller the version that it found. */
   get exposesFoundVersion(): boolean {
     return this.#waiting.some(({ operation }) => operation.wantsFoundVersion === true);
+  }
+
+  get isBounded(): boolean {
+    return this.#waiting.some(({ operation }) => operation.timeMax !== undefined);
   }
 
   /** The record must be written at or above this time, so that whatever replaces it has a horizon that covers these requests. */
@@ -284,6 +289,7 @@ function attempt(
   step: Step,
   { work, ticket }: BatchOwner,
 ): KeyState | KvError | PagesMissing | typeof POSTPONED | undefined {
+  if (exceedsBound(step.next.time, operation.timeMax ?? 0)) return TOO_LATE;
   try {
     const apply = () => operation.apply(found, step.nowMs);
     const { isPaced, givesUp } = operation;

@@ -43,6 +43,11 @@ export interface AtomicOperation {
   readonly isPaced?: boolean;
   /** A paced one fails with {@link GAVE_UP} instead of holding the event loop for long. */
   readonly givesUp?: GiveUp | undefined;
+  /**
+   * It fails rather than take a higher version time. The key's next operation cannot take the fast path, which would keep the key
+   * below the bound.
+   */
+  readonly timeMax?: number | undefined;
   /** It does not count as a use of its key. */
   readonly isEviction?: boolean;
   /** The result is an intent whose transaction checks for itself that the replicas have room. */

@@ -239,7 +239,7 @@ export class Proposer extends Request {
   }
 
   #onCommitted(): void {
-    if (!this.#accept.isCrossing) this.#proposal.keepAsBase(this.epoch);
+    if (!this.#accept.isCrossing && !this.#batch.isBounded) this.#proposal.keepAsBase(this.epoch);
     this.#succeed(this.#proposal.contentVersion, this.#proposal.allowsFastPath);
   }
 

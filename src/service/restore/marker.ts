@@ -8,7 +8,7 @@ import { RESTORE_KEY } from '../../base/system-keys.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { pairOf } from '../../ops/keys.js';
 import { slotOf } from '../../ring/slot.js';
-import type { Version } from '../../version/version.js';
+import { VERSION_TIME_MAX, type Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import { MARKER, type Marker } from '../../wire/requests/backup.js';
 import { parse } from '../../wire/schema.js';
@@ -54,6 +54,10 @@ export async function replaceMarker(
     next === undefined
       ? ({ op: 'delete', if: condition } as const)
       : ({ op: 'set', value: encodeBody({ format: FORMAT, ...next }), if: condition } as const);
-  const { result } = await executor.write(RESTORE_KEY, operation, EXECUTION);
+  // Any bound keeps the marker off the fast path, where its version time would not advance.
+  const { result } = await executor.write(RESTORE_KEY, operation, {
+    ...EXECUTION,
+    timeMax: VERSION_TIME_MAX,
+  });
   if (!result.done) throw definite('BUSY', 'the progress of the restore changed meanwhile; try again');
 }

@@ -14,6 +14,13 @@ import type { Executor } from '../executor.js';
 /** A client sends several requests at once. With more writes per request, those of a slow cluster time out in its queues. */
 const IN_FLIGHT_MAX = 128;
 
+export interface WriteLease {
+  /** Until when writes may start (monotonic). */
+  readonly endMs: number;
+  /** The highest version time that they may take. */
+  readonly timeMax: number;
+}
+
 export type WriteCounts = {
   /** The number of records, from the first on, that are stored or had expired. */
   readonly done: number;
@@ -23,16 +30,15 @@ export type WriteCounts = {
 
 /**
  * Resolves when no write is in flight any more.
- * @param leaseEndMs on the monotonic clock.
  * @throws KvError if the first record fails.
  */
 export function writeRecords(
   executor: Executor,
   records: readonly BackupRecord[],
-  leaseEndMs: number,
+  lease: WriteLease,
 ): Promise<WriteCounts> {
   return new Promise((resolve, reject) =>
-    new RecordWriter(executor, records, leaseEndMs, resolve, reject).proceed(),
+    new RecordWriter(executor, records, lease, resolve, reject).proceed(),
   );
 }
 
@@ -40,7 +46,7 @@ class RecordWriter implements Responder {
   readonly origin = FROM_FRAME;
   readonly #executor: Executor;
   readonly #records: readonly BackupRecord[];
-  readonly #leaseEndMs: number;
+  readonly #lease: WriteLease;
   readonly #resolve: (counts: WriteCounts) => void;
   readonly #reject: (error: KvError) => void;
   readonly #expiredIndexes: number[] = [];
@@ -54,13 +60,13 @@ class RecordWriter implements Responder {
   constructor(
     executor: Executor,
     records: readonly BackupRecord[],
-    leaseEndMs: number,
+    lease: WriteLease,
     resolve: (counts: WriteCounts) => void,
     reject: (error: KvError) => void,
   ) {
     this.#executor = executor;
     this.#records = records;
-    this.#leaseEndMs = leaseEndMs;
+    this.#lease = lease;
     this.#resolve = resolve;
     this.#reject = reject;
   }
@@ -69,7 +75,7 @@ class RecordWriter implements Responder {
     // The coordinator may respond before `put` returns.
     if (this.#isStarting || this.#inFlight > IN_FLIGHT_MAX / 2) return;
     this.#isStarting = true;
-    if (this.#executor.clock.monotonicMs() < this.#leaseEndMs) this.#startWrites();
+    if (this.#executor.clock.monotonicMs() < this.#lease.endMs) this.#startWrites();
     this.#isStarting = false;
     if (this.#inFlight === 0) this.#finish();
   }
@@ -104,6 +110,7 @@ class RecordWriter implements Responder {
           RESTORE_WRITE_MS,
           this,
           index,
+          this.#lease.timeMax,
         );
     }
   }
@@ -111,7 +118,12 @@ class RecordWriter implements Responder {
   /** Only an atomic operation can write a collection. */
   #writeCollection(key: Uint8Array, value: Collection, expiryMs: number, index: number): void {
     const operation = { op: 'setCollection', value: value.encode(), expiry: expiryMs } as const;
-    this.#executor.write(key, operation, { origin: this.origin, timeoutMs: RESTORE_WRITE_MS }).then(
+    const execution = {
+      origin: this.origin,
+      timeoutMs: RESTORE_WRITE_MS,
+      timeMax: this.#lease.timeMax,
+    } as const;
+    this.#executor.write(key, operation, execution).then(
       () => this.onWritten(),
       (error: KvError) => this.onError(index, error.code, error.message, error.definite),
     );

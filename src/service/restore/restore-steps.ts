@@ -4,20 +4,20 @@
  */
 
 import { databaseOf, isUnderPrefix, storedLengthProblem } from '../../base/databases.js';
-import { definite, type KvError } from '../../base/errors.js';
+import { definite, type KvError, requireKvError } from '../../base/errors.js';
 import { FROM_FRAME } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { isCollection } from '../../collections/collection.js';
 import { membershipProblem, requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL, SYSTEM_KEYSPACE_LEVEL } from '../../membership/config/feature-level.js';
 import { pairOf, type SetArgs } from '../../ops/keys.js';
-import type { Version } from '../../version/version.js';
+import { COUNTER_LIMIT, type Version } from '../../version/version.js';
 import { unpackRecords } from '../../wire/backup-records.js';
 import type { Body } from '../../wire/body.js';
 import { type Marker, RESTORE_RPC } from '../../wire/requests/backup.js';
 import { type RequestOf, readClientRequest, type StepReply } from '../../wire/requests/client-rpc.js';
 import type { RestorePosition } from '../../wire/requests/parts.js';
-import { RESTORE_LEASE_MS, RESTORE_WRITE_MS } from '../../wire/restore-timing.js';
+import { RESTORE_LEASE_MS, RESTORE_WRITE_MS, restoreTimeMax } from '../../wire/restore-timing.js';
 import type { Authenticator } from '../access/authenticator.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { READ, WRITE } from '../access/key-access.js';
@@ -29,7 +29,7 @@ import { type ScanBackend, scanInAnyOrder } from '../scan/scan-order.js';
 import type { FunctionLibraries } from '../scripts/function-libraries.js';
 import type { ClusterSettings } from '../system/cluster-settings.js';
 import { type FoundMarker, readMarker, replaceMarker } from './marker.js';
-import { writeRecords } from './record-writer.js';
+import { type WriteLease, writeRecords } from './record-writer.js';
 
 export interface RestoreBackend extends ScanBackend {
   readonly collections: Collections;
@@ -97,10 +97,10 @@ export class RestoreSteps {
     position: RestorePosition,
   ): Promise<Version | null> {
     const { executor } = this.#backend;
-    const leaseEndMs = await this.#writeLease(position.run, position.block);
-    if (executor.clock.monotonicMs() >= leaseEndMs) throw tooSlow();
+    const { endMs, timeMax } = await this.#writeLease(position.run, position.block);
+    if (executor.clock.monotonicMs() >= endMs) throw tooSlow();
     if (expiry !== 0 && expiry <= executor.clock.wallMs()) return null;
-    const execution = { origin: FROM_FRAME, timeoutMs: RESTORE_WRITE_MS } as const;
+    const execution = { origin: FROM_FRAME, timeoutMs: RESTORE_WRITE_MS, timeMax } as const;
     return (await executor.write(key, { op: 'setCollection', value, expiry }, execution)).version;
   }
 
@@ -172,12 +172,20 @@ export class RestoreSteps {
     throw tooSlow();
   }
 
-  /** Resolves with the monotonic time until which writes of this block may start. */
-  async #writeLease(run: string | undefined, block: number): Promise<number> {
-    const leaseEndMs = this.#backend.executor.clock.monotonicMs() + RESTORE_LEASE_MS;
-    const { marker } = await this.#ownMarker(run);
+  /** The marker's version bounds those of the block's writes, so an old marker is first written again. */
+  async #writeLease(run: string | undefined, block: number, mayRenew = true): Promise<WriteLease> {
+    const { executor } = this.#backend;
+    const endMs = executor.clock.monotonicMs() + RESTORE_LEASE_MS;
+    const found = await this.#ownMarker(run);
+    const { marker, version } = found;
     if (block < marker.blocks) throw definite('BAD_REQUEST', `block ${block} is already restored`);
-    return leaseEndMs;
+    const ageMs = (executor.coordinator.stampClock()!.logical - version.time) / COUNTER_LIMIT;
+    if (ageMs < RESTORE_LEASE_MS || !mayRenew) return { endMs, timeMax: restoreTimeMax(version.time) };
+    await replaceMarker(executor, found, marker).catch((error: unknown) => {
+      // Another request may have been faster.
+      if (requireKvError(error).code !== 'BUSY') throw error;
+    });
+    return this.#writeLease(run, block, false);
   }
 
   async #progress({ run, blocks }: Step<'progress'>): Promise<Reply<'progress'>> {

@@ -7,9 +7,13 @@ import { definite, indefinite } from '../../../src/base/errors.js';
 import { FROM_NODE } from '../../../src/base/origin.js';
 import { RESTORE_KEY, USERS_KEY } from '../../../src/base/system-keys.js';
 import type { KvClient } from '../../../src/client/kv-client.js';
+import { collectionOf } from '../../../src/client/requests/given-collection.js';
+import { Coordinator } from '../../../src/replication/coordinator.js';
+import type { KeyRef } from '../../../src/ring/key-ref.js';
 import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.js';
 import { encodeUsers } from '../../../src/service/access/user.js';
 import { UserAdmin } from '../../../src/service/access/user-admin.js';
+import { packTime } from '../../../src/version/version.js';
 import { packRecords } from '../../../src/wire/backup-records.js';
 import type { Body } from '../../../src/wire/body.js';
 import { AccessRig, PASSWORD } from '../../service/access/rig.js';
@@ -148,6 +152,41 @@ t.test('a node that stalls during a request starts no write when it continues', 
   cluster.resume('c');
   await cluster.until(late!);
   t.equal(await cluster.until(client.get('k599')), 'newer');
+});
+
+for (const aheadMs of [0, 3_600_000])
+  for (const method of ['put', 'executeAtomic'] as const)
+    t.test(
+      `a late ${method} that passed the lease check changes nothing, with versions ${aheadMs} ms ahead`,
+      async (t) => {
+        const { cluster, client } = await oneNode();
+        const prototype = Coordinator.prototype as unknown as Record<
+          string,
+          (key: KeyRef, ...rest: unknown[]) => void
+        >;
+        const original = prototype[method]!;
+        let resume: (() => void) | undefined;
+        prototype[method] = function (key, ...rest) {
+          if (key.length !== 1) return original.call(this, key, ...rest);
+          prototype[method] = original;
+          resume = original.bind(this, key.copy(), ...rest);
+        };
+        const value = method === 'put' ? toBytes('old') : collectionOf({ type: 'list', value: ['old'] });
+        const versionTime = packTime(cluster.clock.wallMs() + aheadMs);
+        await restore(cluster, client, [[{ ...record('k', ''), value }]], { versionTime });
+        await cluster.until(client.delete('k'));
+        resume!();
+        await cluster.run(100);
+        t.equal(await cluster.until(client.exists('k')), false);
+      },
+    );
+
+t.test('a slow source does not outlast the bound of the writes', async (t) => {
+  const { cluster, client } = await oneNode();
+  async function* source() {
+    for (const block of BLOCKS.slice(0, 2)) yield await pause(cluster.clock, 9000).then(() => block);
+  }
+  t.equal((await restore(cluster, client, source())).run.resent, 0);
 });
 
 t.test('failures are retried until the deadline, but NO_SPACE is not', async (t) => {
