@@ -25,6 +25,9 @@ interface Doubt {
 /** Another client keeps writing the key, so the next write has no condition. */
 const CONFLICTS_MAX = 3;
 
+/** A busy node misses some bounds, and conditional writes would make it busier. */
+const BOUNDS_MAX = 3;
+
 const doubtsOfClients = new WeakMap<CliClient, Map<string, Doubt>>();
 
 /** Each method makes one attempt, and is safe to call again. A key may have one call in flight. @throws KvError */
@@ -51,7 +54,7 @@ export class ClusterWriter {
   ): Promise<void> {
     const [session, client] = [this.#session, this.#client];
     await this.settle(key);
-    if (value instanceof Uint8Array && (await this.#setBounded(key, value, expiry()))) return;
+    if (value instanceof Uint8Array && (await this.#setBounded(key, value, expiry))) return;
     // Only a plain write has a quorum to choose.
     if (value instanceof Uint8Array && session.settings.w !== undefined) {
       const options = { ...writeOptions(session.settings), ...expiry() };
@@ -87,15 +90,19 @@ export class ClusterWriter {
   }
 
   /** Resolves with false, and without an effect, if the node is too old for a bound or its version time is beyond it. */
-  async #setBounded(key: Uint8Array, value: Uint8Array, expiry: Expiry): Promise<boolean> {
-    const options = Object.assign(writeOptions(this.#session.settings), expiry);
-    try {
-      await this.#attempt(key, undefined, (trace) => this.#client.setBounded(key, value, options, trace));
-      return true;
-    } catch (error) {
-      if (error instanceof KvError && error.code === 'CONFLICT' && error.definite) return false;
-      throw error;
+  async #setBounded(key: Uint8Array, value: Uint8Array, expiry: () => Expiry): Promise<boolean> {
+    for (let bounds = 0; bounds < BOUNDS_MAX; bounds++) {
+      const trace: IdTrace = {};
+      const options = Object.assign(writeOptions(this.#session.settings), expiry());
+      try {
+        await this.#attempt(key, undefined, () => this.#client.setBounded(key, value, options, trace), trace);
+        return true;
+      } catch (error) {
+        if (!(error instanceof KvError && error.code === 'CONFLICT' && error.definite)) throw error;
+        if (trace.timeMax === undefined) break;
+      }
     }
+    return false;
   }
 
   async #revoke(key: Uint8Array, { trace, condition }: Doubt): Promise<boolean> {
@@ -110,8 +117,12 @@ export class ClusterWriter {
     return state.time !== condition.time || state.node !== condition.node;
   }
 
-  async #attempt<T>(key: Uint8Array, condition: Condition, send: (trace: IdTrace) => Promise<T>): Promise<T> {
-    const trace: IdTrace = {};
+  async #attempt<T>(
+    key: Uint8Array,
+    condition: Condition,
+    send: (trace: IdTrace) => Promise<T>,
+    trace: IdTrace = {},
+  ): Promise<T> {
     try {
       return await send(trace);
     } catch (error) {
