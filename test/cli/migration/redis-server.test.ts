@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import { ConsistentReads } from '../../../cli/transfer/redis/consistent-reads.js';
 import { RedisServer } from '../../../cli/transfer/redis/server.js';
 import { WriteBatches } from '../../../cli/transfer/redis/write-batches.js';
+import { Leftovers, WriteFence } from '../../../cli/transfer/redis/write-fence.js';
 import { SystemClock } from '../../../src/os/system-clock.js';
 import { FakeRedis } from '../fake-redis.js';
 
@@ -35,7 +36,8 @@ t.test('no write follows a SELECT or MULTI that is refused during the run', asyn
   for (const expected of [['SELECT 3'], ['SELECT 3', 'MULTI']]) {
     const { server, replies, sent } = await open(t);
     replies[expected.at(-1)!.split(' ')[0]!] = '-NOPERM no\r\n';
-    await t.rejects(new WriteBatches(server, clock).runUnwatched(3, [['UNLINK', 'k']]), /NOPERM/);
+    const batches = new WriteBatches(server, clock, new WriteFence(server, new Leftovers()));
+    await t.rejects(batches.runUnwatched(3, [['UNLINK', 'k']]), /NOPERM/);
     t.strictSame(sent(), expected);
   }
 });
