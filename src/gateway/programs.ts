@@ -1,4 +1,5 @@
 /** The kinds of program that a node runs for its peers, and on its worker. */
+
 import type { WorkerMain } from '../ports/worker.js';
 import { LuaEngine, type LuaEnginePorts } from '../scripting/lua-engine.js';
 import { COLLECTION_LOADER } from '../service/collection-transaction.js';
@@ -6,6 +7,7 @@ import { CONDITIONAL_LOADER } from '../service/conditional-transaction.js';
 import { OPERATION_LOADER } from '../service/long-writes.js';
 import { programHost } from '../service/programs/host.js';
 import { workerLoader } from '../service/programs/worker-host.js';
+import { withLongReads } from '../service/reads/long-reads.js';
 import { runnerOfTasks } from '../transactions/long/worker-run.js';
 import type { ProgramHost } from '../transactions/program.js';
 import { listLoader } from './redis/connection/hosted-session.js';
@@ -19,5 +21,7 @@ export function programHostOf(host: RedisHost): ProgramHost {
 }
 
 export function workerMain(ports: LuaEnginePorts): WorkerMain {
-  return runnerOfTasks(workerLoader([...workerLoaders(new LuaEngine(ports)), ...SHARED_LOADERS]));
+  return withLongReads(
+    runnerOfTasks(workerLoader([...workerLoaders(new LuaEngine(ports)), ...SHARED_LOADERS])),
+  );
 }

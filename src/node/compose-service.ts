@@ -26,6 +26,7 @@ import { Flushes } from '../service/flush/flushes.js';
 import { Forwarding } from '../service/forwarding.js';
 import { ClientLoad } from '../service/load/client-load.js';
 import { ClusterLoad } from '../service/load/cluster-load.js';
+import { LongReads } from '../service/reads/long-reads.js';
 import { ReplyStreams } from '../service/reads/reply-streams.js';
 import { ReceiptForwarder } from '../service/receipt-forwarder.js';
 import { FunctionLibraries } from '../service/scripts/function-libraries.js';
@@ -66,7 +67,8 @@ export function composeService(context: ServiceContext) {
   const replicaSpace = new ReplicaSpace(parts, ports, options.surveyLimits);
   const leasing = { ...parts, random, leases: background.pageTasks.leases };
   const streams = new ReplyStreams(leasing, options.pieceBytes);
-  const executor = new Executor(clock, hasher, coordinator, log, streams);
+  const longReads = new LongReads(clock, coordinator, transactions.longQueue, streams);
+  const executor = new Executor(clock, hasher, coordinator, log, streams, longReads);
   const forwarding = new Forwarding(
     executor,
     new ReceiptForwarder(executor, random, transactions.inquiries),

@@ -7,7 +7,7 @@
  */
 
 import { newCounters, WORK_COUNTERS } from '../base/counters.js';
-import { definite } from '../base/errors.js';
+import { definite, type KvError } from '../base/errors.js';
 import { LONG_STEPS_DEFAULT } from '../base/limits.js';
 import { type Allowance, spend, WorkMeter } from '../base/work-meter.js';
 import type { Clock, Timer } from '../ports/clock.js';
@@ -110,10 +110,7 @@ export class WorkBudget {
     const { atomicSteps, turnSteps } = this.limits;
     const loopSteps = Math.min(atomicSteps, this.limits.loopSteps);
     this.trialSteps = Math.min(loopSteps, turnSteps / TRIALS_PER_TURN);
-    const error = definite(
-      'TOO_LARGE',
-      `the request exceeds the work limit of ${atomicSteps} steps; split it`,
-    );
+    const error = workLimitError(atomicSteps);
     const common = { batchSteps: turnSteps * TURNS_PER_BATCH, error };
     this.#allowances = {
       unlimited: { ...common, kind: 'whole', stepsMax: Number.POSITIVE_INFINITY },
@@ -180,6 +177,11 @@ export class WorkBudget {
   /** Repeats {@link attempt} until the run counts. The first attempt is synchronous. */
   run<T>(run: () => T, ticket = new Ticket('other')): Promise<T> {
     return this.#repeat(ticket, () => this.attempt(ticket, run));
+  }
+
+  /** The same with {@link attemptIfShort}. */
+  runIfShort<T>(run: () => T, ticket: Ticket): Promise<T | typeof TOO_LONG> {
+    return this.#repeat<T | typeof TOO_LONG>(ticket, () => this.attemptIfShort(ticket, run));
   }
 
   /** Runs work that may pause wherever it yields, and so has no limit. The first slice is synchronous. */
@@ -363,6 +365,10 @@ export class WorkBudget {
       this.#openTurn();
     });
   }
+}
+
+export function workLimitError(steps: number): KvError {
+  return definite('TOO_LARGE', `the request exceeds the work limit of ${steps} steps; split it`);
 }
 
 function* visitAll<T>(items: Iterable<T>, visit: (item: T) => void): Generator<void, void> {

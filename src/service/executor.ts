@@ -28,6 +28,7 @@ import type { GiveUp } from '../scheduling/work-budget.js';
 import type { Version } from '../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../wire/body.js';
 import { clockField, type RequestId } from '../wire/request-id.js';
+import type { LongReads } from './reads/long-reads.js';
 import { Reads } from './reads/reads.js';
 import type { ReplyStreams } from './reads/reply-streams.js';
 import { OrderedWrite, type WriteOrder } from './write-order.js';
@@ -100,6 +101,7 @@ export class Executor {
     coordinator: Coordinator,
     log?: Log,
     streams?: ReplyStreams,
+    longReads?: LongReads,
   ) {
     this.#log = log;
     this.clock = clock;
@@ -110,6 +112,7 @@ export class Executor {
       coordinator,
       (key, { r, timeoutMs }, responder) => coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
       streams,
+      longReads,
     );
   }
 

@@ -18,9 +18,10 @@ import type { Payer } from '../../scheduling/memory/account.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
 import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
-import { POSTPONED, Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
+import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
+import type { LongReads } from './long-reads.js';
 import { PagePrefetch } from './prefetch.js';
 import { probe } from './probe.js';
 import type { ReplyStreams } from './reply-streams.js';
@@ -42,6 +43,15 @@ export interface Answer<Result = Body> {
   readonly version: Version;
 }
 
+/** One read across its runs. It lacks the record, so that a wait does not keep the buffer of the quorum read alive. */
+interface PacedRead extends Pick<ReadCall, 'name' | 'operation'> {
+  readonly nowMs: number;
+  readonly memory: ResultMemory;
+  readonly ticket: Ticket;
+  /** With `either`, it leaves the event loop once a run is too long. */
+  thread: 'loop' | 'either' | 'worker';
+}
+
 export class PacedEvaluation {
   readonly #prefetch: PagePrefetch;
   readonly #coordinator: Coordinator;
@@ -49,9 +59,11 @@ export class PacedEvaluation {
   readonly #work: WorkBudget;
   readonly #memory: MemoryBudget;
   readonly #streams: ReplyStreams | undefined;
+  readonly #long: LongReads | undefined;
   readonly #held = new Map<string, { readonly found: FoundKey; readers: number }>();
 
-  constructor(clock: Clock, coordinator: Coordinator, streams: ReplyStreams | undefined) {
+  constructor(clock: Clock, coordinator: Coordinator, streams: ReplyStreams | undefined, long?: LongReads) {
+    this.#long = long;
     this.#streams = streams;
     this.#prefetch = new PagePrefetch(coordinator);
     this.#coordinator = coordinator;
@@ -66,32 +78,34 @@ export class PacedEvaluation {
   }
 
   /** Never throws. @param found holds no paged collection, and is not used after the call. */
-  apply({ name, operation, client }: ReadCall, found: FoundKey): Answer | Promise<Answer> {
-    const memory = new ResultMemory(client, { recordBytes: found.value?.length ?? 0 });
-    const run = runnerOf(operation, this.#clock.wallMs(), memory);
-    const ticket = new Ticket('read');
-    const outcome = this.#attempt(ticket, memory, run.bind(undefined, found));
+  apply(call: ReadCall, found: FoundKey): Answer | Promise<Answer> {
+    const read = this.#begin(call, new ResultMemory(call.client, { recordBytes: found.value?.length ?? 0 }));
+    const outcome = this.#attempt(read, found);
     if (outcome !== POSTPONED) return outcome;
-    return this.#withCopy(name, found, (copy) => memory.run(() => this.#work.run(() => run(copy), ticket)));
+    return this.#withCopy(call.name, found, (copy) =>
+      this.#finish(read, copy, () => this.#runOnLoop(read, () => copy)),
+    );
   }
 
   /** {@link apply} for a root, whose bytes must not change. The operation keeps no pages while it waits for its result's memory. */
   applyToTree(
-    { name, operation, client }: ReadCall,
+    call: ReadCall,
     found: FoundKey,
     prefetched: Promise<void> | undefined,
   ): Answer | Promise<Answer> {
     const { pages } = this.#coordinator;
-    const memory = new ResultMemory(client);
-    const run = runnerOf(operation, this.#clock.wallMs(), memory);
-    const runIn = (scope: PageScope) => () =>
-      run({ ...found, value: bindValue(found.value!, scope.source(latin1Bytes(name))) });
-    const ticket = new Ticket('read');
+    const read = this.#begin(call, new ResultMemory(call.client));
+    const boundTo = (scope: PageScope) => ({
+      ...found,
+      value: bindValue(found.value!, scope.source(latin1Bytes(call.name))),
+    });
     const loadAndRun = () =>
-      memory.run(() => pages.using((scope) => scope.run(() => this.#work.run(runIn(scope), ticket))));
+      this.#finish(read, found, () =>
+        pages.using((scope) => scope.run(() => this.#runOnLoop(read, () => boundTo(scope)))),
+      );
     if (prefetched !== undefined) return prefetched.then(loadAndRun);
     const first = pages.open();
-    const outcome = this.#attempt(ticket, memory, runIn(first));
+    const outcome = this.#attempt(read, boundTo(first));
     first.close();
     return outcome === POSTPONED ? loadAndRun() : outcome;
   }
@@ -123,20 +137,53 @@ export class PacedEvaluation {
     return { result: { ...others, stream }, version };
   }
 
-  /** Ends the reservation, unless the operation must wait for work, memory or pages. */
-  #attempt(
-    ticket: Ticket,
-    memory: ResultMemory,
-    run: () => Answer,
-  ): Answer | Promise<never> | typeof POSTPONED {
-    let outcome: Answer | Promise<never> | typeof POSTPONED;
+  #begin({ name, operation }: ReadCall, memory: ResultMemory): PacedRead {
+    const thread = this.#long?.accepts(operation) === true ? 'either' : 'loop';
+    return { name, operation, nowMs: this.#clock.wallMs(), memory, ticket: new Ticket('read'), thread };
+  }
+
+  /** Ends the reservation, unless the operation must wait for work, memory, pages or the worker. */
+  #attempt(read: PacedRead, found: FoundKey): Answer | Promise<never> | typeof POSTPONED {
+    const { ticket, memory } = read;
+    const run = () => answerOf(read, found);
+    let outcome: Answer | Promise<never> | typeof POSTPONED | typeof TOO_LONG;
     try {
-      outcome = this.#work.attempt(ticket, run);
+      outcome =
+        read.thread === 'loop' ? this.#work.attempt(ticket, run) : this.#work.attemptIfShort(ticket, run);
     } catch (error) {
       outcome = error instanceof PagesMissing || memory.mayRetry(error) ? POSTPONED : Promise.reject(error);
     }
+    if (outcome === TOO_LONG) {
+      read.thread = 'worker';
+      return POSTPONED;
+    }
     if (outcome !== POSTPONED) memory.end();
     return outcome;
+  }
+
+  #runOnLoop(read: PacedRead, stateOf: () => FoundKey): Promise<Answer | typeof TOO_LONG> {
+    const run = () => answerOf(read, stateOf());
+    return read.thread === 'loop'
+      ? this.#work.run(run, read.ticket)
+      : this.#work.runIfShort(run, read.ticket);
+  }
+
+  /** @param found its bytes must not change. */
+  #finish(
+    read: PacedRead,
+    found: FoundKey,
+    onLoop: () => Promise<Answer | typeof TOO_LONG>,
+  ): Promise<Answer> {
+    const attempt = async (): Promise<Answer> => {
+      const answer = read.thread === 'worker' ? TOO_LONG : await onLoop();
+      if (answer !== TOO_LONG) return answer;
+      read.thread = 'worker';
+      const result = await this.#long!.run({ ...read, key: latin1Bytes(read.name) }, found);
+      if (result !== undefined) return { result, version: found.version };
+      read.thread = 'loop';
+      return attempt();
+    };
+    return read.memory.run(attempt);
   }
 
   #withCopy<T>(name: string, found: FoundKey, use: (copy: FoundKey) => Promise<T>): Promise<T> {
@@ -156,11 +203,7 @@ export class PacedEvaluation {
   }
 }
 
-/** Created apart from the record, so that a waiting closure does not keep the buffer of the read alive. */
-function runnerOf(operation: Operation, nowMs: number, memory: ResultMemory): (found: FoundKey) => Answer {
-  return (found) => {
-    if ((found.value?.length ?? 0) > UNRESERVED_BYTES_MAX) memory.coverLikeEarlier();
-    const { result } = evaluate(operation, found, nowMs, memory);
-    return { result, version: found.version };
-  };
+function answerOf({ operation, nowMs, memory }: PacedRead, found: FoundKey): Answer {
+  if ((found.value?.length ?? 0) > UNRESERVED_BYTES_MAX) memory.coverLikeEarlier();
+  return { result: evaluate(operation, found, nowMs, memory).result, version: found.version };
 }

@@ -103,6 +103,14 @@ export class PinnedCollection {
       .finally(() => scope.close());
   }
 
+  /** For the worker, which has a cache of its own. @throws KvError */
+  pages(refs: readonly PageRef[]): Uint8Array[] | Promise<Uint8Array[]> {
+    const cached = refs.map((ref) => this.#context.coordinator.pages.get(this.#key, ref));
+    const absent = refs.filter((_, i) => cached[i] === undefined);
+    if (absent.length === 0) return cached as Uint8Array[];
+    return this.#load(absent).then((loaded) => refs.map(({ name }, i) => cached[i] ?? loaded.get(name)!));
+  }
+
   #supply(): PageSupply {
     const loader = this.#context.coordinator.pages;
     return {

@@ -7,7 +7,7 @@ import type { FoundKey } from '../../ops/key-view.js';
 import type { Operation } from '../../ops/table.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
-import { POSTPONED, Ticket } from '../../scheduling/work-budget.js';
+import { POSTPONED, Ticket, TOO_LONG } from '../../scheduling/work-budget.js';
 import type { Body } from '../../wire/body.js';
 
 const PAGE_BYTES_MAX = 64 * 1024;
@@ -43,10 +43,10 @@ export function probe(
     try {
       return await scope.run(() => {
         try {
-          const outcome = work.attempt(new Ticket('read'), () =>
+          const outcome = work.attemptIfShort(new Ticket('read'), () =>
             evaluate(operation, bound, nowMs, UNRESERVED),
           );
-          return outcome === POSTPONED ? undefined : outcome.result;
+          return outcome === POSTPONED || outcome === TOO_LONG ? undefined : outcome.result;
         } catch (error) {
           throw error instanceof PagesMissing ? new PagesMissing(source, error.refs) : error;
         }

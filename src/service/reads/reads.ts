@@ -10,6 +10,7 @@ import type { Operation, ResultOf } from '../../ops/table.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import type { Responder } from '../../replication/peer.js';
+import type { LongReads } from './long-reads.js';
 import { OperationRead } from './operation-read.js';
 import { type Answer, PacedEvaluation, type ReadClient } from './paced-evaluation.js';
 import type { ReplyStreams } from './reply-streams.js';
@@ -44,11 +45,17 @@ export class Reads {
   /** The keys that were read since the last microtask, in Latin-1, each with the group that has formed since. */
   readonly #groups = new Map<string, Group | undefined>();
 
-  constructor(clock: Clock, coordinator: Coordinator, quorumRead: QuorumRead, streams?: ReplyStreams) {
+  constructor(
+    clock: Clock,
+    coordinator: Coordinator,
+    quorumRead: QuorumRead,
+    streams?: ReplyStreams,
+    long?: LongReads,
+  ) {
     this.streams = streams;
     this.coordinator = coordinator;
     this.#quorumRead = quorumRead;
-    this.#evaluation = new PacedEvaluation(clock, coordinator, streams);
+    this.#evaluation = new PacedEvaluation(clock, coordinator, streams, long);
   }
 
   /**

@@ -99,6 +99,22 @@ export class ReplyStreams {
     return stream;
   }
 
+  /** Pins a root for a read that needs no stream. @throws {@link PagesGone} if the pin came too late. */
+  async whilePinned<T>(
+    storedKey: Uint8Array,
+    value: Collection,
+    read: (collection: PinnedCollection) => Promise<T>,
+  ): Promise<T> {
+    const root = this.#rootOf(this.#context.coordinator.pages.keyRef(storedKey), value);
+    root.readers++;
+    try {
+      if (!(await root.isIntact)) throw new PagesGone();
+      return await read(root.collection);
+    } finally {
+      this.#leave(root);
+    }
+  }
+
   /** Keeps a stream for a client that asks for each piece. @returns its id. @throws KvError `CONFLICT` if it has ended. */
   keep(stream: ReplyStream, user: string): string {
     const open = this.#open.get(stream);
@@ -169,6 +185,10 @@ export class ReplyStreams {
     this.#open.delete(stream);
     if (pulled !== undefined) this.#pulled.delete(pulled.id);
     this.#addKept(-keptBytes);
+    this.#leave(root);
+  }
+
+  #leave(root: Root): void {
     if (--root.readers > 0) return;
     this.#roots.delete(root.name);
     if (root.renewedAtMs !== undefined) this.#leases--;

@@ -17,10 +17,12 @@ const AHEAD_PER_USE = 2;
 const AHEAD_BYTES_MAX = 512 * 1024;
 const FAMILY_ENTRIES_MAX = 32_768;
 
+type PageQuestions = Pick<Questions, 'pages' | 'hash'>;
+
 export class BlockingPages implements ViewPages {
   readonly missingCount = 0;
-  readonly #questions: Questions;
-  readonly #allowance: GrowingAllowance;
+  readonly #questions: PageQuestions;
+  readonly #allowance: Pick<GrowingAllowance, 'onLeaf'>;
   readonly #paging: RunTask['paging'];
   readonly #sources = new Map<string, PageSource>();
   /** These three are by the number of a page's source, and its name. */
@@ -30,7 +32,11 @@ export class BlockingPages implements ViewPages {
   #ahead = 0;
   #named = 0;
 
-  constructor(questions: Questions, allowance: GrowingAllowance, paging: RunTask['paging']) {
+  constructor(
+    questions: PageQuestions,
+    allowance: Pick<GrowingAllowance, 'onLeaf'>,
+    paging: RunTask['paging'],
+  ) {
     this.#questions = questions;
     this.#allowance = allowance;
     this.#paging = paging;
