@@ -61,7 +61,8 @@ export function distinctFrom(args: RequestArguments, first: number): Uint8Array[
   if (args.count === first + 1) return [args.copy(first)];
   const indexes = new Map<string, number>();
   for (let i = first; i < args.count; i++) indexes.set(args.text(i), i);
-  return Array.from(indexes.values(), (i) => args.copy(i));
+  const copies = args.copiesFrom(first);
+  return Array.from(indexes.values(), (i) => copies[i - first]!);
 }
 
 /** Argument `i` for an error message: truncated at the first NUL, as in Redis. */

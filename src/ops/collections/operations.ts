@@ -13,6 +13,7 @@ import { EXPIRE } from '../expiry.js';
 import { expiryField, requireInteger } from '../fields.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
 import type { Done, OperationType } from '../operation-type.js';
+import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.js';
 import { COLLECTION_COMMANDS } from './all.js';
 import { keyword, wrongArity } from './arguments.js';
 import type { CollectionCommand } from './command.js';
@@ -25,6 +26,8 @@ export type CommandArgs = RunSettings & {
   readonly command: string;
   /** The arguments after the key. */
   readonly args: readonly Uint8Array[];
+  /** Further arguments. */
+  readonly packed?: PackedArguments;
   /** Only for the errors of a command with `quotesKey`. */
   readonly keyName?: Uint8Array | undefined;
   readonly protocol: 2 | 3;
@@ -104,12 +107,13 @@ export function spendOnArguments(count: number, bytes: number): void {
   spend(count * ARGUMENT_STEPS + bytes / COPIED_BYTES_PER_STEP);
 }
 
-function wordsOf({ keyName, args }: CommandArgs): string[] {
+function wordsOf({ keyName, args, packed }: CommandArgs): string[] {
   const words = [keyName === undefined ? THE_KEY : latin1(keyName)];
   let bytes = words[0]!.length;
   for (const argument of args) bytes += argument.length;
-  spendOnArguments(args.length, bytes);
+  spendOnArguments(args.length + (packed?.lengths.length ?? 0), bytes + (packed?.bytes.length ?? 0));
   for (const argument of args) words.push(latin1(argument));
+  if (packed !== undefined) forEachPacked(packed, (argument) => words.push(latin1(argument)));
   return words;
 }
 
@@ -152,6 +156,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         bytesMax: requireInteger(body, 'bytesMax', 0, COLLECTION_BYTES_MAX),
         seed: requireInteger(body, 'seed', 0),
         expiry: expiryField(body, nowMs),
+        ...packedField(body),
       };
     },
     apply(operation, found, nowMs, listsEvents) {

@@ -1,4 +1,5 @@
 /** The entries of the operation table for one HyperLogLog. */
+
 import { definite } from '../../base/errors.js';
 import { arrayField } from '../../wire/body.js';
 import {
@@ -8,21 +9,27 @@ import {
   type NoArgs,
   type StringOperation,
 } from '../operation-type.js';
+import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.js';
 import { Sketch } from './sketch.js';
 
 /** `done` if it has created the key or raised a register. Otherwise it writes nothing. */
-export const ADD_DISTINCT: StringOperation<{ readonly elements: readonly Uint8Array[] }, Done> = {
+export const ADD_DISTINCT: StringOperation<
+  { readonly elements: readonly Uint8Array[]; readonly packed?: PackedArguments },
+  Done
+> = {
   access: 'write',
   events: () => ['pfadd'],
   featureLevel: ADDED_COMMANDS_LEVEL,
   parse(body) {
     const elements = arrayField(body, 'elements');
-    if (elements?.every((element) => element instanceof Uint8Array)) return { elements };
+    if (elements?.every((element) => element instanceof Uint8Array))
+      return { elements, ...packedField(body) };
     throw definite('BAD_REQUEST', 'elements must be an array of bytes');
   },
-  apply({ elements }, { value, expiryMs }) {
+  apply({ elements, packed }, { value, expiryMs }) {
     const sketch = new Sketch(value);
     for (const element of elements) sketch.add(element);
+    if (packed !== undefined) forEachPacked(packed, (element) => sketch.add(element));
     const done = sketch.isChanged;
     return { next: done ? { value: sketch.encode(), expiryMs } : undefined, result: { done } };
   },

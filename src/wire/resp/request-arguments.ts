@@ -14,6 +14,8 @@ const WINDOWS_KEPT = 1024;
 const TEXT_BYTES_PER_CALL = 4096;
 /** Up to this length, concatenating characters is faster than creating a view. */
 const TEXT_LOOP_BYTES_MAX = 24;
+/** A view takes half the memory of a short array with its own buffer. */
+const SEPARATE_COPIES_MAX = 64;
 
 /** The underlying bytes are valid only during the handler call. */
 export class RequestArguments {
@@ -72,11 +74,21 @@ export class RequestArguments {
     return copyOfRange(this.bytes, this.start(i), this.length(i));
   }
 
-  /** Owned copies of the arguments from `first` on. */
-  copiesFrom(first: number): Uint8Array[] {
+  /** Copies of the arguments in [first, end). Many share one buffer, so keep none of them beyond the request. */
+  copiesFrom(first: number, end = this.count): Uint8Array[] {
     const copies: Uint8Array[] = [];
-    for (let i = first; i < this.count; i++) copies.push(this.copy(i));
+    const shared = end - first > SEPARATE_COPIES_MAX ? this.joined(first, end) : undefined;
+    for (let i = first, at = 0; i < end; at += this.length(i++))
+      copies.push(shared?.subarray(at, at + this.length(i)) ?? this.copy(i));
     return copies;
+  }
+
+  /** A copy of the arguments in [first, end), back to back. */
+  joined(first: number, end = this.count): Uint8Array {
+    const bytes = new Uint8Array(this.sizeOf(first, end));
+    for (let i = first, at = 0; i < end; at += this.length(i++))
+      copyRange(bytes, at, this.bytes, this.start(i), this.length(i));
+    return bytes;
   }
 
   /** Argument `i` decoded as Latin-1. */
@@ -96,8 +108,12 @@ export class RequestArguments {
 
   /** The length of all arguments together. */
   get size(): number {
+    return this.sizeOf(0);
+  }
+
+  sizeOf(first: number, end = this.count): number {
     let size = 0;
-    for (let i = 0; i < this.count; i++) size += this.length(i);
+    for (let i = first; i < end; i++) size += this.length(i);
     return size;
   }
 

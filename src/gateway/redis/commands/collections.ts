@@ -11,6 +11,7 @@ import { collectionTransaction } from '../../../service/collection-transaction.j
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { CommandFlag } from '../catalog/command.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
+import { operandsOf } from '../execution/operands.js';
 import { containerCommand, helpCommand } from './container.js';
 import { scanWithHandles } from './scan-cursors.js';
 
@@ -91,13 +92,14 @@ function flagsOf({ access, grows, isFast, keys, wait }: CollectionCommand): Comm
 
 function runOnKey(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {
   const keyAt = context.command.keys!.first;
-  const copies = args.copiesFrom(keyAt + 1);
+  const { copies, packed } = operandsOf(args, keyAt + 1);
   let operation = context.host.service.collections.commandOperation(
     definition,
     copies,
     context.protocol,
     context.pieceBytes,
   );
+  if (packed !== undefined) operation = { ...operation, packed };
   if (definition.quotesKey) operation = { ...operation, keyName: args.copy(keyAt) };
   if (isScan(definition) && !isTextualCursor(copies[0])) scanWithHandles(context, operation);
   else context.executeOnCollection(operation);

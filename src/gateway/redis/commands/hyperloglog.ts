@@ -1,4 +1,5 @@
 /** PFADD, PFCOUNT and PFMERGE. */
+
 import { Sketch } from '../../../ops/hyperloglog/sketch.js';
 import { eventsOfWrite } from '../../../ops/key-events.js';
 import { requireString } from '../../../ops/key-view.js';
@@ -7,6 +8,7 @@ import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { distinctFrom } from '../arguments.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
+import { operandsOf } from '../execution/operands.js';
 
 const HYPERLOGLOG = {
   group: 'hyperloglog',
@@ -23,10 +25,12 @@ export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
     keyAccess: WRITE,
     keyFlags: [['RW', 'insert']],
     summary: 'Adds elements to a HyperLogLog. Returns 1 if that has changed it.',
-    begin: (context, args) =>
-      context.execute({ op: 'addDistinct', elements: args.copiesFrom(2) }, (reply, { done }) =>
+    begin(context, args) {
+      const { copies: elements, ...rest } = operandsOf(args, 2);
+      context.execute({ op: 'addDistinct', elements, ...rest }, (reply, { done }) =>
         reply.integer(Number(done)),
-      ),
+      );
+    },
   },
   {
     ...HYPERLOGLOG,

@@ -135,10 +135,8 @@ export function parseArguments(
   if (count < 0) throw new ReplyError("ERR Number of keys can't be negative");
   if (count > args.count - FIRST_KEY_INDEX)
     throw new ReplyError("ERR Number of keys can't be greater than number of args");
-  const keys: Uint8Array[] = [];
-  const argv: Uint8Array[] = [];
-  for (let i = FIRST_KEY_INDEX; i < args.count; i++) (keys.length < count ? keys : argv).push(args.copy(i));
-  return { keys, argv, isReadOnly };
+  const keysEnd = FIRST_KEY_INDEX + count;
+  return { keys: args.copiesFrom(FIRST_KEY_INDEX, keysEnd), argv: args.copiesFrom(keysEnd), isReadOnly };
 }
 
 /** @throws ReplyError */

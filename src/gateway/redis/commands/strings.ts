@@ -91,8 +91,9 @@ function pairsCommand(
     begin(context, args) {
       if (args.count % 2 === 0) return context.fail(wrongArguments(name));
       const pairs = new Map<string, Pair>();
+      const copies = args.copiesFrom(1);
       for (let i = 1; i < args.count; i += 2)
-        pairs.set(args.text(i), { key: args.copy(i), value: args.copy(i + 1) });
+        pairs.set(args.text(i), { key: copies[i - 1]!, value: copies[i]! });
       write(context, [...pairs.values()]);
     },
   };
