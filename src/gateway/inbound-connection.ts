@@ -217,6 +217,9 @@ export class InboundConnection implements ConnectionHandler {
   }
 
   #releaseHeld(): void {
+    // The clients ahead may have filled the budget, and these bytes may complete another large request.
+    const account = (this.#redis ?? this.#client)?.memory.account;
+    if (account?.mayReceive === false) return account.waitToReceive(() => this.#waitForTurn());
     this.#connection.resume();
     for (const bytes of this.#held.splice(0)) this.#dispatch(bytes);
     this.#client?.onCaughtUp();

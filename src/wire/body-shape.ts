@@ -51,6 +51,13 @@ export function isBoundedBody(bytes: Uint8Array): boolean {
   return skipValue(walk, 0, 0) === bytes.length;
 }
 
+/** The number of values at all depths, up to the first invalid one. */
+export function valueCountOf(bytes: Uint8Array): number {
+  const walk: Walk = { bytes, valuesLeft: VALUES_MAX };
+  skipValue(walk, 0, 0);
+  return VALUES_MAX - walk.valuesLeft;
+}
+
 interface Walk {
   readonly bytes: Uint8Array;
   valuesLeft: number;

@@ -30,8 +30,6 @@ import { NO_SCRIPT } from '../redis/scripts/scripts.js';
 type EvalRequest = RequestOf<typeof EVAL_RPC>;
 type EvalReply = ReplyOf<typeof EVAL_RPC>;
 
-/** The estimated memory of a decoded key or argument, besides its bytes. */
-const ARGUMENT_BYTES = 128;
 const ERROR_BYTES_MAX = 1024;
 const ERROR_MARK = '-'.charCodeAt(0);
 const decoder = new TextDecoder();
@@ -44,16 +42,12 @@ export async function evaluate(
   if ((request.source === undefined) === (request.sha === undefined))
     throw definite('BAD_REQUEST', 'malformed EVAL request: it takes either source or sha');
   const session = openSession(host, store, request.db ?? 0);
-  const heldBytes = (request.keys.length + request.args.length) * ARGUMENT_BYTES;
-  store.account.addRunning(heldBytes);
   try {
     return await run(session, request);
   } catch (error) {
     if (!(error instanceof ReplyError || (error instanceof KvError && isStopped(error)))) throw error;
     if (error.message === NO_SCRIPT) return { missing: true };
     throw scriptError(bytesOfReply(errorReply(errorTextOf(error)), 3), true);
-  } finally {
-    store.account.addRunning(-heldBytes);
   }
 }
 

@@ -23,6 +23,7 @@ import type { Responder, ServiceSession } from '../../service/session.js';
 import { WriteOrder } from '../../service/write-order.js';
 import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
 import { type Body, writeBody } from '../../wire/body.js';
+import { valueCountOf } from '../../wire/body-shape.js';
 import {
   REQUEST_BODY_BYTES,
   readExpiryField,
@@ -323,7 +324,10 @@ export class NativeSession implements FrameConsumer, Responder {
     const { clock, service } = this.#host;
     const startMs = clock.monotonicMs();
     this.#inFlight++;
-    const requestBytes = frame.bodyLength > UNRESERVED_BYTES_MAX ? frame.bodyLength : 0;
+    const requestBytes =
+      frame.bodyLength > UNRESERVED_BYTES_MAX
+        ? frame.bodyLength + service.memory.ledger.argumentBytes(valueCountOf(frame.body()))
+        : 0;
     if (requestBytes > 0) this.memory.account.addRunning(requestBytes);
     this.#writeOutcome(id, run(trace))
       .then((hasFailed) => {

@@ -28,7 +28,7 @@ export class Intake {
   }
 
   mayReceive(account: MemoryAccount): boolean {
-    return account === this.#finishing || !this.#ledger.isFull;
+    return this.#ledger.hasRoomForInput || (account === this.#finishing && !this.#ledger.hasStartedMuch);
   }
 
   /** @param isFirst it has had a turn, and needs another before its request frees anything. */

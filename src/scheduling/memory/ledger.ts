@@ -5,6 +5,10 @@ const MIB = 1024 * 1024;
 const LIMIT_BYTES_MIN = 32 * MIB;
 const LIMIT_BYTES_DEFAULT = 512 * MIB;
 const LOAD_WINDOW_BYTES_MAX = 32 * MIB;
+/** The estimated memory of an argument while its request runs, besides its bytes: a byte array, a string, and their places in lists. */
+const ARGUMENT_BYTES = 256;
+/** The further copies of a written record: for the other replicas, the local store and its log batch. */
+const RECORD_COPIES = 4;
 
 /** A record or a result of up to this size needs no reservation. The limits on requests in flight bound their sum. */
 export const UNRESERVED_BYTES_MAX = 4096;
@@ -68,6 +72,18 @@ export class Ledger {
     return this.usedBytes > this.limitBytes;
   }
 
+  /** Only new input waits for the copies of records, because only it adds to them. */
+  get hasRoomForInput(): boolean {
+    return this.usedBytes + RECORD_COPIES * this.records <= this.limitBytes;
+  }
+
+  /**
+   * The charge for the arguments of one request. It may run for minutes, so the cap leaves room for smaller requests.
+   */
+  argumentBytes(count: number): number {
+    return Math.min(count * ARGUMENT_BYTES, Math.floor((this.limitBytes * 3) / 4));
+  }
+
   /** Memory that is freed without any further reservation. */
   #drainingBytes(): number {
     return this.loading + this.results + this.unsent + this.events;
@@ -81,6 +97,11 @@ export class Ledger {
   /** Whether one more request may be received beyond the limit. Its reply may be as large, as for ECHO. */
   get hasFinishedRequests(): boolean {
     return this.running + this.records <= this.limitBytes / 8 && this.unsent <= this.limitBytes;
+  }
+
+  /** Whether so much has started since then that the rest of that request must wait. */
+  get hasStartedMuch(): boolean {
+    return this.running + RECORD_COPIES * this.records > this.limitBytes / 2;
   }
 
   mayBlock(bytes: number): boolean {

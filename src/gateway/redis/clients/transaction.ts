@@ -43,6 +43,9 @@ export const NEVER_QUEUED: ReadonlySet<string> = new Set([
 export const NOT_ALLOWED = 'ERR Command not allowed inside a transaction';
 /** The memory overhead charged for each queued command and each watched key. */
 export const COMMAND_BYTES = 512;
+/** That covers this many arguments. Each further one takes an offset and a length. */
+const COVERED_ARGUMENTS = 16;
+const WINDOW_BYTES = 8;
 /** The later commands share buffers, whose unused parts the overhead of the first ones pays for. */
 const ARENA_AFTER = 256;
 const BYTES_MAX = REQUEST_LIMITS.requestBytesMax;
@@ -54,6 +57,7 @@ export class Transaction<Context = never> {
   #isDirty = false;
   #commands: QueuedCommand<Context>[] = [];
   #bytes = 0;
+  #extraArguments = 0;
   #arena: ArgumentArena | undefined;
   #watched = new Map<string, Watch | undefined>();
   #watchedBytes = 0;
@@ -79,12 +83,17 @@ export class Transaction<Context = never> {
 
   /** The memory charged for the queued commands. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#bytes + this.#extraArguments * WINDOW_BYTES;
+  }
+
+  /** The queued arguments that {@link COMMAND_BYTES} does not cover. */
+  get extraArguments(): number {
+    return this.#extraArguments;
   }
 
   /** The same with the watched keys. */
   get heldBytes(): number {
-    return this.#bytes + this.#watchedBytes;
+    return this.bytes + this.#watchedBytes;
   }
 
   /** @param name the full name, so that SLOWLOG RESET is not taken for RESET. */
@@ -111,7 +120,8 @@ export class Transaction<Context = never> {
     if (this.count === ARENA_AFTER) this.#arena = new ArgumentArena();
     const copy = this.#arena?.clone(args) ?? args.clone();
     this.#bytes += copy.size + COMMAND_BYTES;
-    if (this.#bytes > this.#queuedBytesMax)
+    this.#extraArguments += Math.max(0, args.count - COVERED_ARGUMENTS);
+    if (this.bytes > this.#queuedBytesMax)
       return `ERR a transaction is over the limit of ${this.#queuedBytesMax} bytes; split it, or raise kvd --max-transaction-size`;
     this.#commands.push({ command, name: command.fullName, args: copy, keys: Array.from(keys) });
     return undefined;
@@ -149,7 +159,7 @@ export class Transaction<Context = never> {
 
   /** Clears the transaction and the watched keys, and returns their previous state. */
   end(): EndedTransaction<Context> {
-    const input = { bytes: this.#bytes - this.count * COMMAND_BYTES, heldBytes: this.#bytes };
+    const input = { bytes: this.#bytes - this.count * COMMAND_BYTES, heldBytes: this.bytes };
     const ended = { commands: this.#commands, watched: this.#watched, input, isDirty: this.#isDirty };
     this.#isOpen = false;
     this.#isDirty = false;
@@ -160,7 +170,7 @@ export class Transaction<Context = never> {
 
   #clearQueue(): void {
     this.#commands = [];
-    this.#bytes = 0;
+    this.#bytes = this.#extraArguments = 0;
     this.#arena = undefined;
   }
 }

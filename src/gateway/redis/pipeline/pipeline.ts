@@ -25,8 +25,6 @@ import { ScriptBatches } from './script-batches.js';
 import { StreamedReply } from './streamed-reply.js';
 import { StrictReads } from './strict-reads.js';
 
-/** The estimated memory that a running command takes for each argument, besides its bytes. */
-const ARGUMENT_BYTES = 64;
 const ENTRY_POOL_MAX = 32;
 
 export interface PipelineSession extends Session {
@@ -115,8 +113,9 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     this.#enqueue(entry);
     this.#session.tracker?.onStart(entry.replyIndex, command, args);
     // EXEC takes over the queued commands.
-    const requestBytes =
-      entry.endOffset - entry.startOffset + args.count * ARGUMENT_BYTES + this.#session.transaction.bytes;
+    const { transaction, host } = this.#session;
+    const argumentBytes = host.service.memory.ledger.argumentBytes(args.count + transaction.extraArguments);
+    const requestBytes = entry.endOffset - entry.startOffset + argumentBytes + transaction.bytes;
     if (requestBytes > UNRESERVED_BYTES_MAX) this.#beginLargeRequest(entry, requestBytes);
     if (command.batching === 'script' && decision !== 'abort') this.#scripts.add(entry, args, decision);
     else if (decision === 'follow' || (decision === 'start' && this.#batches.shouldLead(entry, args)))
