@@ -104,7 +104,12 @@ export class LongReads {
     };
     const deadline = new Deadline(this.#clock, this.#clock.monotonicMs(), OVERDUE, roundTrips);
     deadline.followProgress(REQUEST_TIMEOUT_MS_MAX, Number.POSITIVE_INFINITY, OVERDUE);
-    const job = { isScript: false, owner: { deadline, isLarge: false, memory }, stoppedBy: undefined };
+    const job = {
+      user: '',
+      isScript: false,
+      owner: { deadline, isLarge: false, memory },
+      stoppedBy: undefined,
+    };
     // The library extends its default timeout meanwhile.
     const endWait = memory.presence.beginWait(() => {});
     try {

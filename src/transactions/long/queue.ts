@@ -11,6 +11,7 @@ import { STATE_CACHE_BYTES } from './blocking-states.js';
 
 /** A transaction from its first long run until a run counts or it ends. */
 export interface LongJob {
+  /** Empty for a read, which cannot be killed. */
   readonly user: string;
   readonly isScript: boolean;
   readonly functionName?: string | undefined;
