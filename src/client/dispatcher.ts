@@ -50,6 +50,7 @@ import {
   suggestsStaleRing,
 } from './transport/retry.js';
 import type { Settings } from './transport/settings.js';
+import { SlowNode } from './transport/slow-node.js';
 import { SILENCE_MS, Timeouts } from './transport/timeouts.js';
 import { WaitQueue } from './transport/wait-queue.js';
 
@@ -82,6 +83,7 @@ export class Dispatcher implements NodeListener {
   readonly #settings: Settings;
   readonly #table = new RequestTable();
   readonly #waiting = new WaitQueue();
+  readonly #slow = new SlowNode();
   readonly #alarm: Alarm;
   readonly #ids: RequestIds;
   readonly #aborts = new AbortWatch<Request>((request) => this.#onAbort(request));
@@ -309,6 +311,7 @@ export class Dispatcher implements NodeListener {
     }
     const nowMs = this.#clock.monotonicMs();
     if (!error.definite) this.#ids.onIndeterminateReply(request);
+    if (error.code === 'QUORUM_TIMEOUT') this.#slow.onTimeout(request, nowMs, this.timeouts);
     if (error.code === 'AUTH_REQUIRED') connection.node.onLoginRevoked(connection);
     this.#onAttemptFailed(request, error, nowMs);
     if (suggestsStaleRing(error)) this.#ring.onRingStale(nowMs, this.#unfinished > 0);
@@ -330,6 +333,7 @@ export class Dispatcher implements NodeListener {
     if (!request.background) {
       this.#inFlight++;
       this.#inFlightBytes += request.bytes;
+      this.#slow.steer(request, nowMs);
     }
     this.#table.add(request);
     this.#dispatch(request, nowMs);
@@ -442,13 +446,14 @@ export class Dispatcher implements NodeListener {
 
   #onDue(request: Request, nowMs: number): void {
     this.#extendDeadline(request);
-    if (nowMs >= request.deadlineMs) this.#onDeadline(request);
+    if (nowMs >= request.deadlineMs) this.#onDeadline(request, nowMs);
     else if (request.state === 'sent') this.#onSilence(request, nowMs);
     else this.#dispatch(request, nowMs);
   }
 
   /** If one node refused the login and the others never responded, the refusal is the error to act on. */
-  #onDeadline(request: Request): void {
+  #onDeadline(request: Request, nowMs: number): void {
+    this.#slow.onTimeout(request, nowMs, this.timeouts);
     const refusal = request.state === 'parked' ? this.#pool.refusalOf(request) : undefined;
     this.#fail(
       request,

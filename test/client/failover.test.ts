@@ -80,6 +80,28 @@ t.test('retries are bounded, except after transient errors', async (t) => {
   t.ok(cluster.received.length > 4, `${cluster.received.length} attempts`);
 });
 
+t.test('new requests avoid a node for a while after a timeout, although it replies to pings', async (t) => {
+  for (const [name, timeoutMs, errorAtMs, next] of [
+    ['no reply', 2000, 2100, 1],
+    ['QUORUM_TIMEOUT', 2000, 1900, 1],
+    ['a short timeout', 100, 200, 0],
+  ] as const) {
+    const { cluster, kv, key, owners } = await warmed();
+    owners[0]!.script = (request) => {
+      if (request.type !== SET) return false;
+      cluster.clock.setTimer(errorAtMs, () => request.error('QUORUM_TIMEOUT', false));
+      return true;
+    };
+    await cluster.failure(kv.set(key, 'v', { timeoutMs }));
+    for (const owner of [next, 0]) {
+      await cluster.pass(4000);
+      cluster.forget();
+      await cluster.run(kv.get(key));
+      t.strictSame(owners[owner]!.keys(GET), [key], name);
+    }
+  }
+});
+
 t.test('retries: 0 never resends', async (t) => {
   const { cluster, kv, key, owners } = await warmed({ retries: 0 });
   owners[0]!.script = (request) => {
