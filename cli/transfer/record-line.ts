@@ -168,7 +168,9 @@ export function recordOf(
 function typingOf({ type: name, db }: Fields, fields: Fields): Typing | undefined {
   const type = VALUE_TYPES.find((each) => each === name);
   const isDatabase = typeof db === 'number' && Number.isInteger(db) && db >= 0 && db < DATABASE_COUNT;
-  if (type === 'string') return isDatabase && db !== 0 ? { type, db } : undefined;
+  // An export omits database 0, so that `--db` can redirect its records.
+  if (type === 'string' && db === 0) return { type };
+  if (type === 'string') return isDatabase ? { type, db } : undefined;
   if (type === undefined || typeof (fields.value ?? fields.valueBase64) !== 'object') return undefined;
   if (type === 'stream' && Array.isArray(fields.value)) return undefined;
   if (db === undefined) return { type };

@@ -54,6 +54,12 @@ test('--db limits an export, and receives the records that name no database', as
   t.strictSame(await keysOfCopy(), ['1/text', '2/text']);
 });
 
+test('a string may name database 0, which is the same as naming none', async (t) => {
+  const line = '{"db":0,"type":"string","key":"a","value":"x"}\n';
+  for (const args of [[], ['--db', '2']]) t.equal((await imported(line, ...args)).notes, '');
+  t.strictSame(await keysOfCopy(), ['0/a', '2/a']);
+});
+
 test('an export of two databases is not merged into one', async (t) => {
   const { text } = await kvcli(from, ['export', '--prefix', 'text']);
   const run = await imported(text, '--db', '1');
