@@ -3,7 +3,7 @@
 import t from 'tap';
 import { fixedSeeds } from '../support/seeds.js';
 import { runBatch } from './batch.js';
-import { FUZZ, type Instrument, TORTURE, TORTURE_REGIONS } from './instruments.js';
+import { FUZZ, type Instrument, TORTURE, TORTURE_REGIONS, TORTURE_TOOLS } from './instruments.js';
 
 function repeat(instrument: Instrument, seeds: readonly number[]): void {
   for (const seed of seeds) {
@@ -18,3 +18,4 @@ function repeat(instrument: Instrument, seeds: readonly number[]): void {
 repeat(FUZZ, fixedSeeds('fuzz').slice(1));
 repeat(TORTURE, fixedSeeds('torture'));
 repeat(TORTURE_REGIONS, fixedSeeds('torture-regions'));
+repeat(TORTURE_TOOLS, fixedSeeds('torture-tools'));

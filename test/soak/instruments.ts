@@ -22,7 +22,10 @@ export interface Instrument {
 }
 
 const SIM = 'dist/test/simulation/main.js';
+const TORTURE_MAIN = 'dist/test/torture/main.js';
 const TORTURE_SECONDS = 60;
+/** One for each tool. A time limit could end the run before any tool has succeeded, which fails it. */
+const TOOL_TRIALS = 10;
 const REGIONS = ['--latency', `${LATENCY_MS_MAX}ms`];
 
 function simulator(name: string, ...options: string[]): Instrument {
@@ -92,7 +95,7 @@ export const TORTURE: Instrument = {
   runsAlone: true,
   batch: 1,
   command: (seed) => ({
-    args: ['dist/test/torture/main.js', '--seed', `${seed}`, '--seconds', `${TORTURE_SECONDS}`],
+    args: [TORTURE_MAIN, '--seed', `${seed}`, '--seconds', `${TORTURE_SECONDS}`],
   }),
 };
 
@@ -101,6 +104,15 @@ export const TORTURE_REGIONS: Instrument = {
   name: 'torture-regions',
   weight: 3,
   command: (seed) => ({ args: [...TORTURE.command(seed, seed).args, ...REGIONS] }),
+};
+
+export const TORTURE_TOOLS: Instrument = {
+  ...TORTURE,
+  name: 'torture-tools',
+  weight: 3,
+  command: (seed) => ({
+    args: [TORTURE_MAIN, '--seed', `${seed}`, '--tools', 'all', '--faults', `${TOOL_TRIALS}`],
+  }),
 };
 
 export const INSTRUMENTS: readonly Instrument[] = [
@@ -129,6 +141,7 @@ export const INSTRUMENTS: readonly Instrument[] = [
   FUZZ,
   TORTURE,
   TORTURE_REGIONS,
+  TORTURE_TOOLS,
 ];
 
 /** The command as it is typed into a shell. */

@@ -21,7 +21,8 @@ export type SeedFile =
   | 'differential'
   | 'fuzz'
   | 'torture'
-  | 'torture-regions';
+  | 'torture-regions'
+  | 'torture-tools';
 
 /** The seed of the fuzz and property tests. `npm test -- --fuzz` runs the files that import it, or `fast-check.ts`. */
 export const FUZZ_SEED = Number(process.env.QUORAL_FUZZ_SEED ?? fixedSeeds('fuzz')[0]);
