@@ -128,7 +128,8 @@ export function composeService(context: ServiceContext) {
   const bytesMax = options.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
   const collections = new Collections({ bytesMax, random, placement });
   const { memory } = coordinator;
-  const tracking = new Tracking({ clock, memory, transactions, subscriptions, placement });
+  const isFlushing = () => coordinator.flushFences.isFlushing;
+  const tracking = new Tracking({ clock, memory, transactions, subscriptions, placement, isFlushing });
   const blocking = new Blocking({
     clock,
     log,

@@ -91,6 +91,12 @@ export class FlushFences {
     });
   }
 
+  /** Whether any hold or fence is in force. */
+  get isFlushing(): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    return [...this.#running.values()].some(({ untilMs }) => untilMs > nowMs);
+  }
+
   reportOn(id: string): FenceReport {
     this.#expire();
     return { held: this.#running.get(id)?.isHeld === true, breached: this.#breached.has(id) };

@@ -8,17 +8,21 @@ import type { Cache, OwnWrite, TrackingParts } from './parts.js';
 
 export interface TrackingOptions extends TrackingParts {
   readonly placement: () => Pick<Placement, 'epoch' | 'featureLevel'>;
+  /** Whether a flush is running. Its end resets every cache. */
+  readonly isFlushing: () => boolean;
 }
 
 export class Tracking {
   readonly keys: KeyTable;
   readonly broadcasts: Broadcasts;
+  readonly isFlushing: TrackingOptions['isFlushing'];
   readonly #placement: TrackingOptions['placement'];
   readonly #caches = new Set<Cache>();
 
   constructor(options: TrackingOptions) {
     this.keys = new KeyTable(options);
     this.broadcasts = new Broadcasts(options);
+    this.isFlushing = options.isFlushing;
     this.#placement = options.placement;
   }
 

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { startCluster, startNode } from '../../../cli/embed.js';
+import { RedisConnection } from '../../../cli/redis/connection.js';
 import { RespClient } from '../../clients/resp-client.js';
 import { testWith } from '../../clients/tools.js';
 import { until } from '../../process/program.js';
@@ -358,4 +359,25 @@ await test("the copies are kept if a replica's primary comes back empty", async 
   await send(replica, [['REPLICAOF', ...primary.split(':')]]);
   t.matchStrict((await run.result).json().stopped, /has lost 100 of 100/);
   t.equal((await dump(node.address)).contents.size, 100);
+});
+
+await test('the copies are kept while a flush of the cluster deletes key by key', async (t) => {
+  const keys = Array.from({ length: 100 }, (_, i) => `${i}`);
+  await send(node.address, lines(...keys.map((key) => `SET ${key} 1`)));
+  const target = await startSource(t);
+  const run = following(t, node.address, ['export', `redis://${target}`]);
+  await run.event('ready');
+  // A real flush of so few keys would end between two rounds.
+  const { request } = RedisConnection.prototype;
+  t.capture(
+    RedisConnection.prototype,
+    'request',
+    async function (this: RedisConnection, args: string[], timeoutMs: number) {
+      const reply = await request.call(this, args, timeoutMs);
+      return args.includes('FLUSHING') ? { ...reply, value: 1n } : reply;
+    },
+  );
+  await send(node.address, [['DEL', ...keys]]);
+  t.matchStrict((await run.finish()).json().stopped, /has lost/);
+  t.equal((await dump(target)).contents.size, keys.length);
 });

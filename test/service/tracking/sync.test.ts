@@ -2,6 +2,7 @@
 import t from 'tap';
 import type { FoundKey } from '../../../src/ops/key-view.js';
 import { pause } from '../../../src/ports/pause.js';
+import { Fence } from '../../../src/service/flush/fence.js';
 import { Transactions } from '../../../src/transactions/transactions.js';
 import { clientOf } from '../../cli/restore/rig.js';
 import { formCluster } from '../../gateway/redis/pubsub-rig.js';
@@ -57,6 +58,21 @@ t.test('both are in the categories of CLIENT TRACKING', async (t) => {
   const client = await secured.user('app', '+@connection ~*');
   const replies = await client.lines('HELLO 3', 'CLIENT TRACKING ON BCAST', DATABASES, SYNC);
   t.strictSame(replies.slice(1), ['+OK', '+OK', '+OK']);
+});
+
+t.test('FLUSHING is 1 from the first delete of a flush at another node until its reset', async (t) => {
+  const { cluster, client, writer, sync } = await rig();
+  await writer.lines('SET k 1');
+  await sync();
+  const { requireUnbreached } = Fence.prototype;
+  t.capture(Fence.prototype, 'requireUnbreached', function (this: Fence) {
+    return pause(cluster.clock, 5000).then(() => requireUnbreached.call(this));
+  });
+  send(writer, ['FLUSHALL']);
+  await cluster.eventually(() => client.replies.includes(K));
+  t.equal((await exchange(cluster, client, 'QUORAL TRACKING FLUSHING')).filter(isReply)[0], ':1');
+  await cluster.eventually(() => client.replies.includes(ALL));
+  t.strictSame(await exchange(cluster, client, 'QUORAL TRACKING FLUSHING'), [ALL, ':0']);
 });
 
 t.test('DATABASES applies to one connection, until tracking is turned off', async (t) => {

@@ -1,5 +1,5 @@
 /** The changes of the cluster, from `CLIENT TRACKING … BCAST` on one of its nodes. */
-import { type ErrorCode, KvError } from '../../../../src/base/errors.js';
+import { definite, type ErrorCode, KvError } from '../../../../src/base/errors.js';
 import type { Reply } from '../../../../src/wire/resp/reply-reader.js';
 import type { CliClient } from '../../../client.js';
 import type { RedisConnection } from '../../../redis/connection.js';
@@ -73,6 +73,7 @@ export class ClusterFeed implements ChangeFeed {
 
   async next(): Promise<Changes> {
     if (this.#failure !== undefined) throw this.#failure;
+    if (this.#pinnedClient !== undefined) await this.#requireNoFlush();
     for (let attempt = 1; ; attempt++) {
       const reply = await this.#connection.request(['QUORAL', 'TRACKING', 'SYNC'], TIMEOUT_MS);
       if (reply.type !== 'error') break;
@@ -90,6 +91,16 @@ export class ClusterFeed implements ChangeFeed {
     this.#connection.close();
     this.#pinnedClient?.pinTo(undefined);
     this.#pinnedClient = undefined;
+  }
+
+  /**
+   * A flush reports its deletes by name, and resets the feed only at its end. A source's feed fails until then, so that the loss guard
+   * lets none of them pass. A node of release 0.5.0 replies with an error.
+   */
+  async #requireNoFlush(): Promise<void> {
+    const reply = await this.#connection.request(['QUORAL', 'TRACKING', 'FLUSHING'], TIMEOUT_MS);
+    if (reply.type === 'integer' && reply.value === 1n)
+      throw definite('BUSY', 'the cluster is being flushed');
   }
 
   async #start(command: string): Promise<void> {

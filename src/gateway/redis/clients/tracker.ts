@@ -83,6 +83,10 @@ export class Tracker implements Cache, KeyObserver {
     this.#client.invalidations?.flush();
   }
 
+  get isFlushing(): boolean {
+    return this.#tracking.isFlushing();
+  }
+
   /** From now on, each key follows its database and a colon. No other command may be in flight. */
   showDatabases(): void {
     this.#client.invalidations?.flush();
