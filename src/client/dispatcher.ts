@@ -36,6 +36,7 @@ import {
   unreachableError,
   withEarlierDoubt,
 } from './transport/errors.js';
+import { failoverAt } from './transport/failover.js';
 import type { Welcome } from './transport/node-connection.js';
 import type { NodePool } from './transport/node-pool.js';
 import type { Request } from './transport/request.js';
@@ -51,11 +52,8 @@ import {
 } from './transport/retry.js';
 import type { Settings } from './transport/settings.js';
 import { SlowNode } from './transport/slow-node.js';
-import { SILENCE_MS, Timeouts } from './transport/timeouts.js';
+import { Timeouts } from './transport/timeouts.js';
 import { WaitQueue } from './transport/wait-queue.js';
-
-/** Estimated time per atomic operation on a freshly started node on a busy machine. */
-const ATOMIC_OPERATION_MS = 2;
 
 /** The most requests that wait for a transaction outside the window. A node reads up to 4096 from one connection. */
 const ASIDE_MAX = 2048;
@@ -586,16 +584,4 @@ export class Dispatcher implements NodeListener {
     }
     this.#isAdmitting = false;
   }
-}
-
-/**
- * When a request fails over from a node that has been suspect since `suspectMs` and has `others` more requests pending.
- *
- * A node with many atomic operations pending may just be busy, so it gets extra time to reply to the ping. Retries
- * would contend with their own first attempts, and all of them would time out. At least half of the remaining time is
- * reserved for the next node.
- */
-function failoverAt({ type, deadlineMs }: Request, suspectMs: number, others: number): number {
-  if (type !== CHANGE) return suspectMs;
-  return suspectMs + Math.min(others * ATOMIC_OPERATION_MS, SILENCE_MS, (deadlineMs - suspectMs) / 2);
 }
