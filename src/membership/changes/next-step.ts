@@ -7,7 +7,7 @@
  */
 
 import { assert } from '../../base/errors.js';
-import { type ClusterConfig, holdersOf } from '../config/cluster-config.js';
+import { type ClusterConfig, holdersOf, markedHolder } from '../config/cluster-config.js';
 import { currentLayout, isDead, nextLayout, successor } from '../config/config-changes.js';
 import { isSameLayout, type Layout } from '../config/layout.js';
 import { hasPart, isAllParts, type Move, otherParts, PARTS, partsOf } from '../config/move.js';
@@ -64,7 +64,11 @@ function begin(
     const begun = successor(config, { move });
     // No slot changes owners, as when a zone is renamed, so the move finishes at once.
     if (!changesOf(begun).some(({ isChanged }) => isChanged)) return { config: finish(config, move.to) };
-    return config.isPaused === true ? { waitsFor: OPERATOR } : { config: begun };
+    // A move that cannot end would only hold up tombstone GC. Replacing a dead member's copies is worth that.
+    const isRebuild = config.members.some(({ leaving }) => leaving === 'dead');
+    const absent = isRebuild ? undefined : absentOwner(config, progress);
+    const waitsFor = config.isPaused === true ? OPERATOR : absent;
+    return waitsFor === undefined ? { config: begun } : { waitsFor };
   }
   const gone = config.members.find(
     ({ leaving, weight, name }) =>
@@ -138,10 +142,12 @@ function cutOver(
   return successor(config, { since, move: { ...move, moved: move.moved | parts, settling } });
 }
 
-/** A cutover waits while any owner is down. With a non-voting new owner as well, a slot could be two replicas short. */
+/** A cutover waits while any owner is down or marked. With a non-voting new owner as well, a slot could be two replicas short. */
 function absentOwner(config: ClusterConfig, progress: Progress): string | undefined {
   const absent = holdersOf(config).find(({ name, leaving }) => leaving !== 'dead' && !progress.isUp(name));
-  return absent === undefined ? undefined : `${absent.name}, which is not responding`;
+  if (absent !== undefined) return `${absent.name}, which is not responding`;
+  const marked = markedHolder(config);
+  return marked && `${marked.name} to resync after its absence`;
 }
 
 /** No member has owned data so far, so there is nothing to copy and no catch-up. */

@@ -4,9 +4,11 @@
  * It alone determines placement; liveness never does. A configuration is immutable. Every change creates a new one with
  * the next epoch, and nodes and clients adopt any configuration with a higher epoch than their own.
  */
+
 import { COPY_RATE_MAX, COPY_RATE_MIN, KEY_BYTES_MAX, REPLICAS_MAX } from '../../base/limits.js';
 import type { Body } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
+import { type Absence, absenceSchema } from './absence.js';
 import { featureLevelOf, levelSchema, STORED_ACCEPTORS_LEVEL } from './feature-level.js';
 import { replicasSchema, type Share, shareFields } from './layout.js';
 import { type Move, moveSchema, PARTS } from './move.js';
@@ -44,6 +46,8 @@ export interface Member extends Share {
   readonly leaving?: 'alive' | 'dead';
   /** The operator accepted the loss of writes that only this dead member stored, so catch-up does not wait for it. */
   readonly lossAccepted?: boolean;
+  /** Present from when the member is excused until it has resynced. */
+  readonly absence?: Absence;
 }
 
 export interface ClusterConfig {
@@ -96,6 +100,11 @@ export function holdersOf({ members, move }: ClusterConfig): readonly Member[] {
   return members.filter(
     ({ name, weight }) => weight > 0 || move?.to.shares.some((share) => share.name === name) === true,
   );
+}
+
+/** A member whose absence mark suspends all moves, if any. */
+export function markedHolder(config: ClusterConfig): Member | undefined {
+  return holdersOf(config).find(({ absence, leaving }) => absence !== undefined && leaving !== 'dead');
 }
 
 export function majority(replicas: number): number {
@@ -157,6 +166,7 @@ export const memberSchema = s.map({
   goal: s.optional(s.map(shareFields)),
   leaving: s.lenient(s.oneOf('alive', 'dead')),
   lossAccepted: trueOrAbsent,
+  absence: s.optional(absenceSchema),
 }) as s.Schema<Member>;
 
 export const configSchema = s.where(

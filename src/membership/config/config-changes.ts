@@ -37,9 +37,11 @@ export function join(config: ClusterConfig, member: Member): ClusterConfig {
 export function replaceLost(config: ClusterConfig, member: Member): ClusterConfig {
   const { identity, address } = member;
   const number = (config.numbers ?? 0) + 1;
-  const members = config.members.map((each) =>
-    each.name === member.name ? { ...each, identity, address, number, mustSync: true } : each,
-  );
+  const members = config.members.map((each) => {
+    // An empty disk holds no deleted value.
+    const { absence: _, ...unmarked } = each;
+    return each.name === member.name ? { ...unmarked, identity, address, number, mustSync: true } : each;
+  });
   // Fence every part, so that a request sent to the old identity cannot count for the new one.
   const since = new Array<number>(PARTS).fill(config.epoch + 1);
   return successor(config, { members, since, numbers: number });

@@ -52,8 +52,10 @@ export const UNLOCKED_READS_LEVEL = 8;
  * intents, and could not read the record.
  */
 export const LARGE_TRANSACTIONS_LEVEL = 8;
+/** Members collect tombstones without an absent one, and expire keys in moving slots. An older release would drop its mark. */
+export const ABSENCE_LEVEL = 9;
 /** The highest level that this version supports. */
-export const FEATURE_LEVEL_MAX = WITNESS_LEVEL;
+export const FEATURE_LEVEL_MAX = ABSENCE_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
 

@@ -5,7 +5,7 @@
 import type { KeyHasher } from '../../ring/hash.js';
 import { buildRing, type MemberLists, type Ring } from '../../ring/ring.js';
 import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.js';
-import type { ClusterConfig } from './cluster-config.js';
+import { type ClusterConfig, markedHolder } from './cluster-config.js';
 import { targetLayout } from './config-changes.js';
 import type { Layout } from './layout.js';
 import { firstSlotOf, hasPart, PARTS, partOf } from './move.js';
@@ -17,7 +17,7 @@ export interface PartLists {
   readonly owners: MemberLists;
   /** Only between cutover and finalization. */
   readonly previous: MemberLists | undefined;
-  /** Only before the cutover. */
+  /** Only before the cutover, and not while the move is suspended. */
   readonly incoming: MemberLists | undefined;
 }
 
@@ -63,7 +63,7 @@ export class SlotOwners {
     return {
       owners: isMoved ? this.#next!.lists : lists,
       previous: hasPart(move.settling, part) ? lists : undefined,
-      incoming: isMoved ? undefined : this.#gained(),
+      incoming: isMoved || markedHolder(this.#config) !== undefined ? undefined : this.#gained(),
     };
   }
 

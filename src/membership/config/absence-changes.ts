@@ -1,0 +1,74 @@
+/** The changes of a member's absence mark, as pure functions. Each returns `config` itself if it no longer applies. */
+import { assert } from '../../base/errors.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { ALL_SLOTS } from '../../ring/slot.js';
+import { type Absence, isExcused } from './absence.js';
+import { type ClusterConfig, type Member, majority, memberNamed } from './cluster-config.js';
+import { successor } from './config-changes.js';
+import { ABSENCE_LEVEL, featureLevelOf } from './feature-level.js';
+import { hasPart, PARTS } from './move.js';
+import { SlotOwners } from './slot-owners.js';
+
+/** Excuses a member in all parts, and fences them, so that it cannot vote without knowing that. */
+export function excuse(config: ClusterConfig, { name, identity }: Member, hasher: KeyHasher): ClusterConfig {
+  const member = memberNamed(config, name);
+  if (featureLevelOf(config) < ABSENCE_LEVEL || member?.identity !== identity) return config;
+  if (member.leaving === 'dead' || isExcused(member.absence) || !hasMajorityWithout(config, member, hasher))
+    return config;
+  const epoch = config.epoch + 1;
+  const since = new Array<number>(PARTS).fill(epoch);
+  const behindSince = since.map((_, part) => member.absence?.behindSince[part] || epoch);
+  return successor(config, { since, members: marked(config, name, { epoch, behindSince, returning: 0 }) });
+}
+
+/**
+ * Records that a member has resynced some parts, and which it resyncs next.
+ * @param from the mark under which it has worked. Any other voids that work.
+ */
+export function advanceReturn(
+  config: ClusterConfig,
+  name: string,
+  from: Absence,
+  parts: { readonly resynced: number; readonly returning: number },
+): ClusterConfig {
+  const { resynced, returning } = parts;
+  assert((resynced & ~from.returning) === 0, 'tombstone GC waits while a member resyncs a part');
+  if (memberNamed(config, name)?.absence?.epoch !== from.epoch) return config;
+  const behindSince = from.behindSince.map((since, part) => (hasPart(resynced, part) ? 0 : since));
+  return successor(config, {
+    members: marked(config, name, { epoch: config.epoch + 1, behindSince, returning }),
+  });
+}
+
+/** Removes the mark of a member that is behind in no part. */
+export function clearAbsence(config: ClusterConfig, name: string, from: Absence): ClusterConfig {
+  assert(
+    from.behindSince.every((since) => since === 0),
+    'a member keeps its mark until it has resynced all parts',
+  );
+  if (memberNamed(config, name)?.absence?.epoch !== from.epoch) return config;
+  return successor(config, { members: marked(config, name, undefined) });
+}
+
+/** Whether each of the member's slots has a majority of other owners that are neither marked nor dead. */
+function hasMajorityWithout(config: ClusterConfig, member: Member, hasher: KeyHasher): boolean {
+  const slots = new SlotOwners(config, hasher);
+  const index = config.members.indexOf(member);
+  const counts = config.members.map(
+    (each) => each !== member && each.absence === undefined && each.leaving !== 'dead',
+  );
+  const lists = new Set(
+    ALL_SLOTS.flatMap((slot) => [slots.owners(slot), slots.previous(slot) ?? slots.owners(slot)]),
+  );
+  return [...lists].every(
+    (owners) =>
+      !owners.includes(index) || owners.filter((owner) => counts[owner]).length >= majority(owners.length),
+  );
+}
+
+function marked({ members }: ClusterConfig, name: string, absence: Absence | undefined): readonly Member[] {
+  return members.map((member) => {
+    const { absence: _, ...unmarked } = member;
+    return member.name === name ? { ...unmarked, ...(absence && { absence }) } : member;
+  });
+}
