@@ -157,6 +157,10 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     return this.#isEstablished && this.#isServing && this.#liveness === 'alive';
   }
 
+  get hasFailedStorage(): boolean {
+    return this.#isEstablished && !this.#isServing;
+  }
+
   /** Why the link is not live; empty while it is. `monitoring/broken-links.ts` classifies these messages. */
   get problem(): string {
     if (!this.#isEstablished) return this.#lastProblem || 'not connected yet';

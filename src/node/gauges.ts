@@ -20,6 +20,6 @@ export function gaugesOf(parts: NodeParts, inboundBytes: number): Readonly<Recor
     outboxBytes,
     pendingCalls,
     // A node that has not joined yet votes on nothing.
-    slotsWithoutVote: state.config === undefined || !votes.isConfirmed ? SLOT_COUNT : votes.unsynced.count,
+    slotsWithoutVote: state.config === undefined || !votes.isConfirmed ? SLOT_COUNT : votes.syncingCount,
   };
 }

@@ -11,6 +11,7 @@ type Converted =
   | 'founderWait'
   | 'tombstoneGrace'
   | 'autoRemoveAfter'
+  | 'excuseAfter'
   | 'cacheMb'
   | 'maxMemory'
   | 'maxCollectionSize'
@@ -31,6 +32,10 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly tombstoneGraceMs: number;
   /** Force-remove a member that has been dead for this long; 0 (the default) disables it. */
   readonly autoRemoveAfterMs?: number;
+  /** The time after which an absent member may be excused; 0 (the default) for never. */
+  readonly excuseAfterMs?: number;
+  /** The memory that its tombstones and hints must take. It follows from `memoryLimitBytes`, unless a test lowers it. */
+  readonly excuseAboveBytes?: number | undefined;
   /** The largest encoded size to which a command may grow a collection; 8 MiB by default. */
   readonly collectionBytesMax?: number | undefined;
   /** The size at which the pages of a collection split; 2048 by default. Tests lower it, to no less than 16. */

@@ -176,6 +176,7 @@ export class OwnMembership {
     const placement = this.#placements.of(config, slots, members);
     this.#background.intake.enter(placement);
     if (placement.epoch > 0) parts.promises.onPlacement(placement);
+    this.#background.memberReturn.enter(placement);
     const node = me.number === undefined ? undefined : numberedNode(me.number);
     const areNumbered = config.members.every(({ number }) => number !== undefined);
     parts.coordinator.setPlacement(placement, node, areNumbered);

@@ -26,6 +26,7 @@ export const EMPTY_PLACEMENT: Placement = {
   previousOwners: () => undefined,
   incomingOwners: () => NO_REPLICAS,
   lossAccepted: new Set(),
+  absences: new Map(),
 };
 
 /** Builds a node's placements. A move has dozens of them, which share their tables, so a cutover does no work per slot. */
@@ -59,6 +60,7 @@ class MemberPlacement implements Placement {
   readonly readQuorum: number;
   readonly writeQuorum: number;
   readonly lossAccepted: ReadonlySet<ReplicaPeer>;
+  readonly absences: Placement['absences'];
   /** By part, and then by slot. */
   readonly #owners: readonly PeerLists[];
   readonly #previous: readonly (readonly (readonly ReplicaPeer[] | undefined)[])[];
@@ -76,6 +78,9 @@ class MemberPlacement implements Placement {
     this.readQuorum = config.readQuorum;
     this.writeQuorum = config.writeQuorum;
     this.lossAccepted = new Set(members.filter((_, index) => config.members[index]!.lossAccepted === true));
+    this.absences = new Map(
+      config.members.flatMap(({ name, absence }) => (absence ? [[name, absence]] : [])),
+    );
     this.#sinceByPart = Float64Array.from({ length: PARTS }, (_, part) => slots.since(firstSlotOf(part)));
     this.#owners = Array.from(slots.parts, ({ owners }) => tableOf(owners));
     this.#previous = Array.from(slots.parts, ({ previous }) => (previous ? tableOf(previous) : NO_PREVIOUS));

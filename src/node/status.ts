@@ -43,7 +43,7 @@ export function statusOf(input: StatusInput): NodeStatus {
   const { parts, background, options, ports } = input;
   const { config } = parts.state;
   const connections = input.connections();
-  const sync = background.recovery.status();
+  const sync = background.memberReturn.status() ?? background.recovery.status();
   const usage = ports.usage();
   const disk = parts.diskWatch.status();
   const cluster =
@@ -117,7 +117,7 @@ export function statusOf(input: StatusInput): NodeStatus {
 
 /**
  * The first state that applies: `storage-failed`; `joining` (not a member yet); `removed` (no longer a member);
- * `disowned` (replaced by a node with another data directory); `syncing` (recovering lost data, or checking for a loss); `serving`.
+ * `disowned` (replaced by a node with another data directory); `syncing` (recovering lost data, resyncing, or checking for a loss); `serving`.
  */
 function stateOf({ committer, state, votes }: NodeParts): string {
   const { config, identity } = state;
@@ -126,7 +126,7 @@ function stateOf({ committer, state, votes }: NodeParts): string {
   const me = memberNamed(config, identity.name);
   if (me === undefined) return 'removed';
   if (me.identity !== identity.id) return 'disowned';
-  return votes.isConfirmed && votes.unsynced.count === 0 ? 'serving' : 'syncing';
+  return votes.isConfirmed && votes.syncingCount === 0 ? 'serving' : 'syncing';
 }
 
 /**

@@ -150,6 +150,11 @@ const TABLE = {
     fallback: 60,
     help: 'minimum time to keep a tombstone after all replicas have it',
   }),
+  /** Seconds after which an absent member may be excused; 0: never. */
+  excuseAfter: option(orZero(integer('seconds', 15, YEAR_SECONDS)), {
+    fallback: 60,
+    help: 'minimum time before tombstones are collected without an absent member; 0 to disable',
+  }),
   /** Seconds after which a dead member is removed; 0: never. */
   autoRemoveAfter: option(orZero(integer('seconds', 60, YEAR_SECONDS)), {
     fallback: 0,

@@ -3,8 +3,10 @@
  * links and gateway sessions implement them, so replication never handles a connection.
  */
 
-import type { ErrorCode } from '../base/errors.js';
+import { definite, type ErrorCode } from '../base/errors.js';
 import type { Operation, Origin } from '../base/origin.js';
+import { type Absence, isBehindIn, isExcusedIn } from '../membership/config/absence.js';
+import { partOf } from '../membership/config/move.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import type { MemoryAccount, Requester } from '../scheduling/memory/account.js';
 import type { Resource } from '../storage/space.js';
@@ -97,6 +99,27 @@ export interface Placement {
   incomingOwners(slot: number): readonly ReplicaPeer[];
   /** Dead members for which an operator has accepted the loss of data that only they held. */
   readonly lossAccepted: ReadonlySet<ReplicaPeer>;
+  /** The absence marks, by member name. */
+  readonly absences: ReadonlyMap<string, Absence>;
+}
+
+/** Whether the member may hold values of the slot whose tombstones are gone. */
+export function isBehind(placement: Placement, { name }: ReplicaPeer, slot: number): boolean {
+  return isBehindIn(placement.absences.get(name), partOf(slot));
+}
+
+/** The owners that a round of tombstone GC needs: all that are not excused. */
+export function collectorsOf(placement: Placement, slot: number): readonly ReplicaPeer[] {
+  const { absences } = placement;
+  const owners = placement.owners(slot);
+  return absences.size === 0
+    ? owners
+    : owners.filter(({ name }) => !isExcusedIn(absences.get(name), partOf(slot)));
+}
+
+/** A marked member may not know of its mark yet, so the receiver of its records checks it. @throws KvError `SYNCING`. */
+export function requireUnmarked({ absences }: Pick<Placement, 'absences'>, sender: string): void {
+  if (absences.has(sender)) throw definite('SYNCING', `${sender} must resync before it sends records`);
 }
 
 /**

@@ -206,6 +206,7 @@ async function makeNode(
       workLimits: { ...options.workLimits, longSteps: options.maxScriptSteps },
       founderWaitMs: options.founderWait * 1000,
       tombstoneGraceMs: options.tombstoneGrace * 1000,
+      excuseAfterMs: options.excuseAfter * 1000,
       autoRemoveAfterMs: options.autoRemoveAfter * 1000,
       software: SOFTWARE,
       isExposed: isExposed(options),

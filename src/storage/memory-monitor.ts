@@ -113,6 +113,11 @@ export class MemoryMonitor {
     this.#budgetBytes = options.limitBytes === 0 ? Infinity : Math.max(1, options.limitBytes - RESERVE_BYTES);
   }
 
+  /** Whether the use is above the mark of the early warning. */
+  get isLow(): boolean {
+    return this.#isLow;
+  }
+
   get hasLimit(): boolean {
     return this.#options.limitBytes > 0;
   }

@@ -18,7 +18,26 @@ import { encodeU64, readU64, viewOf } from '../base/bytes.js';
 import type { EngineRange, StorageEngine } from '../ports/storage-engine.js';
 import { isSlot, SLOT_COUNT, type Slot } from '../ring/slot.js';
 import type { GroupCommitter } from './group-committer.js';
-import { FLOOR_RANGE, floorKey, slotOfFloorKey, WATERMARK_RANGE, watermarkKey } from './keyspace.js';
+import {
+  EXCLUSION_RANGE,
+  exclusionKey,
+  FLOOR_RANGE,
+  floorKey,
+  slotOfFloorKey,
+  WATERMARK_RANGE,
+  watermarkKey,
+} from './keyspace.js';
+
+/**
+ * A round without an excused member (`src/docs/outages.md`). The replica holds every record up to the horizon that was committed
+ * before the epoch, or a newer one, unless the key was deleted.
+ */
+export interface Exclusion {
+  readonly epoch: number;
+  readonly horizon: number;
+}
+
+export const NO_EXCLUSION: Exclusion = { epoch: 0, horizon: 0 };
 
 export class SlotWatermarks {
   /**
@@ -32,6 +51,7 @@ export class SlotWatermarks {
   readonly #collected = new Float64Array(SLOT_COUNT);
   /** Watermarks that exceed the collected time and are therefore stored separately. Otherwise 0. */
   readonly #retained = new Float64Array(SLOT_COUNT);
+  readonly #exclusions = new Map<number, Exclusion>();
 
   constructor(committer: GroupCommitter) {
     this.#committer = committer;
@@ -55,8 +75,23 @@ export class SlotWatermarks {
     return Math.max(this.#collected[slot]!, this.#retained[slot]!);
   }
 
-  /** Adopts the watermark of another replica. */
-  inherit(slot: Slot, watermark: number): void {
+  exclusion(slot: number): Exclusion {
+    return this.#exclusions.get(slot) ?? NO_EXCLUSION;
+  }
+
+  /** Stores an exclusion, unless the slot has a later one. An equal one is written again, because its first write may have failed. */
+  exclude(slot: Slot, exclusion: Exclusion): void {
+    const { epoch, horizon } = exclusion;
+    const known = this.exclusion(slot);
+    if (epoch === 0 || (epoch - known.epoch || horizon - known.horizon) < 0) return;
+    this.propose(slot, horizon);
+    this.#exclusions.set(slot, exclusion);
+    this.#committer.put(exclusionKey(slot), Uint8Array.of(...encodeU64(horizon), ...encodeU64(epoch)));
+  }
+
+  /** Adopts the watermark and the exclusion of a replica from which this one has copied the slot. */
+  inherit(slot: Slot, watermark: number, exclusion = NO_EXCLUSION): void {
+    this.exclude(slot, exclusion);
     if (watermark > this.watermark(slot)) this.#retain(slot, watermark);
   }
 
@@ -94,12 +129,16 @@ export class SlotWatermarks {
    *   recovered; see {@link drop}.
    */
   async load(engine: StorageEngine): Promise<Slot[]> {
-    const corruptCollected = await loadTimes(engine, FLOOR_RANGE, (slot, time) => this.#raise(slot, time));
-    const corruptWatermarks = await loadTimes(engine, WATERMARK_RANGE, (slot, time) => {
+    const corruptCollected = await loadTimes(engine, FLOOR_RANGE, 1, (slot, time) => this.#raise(slot, time));
+    const corruptWatermarks = await loadTimes(engine, WATERMARK_RANGE, 1, (slot, time) => {
       this.propose(slot, time);
       this.#retained[slot] = time;
     });
-    return [...new Set([...corruptCollected, ...corruptWatermarks])];
+    const corruptExclusions = await loadTimes(engine, EXCLUSION_RANGE, 2, (slot, horizon, epoch) => {
+      this.propose(slot, horizon);
+      this.#exclusions.set(slot, { epoch, horizon });
+    });
+    return [...new Set([...corruptCollected, ...corruptWatermarks, ...corruptExclusions])];
   }
 
   /** Deletes corrupt times. Call it only after their slots have been recorded as needing recovery. */
@@ -107,6 +146,7 @@ export class SlotWatermarks {
     for (const slot of corrupt) {
       if (this.#collected[slot] === 0) this.#committer.delete(floorKey(slot));
       if (this.#retained[slot] === 0) this.#committer.delete(watermarkKey(slot));
+      if (!this.#exclusions.has(slot)) this.#committer.delete(exclusionKey(slot));
     }
   }
 
@@ -124,11 +164,12 @@ export class SlotWatermarks {
 
 const TIME_BYTES = 8;
 
-/** Reads the time of each slot that has one in `range`. @returns the slots whose time is corrupt. */
+/** Reads the `count` numbers of each slot that has an entry in `range`. @returns the slots whose entry is corrupt. */
 async function loadTimes(
   engine: StorageEngine,
   range: EngineRange,
-  take: (slot: Slot, time: number) => void,
+  count: number,
+  take: (slot: Slot, ...numbers: number[]) => void,
 ): Promise<Slot[]> {
   const corrupt: Slot[] = [];
   const iterator = engine.iterate(range);
@@ -136,7 +177,8 @@ async function loadTimes(
     for (const [key, value] of await iterator.next(SLOT_COUNT)) {
       const slot = slotOfFloorKey(key);
       if (!isSlot(slot)) continue;
-      if (value.length === TIME_BYTES) take(slot, readU64(viewOf(value), 0));
+      const read = (_: unknown, i: number): number => readU64(viewOf(value), i * TIME_BYTES);
+      if (value.length === count * TIME_BYTES) take(slot, ...Array.from({ length: count }, read));
       else corrupt.push(slot);
     }
   } finally {

@@ -47,7 +47,13 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
   const peers = Array.from({ length: replicas }, (_, i) => peer(`n${i + 1}`));
   const placement: Placement = {
     ...{ epoch: 1, readQuorum: 0, writeQuorum: 0 },
-    ...{ owners: () => peers, since: () => 1, incomingOwners: () => [], lossAccepted: new Set() },
+    ...{
+      owners: () => peers,
+      since: () => 1,
+      incomingOwners: () => [],
+      absences: new Map(),
+      lossAccepted: new Set(),
+    },
     featureLevel: FEATURE_LEVEL_MAX,
     previousOwners: () => (isCatchingUp ? peers : undefined),
   };

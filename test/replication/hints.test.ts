@@ -96,6 +96,7 @@ function receiver(): {
     hybridClock,
     hasher,
     epoch: () => 3,
+    placement: () => ({ absences: new Map() }),
   };
   void clock.advanceAsync(1000);
   return { receiver: new HintReceiver(options), applied, hybridClock, scheduler };

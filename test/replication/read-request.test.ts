@@ -22,6 +22,7 @@ function recovering({ isGivenUp = false } = {}) {
     owners: () => [self, other],
     previousOwners: () => [self, before],
     featureLevel: FEATURE_LEVEL_MAX,
+    absences: new Map(),
     lossAccepted: new Set(isGivenUp ? [before] : []),
   });
   let answer = '';

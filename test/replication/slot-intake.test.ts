@@ -42,6 +42,7 @@ t.test(
       previousOwners: () => [],
       owners: () => [self],
       incomingOwners: () => [],
+      absences: new Map(),
       lossAccepted: new Set(),
       featureLevel: FEATURE_LEVEL_MAX,
     } as unknown as Placement;

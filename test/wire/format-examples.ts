@@ -41,7 +41,12 @@ import { RunWriter } from '../../src/replication/ranges/by-key/run.js';
 import { REMEMBER } from '../../src/replication/recovery/log-history.js';
 import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
-import { COLLECT, COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/replication/tombstones/rpcs.js';
+import {
+  COLLECT,
+  COLLECT_EXCLUDE,
+  COLLECT_PROMISE,
+  EXPIRE_SLOTS,
+} from '../../src/replication/tombstones/rpcs.js';
 import { TREE_LEASE } from '../../src/replication/transfers/tree-leases.js';
 import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.js';
 import type { Slot } from '../../src/ring/slot.js';
@@ -402,6 +407,13 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   'RESULT (to COLLECT_PROMISE)': map(type.RESULT, { digests: [DIGEST, null] }),
   COLLECT: map(COLLECT.type, { epoch: EPOCH, slots: [615], horizon: HORIZON, digests: [DIGEST] }),
   'RESULT (to COLLECT)': map(type.RESULT, { count: 1 }),
+  COLLECT_EXCLUDE: map(COLLECT_EXCLUDE.type, {
+    epoch: EPOCH,
+    slots: [615],
+    horizon: HORIZON,
+    digests: [DIGEST],
+  }),
+  'RESULT (to COLLECT_EXCLUDE)': map(type.RESULT, { slots: [615] }),
   BACKUP: map(type.BACKUP, { op: 'page', backup: 'c4e1', cursor: Uint8Array.of(2, 0x67) }),
   PARTS: (outbox) => writeBody(outbox, type.PARTS, ID, { step: 'open' }, KEY),
   TREE_LEASE: map(TREE_LEASE.type, { step: 'release', lease: 'c4e1' }),

@@ -102,6 +102,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   BARRIER: 0x67,
   COLLECT_PROMISE: 0x68,
   COLLECT: 0x69,
+  COLLECT_EXCLUDE: 0xbe,
   EXPIRE_SLOTS: 0x6f,
   COUNT_KEYS: 0x6a,
   SURVEY_SPACE: 0xb4,

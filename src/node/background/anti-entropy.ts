@@ -13,7 +13,11 @@ export interface AntiEntropyParts {
   readonly handlers: AntiEntropyHandlers;
 }
 
-export function antiEntropyOf(parts: NodeParts, { clock, random, log, hasher }: NodePorts): AntiEntropyParts {
+export function antiEntropyOf(
+  parts: NodeParts,
+  { clock, random, log, hasher }: NodePorts,
+  hasOldRecords: (slot: Slot) => boolean,
+): AntiEntropyParts {
   const { store, committer, trees, replica, hybridClock, coordinator, isSound, state, peers, hints } = parts;
   const { scheduler, unsynced, space, pages, pagedRecords } = parts;
   const applier = new RecordApplier({ scheduler, hasher, hybridClock, replica, pagedRecords });
@@ -30,6 +34,7 @@ export function antiEntropyOf(parts: NodeParts, { clock, random, log, hasher }: 
     builder,
     coordinator,
     peers: () => peers.links(),
+    isMarked: () => state.me?.absence !== undefined,
     // The exchange has delivered the writes whose hints were dropped.
     onPeerRepaired: (peer, slots) => {
       if (hints.needsSync(peer).length > 0) for (const slot of slots) hints.clearNeedsSync(peer, slot);
@@ -38,6 +43,9 @@ export function antiEntropyOf(parts: NodeParts, { clock, random, log, hasher }: 
   const handlers = new AntiEntropyHandlers({
     ...ports,
     clock,
+    votes: parts.votes,
+    hasOldRecords,
+    placement: () => coordinator.placement,
     isRebuilding: (slot) => unsynced.has(slot) && antiEntropy.isRebuilding,
   });
   return { antiEntropy, handlers };

@@ -5,6 +5,7 @@
 
 import { LevelUpgrade } from '../../membership/changes/level-upgrade.js';
 import { featureLevelOf, ORDERED_KEYS_LEVEL } from '../../membership/config/feature-level.js';
+import type { MemberReturn } from '../../replication/absence/member-return.js';
 import { COPY } from '../../replication/anti-entropy/exchange.js';
 import type { AntiEntropyHandlers } from '../../replication/anti-entropy/handlers.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
@@ -30,6 +31,7 @@ import type { NodeOptions } from '../options.js';
 import { storedLoss } from '../startup/loss-marker.js';
 import { isIndirect } from '../startup/startup-checks.js';
 import { abandonedPromises } from './abandoned-promises.js';
+import { absenceTasks } from './absence-tasks.js';
 import { AddressUpdate } from './address-update.js';
 import { antiEntropyOf } from './anti-entropy.js';
 import { AutoRemoval } from './auto-removal.js';
@@ -62,8 +64,9 @@ export interface BackgroundTasks {
   readonly expiryReports: ExpiryReports;
   readonly sweeper: TransactionSweeper;
   readonly watchLinks: WatchLinks;
-  /** Must receive each new placement before it takes effect. */
+  /** These two must receive each new placement before it takes effect. */
   readonly intake: SlotIntake;
+  readonly memberReturn: MemberReturn;
   /** Every task, in start order. */
   readonly tasks: readonly BackgroundTask[];
 }
@@ -82,7 +85,9 @@ export function createBackgroundTasks(
   const { clock, engine, log, hasher, positionNote } = ports;
   const { name, tombstoneGraceMs: graceMs, autoRemoveAfterMs: afterMs = 0 } = options;
   const { peers, versions } = parts;
-  const { antiEntropy, handlers } = antiEntropyOf(parts, ports);
+  const { antiEntropy, handlers } = antiEntropyOf(parts, ports, (slot): boolean =>
+    recovery.hasOldRecords(slot),
+  );
   const pageTasks = pageTasksOf(parts, ports, antiEntropy);
   const { verifier, treeRepair } = pageTasks;
   const pull: PullSlots = async (peer, slots, deadUpTo) =>
@@ -131,6 +136,7 @@ export function createBackgroundTasks(
     peer: (member) => peers.get(member),
   });
   const detection = new FailureDetection(parts, ports, name);
+  const { excusal, memberReturn } = absenceTasks(parts, ports, options, { antiEntropy, detection });
   const handoff = hintedHandoff(parts, ports);
   const pubsub = new PubSub({
     work: parts.coordinator.work,
@@ -177,6 +183,7 @@ export function createBackgroundTasks(
     sweeper,
     watchLinks,
     intake: moving.intake,
+    memberReturn,
     tasks: [
       detection,
       parts.memory,
@@ -192,6 +199,8 @@ export function createBackgroundTasks(
       pageTasks,
       scrub,
       collector,
+      excusal,
+      memberReturn,
       handoff,
       moving,
       levelUpgrade,

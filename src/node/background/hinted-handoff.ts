@@ -1,4 +1,5 @@
 /** The background task for hinted handoff: delivers this node's hints, and receives those of its peers. */
+import { isExcused } from '../../membership/config/absence.js';
 import { HintCredit } from '../../replication/hints/hint-credit.js';
 import { HintDrainer } from '../../replication/hints/hint-drainer.js';
 import { HintReceiver } from '../../replication/hints/hint-receiver.js';
@@ -30,13 +31,20 @@ export function hintedHandoff(parts: NodeParts, ports: NodePorts): HintedHandoff
     isClosed: committer.isFailed,
     queuedOperations: committer.queuedOperations,
   }));
-  const receiver = new HintReceiver({ ...parts, credit, hasher, epoch });
+  const receiver = new HintReceiver({
+    ...parts,
+    credit,
+    hasher,
+    epoch,
+    placement: () => coordinator.placement,
+  });
   return {
     receiver,
     start: () => drainer.start(),
     onTick: (nowMs) => drainer.onTick(nowMs),
     onLinkDown: (link) => drainer.onLinkDown(link.member.identity),
-    onClusterChange: () => hints.setMembers(state.config?.members ?? []),
+    onClusterChange: () =>
+      hints.setMembers(state.config?.members.filter(({ absence }) => !isExcused(absence)) ?? []),
     stop: () => drainer.stop(),
   };
 }

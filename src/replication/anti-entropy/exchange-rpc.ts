@@ -30,10 +30,13 @@ export class ExchangeRpc {
   readonly peer: ExchangePeer;
   readonly task: ExchangeTask;
   readonly #ports: ExchangeRpcPorts;
+  readonly #vouch: { readonly vouch?: true };
   /** Approximate bytes sent and received. */
   bytesMoved = 0;
 
-  constructor(ports: ExchangeRpcPorts, peer: ExchangePeer, task: ExchangeTask) {
+  /** @param mustVouch the peer refuses requests for slots in which it may lack old records. */
+  constructor(ports: ExchangeRpcPorts, peer: ExchangePeer, task: ExchangeTask, mustVouch = false) {
+    this.#vouch = mustVouch ? { vouch: true } : {};
     this.peer = peer;
     this.task = task;
     this.#ports = ports;
@@ -43,7 +46,11 @@ export class ExchangeRpc {
     const { epoch, stopSignal } = this.#ports;
     if (stopSignal.isStopped) throw new Error('this node is shutting down');
     const counted = { ...rpc, request: this.#counted(rpc.request), reply: this.#counted(rpc.reply) };
-    return await this.peer.call(counted, { epoch: epoch(), task: this.task, ...fields } as Q, RPC_TIMEOUT_MS);
+    return await this.peer.call(
+      counted,
+      { epoch: epoch(), task: this.task, ...this.#vouch, ...fields } as Q,
+      RPC_TIMEOUT_MS,
+    );
   }
 
   malformedResponse(rpc: PeerRpc): KvError {

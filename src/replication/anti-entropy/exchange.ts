@@ -16,7 +16,7 @@ import { GROUP_COUNT, type SlotTrees } from '../../storage/slot-trees.js';
 import { noSpaceMessage, type Space } from '../../storage/space.js';
 import { type ExchangePeer, ExchangeRpc, type ExchangeRpcPorts } from './exchange-rpc.js';
 import type { ExchangeTask } from './exchange-task.js';
-import { type ExchangeDirection, KeyComparison } from './key-comparison.js';
+import { type ExchangeDirection, KeyComparison, type ResyncOptions } from './key-comparison.js';
 import type { LeafKeysPorts } from './leaf-keys.js';
 import type { SlotLeaves } from './packed.js';
 import { RecordMover, type RecordMoverPorts } from './record-mover.js';
@@ -62,6 +62,8 @@ export interface ExchangeOptions {
    * Empty by default. Pass it only if this replica has missed data and the peer is intact.
    */
   readonly deadUpTo?: ReadonlyMap<Slot, number>;
+  /** Set if this replica is behind. Only valid with `pull`. */
+  readonly resync?: ResyncOptions;
 }
 
 /** The options with which recovery and slot moves copy a peer's slots. */
@@ -132,11 +134,11 @@ class ExchangeRun {
     this.#ports = ports;
     this.#peer = peer;
     this.#options = options;
-    this.#rpc = new ExchangeRpc(ports, peer, options.task ?? 'antiEntropy');
+    this.#rpc = new ExchangeRpc(ports, peer, options.task ?? 'antiEntropy', options.resync !== undefined);
     this.#trees = new TreeComparison(ports.trees, ports.committer, this.#rpc);
     this.#mover = new RecordMover(ports, this.#rpc);
-    const { direction = 'both', deadUpTo = new Map() } = options;
-    this.#keys = new KeyComparison(ports, this.#rpc, this.#mover, direction, deadUpTo, () => {
+    const { direction = 'both', deadUpTo = new Map(), resync } = options;
+    this.#keys = new KeyComparison(ports, this.#rpc, this.#mover, { direction, deadUpTo, resync }, () => {
       // A round finishes its batch, so that the tombstones in later pages reach a full node too.
       if (direction === 'pull') this.#requireRoom();
     });

@@ -10,11 +10,12 @@
 import { equalBytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
-import { keyOfEngineKey } from '../../storage/keyspace.js';
+import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import { type SlotTrees, TREE_HASH_BYTES } from '../../storage/slot-trees.js';
 import { checkRecord } from '../../version/record.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import { type Placement, requireUnmarked } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { type ExchangeTask, readWork } from './exchange-task.js';
 import { type LeafKeys, type LeafKeysPorts, LeafListing } from './leaf-keys.js';
@@ -24,11 +25,16 @@ import { bitsOf, packLeaves } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
 import { RECORDS, RECORDS_PUSH, TREE_DIGEST, TREE_KEYS, TREE_LEAVES } from './rpcs.js';
 
-export interface AntiEntropyHandlersOptions extends LeafKeysPorts, Parts<'trees' | 'committer' | 'clock'> {
+export interface AntiEntropyHandlersOptions
+  extends LeafKeysPorts,
+    Parts<'trees' | 'committer' | 'clock' | 'votes'> {
   readonly applier: RecordApplier;
   readonly epoch: () => number;
   /** Whether this node is busy rebuilding the slot. Peers would send the same records again if they repaired it. */
   readonly isRebuilding: (slot: Slot) => boolean;
+  /** Whether it lacks at most the end of its log in the slot. */
+  readonly hasOldRecords: (slot: Slot) => boolean;
+  readonly placement: () => Pick<Placement, 'absences'>;
 }
 
 /** Records per storage read. Limited because records can be large. */
@@ -63,6 +69,7 @@ export class AntiEntropyHandlers {
   async onDigest(request: RequestOf<typeof TREE_DIGEST>): Promise<ReplyOf<typeof TREE_DIGEST>> {
     requireEpochReached(request, this.#options.epoch());
     const { task, slots, digest } = request;
+    this.requireVouched(request, slots);
     const { trees } = this.#options;
     const unbuilt = this.#unbuilt(task, slots);
     if (unbuilt.length === 0 && equalBytes(trees.digest(slots), digest)) {
@@ -79,6 +86,7 @@ export class AntiEntropyHandlers {
     const { task, slots, groups: masks } = request;
     if (slots !== undefined) {
       await scheduler.turn(task, { read: slots.length });
+      this.requireVouched(request, slots);
       const groups = Buffer.concat(slots.map((slot) => trees.groups(slot)));
       return this.#onceLogged({ groups, unbuilt: this.#unbuilt(task, slots) });
     }
@@ -87,11 +95,9 @@ export class AntiEntropyHandlers {
     const leaves = Buffer.concat(
       masks.flatMap(({ slot, groups }) => bitsOf(groups).map((group) => trees.leaves(slot, group))),
     );
-    const unbuilt = this.#unbuilt(
-      task,
-      masks.map(({ slot }) => slot),
-    );
-    return this.#onceLogged({ leaves, unbuilt });
+    const requested = masks.map(({ slot }) => slot);
+    this.requireVouched(request, requested);
+    return this.#onceLogged({ leaves, unbuilt: this.#unbuilt(task, requested) });
   }
 
   /** TREE_KEYS: lists the keys in the given leaves, with their versions or full records. */
@@ -100,16 +106,22 @@ export class AntiEntropyHandlers {
     const { task, leaves, from, cursor } = request;
     const packed = packLeaves(leaves);
     this.#checkStorage();
+    const slots = leaves.map(({ slot }) => slot);
+    this.requireResynced(slots);
+    this.requireVouched(request, slots);
     const withRecords = request.records === true;
     const resumed =
       cursor === undefined || from === undefined
         ? undefined
         : this.#listings.take(cursor, { leaves: packed, from, withRecords });
     const listing = resumed ?? new LeafListing(this.#options, { task, leaves, from, withRecords });
-    const page = await listing.nextPage().catch(async (error) => {
-      await listing.close();
-      throw error;
-    });
+    const page = await listing
+      .nextPage()
+      .finally(() => this.requireVouched(request, slots))
+      .catch(async (error) => {
+        await listing.close();
+        throw error;
+      });
     const response = pageBody(page, withRecords);
     if (cursor !== undefined && page.upTo !== undefined) {
       const next = { leaves: packed, from: page.upTo, withRecords };
@@ -124,6 +136,7 @@ export class AntiEntropyHandlers {
     requireEpochReached(request, this.#options.epoch());
     const { task, keys } = request;
     this.#checkStorage();
+    this.requireResynced(keys.map(slotOfEngineKey));
     const records: Uint8Array[] = [];
     let bytes = 0;
     while (records.length < keys.length && bytes < RECORDS_BYTES_MAX) {
@@ -151,12 +164,25 @@ export class AntiEntropyHandlers {
     request: RequestOf<typeof RECORDS_PUSH>,
   ): Promise<ReplyOf<typeof RECORDS_PUSH>> {
     requireEpochReached(request, this.#options.epoch());
+    requireUnmarked(this.#options.placement(), sender);
     const { task, records } = request;
     const { applier } = this.#options;
     if (!records.every((each) => applier.isValid(each))) throw malformedRequest(RECORDS_PUSH);
     this.#checkStorage();
     const outcomes = await applier.apply(records, { task, sender, isPushed: true });
     return { logged: Uint8Array.from(outcomes, (isInLog) => (isInLog ? 1 : 0)) };
+  }
+
+  /** A slot that is behind may hold deleted values. */
+  requireResynced(slots: readonly number[]): void {
+    if (slots.some((slot) => this.#options.votes.behind.has(slot)))
+      throw definite('SYNCING', 'this replica is still resyncing after a long absence');
+  }
+
+  /** A resync drops what this node lacks, and this node may have lost data since it reported on the slots. */
+  requireVouched(request: { readonly vouch?: boolean | undefined }, slots: readonly Slot[]): void {
+    if (request.vouch === true && !slots.every(this.#options.hasOldRecords))
+      throw definite('SYNCING', 'this replica may lack records of these slots');
   }
 
   #validOrEmpty(engineKey: Uint8Array, record: Uint8Array | undefined): Uint8Array {
@@ -170,9 +196,11 @@ export class AntiEntropyHandlers {
 
   /** The slots that the initiator cannot compare now. */
   #unbuilt(task: ExchangeTask, slots: readonly Slot[]): Slot[] {
-    const { trees, isRebuilding } = this.#options;
+    const { trees, votes, isRebuilding } = this.#options;
     const isRepair = task === 'antiEntropy';
-    return slots.filter((slot) => !trees.isBuilt(slot) || (isRepair && isRebuilding(slot)));
+    return slots.filter(
+      (slot) => !trees.isBuilt(slot) || votes.behind.has(slot) || (isRepair && isRebuilding(slot)),
+    );
   }
 
   /** Delays a response until the queued records that the trees include are in the log. */

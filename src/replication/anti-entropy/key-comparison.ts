@@ -21,6 +21,19 @@ import { TREE_KEYS } from './rpcs.js';
 /** The direction of record transfers: from the peer, to the peer, or both. */
 export type ExchangeDirection = 'pull' | 'push' | 'both';
 
+export interface ResyncOptions {
+  /** Fetch nothing. The slots then do not count as copied. */
+  readonly dropsOnly: boolean;
+  /** If it rejects, the records stay and the exchange ends. */
+  readonly beforeDrop?: ((dead: readonly KeyVersion[]) => Promise<void>) | undefined;
+}
+
+interface ComparisonRules {
+  readonly direction: ExchangeDirection;
+  readonly deadUpTo: ReadonlyMap<Slot, number>;
+  readonly resync: ResyncOptions | undefined;
+}
+
 export interface KeyComparisonPorts extends LeafKeysPorts {
   readonly applier: RecordApplier;
 }
@@ -42,6 +55,7 @@ export class KeyComparison {
   readonly #mover: RecordMover;
   readonly #direction: ExchangeDirection;
   readonly #deadUpTo: ReadonlyMap<Slot, number>;
+  readonly #resync: ResyncOptions | undefined;
   /** Runs between two pages, and throws to end the listing. */
   readonly #beforeNextPage: () => void;
   /** Slots in which the versions of some key differ. */
@@ -51,8 +65,7 @@ export class KeyComparison {
     ports: KeyComparisonPorts,
     rpc: ExchangeRpc,
     mover: RecordMover,
-    direction: ExchangeDirection,
-    deadUpTo: ReadonlyMap<Slot, number>,
+    { direction, deadUpTo, resync }: ComparisonRules,
     beforeNextPage: () => void,
   ) {
     this.#ports = ports;
@@ -60,6 +73,7 @@ export class KeyComparison {
     this.#mover = mover;
     this.#direction = direction;
     this.#deadUpTo = deadUpTo;
+    this.#resync = resync;
     this.#beforeNextPage = beforeNextPage;
   }
 
@@ -114,15 +128,23 @@ export class KeyComparison {
       for (const slot of ours.corrupt) this.#mover.failed.add(slot);
       const toPush: Uint8Array[] = [];
       const dead: KeyVersion[] = [];
+      const newer: KeyVersion[] = [];
       for (const mine of ours.keys) {
         const id = idOfEngineKey(mine.engineKey);
         const other = theirs.get(id);
         const order = orderOf(mine, other);
         theirs.delete(id);
         if (other === undefined && this.#isDead(mine)) dead.push(mine);
+        else if (order > 0 && this.#resync !== undefined && this.#isDead(mine)) newer.push(mine);
         else if (order > 0) toPush.push(mine.engineKey);
         else if (order < 0) toFetch.push(mine.engineKey);
       }
+      // The peer may only be late in collecting such a tombstone, and the other owners would refuse the record for ever.
+      for (const mine of newer.length === 0 ? [] : await this.#mover.deletedOnPeer(newer)) {
+        dead.push(mine);
+        toFetch.push(mine.engineKey);
+      }
+      if (dead.length > 0) await this.#resync?.beforeDrop?.(dead);
       this.#markDiffering(toPush);
       this.#markDiffering(dead.map(({ engineKey }) => engineKey));
       await this.#ports.applier.dropDead(dead, this.#rpc.task);
@@ -131,7 +153,7 @@ export class KeyComparison {
     }
     for (const { engineKey } of theirs.values()) toFetch.push(engineKey); // Missing locally.
     this.#markDiffering(toFetch);
-    if (this.#direction !== 'push') await this.#mover.fetch(toFetch);
+    if (this.#direction !== 'push' && this.#resync?.dropsOnly !== true) await this.#mover.fetch(toFetch);
   }
 
   /**

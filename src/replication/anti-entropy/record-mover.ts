@@ -2,12 +2,12 @@
 
 import type { Slot } from '../../ring/slot.js';
 import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import { checkRecord } from '../../version/record.js';
+import { checkRecord, isTombstone } from '../../version/record.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { ExchangeRpc } from './exchange-rpc.js';
 import { readWork } from './exchange-task.js';
 import { RECORDS_BYTES_MAX } from './limits.js';
-import { type KeyedRecord, keyedRecordBytes } from './packed.js';
+import { type KeyedRecord, type KeyVersion, keyedRecordBytes } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
 import { RECORDS, RECORDS_PUSH } from './rpcs.js';
 
@@ -35,13 +35,32 @@ export class RecordMover {
 
   /** Fetches the records of these keys, and waits until they or newer versions are in the local log. */
   async fetch(engineKeys: readonly Uint8Array[]): Promise<void> {
+    await this.#read(engineKeys, (records) => this.applyFetched(records));
+  }
+
+  /** Those of the keys for which the peer holds a tombstone. */
+  async deletedOnPeer(keys: readonly KeyVersion[]): Promise<KeyVersion[]> {
+    const isDeleted: boolean[] = [];
+    await this.#read(
+      keys.map(({ engineKey }) => engineKey),
+      (records) => {
+        for (const each of records) isDeleted.push(this.#hasArrived(each) && isTombstone(each.record, 0));
+      },
+    );
+    return keys.filter((_, i) => isDeleted[i]);
+  }
+
+  async #read(
+    engineKeys: readonly Uint8Array[],
+    take: (records: KeyedRecord[]) => Promise<void> | void,
+  ): Promise<void> {
     for (let at = 0; at < engineKeys.length; ) {
       const requested = engineKeys.slice(at, at + KEYS_PER_MESSAGE);
       const { records } = await this.#rpc.request(RECORDS, { keys: requested });
       if (records.length === 0 || records.length > requested.length) {
         throw this.#rpc.malformedResponse(RECORDS);
       }
-      await this.applyFetched(records.map((record, i) => ({ engineKey: requested[i]!, record })));
+      await take(records.map((record, i) => ({ engineKey: requested[i]!, record })));
       at += records.length;
     }
   }
@@ -75,11 +94,7 @@ export class RecordMover {
   /** Applies the peer's records, and waits until they or newer versions are in the local log. */
   async applyFetched(records: readonly KeyedRecord[]): Promise<void> {
     const { applier } = this.#ports;
-    // An empty record is corrupt on the peer, or has disappeared since it was listed. Neither proves a deletion, so the
-    // slot fails.
-    const valid = records.filter((each) =>
-      this.#require(each, each.record.length > 0 && applier.isValid(each)),
-    );
+    const valid = records.filter((each) => this.#hasArrived(each));
     const { task, peer } = this.#rpc;
     const onStored = (bytes: number): void => {
       this.#rpc.bytesMoved += bytes;
@@ -92,6 +107,11 @@ export class RecordMover {
     const { logged } = await this.#rpc.request(RECORDS_PUSH, { records });
     if (logged.length !== records.length) throw this.#rpc.malformedResponse(RECORDS_PUSH);
     for (const [i, each] of records.entries()) if (this.#require(each, logged[i] === 1)) this.sent++;
+  }
+
+  /** An empty record is corrupt on the peer, or has disappeared since it was listed. Neither proves a deletion, so the slot fails. */
+  #hasArrived(fetched: KeyedRecord): boolean {
+    return this.#require(fetched, fetched.record.length > 0 && this.#ports.applier.isValid(fetched));
   }
 
   #isValid({ engineKey, record }: KeyedRecord): boolean {

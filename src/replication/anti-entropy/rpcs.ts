@@ -35,8 +35,8 @@ function packed<T>(
 }
 
 const slots = packed(unpackSlots, packSlots);
-/** In every request. An older node names no task, and paces its requests itself. */
-const exchange = { epoch: senderEpoch, task: s.fallback(s.oneOf(...EXCHANGE_TASKS), 'move') };
+/** In every request. An older node names no task, and paces its requests itself. A resync sets `vouch`. */
+const exchange = { epoch: senderEpoch, task: s.fallback(s.oneOf(...EXCHANGE_TASKS), 'move'), vouch: s.flag };
 
 /** The reply has either `same`, or `roots` and `unbuilt`. */
 export const TREE_DIGEST = peerRpc('TREE_DIGEST', 0x61, {

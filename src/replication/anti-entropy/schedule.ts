@@ -57,6 +57,8 @@ export interface AntiEntropyOptions {
   readonly builder: TreeBuilder;
   readonly coordinator: Coordinator;
   readonly peers: () => Iterable<AntiEntropyPeer>;
+  /** Whether this node has an absence mark. Its peers then refuse its records, and their own rounds repair it. */
+  readonly isMarked: () => boolean;
   /** Called when the peer has every record of these slots that is in the local log. */
   readonly onPeerRepaired: (peer: string, slots: readonly Slot[]) => void;
 }
@@ -302,9 +304,13 @@ export class AntiEntropy {
   }
 
   #canStartRound(ownLagMs: number): boolean {
-    const { ports } = this.#options;
+    const { ports, isMarked } = this.#options;
     return (
-      this.#pending.size === 0 && !this.isRebuilding && !ports.committer.isFailed && ownLagMs <= LAG_MS_MAX
+      this.#pending.size === 0 &&
+      !isMarked() &&
+      !this.isRebuilding &&
+      !ports.committer.isFailed &&
+      ownLagMs <= LAG_MS_MAX
     );
   }
 

@@ -14,6 +14,7 @@ import { RecordRef } from '../../version/record-ref.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { PagedRecord, PagedRecords } from '../pages/paged-records.js';
+import { type Placement, requireUnmarked } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { Outcomes } from '../replica/outcomes.js';
 import type { HintCredit } from './hint-credit.js';
@@ -27,6 +28,7 @@ export interface HintReceiverOptions extends Parts<'replica' | 'scheduler' | 'hy
   readonly pagedRecords: Pick<PagedRecords, 'apply'>;
   readonly credit: HintCredit;
   readonly epoch: () => number;
+  readonly placement: () => Pick<Placement, 'absences'>;
 }
 
 export class HintReceiver {
@@ -44,12 +46,14 @@ export class HintReceiver {
   /** HINTS_OFFER. @throws KvError if the request is from a newer epoch. */
   onOffer(holder: string, request: RequestOf<typeof HINTS_OFFER>): ReplyOf<typeof HINTS_OFFER> {
     requireEpochReached(request, this.#options.epoch());
+    requireUnmarked(this.#options.placement(), holder);
     return { credit: this.#options.credit.grant(holder, request.count) };
   }
 
   /** HINT. Resolves when the outcome of every record is known. Rejects like {@link onOffer}, or with BUSY or CLOSED. */
   async onHint(holder: string, request: RequestOf<typeof HINT>): Promise<ReplyOf<typeof HINT>> {
     requireEpochReached(request, this.#options.epoch());
+    requireUnmarked(this.#options.placement(), holder);
     const { clock, records } = request;
     if (!this.#options.credit.use(holder, records.length)) {
       throw definite('BUSY', 'hints exceed the granted credit; request more credit');

@@ -3,7 +3,7 @@ import { definite, type KvError } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { MOVE_PROGRESS } from '../../membership/rpcs.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
-import type { Placement, RemotePeer } from '../peer.js';
+import { isBehind, type Placement, type RemotePeer } from '../peer.js';
 import type { NonVotingSlots } from '../replica/non-voting-slots.js';
 
 const RPC_TIMEOUT_MS = 1000;
@@ -17,7 +17,9 @@ export function requireCopies(placement: Placement, without: readonly string[], 
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     const owners = placement.owners(slot);
     if (!owners.some(({ name }) => without.includes(name))) continue;
-    const left = owners.filter(({ name, isLive }) => isLive && !without.includes(name)).length;
+    const left = owners.filter(
+      (owner) => owner.isLive && !without.includes(owner.name) && !isBehind(placement, owner, slot),
+    ).length;
     if (left < owners.length - majority(owners.length) + 1) slots++;
   }
   if (slots === 0) return;

@@ -25,7 +25,7 @@ import { isFarther, nearestFirst } from '../../base/distance.js';
 import { assert, messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
-import { majority } from '../../membership/config/cluster-config.js';
+import { majority, markedHolder } from '../../membership/config/cluster-config.js';
 import { isDead } from '../../membership/config/config-changes.js';
 import { isSameLayout, type Layout } from '../../membership/config/layout.js';
 import { firstSlotOf, hasPart, PARTS, partOf, partsOf } from '../../membership/config/move.js';
@@ -143,7 +143,8 @@ export class SlotIntake {
     const { incoming, clock, state, replica } = this.#options;
     const before = this.#placement;
     this.#placement = placement;
-    this.#resetCopies(state.config?.move?.to);
+    // The copies of a suspended move are purged.
+    this.#resetCopies(state.config && markedHolder(state.config) ? undefined : state.config?.move?.to);
     incoming.clear();
     this.#coming = [];
     this.#catchUpParts = 0;
@@ -320,7 +321,7 @@ export class SlotIntake {
         const sinceMs = this.#dedupSinceMs.get(slot) ?? Number.NEGATIVE_INFINITY;
         this.#dedupSinceMs.set(slot, Math.max(sinceMs, dedupSinceMs));
         gcWatermarks.collect(slot, deadUpTo.get(slot) ?? 0);
-        gcWatermarks.inherit(slot, reports.watermarkOf(slot));
+        gcWatermarks.inherit(slot, reports.watermarkOf(slot), reports.exclusionOf(slot));
       }
     };
     if (!isFirst) {

@@ -18,7 +18,7 @@ import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { epochMismatch } from '../../wire/epoch.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
 import type { Coordinator } from '../coordinator.js';
-import { isReplicaOf, type ReplicaPeer } from '../peer.js';
+import { isBehind, isReplicaOf, type ReplicaPeer } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { NonVotingSlots } from '../replica/non-voting-slots.js';
 import {
@@ -152,10 +152,12 @@ export class RecoveringSlots {
    * @param nearer slots that these peers have yet to report on are left out.
    */
   slotsToRequest(peer: ReplicaPeer, max: number, after = -1, nearer: readonly ReplicaPeer[] = []): Slot[] {
-    const { unsynced } = this.#options;
+    const { unsynced, votes, coordinator } = this.#options;
     const found: Slot[] = [];
     for (let i = 1; i <= SLOT_COUNT && found.length < max; i++) {
       const slot = ((after + i) % SLOT_COUNT) as Slot;
+      // A resync comes first on either side: only it sets minority writes aside, and the peer would refuse.
+      if (votes.behind.has(slot) || (peer.isLive && isBehind(coordinator.placement, peer, slot))) continue;
       const isNeeded = (unsynced.has(slot) || this.#weak.has(slot)) && this.#needsReportFrom(peer, slot);
       if (isNeeded && !nearer.some((other) => this.#needsReportFrom(other, slot))) found.push(slot);
     }
@@ -269,7 +271,11 @@ export class RecoveringSlots {
     const situation = this.#situation(owners);
     if (situation === undefined) return 'sure';
     const { peers } = this.#othersAmong(owners);
-    const hasPendingPeer = peers.some((peer) => peer.isLive && !quorum.hasReportFrom(peer.name));
+    const { absences } = this.#options.coordinator.placement;
+    // A full member may never finish its resync.
+    const canReport = (peer: ReplicaPeer): boolean =>
+      peer.isLive && (peer.shortage === undefined || !absences.has(peer.name));
+    const hasPendingPeer = peers.some((peer) => canReport(peer) && !quorum.hasReportFrom(peer.name));
     return quorum.decide({ ...situation, hasPendingPeer });
   }
 
@@ -307,14 +313,37 @@ export class RecoveringSlots {
       if (vote === 'failed')
         throw definite('STORAGE_FAILED', `the storage of ${state.identity.name} has failed`);
       if (vote === 'unconfirmed') throw definite('SYNCING', `${state.identity.name} has just started`);
-      return vote === 'granted' || (vote === 'lost' && this.loss === 'end');
+      if (vote === 'behind') throw definite('SYNCING', `${state.identity.name} is still resyncing`);
+      return this.hasOldRecords(slot);
     });
     const weak = slots.filter((slot) => votes.onSlot(slot) === 'lost' || this.#weak.has(slot));
     const collected = slots.map((slot) => gcWatermarks.collected(slot));
     const watermarks = slots.map((slot) => gcWatermarks.watermark(slot));
     const promising = requested.filter((slot) => open.has(slot));
     const promisingBefore = promising.filter((slot) => openBefore.has(slot));
-    return { slots, weak, collected, watermarks, promising, promisingBefore };
+    const exclusions = slots.flatMap((slot): [Slot, number, number][] => {
+      const { epoch, horizon } = gcWatermarks.exclusion(slot);
+      return epoch === 0 ? [] : [[slot, epoch, horizon]];
+    });
+    return {
+      slots,
+      weak,
+      collected,
+      watermarks,
+      promising,
+      promisingBefore,
+      ...(exclusions.length > 0 && { exclusions }),
+    };
+  }
+
+  /** Whether this node is a replica of the slot, and lacks at most the end of its log. */
+  hasOldRecords(slot: Slot): boolean {
+    const { votes, coordinator } = this.#options;
+    const vote = votes.onSlot(slot);
+    return (
+      isReplicaOf(coordinator.placement, slot) &&
+      (vote === 'granted' || (vote === 'lost' && this.loss === 'end'))
+    );
   }
 
   /** Deletes the stored state, because the node is switching to another cluster. */

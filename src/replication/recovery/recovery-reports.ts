@@ -1,5 +1,7 @@
 /** BARRIER: asks a peer how complete its copy of some slots is, before its records are copied. */
+
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import { type Exclusion, NO_EXCLUSION } from '../../storage/slot-watermarks.js';
 import type { Body } from '../../wire/body.js';
 import { senderEpoch } from '../../wire/epoch.js';
 import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
@@ -25,6 +27,8 @@ export const BARRIER = peerRpc('BARRIER', 0x67, {
     /** A node of version 0.1.0 omits this field. */
     collected: s.fallback(s.array(s.count), []),
     watermarks: s.lenient(s.array(s.count)),
+    /** Slot, epoch and horizon. */
+    exclusions: s.optional(s.array(s.tuple(slotSchema, s.count, s.count), SLOT_COUNT)),
     promising: markedSlots,
     promisingBefore: markedSlots,
     hasOldRecords: s.flag,
@@ -58,6 +62,7 @@ export interface RecoveryReports {
   readonly deadUpTo: ReadonlyMap<Slot, number>;
   /** The peer's highest GC watermark ever, which is valid even in a weak report; 0 if it has none. */
   watermarkOf(slot: Slot): number;
+  exclusionOf(slot: Slot): Exclusion;
   /** The whole reply. */
   readonly reply: Body;
 }
@@ -79,6 +84,9 @@ function reportsOf(response: ReplyOf<typeof BARRIER>): RecoveryReports {
   const { slots, collected, watermarks: reported = collected } = response;
   const weak = new Set(response.weak);
   const watermarks = new Map(slots.map((slot, i) => [slot, reported[i] ?? 0]));
+  const exclusions = new Map(
+    response.exclusions?.map(([slot, epoch, horizon]) => [slot, { epoch, horizon }]),
+  );
   const known = new Set(slots);
   const promising = new Set(response.promising);
   const promises = response.promises && promisesBySlot(response.promises);
@@ -91,6 +99,7 @@ function reportsOf(response: ReplyOf<typeof BARRIER>): RecoveryReports {
     promisesOn: (slot) => promises?.get(slot) ?? [],
     deadUpTo: new Map(slots.map((slot, i) => [slot, mayLackOldRecords(slot) ? 0 : (collected[i] ?? 0)])),
     watermarkOf: (slot) => watermarks.get(slot) ?? 0,
+    exclusionOf: (slot) => exclusions.get(slot) ?? NO_EXCLUSION,
     reply: response,
   };
 }

@@ -284,7 +284,11 @@ export class ReplicaRecovery {
   async #pullFrom(link: RemotePeer, slots: readonly Slot[]): Promise<number> {
     const losses = this.#losses;
     const { epoch } = this.#options.state;
-    const { reportOn, hasPromises, deadUpTo, watermarkOf } = await requestReports(link, epoch, slots);
+    const { reportOn, hasPromises, deadUpTo, watermarkOf, exclusionOf } = await requestReports(
+      link,
+      epoch,
+      slots,
+    );
     this.#slots.prepareToCopy(slots);
     const ownPromises = this.#options.promises.slotsWithOutstanding();
     const completed = await this.#options.pull(link, slots, deadUpTo);
@@ -295,7 +299,7 @@ export class ReplicaRecovery {
       const isOutstanding = hasPromises(slot) || ownPromises.has(slot);
       if (this.#slots.addReport(slot, link.name, reportOn(slot), isOutstanding, deadUpTo.get(slot) ?? 0))
         newReports++;
-      this.#options.gcWatermarks.inherit(slot, watermarkOf(slot));
+      this.#options.gcWatermarks.inherit(slot, watermarkOf(slot), exclusionOf(slot));
     }
     await this.#commitRecovered();
     const missing = slots.length - completed.length;
@@ -336,11 +340,17 @@ export class ReplicaRecovery {
     const needed = [...this.#options.peers()].filter(
       (link) => this.#slots.slotsToRequest(link, 1).length > 0,
     );
+    const [marked] = this.#options.coordinator.placement.absences.keys();
+    if (needed.length === 0 && marked !== undefined) return `waiting for ${marked} to resync`;
     if (needed.length === 0) return 'all replicas have sent their data';
     const need = `data from ${needed.map(({ name }) => name).join(' and ')} is still needed`;
     const down = needed.filter(({ isLive }) => !isLive).map(({ name }) => name);
     if (down.length === 0) return need;
     return `${need}, but ${down.join(' and ')} ${down.length === 1 ? 'is' : 'are'} unavailable`;
+  }
+
+  hasOldRecords(slot: Slot): boolean {
+    return this.#slots.hasOldRecords(slot);
   }
 
   /** BARRIER: reports how complete this node's copy of some slots is, to a peer that is recovering or catching up. */

@@ -78,7 +78,7 @@ export function decideAccept(facts: AcceptFacts): AcceptVerdict {
 }
 
 function isCopying(vote: Vote): boolean {
-  return vote === 'lost' || vote === 'incoming' || vote === 'inherited';
+  return vote === 'lost' || vote === 'behind' || vote === 'incoming' || vote === 'inherited';
 }
 
 /** The replica holds something newer than the version that its coordinator sends. */

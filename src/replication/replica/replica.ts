@@ -155,7 +155,7 @@ export class Replica {
     if (vote === 'granted') return false;
     const needsNoVote =
       (flags & FLAG_WITHOUT_VOTE) !== 0 && ((flags & FLAG_IF_INTACT) === 0 || votes.isIntact(slotOf(hashHi)));
-    if (needsNoVote && vote !== 'failed') return false;
+    if (needsNoVote && vote !== 'failed' && !votes.behind.has(slotOf(hashHi))) return false;
     this.#replier.refuseVote(client, id, vote);
     return true;
   }

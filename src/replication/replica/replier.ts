@@ -24,6 +24,7 @@ const REFUSALS = {
     'SYNCING',
     'this replica is still catching up on the slot of this key, after a slot move or data loss',
   ],
+  behind: ['SYNCING', 'this replica is still resyncing the slot of this key, after a long absence'],
   unconfirmed: ['SYNCING', 'this replica has just started, and is waiting to hear from its peers'],
   lacksPages: ['SYNCING', 'this replica is still copying the pages of this collection'],
   readsFull: ['BUSY', 'this replica has too many large reads waiting for its disk'],
@@ -72,7 +73,11 @@ export class Replier {
   }
 
   refuseVote(client: ReplicaClient, id: number, vote: Exclude<Vote, 'granted'>): void {
-    this.refuse(client, id, vote === 'failed' || vote === 'unconfirmed' ? vote : 'nonVoting');
+    this.refuse(
+      client,
+      id,
+      vote === 'failed' || vote === 'unconfirmed' || vote === 'behind' ? vote : 'nonVoting',
+    );
   }
 
   refuseGrowth(client: ReplicaClient, id: number): void {

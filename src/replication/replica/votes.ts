@@ -12,17 +12,20 @@ import { NonVotingSlots } from './non-voting-slots.js';
  *
  * - `failed`: the storage has failed.
  * - `unconfirmed`: the node has just started, and a peer may yet show that its data directory is an old copy.
+ * - `behind`: the node was excused, and may hold values whose tombstones are gone.
  * - `incoming`: the replica is taking the slot over from its previous owners.
  * - `lost`: it is recovering the slot after a loss.
  * - `inherited`: it has taken over an outstanding promise for the key, which only an atomic operation can resolve.
  */
-export type Vote = 'granted' | 'failed' | 'unconfirmed' | 'incoming' | 'lost' | 'inherited';
+export type Vote = 'granted' | 'failed' | 'unconfirmed' | 'behind' | 'incoming' | 'lost' | 'inherited';
 
 export class Votes {
   /** Maintained by `recovery/recovering-slots.ts`. */
   readonly unsynced = new NonVotingSlots();
   /** Maintained by `moving/slot-intake.ts`. */
   readonly incoming = new NonVotingSlots();
+  /** Maintained by `absence/member-return.ts`. */
+  readonly behind = new NonVotingSlots();
   #isConfirmed = false;
   readonly #committer: Pick<GroupCommitter, 'isFailed'>;
   readonly #promises: KeyPromises;
@@ -44,6 +47,7 @@ export class Votes {
   onSlot(slot: number): Vote {
     if (this.#committer.isFailed) return 'failed';
     if (!this.#isConfirmed) return 'unconfirmed';
+    if (this.behind.has(slot)) return 'behind';
     if (this.incoming.has(slot)) return 'incoming';
     return this.unsynced.has(slot) ? 'lost' : 'granted';
   }
@@ -58,10 +62,19 @@ export class Votes {
     return this.#isConfirmed && !this.unsynced.has(slot);
   }
 
+  /** Whether the slot is lost or behind. */
+  isSyncing(slot: number): boolean {
+    return this.unsynced.has(slot) || this.behind.has(slot);
+  }
+
+  get syncingCount(): number {
+    return this.unsynced.count + this.behind.slots().filter((slot) => !this.unsynced.has(slot)).length;
+  }
+
   /** The slots with any key on which the replica cannot vote now. */
   nonVotingSlots(): Slot[] {
     const inherited = this.#promises.slotsWithNonVotingKeys;
-    const isWhole = this.unsynced.count + this.incoming.count + inherited.size === 0;
+    const isWhole = this.unsynced.count + this.incoming.count + this.behind.count + inherited.size === 0;
     if (isWhole && this.onSlot(0) === 'granted') return [];
     return ALL_SLOTS.filter((slot) => this.onSlot(slot) !== 'granted' || inherited.has(slot));
   }

@@ -4,8 +4,8 @@
  */
 import { equalBytes } from '../../base/bytes.js';
 import type { Slot } from '../../ring/slot.js';
-import type { Placement, RemotePeer } from '../peer.js';
-import { COLLECT, COLLECT_PROMISE, EXPIRE_SLOTS } from './rpcs.js';
+import { collectorsOf, type Placement, type RemotePeer } from '../peer.js';
+import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE, EXPIRE_SLOTS } from './rpcs.js';
 import type { SlotCollection } from './slot-collection.js';
 import type { SlotExpiry } from './slot-expiry.js';
 
@@ -64,12 +64,39 @@ export async function collectionRound(
     for (const [j, slot] of peers[i]![1].entries())
       if (!isDigest(digests[j], agreed.get(slot))) agreed.delete(slot);
   }
+  if (round.placement.absences.size > 0 && round.isCurrent())
+    await storeExclusions(round, local, agreed, horizon);
   if (agreed.size === 0 || !round.isCurrent()) return 0;
   const calls = slotsByPeer(round, [...agreed.keys()]).map(([peer, shared]) => {
     const digests = shared.map((slot) => agreed.get(slot)!);
     return peer.call(COLLECT, { epoch, slots: shared, horizon, digests }, RPC_TIMEOUT_MS);
   });
   return afterAll(local.collect([...agreed.keys()], horizon, [...agreed.values()]), calls);
+}
+
+/** Removes from `agreed` each slot with an excused owner whose exclusion is not on the disks of all collectors. */
+async function storeExclusions(
+  round: Round,
+  local: SlotCollection,
+  agreed: Map<Slot, Uint8Array>,
+  horizon: number,
+): Promise<void> {
+  const { placement } = round;
+  const { epoch } = placement;
+  const slots = [...agreed.keys()].filter(
+    (slot) => collectorsOf(placement, slot).length < placement.owners(slot).length,
+  );
+  if (slots.length === 0) return;
+  const digestsOf = (some: readonly Slot[]): Uint8Array[] => some.map((slot) => agreed.get(slot)!);
+  const calls = slotsByPeer(round, slots).map(([peer, shared]) =>
+    peer.call(COLLECT_EXCLUDE, { epoch, slots: shared, horizon, digests: digestsOf(shared) }, RPC_TIMEOUT_MS),
+  );
+  const stored = [new Set(await afterAll(local.exclude(slots, { epoch, horizon }, digestsOf(slots)), calls))];
+  for (const reply of await Promise.allSettled(calls))
+    if (reply.status === 'fulfilled') stored.push(new Set(reply.value.slots));
+  for (const slot of slots)
+    if (stored.filter((each) => each.has(slot)).length < collectorsOf(placement, slot).length)
+      agreed.delete(slot);
 }
 
 /** Waits for the local work even if a call fails, so that none is running when the node stops. */
@@ -81,7 +108,7 @@ async function afterAll<T>(local: Promise<T>, calls: readonly Promise<unknown>[]
 function slotsByPeer({ placement, peer }: Round, slots: readonly Slot[]): [RemotePeer, Slot[]][] {
   const shared = new Map<RemotePeer, Slot[]>();
   for (const slot of slots) {
-    for (const { name, isSelf } of placement.owners(slot)) {
+    for (const { name, isSelf } of collectorsOf(placement, slot)) {
       if (isSelf) continue;
       const link = peer(name);
       if (link === undefined) throw new Error(`no link to the replica ${name}`);

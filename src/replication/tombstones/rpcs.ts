@@ -1,4 +1,5 @@
 /** The peer RPCs of expiry and tombstone GC, from a slot's leader to its other replicas. Each list has one element per slot. */
+import { ABSENCE_LEVEL } from '../../membership/config/feature-level.js';
 import { senderEpoch } from '../../wire/epoch.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
@@ -21,6 +22,13 @@ export const COLLECT = peerRpc('COLLECT', 0x69, {
     ({ slots, digests }) => digests.length === slots.length,
   ),
   reply: recordCount,
+});
+
+/** Comes before COLLECT for slots with an excused owner. The reply lists those whose exclusion is on disk. */
+export const COLLECT_EXCLUDE = peerRpc('COLLECT_EXCLUDE', 0xbe, {
+  level: ABSENCE_LEVEL,
+  request: COLLECT.request,
+  reply: s.map({ slots: round.slots }),
 });
 
 /** A peer without the feature also refuses GC rounds of more than 64 slots, and reads every slot that it collects. */

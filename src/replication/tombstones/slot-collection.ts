@@ -16,6 +16,7 @@ import { assert, definite } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
 import type { DueKey } from '../../storage/due-table.js';
 import { SlotTrees } from '../../storage/slot-trees.js';
+import type { Exclusion } from '../../storage/slot-watermarks.js';
 import { isTombstone, recordTime } from '../../version/record.js';
 import { COUNTER_LIMIT } from '../../version/version.js';
 import type { Parts } from '../replica/local-parts.js';
@@ -25,7 +26,7 @@ import { READS_PER_REQUEST, type SurveyParts, surveySlot } from './slot-survey.j
 export interface SlotCollectionOptions
   extends SurveyParts,
     DueWorkParts,
-    Parts<'clock' | 'trees' | 'gcWatermarks' | 'unsynced'> {
+    Parts<'clock' | 'trees' | 'gcWatermarks' | 'votes'> {
   readonly work: DueWork;
 }
 
@@ -80,13 +81,13 @@ export class SlotCollection {
    * @throws KvError `STORAGE_FAILED`.
    */
   async promise(slots: readonly Slot[], horizon: number): Promise<(Uint8Array | undefined)[]> {
-    const { gcWatermarks, unsynced, committer, clock } = this.#options;
+    const { gcWatermarks, votes, committer, clock } = this.#options;
     for (const slot of slots) gcWatermarks.propose(slot, horizon);
     const { failures } = committer;
     const survey = { tree: new SlotTrees(), reads: 0 };
     const summaries: (Summary | undefined)[] = [];
     for (const slot of slots) {
-      if (unsynced.has(slot)) summaries.push(undefined);
+      if (votes.isSyncing(slot)) summaries.push(undefined);
       else summaries.push(this.#recall(slot, horizon) ?? (await this.#read(slot, horizon, survey)));
     }
     // The summaries include queued writes, which a failure would have lost.
@@ -100,6 +101,30 @@ export class SlotCollection {
   }
 
   /**
+   * Between the phases of a round without an excused owner: stores the exclusion. It must cover every tombstone that an earlier one
+   * covered, so its horizon may not be lower.
+   * @returns the slots for which it is on disk. @throws KvError `STORAGE_FAILED`.
+   */
+  async exclude(
+    slots: readonly Slot[],
+    exclusion: Exclusion,
+    digests: readonly Uint8Array[],
+  ): Promise<Slot[]> {
+    const { gcWatermarks, committer } = this.#options;
+    const { horizon } = exclusion;
+    const { failures } = committer;
+    const stored = slots.filter(
+      (slot, i) =>
+        this.#standingPromise(slot, horizon, digests[i]!) !== undefined &&
+        horizon >= gcWatermarks.exclusion(slot).horizon,
+    );
+    for (const slot of stored) gcWatermarks.exclude(slot, exclusion);
+    await committer.synced();
+    if (committer.failures !== failures) throw storageFailed();
+    return stored;
+  }
+
+  /**
    * Phase 2: removes the tombstones that phase 1 listed. Skips slots that have lost data since, and those whose promise
    * was lost in a restart or replaced by another.
    * @param digests per slot, the digest on which all replicas agreed.
@@ -107,18 +132,23 @@ export class SlotCollection {
    * @throws KvError `STORAGE_FAILED`.
    */
   async collect(slots: readonly Slot[], horizon: number, digests: readonly Uint8Array[]): Promise<number> {
-    const { gcWatermarks, unsynced, replica, work } = this.#options;
+    const { gcWatermarks, replica, work } = this.#options;
     const lists: (readonly DueKey[])[] = [];
     for (const [i, slot] of slots.entries()) {
-      const promised = this.#promised.get(slot);
-      if (promised?.horizon !== horizon || !equalBytes(promised.digest, digests[i]!)) continue;
-      if (unsynced.has(slot)) continue;
+      const promised = this.#standingPromise(slot, horizon, digests[i]!);
+      if (promised === undefined) continue;
       this.#promised.delete(slot);
       if (!gcWatermarks.collect(slot, horizon)) throw storageFailed();
       assert(gcWatermarks.collected(slot) >= horizon, 'the GC watermark rises before tombstones are deleted');
       lists.push(promised.tombstones);
     }
     return work.run(lists.flat(), (key) => replica.maintenance.dropTombstone(key, key.due, key.node) > 0);
+  }
+
+  #standingPromise(slot: Slot, horizon: number, digest: Uint8Array): Promised | undefined {
+    const promised = this.#promised.get(slot);
+    const isSame = promised?.horizon === horizon && equalBytes(promised.digest, digest);
+    return isSame && !this.#options.votes.isSyncing(slot) ? promised : undefined;
   }
 
   #recall(slot: Slot, horizon: number): Summary | undefined {

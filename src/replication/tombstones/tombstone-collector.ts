@@ -13,13 +13,14 @@
  *
  * Safety does not depend on how long a replica is away. Its slots are not collected while it is down, and its digests
  * differ until anti-entropy has repaired it. If a replica crashes before step 3, anti-entropy copies its tombstones
- * back to the others, and a later round removes them.
+ * back to the others, and a later round removes them. `src/docs/outages.md` describes the rounds without an excused replica.
  */
 
 import { definite, messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { majority } from '../../membership/config/cluster-config.js';
+import { ABSENCE_LEVEL } from '../../membership/config/feature-level.js';
 import type { CheckedClock } from '../../membership/time/checked-clock.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
@@ -28,11 +29,18 @@ import type { HybridClock } from '../../version/hybrid-clock.js';
 import { requireEpoch } from '../../wire/epoch.js';
 import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { Coordinator } from '../coordinator.js';
-import { isMoving, type RemotePeer, type ReplicaPeer } from '../peer.js';
+import {
+  collectorsOf,
+  isBehind,
+  isMoving,
+  type Placement,
+  type RemotePeer,
+  type ReplicaPeer,
+} from '../peer.js';
 import { DueWork } from './due-work.js';
 import { Horizon } from './horizon.js';
 import { collectionRound, expiryRound, type Round } from './rounds.js';
-import { COLLECT, COLLECT_PROMISE, EXPIRE_SLOTS, SLOTS_PER_ROUND } from './rpcs.js';
+import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE, EXPIRE_SLOTS, SLOTS_PER_ROUND } from './rpcs.js';
 import { SlotCollection, type SlotCollectionOptions } from './slot-collection.js';
 import { SlotExpiry } from './slot-expiry.js';
 
@@ -70,6 +78,7 @@ export class TombstoneCollector {
   readonly handlers = [
     handle(EXPIRE_SLOTS, (request) => this.onExpire(request)),
     handle(COLLECT_PROMISE, (request) => this.onPromise(request)),
+    handle(COLLECT_EXCLUDE, (request) => this.onExclude(request)),
     handle(COLLECT, (request) => this.onCollect(request)),
   ];
   readonly horizon: Horizon;
@@ -143,9 +152,7 @@ export class TombstoneCollector {
         const count = await expiryRound(round, this.#expiry, expiring, this.#expiredUntilMs());
         this.#expired += count;
       }
-      const slots = takeRound(toCollect).filter((slot) =>
-        placement.owners(slot).every(({ isLive }) => isLive),
-      );
+      const slots = takeRound(toCollect).filter((slot) => awaitedOwner(placement, slot) === undefined);
       if (slots.length === 0 || !isCurrent()) continue;
       for (const slot of slots) this.#backoffUntilMs[slot] = clock.monotonicMs() + BACKOFF_MS;
       const count = await collectionRound(round, this.#collection, slots, this.horizon.current());
@@ -172,20 +179,25 @@ export class TombstoneCollector {
     for (let slot = 0 as Slot; slot < SLOT_COUNT; slot++) {
       if (trees.tombstonesIn(slot) + trees.expiringIn(slot) === 0 || !trees.isBuilt(slot)) continue;
       const owners = placement.owners(slot);
-      if (owners.find(({ isLive }) => isLive)?.isSelf !== true) continue;
+      if (owners.find((owner) => owner.isLive && !isBehind(placement, owner, slot))?.isSelf !== true)
+        continue;
       const records = trees.recordsIn(slot);
       const expired = dueIndex.expiring.countDue(slot, untilMs) ?? records;
       const mayCollect =
         horizon > 0 && nowMs >= this.#backoffUntilMs[slot]! && !this.#collection.isDeferred(slot, horizon);
       const old = mayCollect ? (dueIndex.tombstones.countDue(slot, horizon) ?? records) : 0;
-      // A new owner may hold an old value of a deleted key.
-      if (expired + old === 0 || isMoving(placement, slot)) continue;
-      if (expired > 0) toExpire.push({ slot, records: expired });
-      const absent = owners.find(({ isLive }) => !isLive);
+      if (expired + old === 0) continue;
+      const isStable = !isMoving(placement, slot);
+      if (expired > 0 && (isStable || placement.featureLevel >= ABSENCE_LEVEL))
+        toExpire.push({ slot, records: expired });
+      const absent = awaitedOwner(placement, slot);
       if (absent !== undefined) this.#waitsFor = absent.name;
-      if (old === 0 || absent !== undefined) continue;
+      // A new owner may hold an old value of a deleted key.
+      if (old === 0 || absent !== undefined || !isStable) continue;
       toCollect.push({ slot, records: trees.digestUpTo(slot, horizon) === undefined ? records : old });
-      hasOldPeer ||= owners.some(({ name }) => this.#options.peer(name)?.supports(EXPIRE_SLOTS) === false);
+      hasOldPeer ||= collectorsOf(placement, slot).some(
+        ({ name }) => this.#options.peer(name)?.supports(EXPIRE_SLOTS) === false,
+      );
     }
     // The slots that have waited longest come first.
     toCollect.sort((a, b) => this.#backoffUntilMs[a.slot]! - this.#backoffUntilMs[b.slot]!);
@@ -199,9 +211,11 @@ export class TombstoneCollector {
 
   async onExpire(request: RequestOf<typeof EXPIRE_SLOTS>): Promise<ReplyOf<typeof EXPIRE_SLOTS>> {
     const { slots, untilMs } = request;
-    this.#requireStableOwners(request);
-    const ownMs = this.#options.clock.passedMs() ?? 0;
-    const limits = untilMs.map((ms) => Math.min(ms, ownMs));
+    const { state, clock, votes } = this.#options;
+    requireEpoch(request, state.epoch);
+    const ownMs = clock.passedMs() ?? 0;
+    // A slot that is behind would report the expiry of keys that are long gone.
+    const limits = untilMs.map((ms, i) => (votes.behind.has(slots[i]!) ? 0 : Math.min(ms, ownMs)));
     return { count: await this.#expiry.expire(slots, limits) };
   }
 
@@ -210,6 +224,12 @@ export class TombstoneCollector {
     if (horizon > this.#options.hybridClock.current()) throw malformedRequest(COLLECT_PROMISE);
     this.#requireStableOwners(request);
     return { digests: await this.#collection.promise(slots, horizon) };
+  }
+
+  async onExclude(request: RequestOf<typeof COLLECT_EXCLUDE>): Promise<ReplyOf<typeof COLLECT_EXCLUDE>> {
+    const { epoch, slots, horizon, digests } = request;
+    this.#requireStableOwners(request);
+    return { slots: await this.#collection.exclude(slots, { epoch, horizon }, digests) };
   }
 
   async onCollect(request: RequestOf<typeof COLLECT>): Promise<ReplyOf<typeof COLLECT>> {
@@ -233,6 +253,13 @@ function takeRound(due: DueSlot[]): Slot[] {
   for (let records = 0; count < Math.min(due.length, SLOTS_PER_ROUND) && records < RECORDS_PER_ROUND; count++)
     records += due[count]!.records;
   return due.splice(0, count).map(({ slot }) => slot);
+}
+
+/** An owner without which the slot cannot be collected now. Fewer collectors than a majority could all lack a committed write. */
+function awaitedOwner(placement: Placement, slot: Slot): ReplicaPeer | undefined {
+  const [owners, collectors] = [placement.owners(slot), collectorsOf(placement, slot)];
+  const needed = collectors.length >= majority(owners.length) ? collectors : owners;
+  return needed.find((owner) => !owner.isLive || isBehind(placement, owner, slot));
 }
 
 function hasLiveMajority(owners: readonly ReplicaPeer[]): boolean {

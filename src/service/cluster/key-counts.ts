@@ -144,13 +144,14 @@ export class KeyCounts {
   }
 
   #own(): Uint8Array {
-    const { trees, unsynced, committer, store, dueIndex } = this.#parts;
+    const { trees, votes, committer, store, dueIndex } = this.#parts;
     const bytes = new Uint8Array(COUNT_TABLE_BYTES);
     if (committer.isFailed) return bytes.fill(UNKNOWN_BYTE);
     const view = viewOf(bytes);
     trees.writeLiveCounts(view, UNKNOWN);
-    for (let slot = 0; unsynced.count > 0 && slot < SLOT_COUNT; slot++)
-      if (unsynced.has(slot))
+    const isSyncing = votes.syncingCount > 0;
+    for (let slot = 0; isSyncing && slot < SLOT_COUNT; slot++)
+      if (votes.isSyncing(slot))
         bytes.fill(UNKNOWN_BYTE, slot * SLOT_COUNTS_BYTES, (slot + 1) * SLOT_COUNTS_BYTES);
     // The trees count system keys too, transaction records among them. A corrupt record of one is taken to be live.
     for (const { bytes: key, hashHi, hashLo } of [

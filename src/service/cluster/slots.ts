@@ -37,8 +37,8 @@ export function slotMap(parts: ClusterParts, antiEntropy: AntiEntropy): SlotMap 
   return { node: identity.name, epoch: config.epoch, members, owners, states, moves: slotMoves(slots) };
 }
 
-function stateOf({ unsynced, trees }: ClusterParts, antiEntropy: AntiEntropy, slot: Slot): SlotState {
-  if (unsynced.has(slot)) return 'unsynced';
+function stateOf({ votes, trees }: ClusterParts, antiEntropy: AntiEntropy, slot: Slot): SlotState {
+  if (votes.isSyncing(slot)) return 'unsynced';
   if (!trees.isBuilt(slot)) return 'unbuilt';
   return antiEntropy.differs(slot) ? 'divergent' : 'in_sync';
 }

@@ -8,7 +8,7 @@ import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import { hasSelf } from '../../replication/peer.js';
+import { collectorsOf, hasSelf } from '../../replication/peer.js';
 import { ALL_SLOTS, slotOf } from '../../ring/slot.js';
 import type { Resource } from '../../storage/space.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
@@ -139,11 +139,11 @@ export class Eviction {
     this.#options.memory.isEvicting = this.#state === 'evicting' && this.#resource === 'memory';
   }
 
-  /** Tombstone GC needs every replica of a slot. */
+  /** Tombstone GC needs every replica of a slot that is not excused. */
   #canCollect(): boolean {
     const { placement } = this.#options.coordinator;
     return ALL_SLOTS.every((slot) => {
-      const owners = placement.owners(slot);
+      const owners = collectorsOf(placement, slot);
       return owners.every(({ isLive }) => isLive) || !hasSelf(owners);
     });
   }

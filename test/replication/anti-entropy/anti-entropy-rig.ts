@@ -154,7 +154,14 @@ export class Side implements ExchangePeer {
       isSound,
       epoch: () => this.epoch,
     };
-    this.answers = new AntiEntropyHandlers({ ...this.ports, clock, isRebuilding: () => this.isRebuilding });
+    this.answers = new AntiEntropyHandlers({
+      ...this.ports,
+      clock,
+      votes,
+      hasOldRecords: () => true,
+      placement: () => ({ absences: new Map() }),
+      isRebuilding: () => this.isRebuilding,
+    });
     void engine.open();
     for (const slot of ALL_SLOTS) trees.declareBuilt(slot);
   }

@@ -1,0 +1,42 @@
+/** Builds the two sides of a long outage: excusing an absent member, and this node's own return. */
+import { Excusal } from '../../replication/absence/excusal.js';
+import { MemberReturn } from '../../replication/absence/member-return.js';
+import type { Capacity } from '../../replication/absence/waiting-cost.js';
+import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
+import type { NodeParts, NodePorts } from '../node-parts.js';
+import type { NodeOptions } from '../options.js';
+import type { FailureDetection } from './failure-detection.js';
+
+export interface AbsenceTasks {
+  readonly excusal: Excusal;
+  readonly memberReturn: MemberReturn;
+}
+
+export function absenceTasks(
+  parts: NodeParts,
+  { log, hasher }: NodePorts,
+  options: NodeOptions,
+  tasks: { readonly antiEntropy: AntiEntropy; readonly detection: FailureDetection },
+): AbsenceTasks {
+  const { peers, memory, diskWatch } = parts;
+  const { antiEntropy, detection } = tasks;
+  const capacity = (): Capacity => {
+    const disk = diskWatch.status();
+    const isLow = memory.isLow || (disk !== undefined && disk.state !== 'ok');
+    return { memoryBytes: options.memoryLimitBytes ?? 0, diskBytes: disk?.totalBytes, isLow };
+  };
+  const excusal = new Excusal({
+    ...parts,
+    log,
+    hasher,
+    capacity,
+    afterMs: options.excuseAfterMs ?? 0,
+    bytesMax: options.excuseAboveBytes,
+    peer: (name) => peers.get(name),
+    isDown: (name) => detection.view(name)?.state === 'faulty' || peers.get(name)?.hasFailedStorage === true,
+  });
+  return {
+    excusal,
+    memberReturn: new MemberReturn({ ...parts, log, antiEntropy, peers: () => peers.links() }),
+  };
+}

@@ -1,0 +1,120 @@
+/** Excuses a member that has held up tombstone GC for long, once waiting is expensive (`src/docs/outages.md`). */
+import { messageOf } from '../../base/errors.js';
+import type { Agreement } from '../../membership/agreement.js';
+import { isUnfinished } from '../../membership/changes/rebalancing.js';
+import type { ClusterState } from '../../membership/cluster-state.js';
+import { isExcused, isExcusedIn } from '../../membership/config/absence.js';
+import { excuse } from '../../membership/config/absence-changes.js';
+import { holdersOf, type Member, majority, memberNamed } from '../../membership/config/cluster-config.js';
+import { partOf } from '../../membership/config/move.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { ALL_SLOTS } from '../../ring/slot.js';
+import { COUNTER_LIMIT } from '../../version/version.js';
+import type { Coordinator } from '../coordinator.js';
+import type { Hints } from '../hints/hints.js';
+import { isMoving, type ReplicaPeer } from '../peer.js';
+import type { Parts } from '../replica/local-parts.js';
+import { type Backlog, type Capacity, isExpensive } from './waiting-cost.js';
+
+export interface ExcusalOptions extends Parts<'clock' | 'log' | 'hasher' | 'trees' | 'gcWatermarks'> {
+  readonly state: ClusterState;
+  readonly agreement: Pick<Agreement, 'change'>;
+  readonly coordinator: Pick<Coordinator, 'placement'>;
+  readonly hints: Hints;
+  readonly peer: (name: string) => ReplicaPeer | undefined;
+  /** Whether the member is faulty, or its storage has failed. */
+  readonly isDown: (name: string) => boolean;
+  readonly capacity: () => Capacity;
+  /** How long a member must have been absent; 0 for never. */
+  readonly afterMs: number;
+  readonly bytesMax: number | undefined;
+}
+
+const CHECK_MS = 1000;
+
+export class Excusal {
+  readonly #options: ExcusalOptions;
+  /** By identity. It counts down while the member is present, so that the absences of a crash loop add up. */
+  #absentMs = new Map<string, number>();
+  #checkedMs = 0;
+  #proposal: Promise<void> | undefined;
+
+  constructor(options: ExcusalOptions) {
+    this.#options = options;
+  }
+
+  onTick(nowMs: number): void {
+    const { state, peer, isDown, afterMs } = this.#options;
+    if (afterMs === 0 || state.config === undefined || nowMs < this.#checkedMs + CHECK_MS) return;
+    // A stall of this node says nothing about the others.
+    const elapsedMs = Math.min(nowMs - this.#checkedMs, 2 * CHECK_MS);
+    this.#checkedMs = nowMs;
+    const before = this.#absentMs;
+    this.#absentMs = new Map();
+    for (const member of holdersOf(state.config)) {
+      const link = peer(member.name);
+      if (link === undefined || isExcused(member.absence)) continue;
+      const isAbsent = link.isLive ? link.shortage !== undefined : isDown(member.name);
+      const absentMs = (before.get(member.identity) ?? 0) + (isAbsent ? elapsedMs : -elapsedMs);
+      if (absentMs > 0) this.#absentMs.set(member.identity, Math.min(absentMs, afterMs));
+      if (absentMs >= afterMs && this.#proposal === undefined) this.#consider(member, link);
+    }
+  }
+
+  async stop(): Promise<void> {
+    await this.#proposal;
+  }
+
+  #consider(member: Member, link: ReplicaPeer): void {
+    const { state, capacity, bytesMax } = this.#options;
+    // A mark would suspend the move that may give a full member room.
+    if (link.isLive && member.absence === undefined && isUnfinished(state.config!)) return;
+    const backlog = this.#backlogFor(member, link);
+    // A full member still votes, which is worth more than a few tombstones.
+    const room = { ...capacity(), ...(link.isLive && { isLow: false }) };
+    if (!isExpensive(backlog, room, bytesMax) || !this.#canServeWithout(link)) return;
+    this.#proposal = this.#propose(member, backlog).finally(() => {
+      this.#proposal = undefined;
+    });
+  }
+
+  #backlogFor({ identity, absence }: Member, link: ReplicaPeer): Backlog {
+    const { coordinator, trees, gcWatermarks, hints, afterMs } = this.#options;
+    const { placement } = coordinator;
+    let tombstones = 0;
+    for (const slot of ALL_SLOTS) {
+      const isNeeded = placement.owners(slot).includes(link) || isMoving(placement, slot);
+      // A member that runs takes part in the rounds, and holds up only those that keep failing.
+      const failingMs = (gcWatermarks.proposed(slot) - gcWatermarks.collected(slot)) / COUNTER_LIMIT;
+      if (isNeeded && !isExcusedIn(absence, partOf(slot)) && (!link.isLive || failingMs >= afterMs))
+        tombstones += trees.tombstonesIn(slot);
+    }
+    return { tombstones, hints: hints.store.find(identity)?.hints ?? 0 };
+  }
+
+  /** A node that is cut off takes all others for absent, and its proposal could be chosen when the network heals. */
+  #canServeWithout(link: ReplicaPeer): boolean {
+    const { placement } = this.#options.coordinator;
+    const counts = (owner: ReplicaPeer): boolean =>
+      owner !== link && owner.isLive && (!link.isLive || owner.shortage === undefined);
+    return [...new Set(ALL_SLOTS.map((slot) => placement.owners(slot)))].every(
+      (owners) => !owners.includes(link) || owners.filter(counts).length >= majority(owners.length),
+    );
+  }
+
+  async #propose(member: Member, backlog: Backlog): Promise<void> {
+    const { agreement, hasher, log, clock } = this.#options;
+    try {
+      const chosen = await agreement.change((config) => excuse(config, member, hasher));
+      if (!isExcused(memberNamed(chosen, member.name)?.absence)) return;
+      this.#absentMs.delete(member.identity);
+      log.warn('excused an absent member: tombstones are collected without it', {
+        member: member.name,
+        ...backlog,
+      });
+    } catch (error) {
+      crashOnAssertion(clock, error);
+      log.debug('cannot excuse an absent member yet', { member: member.name, error: messageOf(error) });
+    }
+  }
+}

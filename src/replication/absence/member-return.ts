@@ -1,0 +1,178 @@
+/**
+ * Takes this member from its absence mark back to voting (`src/docs/outages.md`). It resyncs a few parts at a time, so that the
+ * others keep collecting in the rest. The mark holds all progress.
+ */
+import { messageOf } from '../../base/errors.js';
+import type { NodeStatus } from '../../base/node-status.js';
+import type { Agreement } from '../../membership/agreement.js';
+import type { ClusterState } from '../../membership/cluster-state.js';
+import { type Absence, isBehindIn } from '../../membership/config/absence.js';
+import { advanceReturn, clearAbsence } from '../../membership/config/absence-changes.js';
+import { hasPart, otherParts, partOf, partsOf } from '../../membership/config/move.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
+import { StopSignal } from '../../scheduling/stop-signal.js';
+import type { Coordinator } from '../coordinator.js';
+import { isReplicaOf, keepsSlot, type Placement } from '../peer.js';
+import type { Parts } from '../replica/local-parts.js';
+import { Resync, type ResyncOptions } from './resync.js';
+
+export interface MemberReturnOptions
+  extends ResyncOptions,
+    Parts<'votes' | 'promises' | 'accepted' | 'trees'> {
+  readonly state: ClusterState;
+  readonly agreement: Pick<Agreement, 'change'>;
+  readonly coordinator: Pick<Coordinator, 'placement' | 'rewrite'>;
+}
+
+/** After a step that was faster than this, the next takes twice as many parts. */
+const STEP_MS = 2000;
+/** The pauses between the attempts at one step. A source may need a moment to adopt the configuration. */
+const RETRY_MS = [50, 250, 1000];
+/** Steps without progress pause for up to this long, because each changes the configuration. A new link ends the pause. */
+const PAUSE_MS_MAX = 30_000;
+
+export class MemberReturn {
+  readonly #options: MemberReturnOptions;
+  readonly #stopSignal: StopSignal;
+  #hasEntered = false;
+  #running: Promise<void> | undefined;
+  #partsPerStep = 1;
+  #lastPart = -1;
+  #failedSteps = 0;
+  #notBeforeMs = 0;
+  #problem = '';
+
+  constructor(options: MemberReturnOptions) {
+    this.#options = options;
+    this.#stopSignal = new StopSignal(options.clock);
+  }
+
+  /** Withholds the vote on the slots that are behind. Call it before the placement takes effect. */
+  enter(placement: Placement): void {
+    const { state, votes, promises, accepted, log } = this.#options;
+    const absence = state.me?.absence;
+    // After a restart, any slot may have been resynced just before.
+    const wereBehind = this.#hasEntered ? votes.behind.slots() : ALL_SLOTS;
+    const wasVoting = votes.behind.count === 0;
+    this.#hasEntered = true;
+    votes.behind.clear();
+    if (absence === undefined) return;
+    for (const slot of ALL_SLOTS)
+      if (isBehindIn(absence, partOf(slot)) && isReplicaOf(placement, slot)) votes.behind.add(slot);
+    promises.onVotingStarted(new Set(wereBehind.filter((slot) => !votes.behind.has(slot))), accepted.time);
+    if (wasVoting && votes.behind.count > 0)
+      log.warn('this node was excused in its absence: excluded from quorums until it has resynced');
+  }
+
+  onTick(nowMs: number): void {
+    if (this.#running !== undefined || nowMs < this.#notBeforeMs || this.#absence() === undefined) return;
+    this.#running = this.#run()
+      .catch((error: unknown) => {
+        crashOnAssertion(this.#options.clock, error);
+        this.#onProblem(messageOf(error));
+      })
+      .finally(() => {
+        this.#running = undefined;
+      });
+  }
+
+  onLinkUp(): void {
+    this.#failedSteps = this.#notBeforeMs = 0;
+  }
+
+  async stop(): Promise<void> {
+    this.#stopSignal.stop();
+    await this.#running;
+  }
+
+  /** Progress for the node status; undefined if no slot is behind. */
+  status(): NodeStatus['sync'] {
+    const { votes, coordinator } = this.#options;
+    if (votes.behind.count === 0) return undefined;
+    const slots = ALL_SLOTS.filter((slot) => isReplicaOf(coordinator.placement, slot)).length;
+    const error = this.#problem === '' ? '' : `; last error: ${this.#problem}`;
+    return {
+      slotsLeft: votes.behind.count,
+      slots,
+      etaMs: null,
+      problem: `resyncing after a long absence${error}`,
+    };
+  }
+
+  /** This member's mark, if it can work on that now. */
+  #absence(): Absence | undefined {
+    const { state, coordinator, committer, votes } = this.#options;
+    const isReady = coordinator.placement.epoch === state.epoch && votes.isConfirmed && !committer.isFailed;
+    return isReady && !this.#stopSignal.isStopped ? state.me?.absence : undefined;
+  }
+
+  async #run(): Promise<void> {
+    const { agreement, state, promises, coordinator, clock } = this.#options;
+    for (let absence = this.#absence(); absence !== undefined; absence = this.#absence()) {
+      const from = absence;
+      for (const key of promises.nonVotingKeys()) coordinator.rewrite(key);
+      if (from.behindSince.every((since) => since === 0)) return this.#finish(from);
+      const resynced = from.returning === 0 ? 0 : await this.#resync(from);
+      if (this.#stopSignal.isStopped) return;
+      const hasFailed = from.returning !== 0 && resynced === 0;
+      const returning = hasFailed ? 0 : this.#nextParts(from, resynced);
+      if (hasFailed)
+        this.#notBeforeMs = clock.monotonicMs() + Math.min(PAUSE_MS_MAX, 250 * 2 ** this.#failedSteps++);
+      await agreement.change((config) =>
+        advanceReturn(config, state.identity.name, from, { resynced, returning }),
+      );
+      if (hasFailed || state.me?.absence?.epoch === from.epoch) return;
+    }
+  }
+
+  /** @returns the parts that are complete. */
+  async #resync(absence: Absence): Promise<number> {
+    const { votes, clock } = this.#options;
+    const startedMs = clock.monotonicMs();
+    const slots = votes.behind.slots().filter((slot) => hasPart(absence.returning, partOf(slot)));
+    const resync = new Resync(this.#options, absence, slots);
+    let left = await resync.attempt();
+    for (const pauseMs of RETRY_MS) {
+      if (left.length === 0 || this.#stopSignal.isStopped) break;
+      await this.#stopSignal.sleep(pauseMs);
+      left = await resync.attempt();
+    }
+    const parts = partsOf(absence.returning).length;
+    this.#partsPerStep = clock.monotonicMs() - startedMs < STEP_MS ? 2 * parts : Math.ceil(parts / 2);
+    const resynced = absence.returning & ~maskOf(left.map(partOf));
+    if (resynced !== 0) this.#failedSteps = 0;
+    this.#onProblem(left.length === 0 ? '' : resync.problem);
+    return resynced;
+  }
+
+  /** The parts take turns, so that one which keeps failing does not hold up the rest. */
+  #nextParts(absence: Absence, resynced: number): number {
+    const behind = partsOf(otherParts(resynced)).filter((part) => isBehindIn(absence, part));
+    const next = [...behind.filter((part) => part > this.#lastPart), ...behind].slice(0, this.#partsPerStep);
+    this.#lastPart = next.at(-1) ?? -1;
+    return maskOf(next);
+  }
+
+  /** The mark stays while a restart must know of non-voting keys, and while a suspended move could pick up this node's old copies. */
+  async #finish(absence: Absence): Promise<void> {
+    const { agreement, state, promises, coordinator, trees, committer, log } = this.#options;
+    const hasOldCopy = (slot: Slot): boolean =>
+      !keepsSlot(coordinator.placement, slot) && (!trees.isBuilt(slot) || trees.recordsIn(slot) > 0);
+    if (promises.slotsWithNonVotingKeys.size > 0 || ALL_SLOTS.some(hasOldCopy)) return;
+    await committer.synced();
+    await agreement.change((config) => clearAbsence(config, state.identity.name, absence));
+    this.#partsPerStep = 1;
+    if (state.me?.absence === undefined) log.info('resync complete: this node votes again');
+  }
+
+  #onProblem(problem: string): void {
+    if (problem !== this.#problem && problem !== '')
+      this.#options.log.info('the resync will retry a step', { problem });
+    this.#problem = problem;
+  }
+}
+
+function maskOf(parts: readonly number[]): number {
+  return parts.reduce((mask, part) => mask | (1 << part), 0);
+}

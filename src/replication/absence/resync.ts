@@ -1,0 +1,135 @@
+/**
+ * Makes slots in which this member is behind fit to vote: copies each from one other owner, and drops the records whose tombstones
+ * were collected meanwhile (`src/docs/outages.md`). `member-return.ts` chooses the slots.
+ */
+import { nearestFirst } from '../../base/distance.js';
+import { definite, messageOf } from '../../base/errors.js';
+import type { Absence } from '../../membership/config/absence.js';
+import { partOf } from '../../membership/config/move.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import type { Slot } from '../../ring/slot.js';
+import type { Exclusion } from '../../storage/slot-watermarks.js';
+import { COPY } from '../anti-entropy/exchange.js';
+import type { ResyncOptions as ExchangeRules } from '../anti-entropy/key-comparison.js';
+import type { AntiEntropy } from '../anti-entropy/schedule.js';
+import type { Coordinator } from '../coordinator.js';
+import { holders, isBehind, type RemotePeer, type ReplicaPeer } from '../peer.js';
+import { type RecoveryReports, requestReports } from '../recovery/recovery-reports.js';
+import type { Parts } from '../replica/local-parts.js';
+
+export interface ResyncOptions
+  extends Parts<'clock' | 'log' | 'committer' | 'gcWatermarks' | 'unsynced' | 'space'> {
+  readonly coordinator: Pick<Coordinator, 'placement'>;
+  readonly antiEntropy: Pick<AntiEntropy, 'exchange'>;
+  readonly peers: () => Iterable<RemotePeer>;
+  readonly beforeDrop?: ExchangeRules['beforeDrop'];
+}
+
+/** The resync of some slots under one mark. */
+export class Resync {
+  /** Why a slot is left. */
+  problem = 'no other replica is reachable';
+  readonly #options: ResyncOptions;
+  readonly #absence: Absence;
+  readonly #left: Set<Slot>;
+  /** The peers that have reported a slot as lost. */
+  readonly #lost = new Map<Slot, readonly ReplicaPeer[]>();
+  readonly #failures: number;
+
+  constructor(options: ResyncOptions, absence: Absence, slots: readonly Slot[]) {
+    this.#options = options;
+    this.#absence = absence;
+    this.#left = new Set(slots);
+    this.#failures = options.committer.failures;
+  }
+
+  /**
+   * Asks each live source once. It can be called again for the rest.
+   * @returns the slots that are left. The others are on disk. @throws KvError `STORAGE_FAILED`.
+   */
+  async attempt(): Promise<Slot[]> {
+    const { peers, clock, committer } = this.#options;
+    for (const peer of nearestFirst(peers())) {
+      const slots = [...this.#left].filter((slot) => this.#sourcesOf(slot).includes(peer));
+      if (!peer.isLive || slots.length === 0) continue;
+      await this.#resyncFrom(peer, slots).catch((error: unknown) => {
+        crashOnAssertion(clock, error);
+        this.problem = `${peer.name}: ${messageOf(error)}`;
+      });
+    }
+    this.#keepLastCopies();
+    await committer.synced();
+    if (committer.failures !== this.#failures)
+      throw definite('STORAGE_FAILED', 'storage failed during the resync');
+    return [...this.#left];
+  }
+
+  /** The time up to which a record that the source lacks is dead. An exclusion from before this absence proves nothing. */
+  deadUpTo(slot: Slot, { epoch, horizon }: Exclusion): number {
+    return epoch >= this.#absence.behindSince[partOf(slot)]! ? horizon : 0;
+  }
+
+  #sourcesOf(slot: Slot): readonly ReplicaPeer[] {
+    const { placement } = this.#options.coordinator;
+    return holders(placement, slot).filter((peer) => !isBehind(placement, peer, slot));
+  }
+
+  async #resyncFrom(peer: RemotePeer, slots: readonly Slot[]): Promise<void> {
+    const reports = await requestReports(peer, this.#absence.epoch, slots);
+    const deadUpTo = new Map<Slot, number>();
+    for (const slot of slots) {
+      const time = this.deadUpTo(slot, reports.exclusionOf(slot));
+      if (reports.reportOn(slot) === 'lost') this.#lost.set(slot, [...(this.#lost.get(slot) ?? []), peer]);
+      else if (time > 0) deadUpTo.set(slot, time);
+      // Nothing was collected without this member, so it is merely stale.
+      else this.#left.delete(slot);
+    }
+    if (deadUpTo.size > 0) await this.#copy(peer, deadUpTo, reports);
+  }
+
+  async #copy(
+    peer: RemotePeer,
+    deadUpTo: ReadonlyMap<Slot, number>,
+    reports: RecoveryReports,
+  ): Promise<void> {
+    const { antiEntropy, gcWatermarks, unsynced, space, beforeDrop } = this.#options;
+    for (const [slot, time] of deadUpTo) {
+      gcWatermarks.propose(slot, time);
+      if (unsynced.has(slot)) gcWatermarks.reopen(slot);
+    }
+    const exchange = (dropsOnly: boolean) =>
+      antiEntropy.exchange(peer, [...deadUpTo.keys()], {
+        ...COPY,
+        bulkCopy: !dropsOnly,
+        task: 'rebuild',
+        deadUpTo,
+        resync: { dropsOnly, beforeDrop },
+      });
+    // A copy ends at the first refused record, before it has dropped the ones that take the room.
+    if (space.shortage !== undefined) await exchange(true);
+    const { completed, problem } = await exchange(false);
+    for (const slot of completed) {
+      gcWatermarks.collect(slot, reports.deadUpTo.get(slot) ?? 0);
+      gcWatermarks.inherit(
+        slot,
+        Math.max(reports.watermarkOf(slot), deadUpTo.get(slot)!),
+        reports.exclusionOf(slot),
+      );
+      this.#left.delete(slot);
+    }
+    if (completed.length < deadUpTo.size)
+      this.problem = `${peer.name}: ${problem ?? 'a record is corrupt, or could not be transferred'}`;
+  }
+
+  /** The others wait for this member's copy of these slots, so it cannot wait for theirs. */
+  #keepLastCopies(): void {
+    const slots = [...this.#left].filter((slot) =>
+      this.#sourcesOf(slot).every((peer) => this.#lost.get(slot)?.includes(peer)),
+    );
+    if (slots.length === 0) return;
+    for (const slot of slots) this.#left.delete(slot);
+    const message =
+      'all other replicas lost their data while this node was excused, so deleted keys may return';
+    this.#options.log.error(message, { slots: slots.length });
+  }
+}

@@ -1,0 +1,35 @@
+/** What it costs a node to wait for an absent member, and whether that is too much. */
+
+/** What the node keeps only for the member. */
+export interface Backlog {
+  readonly tombstones: number;
+  readonly hints: number;
+}
+
+export interface Capacity {
+  /** 0 without a limit. */
+  readonly memoryBytes: number;
+  /** Undefined if it is unknown. */
+  readonly diskBytes: number | undefined;
+  /** Memory or disk is running out. This also covers long keys, which cost more than the estimates. */
+  readonly isLow: boolean;
+}
+
+/** Estimates for keys of 30 bytes. */
+const TOMBSTONE_MEMORY_BYTES = 110;
+const HINT_MEMORY_BYTES = 45;
+const ENTRY_DISK_BYTES = 100;
+const SHARE_MAX = 1 / 16;
+const MEMORY_BYTES_WITHOUT_LIMIT = 64 * 1024 * 1024;
+
+export function memoryBytesOf({ tombstones, hints }: Backlog): number {
+  return tombstones * TOMBSTONE_MEMORY_BYTES + hints * HINT_MEMORY_BYTES;
+}
+
+/** @param bytesMax replaces the share of the memory. */
+export function isExpensive(backlog: Backlog, capacity: Capacity, bytesMax?: number): boolean {
+  const { memoryBytes, diskBytes = Infinity, isLow } = capacity;
+  const entries = backlog.tombstones + backlog.hints;
+  if (entries * ENTRY_DISK_BYTES > (isLow ? 0 : diskBytes * SHARE_MAX)) return true;
+  return memoryBytesOf(backlog) > (bytesMax ?? (memoryBytes * SHARE_MAX || MEMORY_BYTES_WITHOUT_LIMIT));
+}
