@@ -73,6 +73,7 @@ export interface ReplicaRig {
   readonly trees: SlotTrees;
   readonly dueIndex: DueIndex;
   readonly unsynced: NonVotingSlots;
+  readonly votes: Votes;
   readonly incoming: NonVotingSlots;
   readonly gcWatermarks: SlotWatermarks;
   readonly promises: KeyPromises;
@@ -161,6 +162,7 @@ export async function replicaRig(
     committer,
     replica,
     unsynced,
+    votes,
     incoming,
     gcWatermarks,
     promises,
