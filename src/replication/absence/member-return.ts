@@ -31,6 +31,8 @@ const STEP_MS = 2000;
 const RETRY_MS = [50, 250, 1000];
 /** Steps without progress pause for up to this long, because each changes the configuration. A new link ends the pause. */
 const PAUSE_MS_MAX = 30_000;
+/** A full member learns of its excusal at once. If it also returned at once, the others would have collected nothing. */
+const FULL_WAIT_MS = 30_000;
 
 export class MemberReturn {
   readonly #options: MemberReturnOptions;
@@ -41,6 +43,7 @@ export class MemberReturn {
   #lastPart = -1;
   #failedSteps = 0;
   #notBeforeMs = 0;
+  #excusedMs = -Infinity;
   #problem = '';
 
   constructor(options: MemberReturnOptions) {
@@ -50,23 +53,25 @@ export class MemberReturn {
 
   /** Withholds the vote on the slots that are behind. Call it before the placement takes effect. */
   enter(placement: Placement): void {
-    const { state, votes, promises, accepted, log } = this.#options;
+    const { state, votes, promises, accepted, log, clock } = this.#options;
     const absence = state.me?.absence;
     // After a restart, any slot may have been resynced just before.
     const wereBehind = this.#hasEntered ? votes.behind.slots() : ALL_SLOTS;
-    const wasVoting = votes.behind.count === 0;
+    const behindBefore = votes.behind.count;
     this.#hasEntered = true;
     votes.behind.clear();
     if (absence === undefined) return;
     for (const slot of ALL_SLOTS)
       if (isBehindIn(absence, partOf(slot)) && isReplicaOf(placement, slot)) votes.behind.add(slot);
     promises.onVotingStarted(new Set(wereBehind.filter((slot) => !votes.behind.has(slot))), accepted.time);
-    if (wasVoting && votes.behind.count > 0)
+    if (votes.behind.count > behindBefore) this.#excusedMs = clock.monotonicMs();
+    if (behindBefore === 0 && votes.behind.count > 0)
       log.warn('this node was excused in its absence: excluded from quorums until it has resynced');
   }
 
   onTick(nowMs: number): void {
     if (this.#running !== undefined || nowMs < this.#notBeforeMs || this.#absence() === undefined) return;
+    if (this.#options.space.shortage !== undefined && nowMs < this.#excusedMs + FULL_WAIT_MS) return;
     this.#running = this.#run()
       .catch((error: unknown) => {
         crashOnAssertion(this.#options.clock, error);
