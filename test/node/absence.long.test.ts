@@ -211,6 +211,27 @@ t.test('a running move is suspended, and its copies do not bring keys back', asy
   }
 });
 
+t.test('a corrupt record on the only source blocks its part until the others are removed', async (t) => {
+  const { cluster, outage, start, read, write, status } = await filled();
+  await outage();
+  const [key, ...others] = DELETED as [string, ...string[]];
+  await write([key], 'again');
+  await cluster.stop('a');
+  cluster.disk('a').corrupt(cluster.engineKey(key), 18);
+  cluster.loseDisk('b');
+  await start('a', 'b', 'c');
+  await cluster.run(40_000);
+  t.hasStrict((await status('c')).sync, { slotsLeft: 256 });
+  t.matchStrict((await status('c')).sync?.problem, /corrupt/);
+  t.strictSame(await read('c', [key]), ['error']);
+  for (const name of 'bc') cluster.crash(name);
+  await cluster.run(10_000);
+  t.equal(await cluster.change('a', 'remove', { names: ['b', 'c'], acceptLoss: true, force: true }), 'done');
+  await cluster.settled();
+  await write([key]);
+  t.strictSame(await read('a', [key, ...others, ...KEPT, ...ADDED]), EXPECTED);
+});
+
 t.test('an excused member is removed', async (t) => {
   const { cluster, outage, start, read } = await filled();
   await outage();
