@@ -109,13 +109,17 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     hasQuorumWithRoom: (slot) => hasQuorumWithRoom(coordinator.placement, slot),
     onCorrupt: (key, bound) => recovery.onFound(key, bound),
     onStored: (key) => recovery.onStored(key),
-    onExpired: (key, time, from, seq) => node.background()?.expiryReports.onExpired(key, time, from, seq),
+    onExpired: (key, time, from, seq) => {
+      hints.store.onExpired(key);
+      node.background()?.expiryReports.onExpired(key, time, from, seq);
+    },
     onContention: (key) => coordinator.noteContention(key),
     onAbandoned: (key) => coordinator.rewrite(key),
   });
   const heldVersions = new HeldVersions(held);
   const self = new SelfPeer(options.name, options.listen, replica);
-  const hints = new Hints(new HintStore({ engine, committer, hasher, hintsMax: options.hintsMax }));
+  const { hintsMax, memoryLimitBytes } = options;
+  const hints = new Hints(new HintStore({ engine, committer, hasher, space, hintsMax, memoryLimitBytes }));
   const limitBytes = options.memoryLimitBytes ?? 0;
   const placement = (): Placement => coordinator.placement;
   const fetcher = new PageFetcher({ ...held, clock, roundTrips, placement });

@@ -7,8 +7,8 @@
  * costs only a lookup. Of two keys with the same 64-bit hash, only one is hinted. A target is the *identity* of a data
  * directory, not a node name: a node that returns without its data is a different target.
  *
- * Above `hintsMax`, a new hint is dropped and counted, and its (target, slot) is persistently marked as unsynced. An
- * anti-entropy exchange of the whole slot then finds the difference.
+ * At the limit, or during a shortage, a new hint is dropped and counted, and its (target, slot) is persistently marked as
+ * unsynced. An anti-entropy exchange of the whole slot then finds the difference.
  *
  * States: created → loaded (stored hints have been read) → unloaded (storage has failed) → loaded …
  */
@@ -19,9 +19,14 @@ import type { Work } from '../scheduling/scheduler.js';
 import type { GroupCommitter } from './group-committer.js';
 import { HintHashes } from './hint-hashes.js';
 import { hintKey, hintPrefix, hintRange, parseHintKey } from './keyspace.js';
+import type { Space } from './space.js';
 
-/** Limit across all targets: about 15 MB of memory. */
+/** Limit across all targets. */
 export const HINTS_MAX_DEFAULT = 1_000_000;
+/** About what a hint takes in `hint-hashes.ts` and in the engine's key index. */
+export const HINT_MEMORY_BYTES = 45;
+/** The share of the node's memory limit for hints. */
+const MEMORY_SHARE = 1 / 16;
 /** Entries loaded or dropped per step. */
 const CHUNK = 256;
 const EMPTY = new Uint8Array(0);
@@ -69,6 +74,9 @@ export interface HintStoreOptions {
   readonly hasher: KeyHasher;
   /** Limit across all targets. Default: {@link HINTS_MAX_DEFAULT}. */
   readonly hintsMax?: number | undefined;
+  /** The node's limit, which can lower `hintsMax`. 0 or absent: none. */
+  readonly memoryLimitBytes?: number | undefined;
+  readonly space?: Pick<Space, 'shortage'>;
 }
 
 export class HintStore {
@@ -76,6 +84,7 @@ export class HintStore {
   readonly #committer: GroupCommitter;
   readonly #hasher: KeyHasher;
   readonly #hintsMax: number;
+  readonly #space: HintStoreOptions['space'];
   readonly #targets = new Map<string, HintTarget>();
   #count = 0;
   #isLoaded = false;
@@ -86,7 +95,9 @@ export class HintStore {
     this.#engine = options.engine;
     this.#committer = options.committer;
     this.#hasher = options.hasher;
-    this.#hintsMax = options.hintsMax ?? HINTS_MAX_DEFAULT;
+    this.#space = options.space;
+    const fitting = Math.floor(((options.memoryLimitBytes || Infinity) * MEMORY_SHARE) / HINT_MEMORY_BYTES);
+    this.#hintsMax = Math.min(options.hintsMax ?? HINTS_MAX_DEFAULT, fitting);
   }
 
   /** Hints across all targets. */
@@ -110,17 +121,15 @@ export class HintStore {
   /**
    * Records that a target has missed the newest record of a key. Call it before queueing the record, so that the hint
    * reaches the log no later than the record.
-   * @returns false if no hint was stored, because storage has failed or the limit is reached.
+   * @returns false if no hint was stored, because storage has failed or there is no room.
    */
   add(identity: string, key: HintedKey): boolean {
     const target = this.#target(identity);
     const { hashHi, hashLo } = key;
-    if (target.hashes.has(hashHi, hashLo)) {
-      if (target.sending.size > 0) this.#markRewritten(target, hashHi, hashLo);
-      return true;
-    }
+    if (target.sending.size > 0) this.#markRewritten(target, hashHi, hashLo);
+    if (target.hashes.has(hashHi, hashLo)) return true;
     const slot = slotOf(hashHi);
-    if (this.#count >= this.#hintsMax) return this.#drop(target, slot);
+    if (this.#count >= this.#hintsMax || this.#space?.shortage !== undefined) return this.#drop(target, slot);
     const { bytes, start, length } = key;
     if (this.#committer.put(hintKey(target.prefix, slot, bytes, start, length), EMPTY) === 0) return false;
     this.#remember(target, hashHi, hashLo);
@@ -143,14 +152,24 @@ export class HintStore {
    */
   end(target: HintTarget, key: HintedKey, isDone: boolean): void {
     if (!this.#isCurrent(target)) return;
-    const { hashHi, hashLo, bytes, start, length } = key;
-    const id = hashId(hashHi, hashLo);
+    const id = hashId(key.hashHi, key.hashLo);
     const wasWritten = target.sending.get(id);
     target.sending.delete(id);
-    if (!isDone || wasWritten !== false) return;
+    if (isDone && wasWritten === false) this.#delete(target, key);
+  }
+
+  /** Deletes the hints for a key that has expired. If a target holds an older value, anti-entropy replaces that. */
+  onExpired(key: HintedKey): void {
+    // A load in progress could bring the hash back without its stored hint.
+    if (this.#count === 0 || !this.#isLoaded) return;
+    for (const target of this.#targets.values()) this.#delete(target, key);
+  }
+
+  #delete(target: HintTarget, { hashHi, hashLo, bytes, start, length }: HintedKey): void {
+    if (!target.hashes.has(hashHi, hashLo)) return;
     const slot = slotOf(hashHi);
     if (this.#committer.delete(hintKey(target.prefix, slot, bytes, start, length)) === 0) return;
-    if (!target.hashes.delete(hashHi, hashLo)) return;
+    target.hashes.delete(hashHi, hashLo);
     this.#count--;
   }
 
@@ -173,7 +192,7 @@ export class HintStore {
 
   /** Marks a slot as needing a full anti-entropy exchange with the target. */
   markUnsynced(target: HintTarget, slot: Slot): void {
-    if (target.unsynced.has(slot)) return;
+    if (target.unsynced.has(slot) || !this.#isCurrent(target)) return;
     if (this.#committer.put(hintKey(target.prefix, slot, EMPTY, 0, 0), EMPTY) !== 0)
       target.unsynced.add(slot);
   }
@@ -204,17 +223,19 @@ export class HintStore {
     this.#isLoaded = generation === this.#generation;
   }
 
-  /** Deletes all hints for a target that no longer exists. */
+  /** Deletes all hints for a target. Its identity may become a new target meanwhile, whose hints stay. */
   async dropTarget(target: HintTarget, isStopped: () => boolean, pace?: Pace): Promise<void> {
     const generation = this.#generation;
     this.#count -= target.hints;
     this.#targets.delete(target.identity);
+    // An iterator does not see queued hints.
+    if (!(await this.#committer.whenCommitted())) return;
     const iterator = this.iterate(target);
     try {
       for (let entries: EngineEntry[]; ; ) {
         entries = await iterator.next(CHUNK);
         if (isStopped() || generation !== this.#generation) return;
-        for (const [engineKey] of entries) this.#committer.delete(engineKey);
+        for (const [engineKey] of entries) if (!this.#isInUse(engineKey)) this.#committer.delete(engineKey);
         if (entries.length < CHUNK) return;
         await pace?.({ read: CHUNK });
       }
@@ -245,6 +266,16 @@ export class HintStore {
 
   #isCurrent(target: HintTarget): boolean {
     return this.#targets.get(target.identity) === target;
+  }
+
+  /** Whether a current target has this stored hint or marker. */
+  #isInUse(engineKey: Uint8Array): boolean {
+    const parsed = parseHintKey(engineKey);
+    const target = parsed && this.#targets.get(parsed.identity);
+    if (parsed === undefined || target === undefined) return false;
+    if (parsed.key.length === 0) return target.unsynced.has(parsed.slot);
+    const { hashHi, hashLo } = this.#hashed(parsed.key);
+    return target.hashes.has(hashHi, hashLo);
   }
 
   #remember(target: HintTarget, hashHi: number, hashLo: number): void {

@@ -6,7 +6,7 @@ import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
 import { type Slot, slotOf } from '../../src/ring/slot.js';
 import { GroupCommitter } from '../../src/storage/group-committer.js';
 import { HintHashes } from '../../src/storage/hint-hashes.js';
-import { type HintedKey, HintStore } from '../../src/storage/hint-store.js';
+import { HINT_MEMORY_BYTES, type HintedKey, HintStore } from '../../src/storage/hint-store.js';
 import { hintKey, hintPrefix, parseHintKey } from '../../src/storage/keyspace.js';
 import { fc } from '../support/fast-check.js';
 import { inLong } from '../support/long.js';
@@ -211,6 +211,53 @@ t.test('dropping a target deletes all its stored hints', async (t) => {
   await rig.store.dropTarget(rig.store.find('gone')!, never);
   await rig.settle();
   t.strictSame([rig.stored('gone'), rig.stored('b'), rig.store.count], [[], ['k'], 1]);
+});
+
+t.test('a target that returns while it is dropped keeps exactly its new hints', async (t) => {
+  const rig = await Rig.made();
+  rig.add('b', 'old', 'both');
+  const old = rig.store.find('b')!;
+  rig.store.markUnsynced(old, 1 as Slot);
+  await rig.settle();
+  rig.add('b', 'queued');
+  const both = keyOf('both');
+  rig.store.begin(old, both.hashHi, both.hashLo);
+  const dropping = rig.store.dropTarget(old, never);
+  rig.add('b', 'both', 'new');
+  rig.store.markUnsynced(rig.store.find('b')!, 1 as Slot);
+  await rig.settle();
+  await dropping;
+  // The session of the old target is still open.
+  rig.store.end(old, both, true);
+  rig.store.markUnsynced(old, 2 as Slot);
+  await rig.settle();
+  t.strictSame([rig.stored('b'), rig.store.count], [['both', 'new'], 2]);
+  await rig.restart();
+  t.strictSame([...rig.store.find('b')!.unsynced], [1]);
+});
+
+t.test('a key that expires and is written again during its replay keeps its hint', async (t) => {
+  const rig = await Rig.made();
+  const key = keyOf('k');
+  rig.add('b', 'k');
+  rig.add('c', 'k');
+  const target = rig.store.find('b')!;
+  rig.store.begin(target, key.hashHi, key.hashLo);
+  rig.store.onExpired(key);
+  rig.add('b', 'k');
+  rig.store.end(target, key, true);
+  await rig.settle();
+  t.strictSame([rig.stored('b'), rig.stored('c'), rig.store.count], [['k'], [], 1]);
+});
+
+t.test('hints take a sixteenth of the memory limit', async (t) => {
+  const { disk, clock, committer } = await Rig.made();
+  const memoryLimitBytes = 16 * 2 * HINT_MEMORY_BYTES;
+  const store = new HintStore({ engine: disk.engine(clock), committer, hasher, memoryLimitBytes });
+  t.strictSame(
+    ['k1', 'k2', 'k3'].map((key) => store.add('b', keyOf(key))),
+    [true, true, false],
+  );
 });
 
 t.test('random operations neither lose nor resurrect a hint', async (t) => {

@@ -1,6 +1,6 @@
 /**
  * Schedules hint delivery. Shortly after a target comes back, it runs one session at a time for it (`hint-session.ts`)
- * until no hints are left. It also loads the hints of the previous run, and drops those for former members.
+ * until no hints are left. It also loads the hints of the previous run, and drops those for former or excused members.
  */
 import { messageOf } from '../../base/errors.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
@@ -40,7 +40,8 @@ export class HintDrainer {
   /** By target identity. */
   readonly #sessions = new Map<string, HintSession>();
   readonly #liveSinceMs = new Map<string, number>();
-  readonly #retries = new Map<string, Retry>();
+  /** A target that was dropped passes no delay on to the next one of its identity. */
+  readonly #retries = new WeakMap<HintTarget, Retry>();
   readonly #inFlight = new Set<Promise<void>>();
   #isLoading = false;
   #isStopped = false;
@@ -81,19 +82,21 @@ export class HintDrainer {
     const name = hints.nameOf(target);
     if (name === undefined) {
       if (epoch() === 0) return; // The member list is not known yet.
-      log.info('dropping hints for a former member', { identity, hints: target.hints });
+      log.info('dropping hints for a former or excused member', { identity, hints: target.hints });
+      this.#sessions.get(identity)?.end();
+      this.#liveSinceMs.delete(identity);
       return this.#track(hints.store.dropTarget(target, () => this.#isStopped, this.#pace));
     }
     if (peer(name)?.isLive !== true) return void this.#liveSinceMs.delete(identity);
     const sinceMs = this.#liveSinceMs.get(identity) ?? nowMs;
     this.#liveSinceMs.set(identity, sinceMs);
     if (target.hints === 0 || this.#sessions.has(identity)) return;
-    if (nowMs - sinceMs < LIVE_MS_MIN || this.#isDelayed(identity, name, nowMs)) return;
+    if (nowMs - sinceMs < LIVE_MS_MIN || this.#isDelayed(target, name, nowMs)) return;
     this.#drain(target, name, nowMs);
   }
 
-  #isDelayed(identity: string, name: string, nowMs: number): boolean {
-    const retry = this.#retries.get(identity);
+  #isDelayed(target: HintTarget, name: string, nowMs: number): boolean {
+    const retry = this.#retries.get(target);
     return retry !== undefined && nowMs < retry.atMs && (!retry.awaitsRoom || this.#isShort(name));
   }
 
@@ -105,7 +108,7 @@ export class HintDrainer {
     const { hints, log, clock } = this.#options;
     const session = new HintSession(target, name, { ...this.#options, store: hints.store });
     this.#sessions.set(target.identity, session);
-    this.#retries.delete(target.identity);
+    this.#retries.delete(target);
     const before = target.replayed;
     const run = session.run().finally(() => {
       this.#sessions.delete(target.identity);
@@ -117,7 +120,7 @@ export class HintDrainer {
       const backoffMs = isRefused
         ? Math.min(REFUSED_RETRY_FACTOR * (nowMs - startedMs), REFUSED_RETRY_MS_MAX)
         : 0;
-      this.#retries.set(target.identity, {
+      this.#retries.set(target, {
         atMs: nowMs + Math.max(RETRY_MS, backoffMs),
         awaitsRoom: this.#isShort(name),
       });
