@@ -31,6 +31,15 @@ function isStored(rig: ReplicaRig): boolean {
   return rig.disk.content.has(Buffer.from(engineKey(SLOT, rig.key('k').key())).toString('latin1'));
 }
 
+t.test('a full replica without a vote takes a delete only for a key that it holds', async (t) => {
+  const rig = await replicaRig();
+  rig.unsynced.add(SLOT);
+  rig.replica.space.report('memory', 'short');
+  t.equal(await applied(rig, record(10, undefined)), '1 refused NO_SPACE');
+  t.equal(await applied(rig, record(10, undefined), true), '1 applied', 'a repair');
+  t.equal(await applied(rig, record(11, undefined)), '1 unsure');
+});
+
 t.test('a non-voting replica stores writes but does not vouch for them', async (t) => {
   const rig = await replicaRig();
   rig.unsynced.add(SLOT);

@@ -301,12 +301,24 @@ function attempt(
           : work.attemptIfShort(ticket, apply, givesUp);
     if (state === TOO_LONG) return GAVE_UP;
     if (state === POSTPONED || state === undefined) return state;
+    if (step.noRoom !== undefined && deletesNothing(operation, state, found, step)) return undefined;
     const refusal = operation.skipsRoomCheck === true ? undefined : step.noRoom?.(found, state);
     return refusal ?? step.pages.bind(state);
   } catch (error) {
     if (error instanceof KvError || error instanceof PagesMissing) return error;
     throw error;
   }
+}
+
+/** Whether a client's operation would only give a tombstone to a key without a record, as a SET with a past expiry does. */
+function deletesNothing(
+  operation: AtomicOperation,
+  state: KeyState,
+  found: FoundKey,
+  { base }: Step,
+): boolean {
+  if (operation.seesIntents === true || operation.timeMax !== undefined) return false;
+  return base.time === 0 && found.value === undefined && state.value === undefined;
 }
 
 function receiptOf(operation: AtomicOperation, error: KvError | undefined, { time, node }: Version): Receipt {

@@ -2,6 +2,7 @@
  * One write in flight: takes a version, runs an {@link AcceptRound}, and responds once W replicas have accepted it.
  *
  * When a replica is down or stalled, or the key is contended, the write has two phases: it first queries a majority for their versions.
+ * While a replica is short of space, a delete ends after that query if the key has no record.
  */
 import { latin1 } from '../../base/bytes.js';
 import { assert, type ErrorCode, type KvError } from '../../base/errors.js';
@@ -13,7 +14,7 @@ import { hasExpiry, isTombstone } from '../../version/record.js';
 import { exceedsBound, TOO_LATE } from '../../version/time-bound.js';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../wire/message-type.js';
 import { writeReplicaRead } from '../../wire/replica-messages.js';
-import { hasSelf, type Responder } from '../peer.js';
+import { hasSelf, isResponsive, type Responder } from '../peer.js';
 import type { Reply } from '../reply.js';
 import { AcceptRound } from './accept-round.js';
 import { Objections } from './objections.js';
@@ -25,6 +26,9 @@ import { DONE, FAILED, RESEND, UNKNOWN, WAIT } from './write-quorum.js';
 
 /** After this many superseded versions, the write uses two phases. */
 const ONE_PHASE_ATTEMPTS_MAX = 3;
+/** How long a delete that has found no record waits for the remaining replicas, which may hold a write with a small W. */
+const ABSENCE_WAIT_MS = 100;
+const ABSENCE_WAIT_ROUND_TRIPS = 2;
 
 export class WriteRequest extends Request {
   readonly #objections = new Objections();
@@ -42,6 +46,8 @@ export class WriteRequest extends Request {
   #node = 0;
   /** A minority may hold an earlier version of this write, and a read with R = 1 may have returned it. */
   #mayHaveBeenSeen = false;
+  /** This is a delete during a shortage, and its query has found no record so far. */
+  #maySkipTombstone = false;
 
   /**
    * @param w how many replicas must accept; 0 for the cluster's default.
@@ -93,6 +99,7 @@ export class WriteRequest extends Request {
     else if (kind === 'refused' || kind === 'lost') this.#queried[replica] = DECLINED;
     else return;
     if (kind === 'version') this.#objections.raise(reply);
+    if (kind === 'version' && reply.time !== 0) this.#maySkipTombstone = false;
     if (kind === 'refused') this.#objections.refuse(code, reply.message);
     this.proceed();
   }
@@ -171,8 +178,31 @@ export class WriteRequest extends Request {
     if (live < this.#needed) return this.awaitsLinks ? undefined : this.#failUnavailable(live);
     const isDegraded =
       !this.maySkipFirstRound() || this.#attempts >= ONE_PHASE_ATTEMPTS_MAX || this.isCatchingUp;
-    if (isDegraded && this.#needed >= majority(this.owners.length)) this.#queryVersions();
+    this.#maySkipTombstone = isDegraded && this.#isDeleteInShortage() && live >= this.#absenceQuorum();
+    if (this.#maySkipTombstone || (isDegraded && this.#needed >= majority(this.owners.length)))
+      this.#queryVersions();
     else this.#send(false);
+  }
+
+  /** Not once a tombstone has been sent, which must then be superseded or committed. */
+  #isDeleteInShortage(): boolean {
+    const { bytes, start } = this.#accept.record;
+    if (!isTombstone(bytes, start) || this.#attempts > 0 || this.#timeMax !== 0) return false;
+    return this.owners.some(({ isLive, shortage }) => isLive && shortage !== undefined);
+  }
+
+  /** If this many replicas have no record, a linearizable read finds the key absent, and the delete can take effect at that instant. */
+  #absenceQuorum(): number {
+    const replicas = this.owners.length;
+    return Math.max(this.#needed, majority(replicas), quorumOf(this.context.placement.readQuorum, replicas));
+  }
+
+  #awaitsMoreVersions(): boolean {
+    const { clock, roundTrips } = this.context;
+    const waitMs = roundTrips.waitMs(ABSENCE_WAIT_MS, ABSENCE_WAIT_ROUND_TRIPS);
+    if (clock.monotonicMs() - this.startMs >= Math.min(waitMs, (this.deadlineMs - this.startMs) / 2))
+      return false;
+    return this.owners.some((peer, i) => this.#queried[i] === PENDING && isResponsive(peer));
   }
 
   #queryVersions(): void {
@@ -221,9 +251,18 @@ export class WriteRequest extends Request {
 
   #afterQuery(): void {
     const versions = countState(this.#queried, GRANTED);
-    if (versions >= majority(this.owners.length)) {
+    if (this.#maySkipTombstone) {
+      if (this.#awaitsMoreVersions()) return;
+      if (versions >= this.#absenceQuorum()) {
+        this.countSuccess(false);
+        this.responder!.onWritten(this.token, 0, 0, false);
+        return this.finish();
+      }
+    }
+    const needsMajority = this.#needed >= majority(this.owners.length);
+    if (!needsMajority || versions >= majority(this.owners.length)) {
       const live = this.countLive();
-      return live < this.#needed ? this.#failUnavailable(live) : this.#send(true);
+      return live < this.#needed ? this.#failUnavailable(live) : this.#send(needsMajority);
     }
     if (!this.#queried.includes(PENDING) && !this.#queried.includes(DEFERRED))
       this.#failUnavailable(versions);
@@ -241,7 +280,7 @@ export class WriteRequest extends Request {
     this.#node = context.versionNode;
     this.#accept.record.sealAs(this.#time, this.#node, this.key.hashLo);
     // Late replies to an earlier attempt or to the version query must not count for this round.
-    if (this.#attempts > 0 || isTwoPhase) context.renew(this);
+    if (this.#attempts > 0 || this.#phase === 'query') context.renew(this);
     this.#attempts++;
     this.#phase = 'accept';
     this.#accept.start(this.#needed, isTwoPhase ? 'query' : 'none');

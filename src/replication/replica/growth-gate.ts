@@ -40,7 +40,10 @@ export class GrowthGate {
   /** Call it only during a shortage. It may look the key up, so call it before the lookup that the caller relies on. */
   admits(key: KeyRef, record: RecordRef, source: RecordSource): boolean {
     const { space, trees, hasQuorumWithRoom } = this.#parts;
-    if (isTombstone(record.bytes, record.start) || isSystemKey(key.bytes, key.start, key.length)) return true;
+    if (isSystemKey(key.bytes, key.start, key.length)) return true;
+    // No delete depends on a replica without a vote, and tombstone GC may leave that replica out.
+    if (isTombstone(record.bytes, record.start))
+      return source !== 'write' || this.#records.canVote(key) || this.#records.find(key) !== MISSING;
     if (this.#holds(key, record)) return true;
     // A proposal that does not grow must pass: its promise is already stored, and would stay outstanding.
     if (space.levelOf('disk') === 'exhausted' && source === 'background') return false;
