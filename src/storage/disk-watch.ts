@@ -48,8 +48,9 @@ export class DiskWatch {
     };
   }
 
-  onTick(nowMs: number): void {
+  onTick(nowMs: number, ownLagMs: number): void {
     if (this.#isStopped) return;
+    this.#options.committer.latency.onLag(ownLagMs);
     this.#options.engine.reclaim?.(nowMs);
     void this.measure();
   }
