@@ -88,6 +88,9 @@ const STATUS = {
     state: '',
     cacheRecords: 0,
     corruptRecords: 0,
+    /** The average time of a write, and of an fsync, while these are persistently slow. Otherwise 0. */
+    slowWriteMs: 0,
+    slowSyncMs: 0,
     scrub: { passes: 0, percent: NUMBER_OR_NULL, records: 0, damaged: 0, ambiguous: 0 },
     /** `state` is `off` (below its feature level), `building` or `complete`. `percent` is the progress of a build. */
     orderedKeys: { state: 'off', percent: NUMBER_OR_NULL, builds: 0, memoryBytes: 0 },

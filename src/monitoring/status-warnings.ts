@@ -83,6 +83,17 @@ function evictionWarnings({ state, resource }: ReportedPart<'eviction'> = {}): s
   ];
 }
 
+/** On a full disk, writes also wait for merges. */
+function slowDiskWarnings({ storage, disk }: ReportedStatus): string[] {
+  const times = Object.entries({ writes: storage?.slowWriteMs, syncs: storage?.slowSyncMs })
+    .filter(([, ms]) => numberOf(ms) > 0)
+    .map(([what, ms]) => `${what} take ${duration(ms)}`);
+  if (times.length === 0 || disk?.state === 'full') return [];
+  return [
+    `slow disk (${times.join(', ')}): check the device, its I/O limits and other processes that use it`,
+  ];
+}
+
 /** While all its peers are faulty, no probe can lower a node's score, which then says nothing about the present. */
 function isRunningSlowly({ health, members = [] }: ReportedStatus): boolean {
   const peers = members.filter(({ state }) => state !== 'self');
@@ -113,6 +124,7 @@ function ownWarnings(status: ReportedStatus): string[] {
   const { corruptRecords } = status.storage ?? {};
   if (isNumber(corruptRecords) && corruptRecords > 0)
     lines.push(`${plural(corruptRecords, 'corrupt record')} found on disk`);
+  lines.push(...slowDiskWarnings(status));
   if (isRunningSlowly(status))
     lines.push(`running slowly (health ${text(status.health)}, 1 is best); probe timeouts are extended`);
   const { peer, problem } = status.antiEntropy?.lastRound ?? {};

@@ -89,6 +89,7 @@ export function statusOf(input: StatusInput): NodeStatus {
       scrub: background.scrub.status(),
       orderedKeys: parts.orderedKeys.status(),
       pages: parts.pages.status(),
+      ...parts.committer.latency.status(ports.clock.monotonicMs()),
       ...ports.engine.use,
     },
     ...(disk && { disk }),
