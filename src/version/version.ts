@@ -11,6 +11,9 @@
  * first reader that finds a record expired can therefore commit that fact with an ordinary write-back (see
  * `src/docs/quorums.md`).
  *
+ * A plain write whose W is below a majority sets bit 29, which lies between the numbered nodes and the chains. A resync
+ * saves such a record before it drops it (see `src/docs/outages.md`). Older releases take the value for a name hash.
+ *
  * Atomic operations use `node` values above those of all numbered nodes. For each time, a node has a *chain* of 64
  * consecutive versions, separated only by their expired forms. No other write can sort between two neighbours in a
  * chain, which lets the proposer skip the prepare phase (see `replication/atomic/fast-path.ts`). From the highest bit,
@@ -100,6 +103,21 @@ export function numberedNode(number: number): number {
   return number * 2;
 }
 
+const MINORITY_BIT = 0x20000000;
+
+/** The node field of a write with W below a majority. A name hash that has no room for the bit stays as it is. */
+export function minorityNode(node: number): number {
+  return node < MINORITY_BIT ? node | MINORITY_BIT : node;
+}
+
+/**
+ * Whether {@link minorityNode} may have returned this node field.
+ * @param nameHashes the {@link versionNode} of each member, because it can look like a chain.
+ */
+export function mayBeMinority(node: number, nameHashes: readonly number[]): boolean {
+  return isInChain(node) ? nameHashes.includes(node) : node >= MINORITY_BIT;
+}
+
 /** Versions in one chain. */
 export const CHAIN_LENGTH = 64;
 /** Maximum age of a chain that may be extended, because replicas refuse versions below the GC watermark. */
@@ -109,11 +127,11 @@ const CHAIN_END = 0x80000000;
 const LAST_IN_CHAIN = (CHAIN_LENGTH - 1) * 2;
 
 /**
- * The node field of the first version in a node's chain. `numbered` is the result of {@link numberedNode}. Returns
- * undefined if the number does not fit, which takes eight million identities.
+ * The node field of the first version in a node's chain. `numbered` is the result of {@link numberedNode}, with or
+ * without the minority bit. Returns undefined if the number does not fit, which takes eight million identities.
  */
 export function chainNode(numbered: number): number | undefined {
-  const node = CHAIN_BIT + numbered * CHAIN_LENGTH;
+  const node = CHAIN_BIT + ((numbered & ~MINORITY_BIT) >>> 0) * CHAIN_LENGTH;
   return node < CHAIN_END ? node : undefined;
 }
 

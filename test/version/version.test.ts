@@ -7,6 +7,8 @@ import {
   compareVersions,
   EXPIRED_BIT,
   formatVersion,
+  mayBeMinority,
+  minorityNode,
   NO_VERSION,
   nextInChain,
   numberedNode,
@@ -139,4 +141,18 @@ t.test('each bit of a version counts for its id', async (t) => {
   for (let bit = 0; bit < 53; bit++) ids.add(versionId(time - 2 ** bit, node));
   for (let bit = 0; bit < 32; bit++) ids.add(versionId(time, node - 2 ** bit));
   t.equal(ids.size, 1 + 53 + 32);
+});
+
+t.test('a minority write is recognized by its node field', async (t) => {
+  const hashes = [0x1234_5678, 0x2234_5678, 0x4234_5678, 0x9234_5678];
+  for (const node of [numberedNode(1), numberedNode(NUMBER_MAX), ...hashes])
+    t.ok(mayBeMinority(minorityNode(node), hashes));
+  for (const node of [
+    numberedNode(NUMBER_MAX),
+    chainNode(numberedNode(1))!,
+    chainNode(numberedNode(2 ** 22))!,
+  ])
+    t.notOk(mayBeMinority(node, hashes));
+  t.ok(minorityNode(numberedNode(NUMBER_MAX)) < chainNode(numberedNode(1))!, 'it sorts below every chain');
+  t.equal(chainNode(minorityNode(numberedNode(1))), chainNode(numberedNode(1)));
 });

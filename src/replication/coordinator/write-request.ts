@@ -12,6 +12,7 @@ import { type EventSink, eventsOfWrite, onKey, withExpiry } from '../../ops/key-
 import type { KeyRef } from '../../ring/key-ref.js';
 import { hasExpiry, isTombstone } from '../../version/record.js';
 import { exceedsBound, TOO_LATE } from '../../version/time-bound.js';
+import { minorityNode } from '../../version/version.js';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../wire/message-type.js';
 import { writeReplicaRead } from '../../wire/replica-messages.js';
 import { hasSelf, isResponsive, type Responder } from '../peer.js';
@@ -150,6 +151,9 @@ export class WriteRequest extends Request {
     if (acceptedBy === undefined) this.#phase = 'new';
     else {
       this.#mayHaveBeenSeen = true;
+      // The same W can be a minority of a larger replica set, but the version says that a majority acknowledges it.
+      if (this.#node !== minorityNode(this.#node))
+        this.#needed = Math.max(this.#needed, majority(this.owners.length));
       accept.resume(this.#needed, acceptedBy);
     }
     this.proceed();
@@ -277,7 +281,8 @@ export class WriteRequest extends Request {
     this.#time = context.hybridClock.issue(Math.max(this.#objections.highestTime, timeMin));
     if (this.#time === 0) return this.onClockNotReady();
     if (exceedsBound(this.#time, this.#timeMax)) return this.fail(TOO_LATE.code, TOO_LATE.message, true);
-    this.#node = context.versionNode;
+    this.#node =
+      this.#needed < majority(this.owners.length) ? minorityNode(context.versionNode) : context.versionNode;
     this.#accept.record.sealAs(this.#time, this.#node, this.key.hashLo);
     // Late replies to an earlier attempt or to the version query must not count for this round.
     if (this.#attempts > 0 || this.#phase === 'query') context.renew(this);
