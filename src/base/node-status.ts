@@ -151,6 +151,8 @@ const STATUS = {
     waitingFor: [{ address: '', problem: '' }],
     /** Present while the node recovers lost data. */
     sync: { slotsLeft: 0, slots: 0, etaMs: NUMBER_OR_NULL, problem: '' },
+    /** Writes with W below a majority that resyncs have dropped since startup. `file` is present while the file of saved ones exists. */
+    minorityWrites: { saved: 0, discarded: 0, ...optional({ file: '' }) },
     /** One bit per slot; only in the reply to a request for the overview. */
     nonVoting: new Uint8Array(0) as Uint8Array,
   }),

@@ -10,6 +10,7 @@ import type { CommitCounters } from '../ports/commit-counters.js';
 import type { Credentials } from '../ports/credentials.js';
 import type { Crypto } from '../ports/crypto.js';
 import type { Disk } from '../ports/disk.js';
+import type { LineFile } from '../ports/line-file.js';
 import type { LuaBinary } from '../ports/lua-binary.js';
 import type { Network } from '../ports/network.js';
 import type { PositionNote } from '../ports/position-note.js';
@@ -37,6 +38,8 @@ export interface NodePorts extends ClusterPorts {
   readonly engine: StorageEngine;
   /** Absent when the storage is not on a disk. */
   readonly disk?: Disk | undefined;
+  /** Receives the minority writes that a resync drops. Absent for a node without a data directory. */
+  readonly minorityFile?: LineFile | undefined;
   readonly crypto: Crypto;
   readonly luaBinary: LuaBinary;
   readonly worker: Worker;

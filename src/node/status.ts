@@ -44,6 +44,7 @@ export function statusOf(input: StatusInput): NodeStatus {
   const { config } = parts.state;
   const connections = input.connections();
   const sync = background.memberReturn.status() ?? background.recovery.status();
+  const minorityWrites = background.minorityWrites.status();
   const usage = ports.usage();
   const disk = parts.diskWatch.status();
   const cluster =
@@ -96,6 +97,7 @@ export function statusOf(input: StatusInput): NodeStatus {
     hints: parts.hints.status(),
     antiEntropy: { ...background.antiEntropy.status(), repair: input.repairs.status() },
     ...(sync && { sync }),
+    ...(minorityWrites && { minorityWrites }),
     copied: background.moving.intake.pace.total,
     purged: background.moving.purged,
     tombstones: background.collector.status(),

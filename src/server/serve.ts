@@ -15,6 +15,7 @@ import { consoleLog } from '../os/console-log.js';
 import { CredentialFiles } from '../os/credential-files.js';
 import { SystemDisk } from '../os/disk-space.js';
 import { isExposed } from '../os/exposure.js';
+import { SystemLineFile } from '../os/line-file.js';
 import { installedLuaBinary } from '../os/lua-binary.js';
 import { openFilesMax } from '../os/open-files.js';
 import { PositionFile } from '../os/position-file.js';
@@ -30,6 +31,7 @@ import type { Clock } from '../ports/clock.js';
 import type { Credentials } from '../ports/credentials.js';
 import type { Log } from '../ports/log.js';
 import type { ProcessMemory } from '../ports/usage.js';
+import { MINORITY_WRITES_FILE } from '../replication/absence/minority-writes.js';
 import { loadKeyHasher } from '../ring/hash.js';
 import { memoryLimit } from './memory-limit.js';
 import { openEngine } from './open-engine.js';
@@ -220,6 +222,7 @@ async function makeNode(
       tlsStatus: tls && (() => tls.status()),
       engine,
       disk,
+      minorityFile: disk && new SystemLineFile(options.data, MINORITY_WRITES_FILE),
       log,
       hasher: await loadKeyHasher(),
       crypto: systemCrypto,

@@ -13,6 +13,7 @@ import { believeOwnClock } from './own-clock.js';
 import type { VirtualClock } from './virtual-clock.js';
 import { virtualCrypto } from './virtual-crypto.js';
 import type { VirtualDisk } from './virtual-disk.js';
+import { VirtualLineFile } from './virtual-line-file.js';
 import { VirtualMemory } from './virtual-memory.js';
 import type { VirtualNetwork } from './virtual-network.js';
 import { VirtualWorker } from './virtual-worker.js';
@@ -39,6 +40,8 @@ export class VirtualMachine {
   skewMs = 0;
   boots = 1;
   readonly memory = new VirtualMemory();
+  /** Read at each start. */
+  minorityFile: VirtualLineFile | undefined = new VirtualLineFile('/data/minority-writes.jsonl');
   /** Commit counters by run. They outlive the process, but not a reboot. */
   readonly counters = new Map<string, number>();
   /** Like the counters, it lasts until a reboot. */
@@ -76,6 +79,7 @@ export class VirtualMachine {
       network: this.#network(),
       engine: this.disk.engine(this.clock),
       disk: this.disk.space?.(),
+      minorityFile: this.minorityFile,
       log,
       hasher,
       memory: this.memory,

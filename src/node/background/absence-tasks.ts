@@ -1,6 +1,7 @@
 /** Builds the two sides of a long outage: excusing an absent member, and this node's own return. */
 import { Excusal } from '../../replication/absence/excusal.js';
 import { MemberReturn } from '../../replication/absence/member-return.js';
+import { MinorityWrites } from '../../replication/absence/minority-writes.js';
 import type { Capacity } from '../../replication/absence/waiting-cost.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
@@ -10,11 +11,12 @@ import type { FailureDetection } from './failure-detection.js';
 export interface AbsenceTasks {
   readonly excusal: Excusal;
   readonly memberReturn: MemberReturn;
+  readonly minorityWrites: MinorityWrites;
 }
 
 export function absenceTasks(
   parts: NodeParts,
-  { log, hasher }: NodePorts,
+  { log, hasher, minorityFile }: NodePorts,
   options: NodeOptions,
   tasks: { readonly antiEntropy: AntiEntropy; readonly detection: FailureDetection },
 ): AbsenceTasks {
@@ -35,8 +37,16 @@ export function absenceTasks(
     peer: (name) => peers.get(name),
     isDown: (name) => detection.view(name)?.state === 'faulty' || peers.get(name)?.hasFailedStorage === true,
   });
+  const minorityWrites = new MinorityWrites({ ...parts, log, hasher, file: minorityFile });
   return {
     excusal,
-    memberReturn: new MemberReturn({ ...parts, log, antiEntropy, peers: () => peers.links() }),
+    minorityWrites,
+    memberReturn: new MemberReturn({
+      ...parts,
+      log,
+      antiEntropy,
+      peers: () => peers.links(),
+      beforeDrop: (dead) => minorityWrites.save(dead),
+    }),
   };
 }

@@ -6,6 +6,7 @@
 import { LevelUpgrade } from '../../membership/changes/level-upgrade.js';
 import { featureLevelOf, ORDERED_KEYS_LEVEL } from '../../membership/config/feature-level.js';
 import type { MemberReturn } from '../../replication/absence/member-return.js';
+import type { MinorityWrites } from '../../replication/absence/minority-writes.js';
 import { COPY } from '../../replication/anti-entropy/exchange.js';
 import type { AntiEntropyHandlers } from '../../replication/anti-entropy/handlers.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
@@ -67,6 +68,7 @@ export interface BackgroundTasks {
   /** These two must receive each new placement before it takes effect. */
   readonly intake: SlotIntake;
   readonly memberReturn: MemberReturn;
+  readonly minorityWrites: MinorityWrites;
   /** Every task, in start order. */
   readonly tasks: readonly BackgroundTask[];
 }
@@ -136,7 +138,10 @@ export function createBackgroundTasks(
     peer: (member) => peers.get(member),
   });
   const detection = new FailureDetection(parts, ports, name);
-  const { excusal, memberReturn } = absenceTasks(parts, ports, options, { antiEntropy, detection });
+  const { excusal, memberReturn, minorityWrites } = absenceTasks(parts, ports, options, {
+    antiEntropy,
+    detection,
+  });
   const handoff = hintedHandoff(parts, ports);
   const pubsub = new PubSub({
     work: parts.coordinator.work,
@@ -184,6 +189,7 @@ export function createBackgroundTasks(
     watchLinks,
     intake: moving.intake,
     memberReturn,
+    minorityWrites,
     tasks: [
       detection,
       parts.memory,
@@ -201,6 +207,7 @@ export function createBackgroundTasks(
       collector,
       excusal,
       memberReturn,
+      minorityWrites,
       handoff,
       moving,
       levelUpgrade,

@@ -22,7 +22,7 @@ export interface ResyncOptions
   readonly coordinator: Pick<Coordinator, 'placement'>;
   readonly antiEntropy: Pick<AntiEntropy, 'exchange'>;
   readonly peers: () => Iterable<RemotePeer>;
-  readonly beforeDrop?: ExchangeRules['beforeDrop'];
+  readonly beforeDrop: ExchangeRules['beforeDrop'];
 }
 
 /** The resync of some slots under one mark. */

@@ -25,7 +25,7 @@ export interface ResyncOptions {
   /** Fetch nothing. The slots then do not count as copied. */
   readonly dropsOnly: boolean;
   /** If it rejects, the records stay and the exchange ends. */
-  readonly beforeDrop?: ((dead: readonly KeyVersion[]) => Promise<void>) | undefined;
+  readonly beforeDrop: (dead: readonly KeyVersion[]) => Promise<void>;
 }
 
 interface ComparisonRules {
@@ -144,7 +144,7 @@ export class KeyComparison {
         dead.push(mine);
         toFetch.push(mine.engineKey);
       }
-      if (dead.length > 0) await this.#resync?.beforeDrop?.(dead);
+      if (dead.length > 0) await this.#resync?.beforeDrop(dead);
       this.#markDiffering(toPush);
       this.#markDiffering(dead.map(({ engineKey }) => engineKey));
       await this.#ports.applier.dropDead(dead, this.#rpc.task);
