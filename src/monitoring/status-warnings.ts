@@ -9,6 +9,7 @@ import { STORED_ACCEPTORS_LEVEL } from '../membership/config/feature-level.js';
 import { DOWN_STATES } from './broken-links.js';
 import { targetReplicas } from './cluster-health.js';
 import { memoryWarnings } from './memory-status.js';
+import { minorityWarnings } from './minority-warnings.js';
 import { recoveryLine } from './progress-text.js';
 import { byName, count, duration, isNumber, type NodeReport, numberOf, text } from './status-fields.js';
 import { tlsWarnings } from './tls-warnings.js';
@@ -121,6 +122,7 @@ function ownWarnings(status: ReportedStatus): string[] {
   lines.push(...memoryWarnings(status.memory));
   lines.push(...evictionWarnings(status.eviction));
   lines.push(...tlsWarnings(status.tls));
+  lines.push(...minorityWarnings(status.minorityWrites));
   const { corruptRecords } = status.storage ?? {};
   if (isNumber(corruptRecords) && corruptRecords > 0)
     lines.push(`${plural(corruptRecords, 'corrupt record')} found on disk`);
