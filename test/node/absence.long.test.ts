@@ -69,7 +69,7 @@ t.test('a cheap outage, a short one, or one at an older level changes nothing', 
     t.hasStrict(
       await status('a'),
       { epoch, tombstones: { waiting: DELETED.length } },
-      Object.keys(options)[0],
+      Object.keys(options).join(),
     );
   }
 });

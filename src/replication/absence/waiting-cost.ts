@@ -1,4 +1,5 @@
 /** What it costs a node to wait for an absent member, and whether that is too much. */
+import { HINT_MEMORY_BYTES } from '../../storage/hint-store.js';
 
 /** What the node keeps only for the member. */
 export interface Backlog {
@@ -17,7 +18,6 @@ export interface Capacity {
 
 /** Estimates for keys of 30 bytes. */
 const TOMBSTONE_MEMORY_BYTES = 110;
-const HINT_MEMORY_BYTES = 45;
 const ENTRY_DISK_BYTES = 100;
 const SHARE_MAX = 1 / 16;
 const MEMORY_BYTES_WITHOUT_LIMIT = 64 * 1024 * 1024;
