@@ -36,6 +36,8 @@ export interface ConnectionSettings extends Pick<Shell, 'clock' | 'network' | 'l
   /** Quorums in the native protocol; 0 for the cluster default. */
   readonly r: number;
   readonly w: number;
+  /** The TTL of a write. Default: none. */
+  readonly ttlMs?: number | undefined;
 }
 
 export function connectionSettings(

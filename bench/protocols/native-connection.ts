@@ -61,7 +61,7 @@ export class NativeConnection extends ClientConnection implements DrivenConnecti
     this.#clock = settings.clock;
     this.#ids = new RequestIds(settings.clock);
     this.#payload = settings.payload;
-    this.#setFields = { w: settings.w, budgetMs: 0, expiry: 0, absolute: false };
+    this.#setFields = { w: settings.w, budgetMs: 0, expiry: settings.ttlMs ?? 0, absolute: false };
     this.#kinds = new Uint8Array(settings.pipeline);
     this.#keys = new Uint32Array(settings.pipeline);
     this.#starts = new Float64Array(settings.pipeline);

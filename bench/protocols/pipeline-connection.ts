@@ -19,8 +19,6 @@ const WAIT_MS = 2000;
 export interface PipelineSettings extends Omit<ConnectionSettings, 'r' | 'w'> {
   /** The argument of the `WAIT` that follows writes; 0 sends none. */
   readonly replicasAwaited: number;
-  /** Makes every key that is set expire. */
-  readonly ttlMs?: number | undefined;
 }
 
 /** The operations of one write. Instances are reused. */

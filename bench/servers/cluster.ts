@@ -71,7 +71,7 @@ export class Cluster {
       nodes.push(await this.#newNode(`n${i + 1}`, http?.[i] === undefined ? [] : ['--http', http[i]!]));
     if (count > 1 && (await canBootstrapTogether(kvd))) this.#bootstrap(nodes);
     else for (const node of nodes) await this.#join(node);
-    await this.#untilReady(() => this.#notSettled());
+    await this.#untilReady(() => this.notSettled());
     this.#hasStarted = true;
   }
 
@@ -168,7 +168,8 @@ export class Cluster {
     }
   }
 
-  async #notSettled(): Promise<string | undefined> {
+  /** Why the cluster is unhealthy or still changing; undefined once it has settled. */
+  async notSettled(): Promise<string | undefined> {
     const names = this.#nodes.map(({ name }) => name);
     const states = await Promise.all(this.addresses.map((address) => fetchState(address, this.#shell)));
     return settlingProblem(names, states);

@@ -16,6 +16,7 @@ import { newKeysSuite } from './listing/new-keys.js';
 import { listingSuite } from './listing/suite.js';
 import { migrationSuite } from './migration/suite.js';
 import { movingSuite } from './moving/suite.js';
+import { outageSuite } from './outage/suite.js';
 import { overloadSuite } from './overload/suite.js';
 import { queueSuite } from './queue/suite.js';
 import { regionsSuite } from './regions/suite.js';
@@ -46,6 +47,7 @@ const SUITES = [
   watchSuite,
   steadySuite,
   cacheSuite,
+  outageSuite,
   migrationSuite,
 ];
 

@@ -51,9 +51,12 @@ export function summarize(byNode: readonly (readonly Sample[])[]): Sample {
 }
 
 /** The peak of the last third of the rows, divided by that of the middle third. Null for fewer than three rows. */
-export function lateGrowth(rows: readonly Sample[], field: keyof Sample): number | null {
+export function lateGrowth<F extends string>(
+  rows: readonly Record<NoInfer<F>, number>[],
+  field: F,
+): number | null {
   const third = Math.floor(rows.length / 3);
   if (third === 0) return null;
-  const peak = (some: readonly Sample[]) => Math.max(1, ...some.map((row) => row[field]));
+  const peak = (some: typeof rows) => Math.max(1, ...some.map((row) => row[field]));
   return peak(rows.slice(-third)) / peak(rows.slice(-2 * third, -third));
 }
