@@ -163,12 +163,16 @@ export async function waitForRebalance(
   return FAILED;
 }
 
-/** Names the dead members that block the rebalance, and the two ways to unblock it. Undefined if there are none. */
+/** Names the dead or resyncing members that block the rebalance, and what unblocks it. Undefined if there are none. */
 function blockedNote(reports: readonly NodeReport[]): string | undefined {
-  const names = byName(newestOf(reports).members ?? [])
+  const members = byName(newestOf(reports).members ?? []);
+  const names = members
     .filter(({ state, leaving }) => state === 'faulty' && leaving !== 'dead')
     .map(({ name }) => text(name));
-  if (names.length === 0) return undefined;
+  if (names.length === 0) {
+    const marked = members.find(({ absence }) => absence !== undefined);
+    return marked && `data cannot move until ${text(marked.name)} has resynced: see "kvcli status"`;
+  }
   const [is, it] = names.length === 1 ? ['is', 'it'] : ['are', 'them'];
   return (
     `data cannot move while ${names.join(', ')} ${is} down: restart ${it}, or remove ${it} permanently with ` +

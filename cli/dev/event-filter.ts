@@ -17,7 +17,12 @@ export const MESSAGES = {
   // A node that restarts quickly is never suspected, so only its new connections reveal it.
   up: ['member is alive', 'peer connected'],
   /** Each ends a problem that was shown. */
-  resolved: ['there is room for new data again', 'storage reopened', 'recovery complete'],
+  resolved: [
+    'there is room for new data again',
+    'storage reopened',
+    'recovery complete',
+    'resync complete: this node votes again',
+  ],
   /** The audit record of the user's own command. */
   audit: ['administrative action'],
   /** The node exits soon afterwards, which `kvd dev` reports. */

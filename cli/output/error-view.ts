@@ -49,7 +49,7 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   CLOCK_NOT_READY: `retry in a few seconds, or ${OTHER_NODE}`,
   STORAGE_FAILED: `check that node's log and disk; meanwhile ${OTHER_NODE}`,
   NO_SPACE: 'reads and deletes still work, and writes resume when there is room; see "kvcli status"',
-  SYNCING: 'that node is recovering lost data: run "kvcli status" to see progress',
+  SYNCING: 'that node is still catching up: run "kvcli status" to see progress',
   EPOCH_MISMATCH: 'retry: the nodes are switching to a new configuration',
   CONFIG_CHANGING: 'retry shortly: another cluster change is being committed',
   NOT_A_MEMBER: `wait until the node has joined, or ${OTHER_NODE}`,

@@ -4,7 +4,7 @@ import type { ReportedMember } from '../../src/base/node-status.js';
 import { formatShare } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/changes/move-progress.js';
 import { byName, duration, isNumber, text, UNKNOWN } from '../../src/monitoring/status-fields.js';
-import { stateCell } from './state-cell.js';
+import { memberStateCell } from './state-cell.js';
 import { renderTable, type TableStyle } from './table.js';
 
 export function renderMembers(members: readonly ReportedMember[], style: TableStyle): string {
@@ -24,7 +24,7 @@ export function renderMembers(members: readonly ReportedMember[], style: TableSt
   const rows = byName(members).map((member) => [
     text(member.name),
     text(member.address),
-    stateCell(member.state, style.colour),
+    memberStateCell(member, style.colour),
     duration(member.sinceMs),
     text(member.incarnation),
     text(member.zone),

@@ -1,4 +1,5 @@
 /** Colours the state of a node or member. */
+import type { ReportedMember } from '../../src/base/node-status.js';
 import { text } from '../../src/monitoring/status-fields.js';
 import type { Colour } from './colour.js';
 
@@ -7,4 +8,9 @@ export function stateCell(state: string | undefined, colour: Colour): string {
   if (name === 'serving' || name === 'alive' || name === 'self') return colour.green(name);
   const isTransient = name === 'joining' || name === 'syncing' || name === 'suspect';
   return isTransient ? colour.yellow(name) : colour.red(name);
+}
+
+/** Such as `faulty, excused`. */
+export function memberStateCell({ state, absence }: ReportedMember, colour: Colour): string {
+  return stateCell(state, colour) + (absence === undefined ? '' : `, ${colour.yellow(absence)}`);
 }

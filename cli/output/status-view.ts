@@ -27,7 +27,7 @@ import { warningLines } from '../../src/monitoring/status-warnings.js';
 import type { Colour } from './colour.js';
 import { clockCell, shareCell } from './members-view.js';
 import { movesOf } from './moves-view.js';
-import { stateCell } from './state-cell.js';
+import { memberStateCell, stateCell } from './state-cell.js';
 import { renderFacts, renderTable, type TableStyle } from './table.js';
 
 export interface StatusView {
@@ -112,7 +112,7 @@ function memberTable(
   const rows = byName(members).map((member) => [
     text(member.name),
     text(member.address),
-    stateCell(member.state, colour),
+    memberStateCell(member, colour),
     duration(member.sinceMs),
     text(member.incarnation),
     clockCell(member),

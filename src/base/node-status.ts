@@ -27,6 +27,8 @@ const MEMBER = {
   rttMs: NUMBER_OR_NULL,
   clockOffsetMs: NUMBER_OR_NULL,
   ...optional({ goal: { weight: 0, zone: '' }, leaving: '', reachable: false, problem: '' }),
+  /** `excused` or `resyncing`, while the member has an absence mark. */
+  ...optional({ absence: '' }),
 };
 
 const MOVE = {
@@ -149,7 +151,7 @@ const STATUS = {
     disk: { freeBytes: 0, totalBytes: 0, reserveBytes: 0, state: '' },
     /** Present while the node forms or joins a cluster. */
     waitingFor: [{ address: '', problem: '' }],
-    /** Present while the node recovers lost data. */
+    /** Present while the node recovers lost data, or resyncs after an absence. */
     sync: { slotsLeft: 0, slots: 0, etaMs: NUMBER_OR_NULL, problem: '' },
     /** Writes with W below a majority that resyncs have dropped since startup. `file` is present while the file of saved ones exists. */
     minorityWrites: { saved: 0, discarded: 0, ...optional({ file: '' }) },

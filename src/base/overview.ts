@@ -73,6 +73,8 @@ export interface ClusterMember extends MemberShare {
   readonly live: boolean;
   /** The slots that the member stores. */
   readonly slots: number;
+  /** Present from when tombstones are collected without it until it has resynced. */
+  readonly absence?: 'excused' | 'resyncing';
   /** Its fraction of all slot replicas. */
   readonly share: number;
 }
@@ -128,6 +130,8 @@ export interface OverviewMember {
   /** Empty for none. */
   readonly zone: string;
   readonly state: MemberState;
+  /** Present from when tombstones are collected without it until it has resynced. */
+  readonly absence?: 'excused' | 'resyncing';
   /** Its fraction of all slot replicas. */
   readonly share: number;
   /** A pending change, such as `is leaving`. */
@@ -155,7 +159,7 @@ export interface OverviewMember {
   readonly slots?: { readonly replicated: number; readonly inSync: number; readonly divergent: number };
   /** Present during a manual repair. `peer` is empty at first. */
   readonly repair?: { readonly peer: string; readonly done: number; readonly comparisons: number };
-  /** Present while it recovers lost data. */
+  /** Present while it recovers lost data, or resyncs after an absence. */
   readonly sync?: {
     readonly slots: number;
     readonly slotsLeft: number;

@@ -10,6 +10,7 @@ import {
 import type { ClusterConfig } from '../membership/config/cluster-config.js';
 import type { SlotOwners } from '../membership/config/slot-owners.js';
 import { SLOT_COUNT } from '../ring/slot.js';
+import { absenceField } from './absence-state.js';
 import { brokenLinks } from './broken-links.js';
 import { checkHealth, healthLine } from './cluster-health.js';
 import type { ClusterTraffic } from './cluster-traffic.js';
@@ -68,6 +69,7 @@ export function overviewOf({
       ...(http !== '' && { http }),
       zone: member.zone,
       state: stateOf(reports[index]!),
+      ...absenceField(member),
       share: slots.share(index),
       ...(change !== '' && { change }),
       ...reportedFields(status ?? {}),

@@ -112,8 +112,7 @@ function ownWarnings(status: ReportedStatus): string[] {
     );
   if (status.state === 'disowned')
     lines.push('a node with another data directory has taken over this name: stop this node');
-  if (status.state === 'syncing')
-    lines.push(`recovering lost data; excluded from quorums until done: ${recoveryLine(status.sync)}`);
+  if (status.state === 'syncing') lines.push(syncWarning(status));
   lines.push(...diskWarnings(status.disk));
   lines.push(...securityWarnings(status.security));
   const nonVoting = numberOf(status.move?.slotsNonVoting);
@@ -132,6 +131,13 @@ function ownWarnings(status: ReportedStatus): string[] {
   const { peer, problem } = status.antiEntropy?.lastRound ?? {};
   if (problem) lines.push(`last anti-entropy exchange with ${text(peer)}: ${problem}`);
   return lines;
+}
+
+function syncWarning({ members = [], sync }: ReportedStatus): string {
+  const isMarked = members.some(({ state, absence }) => state === 'self' && absence !== undefined);
+  return isMarked
+    ? `catching up; voting only on the slots that are done: ${recoveryLine(sync)}`
+    : `recovering lost data; excluded from quorums until done: ${recoveryLine(sync)}`;
 }
 
 function clusterWarnings(status: ReportedStatus): Warning[] {
@@ -174,7 +180,8 @@ function zoneWarnings(status: ReportedStatus): Warning[] {
   return [{ text: `losing ${zones.join(' or ')} would block cluster changes: ${advice}`, subject: 'zones' }];
 }
 
-function memberProblem(state: string, { name, problem }: ReportedMember): string {
+function memberProblem(state: string, { name, problem, absence }: ReportedMember): string {
   const reason = problem ? ` (${reasonIn(problem)})` : '';
-  return `${text(name)} is ${state}${reason}`;
+  const excused = absence === 'excused' ? '; it is excused, and will resync when it returns' : '';
+  return `${text(name)} is ${state}${reason}${excused}`;
 }

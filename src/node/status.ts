@@ -10,6 +10,7 @@ import {
 } from '../membership/config/cluster-config.js';
 import { acceptorsOf, criticalZones } from '../membership/config/config-acceptors.js';
 import { estimateOf } from '../membership/time/cluster-time.js';
+import { absenceField } from '../monitoring/absence-state.js';
 import { clockStatus } from '../monitoring/clock-status.js';
 import { securityStatus } from '../monitoring/security-status.js';
 import type { Repairs } from '../service/cluster/repairs.js';
@@ -140,7 +141,8 @@ function memberStatus({ parts, background }: StatusInput, member: Member, index:
   const link = parts.peers.get(member.name);
   const share = parts.slots?.share(index) ?? 0;
   const { name, address, weight, zone, goal, leaving } = member;
-  const known = { name, address, weight, zone, share, ...(goal && { goal }), ...(leaving && { leaving }) };
+  const pending = { ...(goal && { goal }), ...(leaving && { leaving }), ...absenceField(member) };
+  const known = { name, address, weight, zone, share, ...pending };
   const view = background.detection.view(name);
   if (link === undefined || view === undefined) {
     const { incarnation } = background.detection;

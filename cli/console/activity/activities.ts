@@ -57,11 +57,10 @@ function rebalancing({ moves: { moves, wishes }, cluster, atMs }: Overview, pace
   ];
 }
 
-function recovery({ name, sync }: OverviewMember): Activity[] {
+function recovery({ name, sync, absence }: OverviewMember): Activity[] {
   if (sync === undefined) return [];
-  return [
-    { title: `Recovery of ${name}`, done: 1 - sync.slotsLeft / sync.slots, detail: recoveryLine(sync) },
-  ];
+  const title = `${absence === undefined ? 'Recovery' : 'Resync'} of ${name}`;
+  return [{ title, done: 1 - sync.slotsLeft / sync.slots, detail: recoveryLine(sync) }];
 }
 
 function repair({ name, repair }: OverviewMember, atMs: number, pace: Pace): Activity[] {

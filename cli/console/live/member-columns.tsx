@@ -25,15 +25,22 @@ export function describeState(state: MemberState): readonly [label: string, tone
   return STATES[state] ?? [escapeText(String(state)), 'warn'];
 }
 
-export function MemberStateBadge({ state }: { state: MemberState }) {
+export function MemberStateBadge({
+  state,
+  absence,
+}: {
+  state: MemberState;
+  absence: OverviewMember['absence'];
+}) {
+  if (absence && (state === 'syncing' || state === 'serving')) return <Badge tone="warn">Resyncing</Badge>;
   const [label, tone] = describeState(state);
-  return <Badge tone={tone}>{label}</Badge>;
+  return <Badge tone={tone}>{absence === 'excused' ? `${label}, excused` : label}</Badge>;
 }
 
-function StateCell({ member: { state, change } }: { member: OverviewMember }) {
+function StateCell({ member: { state, absence, change } }: { member: OverviewMember }) {
   return (
     <span class="row">
-      <MemberStateBadge state={state} />
+      <MemberStateBadge state={state} absence={absence} />
       {change && <span class="muted small">{escapeText(change)}</span>}
     </span>
   );

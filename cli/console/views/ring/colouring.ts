@@ -114,6 +114,6 @@ export function captionOf({ map }: SlotIndex, colouring: Colouring): string {
     case 'movement':
       return 'Slots move in 16 parts of four rows each. A slot counts as copying until its whole part is cut over.';
     case 'recovery':
-      return `A node that has lost data does not vote on a slot until it has recovered it. ${onlyOwn}`;
+      return `A node that has lost data, or was excused in a long outage, does not vote on a slot until it has caught up. ${onlyOwn}`;
   }
 }

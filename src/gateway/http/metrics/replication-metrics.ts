@@ -93,7 +93,7 @@ export const REPLICATION_METRICS: readonly Metric[] = [
   {
     name: 'sync_slots_left',
     type: 'gauge',
-    help: 'Slots that this node has yet to recover after losing data.',
+    help: 'Slots that this node has yet to recover after losing data, or to resync after an absence.',
     read: ({ status }) => status.sync?.slotsLeft ?? 0,
   },
   {
