@@ -56,7 +56,7 @@ export function healthLine({ serving, missing, states, replication, links, waiti
   ].join('; ');
 }
 
-/** Whether the node is a member, its storage works, and it has no lost data to recover. */
+/** Whether the node is a member, its storage works, and it has no slot to recover or resync. */
 export function isServing(status: ReportedStatus | undefined): boolean {
   return status?.state === 'serving';
 }
@@ -71,6 +71,9 @@ export function replicationProblems(statuses: readonly ReportedStatus[]): string
     const { slotsNonVoting, slotsComing } = status.move ?? {};
     const slots = numberOf(slotsNonVoting ?? slotsComing);
     if (slots > 0) problems.add(`${text(status.name)} is not yet voting on ${plural(slots, 'slot')}`);
+    // A marked member reports `serving` before it learns of its mark, and while only single keys lack its vote.
+    for (const { name, absence } of status.members ?? [])
+      if (absence !== undefined) problems.add(`${text(name)} has yet to resync`);
   }
   // A member with an old epoch may own slots that it is unaware of, and one that bootstrapped another cluster holds
   // none.

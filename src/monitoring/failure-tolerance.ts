@@ -1,7 +1,9 @@
 /** How many more members may fail before some slot loses its default read or write quorum. */
 
 import type { ReportedStatus } from '../base/node-status.js';
+import { type Absence, isBehindIn } from '../membership/config/absence.js';
 import { type ClusterConfig, quorumOf } from '../membership/config/cluster-config.js';
+import { partOf } from '../membership/config/move.js';
 import type { SlotOwners } from '../membership/config/slot-owners.js';
 import { SLOT_COUNT } from '../ring/slot.js';
 import { isNumber, numberOf } from './status-fields.js';
@@ -15,6 +17,8 @@ export interface Tolerance {
 
 export interface Voter {
   readonly isLive: boolean;
+  /** Its mark in the configuration, which may be newer than its status. */
+  readonly absence?: Absence | undefined;
   /** Its last status, with `nonVoting` unless it runs an older release. Undefined if unknown. */
   readonly status: ReportedStatus | undefined;
 }
@@ -52,8 +56,8 @@ export function toleranceOf(
   return { tolerates: Math.max(0, fewestSpare), slotsUnavailable, slotsFull };
 }
 
-function votes({ isLive, status }: Voter, member: number, slot: number, slots: Owners): boolean {
-  if (!isLive) return false;
+function votes({ isLive, absence, status }: Voter, member: number, slot: number, slots: Owners): boolean {
+  if (!isLive || isBehindIn(absence, partOf(slot))) return false;
   const isNewOwner = slots.previous(slot)?.includes(member) === false;
   if (status === undefined) return !isNewOwner;
   const { state, epoch, nonVoting } = status;

@@ -14,7 +14,7 @@ import { absenceField } from './absence-state.js';
 import { brokenLinks } from './broken-links.js';
 import { checkHealth, healthLine } from './cluster-health.js';
 import type { ClusterTraffic } from './cluster-traffic.js';
-import { type Tolerance, toleranceOf } from './failure-tolerance.js';
+import { type Tolerance, toleranceOf, type Voter } from './failure-tolerance.js';
 import { reportedFields } from './overview-member.js';
 import { byName, isNumber, type NodeReport, numberOf } from './status-fields.js';
 import { warningLines } from './status-warnings.js';
@@ -53,11 +53,7 @@ export function overviewOf({
   ...input
 }: OverviewInput): OverviewCore {
   const reports = input.reports.map(withoutUnreachable);
-  const tolerance = toleranceOf(
-    config,
-    slots,
-    reports.map(({ isLive, status }) => ({ isLive, status })),
-  );
+  const tolerance = toleranceOf(config, slots, votersOf(config, reports));
   const warnings = warningsOfAll(own, reports);
   const members = config.members.map((member, index): OverviewMember => {
     const { name, address, http, status } = reports[index]!;
@@ -94,6 +90,18 @@ export function overviewOf({
   };
 }
 
+function votersOf(
+  { members }: ClusterConfig,
+  reports: readonly MemberReport[],
+  unreached?: ReadonlySet<string>,
+): Voter[] {
+  return reports.map(({ name, isLive, status }, index) => ({
+    isLive: isLive && !unreached?.has(name),
+    absence: members[index]!.absence,
+    status,
+  }));
+}
+
 /** Any member may coordinate a request, and can use only the replicas that it reaches. The worst view decides. */
 function toleratedByAll(
   config: ClusterConfig,
@@ -107,11 +115,7 @@ function toleratedByAll(
   let { tolerates } = own;
   for (const names of unreached.values()) {
     if (tolerates === 0) break;
-    const voters = reports.map(({ name, isLive, status }) => ({
-      isLive: isLive && !names.has(name),
-      status,
-    }));
-    tolerates = Math.min(tolerates, toleranceOf(config, slots, voters).tolerates);
+    tolerates = Math.min(tolerates, toleranceOf(config, slots, votersOf(config, reports, names)).tolerates);
   }
   return tolerates;
 }

@@ -13,6 +13,7 @@ const SILENT: Voter = { isLive: true, status: undefined };
 /** Without a vote on slots 1 and 3, or on slot 0. */
 const RECOVERING_ODD = serving({ state: 'syncing', nonVoting: Uint8Array.of(0b1010) });
 const RECOVERING_EVEN = serving({ state: 'syncing', nonVoting: Uint8Array.of(0b0001) });
+const BEHIND_IN_ONE_PART = { epoch: 9, behindSince: [8, ...new Array<number>(15).fill(0)], returning: 1 };
 const older = (fields: object): Voter => serving({ nonVoting: undefined, ...fields });
 
 interface Case {
@@ -46,6 +47,16 @@ const MOVED = {
 
 const CASES: readonly Case[] = [
   { name: 'three replicas', voters: [UP, UP, UP], expected: [1, 0] },
+  {
+    name: 'a mark that is newer than the status',
+    voters: [UP, UP, { ...UP, absence: BEHIND_IN_ONE_PART }],
+    expected: [0, 0],
+  },
+  {
+    name: 'a marked member without a status',
+    voters: [UP, DOWN, { ...SILENT, absence: BEHIND_IN_ONE_PART }],
+    expected: [0, 256],
+  },
   { name: 'a full disk', voters: [UP, UP, serving({ disk: { state: 'full' } })], expected: [0, 0] },
   { name: 'full memory', voters: [UP, UP, serving({ memory: { state: 'full' } })], expected: [0, 0] },
   { name: 'one replica', voters: [UP], sets: [[0]], expected: [0, 0] },

@@ -1,13 +1,13 @@
 /** Measures this node's reach from its placement and the state of its links. */
 import { holdersOf, majority, quorumOf } from '../../membership/config/cluster-config.js';
+import { firstSlotOf, partOf } from '../../membership/config/move.js';
 import { FULL_REACH, MAJORITY_REACH, NO_REACH, type Reach } from '../../membership/reach.js';
-import type { Placement, ReplicaPeer } from '../../replication/peer.js';
-import { ALL_SLOTS } from '../../ring/slot.js';
+import { isBehind, type Placement } from '../../replication/peer.js';
+import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
 import type { ClusterParts } from './parts.js';
 import { readinessOf } from './readiness.js';
 
-/** Slots with the same owners share one list, so there are far fewer lists than slots. */
-const ownerLists = new WeakMap<Placement, readonly (readonly ReplicaPeer[])[]>();
+const samples = new WeakMap<Placement, readonly Slot[]>();
 
 export function ownReach(parts: ClusterParts): Reach {
   if (readinessOf(parts, true).some(({ problem }) => problem !== undefined)) return NO_REACH;
@@ -20,14 +20,27 @@ export function ownReach(parts: ClusterParts): Reach {
   return live.length >= majority(holders.length) ? MAJORITY_REACH : NO_REACH;
 }
 
-/** Whether every slot has enough live replicas for its read and write quorums. */
+/** Whether every slot has enough live replicas for its read and write quorums. One that must resync the slot does not count. */
 export function hasAllQuorums(placement: Placement): boolean {
   if (placement.epoch === 0) return false;
-  const lists = ownerLists.get(placement) ?? [...new Set(ALL_SLOTS.map((slot) => placement.owners(slot)))];
-  ownerLists.set(placement, lists);
+  const slots = samples.get(placement) ?? sampleSlots(placement);
+  samples.set(placement, slots);
   const { readQuorum, writeQuorum } = placement;
-  return lists.every((owners) => {
-    const live = owners.filter(({ isLive }) => isLive).length;
+  return slots.every((slot) => {
+    const owners = placement.owners(slot);
+    const live = owners.filter((owner) => owner.isLive && !isBehind(placement, owner, slot)).length;
     return live >= quorumOf(readQuorum, owners.length) && live >= quorumOf(writeQuorum, owners.length);
+  });
+}
+
+/** One slot for each list of owners, of which there are far fewer than slots. Absence marks also differ by part. */
+function sampleSlots(placement: Placement): Slot[] {
+  const seen = new Set<unknown>();
+  return ALL_SLOTS.filter((slot) => {
+    if (placement.absences.size > 0 && slot === firstSlotOf(partOf(slot))) seen.clear();
+    const owners = placement.owners(slot);
+    const isNew = !seen.has(owners);
+    seen.add(owners);
+    return isNew;
   });
 }
