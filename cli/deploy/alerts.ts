@@ -101,14 +101,14 @@ const ALERTS: readonly Alert[] = [
     duration: '5m',
     severity: 'warning',
     summary: `${NODE} will soon refuse new data for lack of disk space.`,
-    action: 'Delete keys, enlarge the disk or add a node.',
+    action: 'Enlarge the disk or, if all members are up, delete keys or add a node.',
   },
   {
     name: 'QuoralDiskFull',
     expression: 'quoral_disk_full == 1',
     severity: 'critical',
     summary: `${NODE} refuses new data for lack of disk space.`,
-    action: 'Delete keys, enlarge the disk or add a node.',
+    action: 'Enlarge the disk or, if all members are up, delete keys or add a node.',
   },
   {
     name: 'QuoralMemoryLow',
@@ -116,7 +116,7 @@ const ALERTS: readonly Alert[] = [
     duration: '5m',
     severity: 'warning',
     summary: `${NODE} refuses new keys for lack of memory, or soon will.`,
-    action: 'Delete keys, raise the memory limit or add a node.',
+    action: 'Raise the memory limit or, if all members are up, delete keys or add a node.',
   },
   {
     name: 'QuoralCorruptRecords',

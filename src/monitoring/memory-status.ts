@@ -1,5 +1,6 @@
 /** Describes the `memory` field of a node's status. Older nodes report only `rssBytes`. */
-import type { ReportedPart } from '../base/node-status.js';
+import type { ReportedPart, ReportedStatus } from '../base/node-status.js';
+import { roomAdvice } from './room-advice.js';
 import { bytes, numberOf } from './status-fields.js';
 
 /** The use and the limit, or the resident size of a node without a limit. */
@@ -7,7 +8,8 @@ export function memoryUse({ rssBytes, usedBytes, limitBytes }: ReportedPart<'mem
   return numberOf(limitBytes) > 0 ? `${bytes(usedBytes)} of ${bytes(limitBytes)}` : bytes(rssBytes);
 }
 
-export function memoryWarnings(memory: ReportedPart<'memory'> = {}): string[] {
+export function memoryWarnings(status: ReportedStatus): string[] {
+  const { memory = {} } = status;
   const { state, isHeapLow, heapBytes, heapLimitBytes } = memory;
   if (state !== 'low' && state !== 'full') return [];
   const [use, limit] =
@@ -19,5 +21,5 @@ export function memoryWarnings(memory: ReportedPart<'memory'> = {}): string[] {
       : [memoryUse(memory), "--max-memory or the container's limit"];
   const problem =
     state === 'full' ? `out of memory (${use}), so new keys are refused` : `low on memory (${use})`;
-  return [`${problem}: delete keys, add a node, or raise ${limit}`];
+  return [`${problem}: ${roomAdvice(status, 'memory', `raise ${limit}`)}`];
 }

@@ -2,7 +2,7 @@
 
 import { waitingLine } from '../base/join-waits.js';
 import { reasonIn } from '../base/network-errors.js';
-import type { ReportedMember, ReportedPart, ReportedStatus } from '../base/node-status.js';
+import type { ReportedMember, ReportedStatus } from '../base/node-status.js';
 import { formatBytes, plural } from '../base/quantity.js';
 import { securityWarnings } from '../base/security-status.js';
 import { STORED_ACCEPTORS_LEVEL } from '../membership/config/feature-level.js';
@@ -11,6 +11,7 @@ import { targetReplicas } from './cluster-health.js';
 import { memoryWarnings } from './memory-status.js';
 import { minorityWarnings } from './minority-warnings.js';
 import { recoveryLine } from './progress-text.js';
+import { backlogWarnings, roomAdvice } from './room-advice.js';
 import { byName, count, duration, isNumber, type NodeReport, numberOf, text } from './status-fields.js';
 import { tlsWarnings } from './tls-warnings.js';
 
@@ -61,9 +62,10 @@ export function isAboutOneOf({ subject }: Warning, names: readonly string[]): bo
   return names.some((name) => DOWN_STATES.some((state) => subject === `${state} ${name}`));
 }
 
-function diskWarnings({ state, freeBytes, reserveBytes }: ReportedPart<'disk'> = {}): string[] {
+function diskWarnings(status: ReportedStatus): string[] {
+  const { state, freeBytes, reserveBytes } = status.disk ?? {};
   const free = `${formatBytes(numberOf(freeBytes))} free`;
-  const advice = 'delete keys, enlarge the disk or add a node';
+  const advice = roomAdvice(status, 'disk', 'enlarge the disk');
   if (state === 'full') return [`disk full (${free}); refusing new data: ${advice}`];
   if (state !== 'low') return [];
   return [
@@ -72,16 +74,16 @@ function diskWarnings({ state, freeBytes, reserveBytes }: ReportedPart<'disk'> =
 }
 
 /** A full cache is normal. It needs attention only if eviction cannot hold its size. */
-function evictionWarnings({ state, resource }: ReportedPart<'eviction'> = {}): string[] {
+function evictionWarnings(status: ReportedStatus): string[] {
+  const { state, resource } = status.eviction ?? {};
   if (state === 'paused')
     return [
-      'eviction is paused, because deletes free no memory while a replica is down: restart or remove that node',
+      'eviction is paused, because deletes free no memory until the absent replica is back, removed or excused',
     ];
   if (state !== 'behind') return [];
-  const what = resource === 'disk' ? 'disk space' : 'memory';
-  return [
-    `eviction frees too little ${what}: delete keys outside the cache, write more slowly or add a node`,
-  ];
+  const short = resource === 'disk' ? 'disk' : 'memory';
+  const advice = roomAdvice(status, short, 'write more slowly', 'delete keys outside the cache');
+  return [`eviction frees too little ${short === 'disk' ? 'disk space' : short}: ${advice}`];
 }
 
 /** On a full disk, writes also wait for merges. */
@@ -113,13 +115,14 @@ function ownWarnings(status: ReportedStatus): string[] {
   if (status.state === 'disowned')
     lines.push('a node with another data directory has taken over this name: stop this node');
   if (status.state === 'syncing') lines.push(syncWarning(status));
-  lines.push(...diskWarnings(status.disk));
+  lines.push(...diskWarnings(status));
   lines.push(...securityWarnings(status.security));
   const nonVoting = numberOf(status.move?.slotsNonVoting);
   if (nonVoting > 0) lines.push(`taking over ${plural(nonVoting, 'slot')}; not voting on them yet`);
   if (status.clock?.problem) lines.push(status.clock.problem);
-  lines.push(...memoryWarnings(status.memory));
-  lines.push(...evictionWarnings(status.eviction));
+  lines.push(...memoryWarnings(status));
+  lines.push(...evictionWarnings(status));
+  lines.push(...backlogWarnings(status));
   lines.push(...tlsWarnings(status.tls));
   lines.push(...minorityWarnings(status.minorityWrites));
   const { corruptRecords } = status.storage ?? {};

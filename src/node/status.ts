@@ -17,6 +17,7 @@ import type { Repairs } from '../service/cluster/repairs.js';
 import type { Eviction } from '../service/eviction/eviction.js';
 import type { ClientLoad } from '../service/load/client-load.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
+import { backlogStatus } from './backlog-status.js';
 import type { NodeParts, NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
 
@@ -48,6 +49,7 @@ export function statusOf(input: StatusInput): NodeStatus {
   const minorityWrites = background.minorityWrites.status();
   const usage = ports.usage();
   const disk = parts.diskWatch.status();
+  const backlog = backlogStatus(parts, background.detection, options);
   const cluster =
     config === undefined
       ? { waitingFor: parts.joinWaits }
@@ -102,6 +104,7 @@ export function statusOf(input: StatusInput): NodeStatus {
     copied: background.moving.intake.pace.total,
     purged: background.moving.purged,
     tombstones: background.collector.status(),
+    ...(backlog && { backlog }),
     eviction: input.eviction.status(),
     backups: parts.backupViews.status(),
     scheduler: parts.scheduler.view(),

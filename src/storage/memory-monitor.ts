@@ -12,7 +12,7 @@ import type { GroupCommitter } from './group-committer.js';
 import type { LoggedVersions } from './logged-versions.js';
 import type { RecordCache } from './record-cache.js';
 import type { SlotTrees } from './slot-trees.js';
-import type { Space, SpaceLevel } from './space.js';
+import { type Space, type SpaceLevel, spaceAdvice } from './space.js';
 
 /** Left for the garbage that requests make between two checks, even refused ones. The rest of the limit is the budget. */
 const RESERVE_BYTES = 16 * 1024 * 1024;
@@ -267,7 +267,7 @@ export class MemoryMonitor {
     const now = clock.monotonicMs();
     if (isLow && !this.#isWarning && now >= this.#warnAtMs) {
       this.#warnAtMs = now + WARN_PAUSE_MS;
-      log.warn('memory is running low; delete keys, raise the memory limit or add a node', {
+      log.warn(`memory is running low; ${spaceAdvice('memory')}`, {
         ...use,
         limitBytes,
       });

@@ -17,15 +17,25 @@ export type SpaceLevel = 'enough' | 'short' | 'exhausted';
 /** How long coordinators may take to learn of a shortage. */
 const NOTICE_MS = 500;
 
-const NEXT_STEP: Readonly<Record<Resource, string>> = {
-  disk: 'delete keys, enlarge the disk or add a node',
-  memory: 'delete keys, raise the memory limit or add a node',
+const ENLARGE: Readonly<Record<Resource, string>> = {
+  disk: 'enlarge the disk',
+  memory: 'raise the memory limit',
 };
 
-/** The message of a NO_SPACE error. */
-export function noSpaceMessage(node: string, resource: Resource): string {
+/** During an outage, deletes may only add tombstones, and a new node gets no data. */
+export function spaceAdvice(resource: Resource): string {
+  return `${ENLARGE[resource]} or, if all members are up, delete keys or add a node`;
+}
+
+/**
+ * The message of a NO_SPACE error.
+ * @param absent a replica that is down, if the caller knows of one.
+ */
+export function noSpaceMessage(node: string, resource: Resource, absent?: string): string {
   const what = resource === 'disk' ? 'disk space' : 'memory';
-  return `node ${node} is out of ${what}; ${NEXT_STEP[resource]}`;
+  const problem = `node ${node} is out of ${what}`;
+  if (absent === undefined) return `${problem}; ${spaceAdvice(resource)}`;
+  return `${problem} while ${absent} is down; restart ${absent} or ${ENLARGE[resource]}; kvcli status shows any tombstones and hints that wait for it`;
 }
 
 export class Space {

@@ -39,7 +39,7 @@ for (const level of ['short', 'exhausted'] as const) {
     t.matchStrict(await cluster.until(cluster.client('b').set('new', 'v')), {
       code: 'NO_SPACE',
       definite: true,
-      message: /^node [abc] is out of disk space; delete keys/,
+      message: /^node [abc] is out of disk space; .* delete keys/,
     });
     for (const reply of await redis.lines('SET one 9', 'APPEND one x', 'SETNX new v', 'INCR new'))
       t.matchStrict(reply, /OOM node [abc] is out of disk space; .* add a node$/);

@@ -46,7 +46,8 @@ export function noRoomError(
     ({ shortage }) => shortage === 'disk' || (shortage === 'memory' && growth === 'key'),
   );
   if (full.length === 0 || live.length - full.length >= needed) return undefined;
-  return definite('NO_SPACE', noSpaceMessage(full[0]!.name, full[0]!.shortage!));
+  const absent = owners.find(({ isLive }) => !isLive);
+  return definite('NO_SPACE', noSpaceMessage(full[0]!.name, full[0]!.shortage!, absent?.name));
 }
 
 /** {@link noRoomError} for a majority of the key's replicas. */

@@ -97,7 +97,7 @@ t.test('near the memory limit, each new key costs one old key, except while a re
   const before = cache.total('evicted');
   await write(10);
   t.equal(cache.total('evicted'), before);
-  t.matchStrict(cache.warnings(), [/low on memory/, /eviction is paused/]);
+  t.matchStrict(cache.warnings(), [/low on memory/, /eviction is paused/, /hints .* wait for c/]);
 
   await cache.useMemory(0.7, ['c']);
   await cache.useMemory(0.2, ['a', 'b']);

@@ -1,0 +1,66 @@
+/** Says what holds a node's memory or disk during an outage, and what gives it room (`src/docs/outages.md`). */
+import type { BacklogOutlook, ReportedPart, ReportedStatus } from '../base/node-status.js';
+import { plural } from '../base/quantity.js';
+import { ABSENCE_LEVEL } from '../membership/config/feature-level.js';
+import { DOWN_STATES } from './broken-links.js';
+import { bytes, isNumber, numberOf, text } from './status-fields.js';
+
+const OUTLOOKS: ReadonlyMap<unknown, string> = new Map(
+  Object.entries({
+    excusal: 'they are dropped automatically once the outage has lasted for --excuse-after',
+    disabled: 'they stay, because --excuse-after is 0',
+    'feature-level': `they stay, because the cluster is below feature level ${ABSENCE_LEVEL}`,
+    'no-majority': 'they stay, because too few other replicas are up',
+    move: 'they stay until their slots have moved',
+    link: 'they stay until the link works again',
+  } satisfies Record<BacklogOutlook, string>),
+);
+
+/** A small backlog is normal during a restart, and matters only to a node that is low on room. */
+export function backlogWarnings(status: ReportedStatus): string[] {
+  const backlog = backlogOf(status);
+  const isLow = [status.memory, status.disk].some((each) => each?.state === 'low' || each?.state === 'full');
+  if (backlog === undefined || !(isLow || backlog.isLarge === true)) return [];
+  const { members = [], tombstones, hints, memoryBytes, outlook } = backlog;
+  const kept = `${plural(numberOf(tombstones), 'tombstone')} and ${plural(numberOf(hints), 'hint')}`;
+  const size = isNumber(memoryBytes) ? ` (about ${bytes(memoryBytes)} of memory)` : '';
+  return [`${kept}${size} wait for ${members.join(', ')}; ${OUTLOOKS.get(outlook) ?? text(outlook)}`];
+}
+
+/**
+ * While tombstones wait, a delete frees its value on disk, but no memory. A new node gets no data while a member is absent.
+ * @param otherwise a step that helps in any case.
+ */
+export function roomAdvice(
+  status: ReportedStatus,
+  resource: 'disk' | 'memory',
+  otherwise: string,
+  deletion = 'delete keys',
+): string {
+  const absent = absentMembers(status).join(', ');
+  const backlog = backlogOf(status);
+  if (backlog !== undefined && (resource === 'memory' || backlog.isLarge === true)) {
+    if (absent === '') return `wait for the rebalance, or ${otherwise}`;
+    const step = backlog.outlook === 'link' ? 'repair the link to' : 'restart or remove';
+    return `${step} ${backlog.members?.join(', ') ?? absent}, or ${otherwise}`;
+  }
+  if (absent === '') return `${deletion}, ${otherwise}, or add a node`;
+  return `${deletion}, or ${otherwise}; a new node would wait for ${absent}`;
+}
+
+/** The members for which a move would wait. */
+function absentMembers({ members = [] }: ReportedStatus): string[] {
+  return members
+    .filter(({ share, leaving }) => share !== 0 && leaving !== 'dead')
+    .filter(({ state, absence }) => absence !== undefined || DOWN_STATES.some((down) => down === state))
+    .map(({ name }) => text(name));
+}
+
+/** Releases up to 0.5.0 report only their totals. */
+function backlogOf(status: ReportedStatus): ReportedPart<'backlog'> | undefined {
+  if (numberOf(status.featureLevel?.supported) >= ABSENCE_LEVEL) return status.backlog;
+  const members = absentMembers(status);
+  const tombstones = numberOf(status.tombstones?.waiting);
+  if (members.length === 0 || tombstones === 0) return undefined;
+  return { members, tombstones, hints: numberOf(status.hints?.hints), outlook: 'feature-level' };
+}

@@ -1,0 +1,58 @@
+/** What kvcli and a refused write say during a long outage, on virtual nodes. */
+import t from 'tap';
+import { readStatus } from '../../src/base/node-status.js';
+import { Cluster } from '../support/cluster.js';
+import { interruptible, kvcli } from './virtual-kvcli.js';
+
+const MIB = 1024 * 1024;
+
+/** Node `a` is down, three keys were deleted since, and `b` is out of memory. */
+async function outage(excuseAfterMs: number) {
+  const cluster = await Cluster.formed({
+    options: { excuseAfterMs, tombstoneGraceMs: 4000, memoryLimitBytes: 128 * MIB },
+  });
+  const client = cluster.client('b');
+  for (const key of 'xyz') await cluster.until(client.set(key, 'v'));
+  cluster.crash('a');
+  await cluster.run(3000);
+  for (const key of 'xyz') await cluster.until(client.delete(key));
+  cluster.machine('b').memory.liveBytes = 127 * MIB;
+  await cluster.run(7000);
+  const output = async (...words: string[]) => (await kvcli(cluster, 'b', ...words)).text;
+  return { cluster, output, status: async () => readStatus(await cluster.status('b')) };
+}
+
+t.test('a full node says what waits for whom, and why', async (t) => {
+  const { cluster, output } = await outage(0);
+  const text = await output('status');
+  t.matchStrict(text, /! 3 tombstones and 3 hints \(about .*\) wait for a; .*--excuse-after is 0\n/);
+  t.matchStrict(text, /new keys are refused: restart or remove a, or raise/);
+  t.matchStrict(await cluster.until(cluster.client('c').set('new', 'v')), {
+    message: /^node b is out of memory while a is down; restart a/,
+  });
+});
+
+t.test('a member is shown as excused and then as resyncing, and a join waits for it', async (t) => {
+  const { cluster, output, status } = await outage(10_000);
+  const shownAs = (absence: string) =>
+    cluster.eventually(async () => (await status()).members?.[0]?.absence === absence);
+  t.equal((await status()).backlog?.outlook, 'excusal');
+  await shownAs('excused');
+  cluster.machine('b').memory.liveBytes = 0;
+  cluster.add('d', { join: ['b:7400'] });
+  await cluster.until(cluster.start('d'));
+  await cluster.run(3000);
+  t.equal((await status()).backlog, undefined);
+  t.matchStrict(await output('members'), /\na .* faulty, excused /);
+  t.matchStrict(await output('cluster', 'moves'), /waiting for a, which is not responding/);
+
+  for (const name of 'bc') cluster.network.setDelay(name, 'a', [60, 60]);
+  await cluster.until(cluster.start('a'));
+  await shownAs('resyncing');
+  t.matchStrict(await output('status'), /! a: catching up.*resyncing after a long absence/);
+  const interrupt = new AbortController();
+  cluster.clock.setTimer(1000, () => interrupt.abort());
+  const args = ['-h', 'b:7400', 'cluster', 'moves', '--wait'];
+  const { notes } = await interruptible(cluster, interrupt.signal, ...args);
+  t.matchStrict(notes[0], /data cannot move until a has resynced/);
+});
