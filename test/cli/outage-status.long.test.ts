@@ -55,4 +55,5 @@ t.test('a member is shown as excused and then as resyncing, and a join waits for
   const args = ['-h', 'b:7400', 'cluster', 'moves', '--wait'];
   const { notes } = await interruptible(cluster, interrupt.signal, ...args);
   t.matchStrict(notes[0], /data cannot move until a has resynced/);
+  t.equal((await status()).move?.waitsFor, '', 'b no longer drives the rebalance');
 });

@@ -53,6 +53,7 @@ export class Rebalancing {
 
   /** Called after a configuration change, and periodically. */
   wake(): void {
+    if (!this.#isDriver()) this.waitsFor = '';
     if (this.#isStopped || this.#isBusy || !this.#isDriver()) return;
     if (this.#timer !== undefined) this.#options.clock.clearTimer(this.#timer);
     this.#timer = undefined;
