@@ -69,7 +69,7 @@ function etaOf(
 }
 
 /** Describes a member's pending change, such as `is leaving` or `weight 2`. Empty if there is none. */
-export function describePendingChange(member: ReportedMember): string {
+export function describePendingChange(member: Omit<ReportedMember, 'absence'>): string {
   const { leaving, weight, zone } = member;
   if (leaving === 'dead') return 'is being removed';
   if (leaving !== undefined) return 'is leaving';
@@ -84,7 +84,7 @@ export function describePendingChange(member: ReportedMember): string {
 }
 
 /** One line for each member with a pending change, such as `n2 is leaving`. */
-export function describePendingChanges(members: readonly ReportedMember[]): string[] {
+export function describePendingChanges(members: readonly Omit<ReportedMember, 'absence'>[]): string[] {
   return members.flatMap((member) => {
     const description = describePendingChange(member);
     return description === '' ? [] : [`${member.name} ${description}`];
