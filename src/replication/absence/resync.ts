@@ -48,7 +48,7 @@ export class Resync {
    * @returns the slots that are left. The others are on disk. @throws KvError `STORAGE_FAILED`.
    */
   async attempt(): Promise<Slot[]> {
-    const { peers, clock, committer } = this.#options;
+    const { peers, clock } = this.#options;
     for (const peer of nearestFirst(peers())) {
       const slots = [...this.#left].filter((slot) => this.#sourcesOf(slot).includes(peer));
       if (!peer.isLive || slots.length === 0) continue;
@@ -57,11 +57,17 @@ export class Resync {
         this.problem = `${peer.name}: ${messageOf(error)}`;
       });
     }
-    this.#keepLastCopies();
+    this.keepLastCopies();
+    await this.makeDurable();
+    return [...this.#left];
+  }
+
+  /** @throws KvError `STORAGE_FAILED` if a write of this resync may be lost. */
+  async makeDurable(): Promise<void> {
+    const { committer } = this.#options;
     await committer.synced();
     if (committer.failures !== this.#failures)
       throw definite('STORAGE_FAILED', 'storage failed during the resync');
-    return [...this.#left];
   }
 
   /** The time up to which a record that the source lacks is dead. An exclusion from before this absence proves nothing. */
@@ -122,7 +128,7 @@ export class Resync {
   }
 
   /** The others wait for this member's copy of these slots, so it cannot wait for theirs. */
-  #keepLastCopies(): void {
+  keepLastCopies(): void {
     const slots = [...this.#left].filter((slot) =>
       this.#sourcesOf(slot).every((peer) => this.#lost.get(slot)?.includes(peer)),
     );

@@ -174,8 +174,12 @@ export class AntiEntropyHandlers {
   }
 
   /** A slot that is behind may hold deleted values. */
+  isBehind(slot: number): boolean {
+    return this.#options.votes.behind.has(slot);
+  }
+
   requireResynced(slots: readonly number[]): void {
-    if (slots.some((slot) => this.#options.votes.behind.has(slot)))
+    if (slots.some((slot) => this.isBehind(slot)))
       throw definite('SYNCING', 'this replica is still resyncing after a long absence');
   }
 
@@ -196,10 +200,10 @@ export class AntiEntropyHandlers {
 
   /** The slots that the initiator cannot compare now. */
   #unbuilt(task: ExchangeTask, slots: readonly Slot[]): Slot[] {
-    const { trees, votes, isRebuilding } = this.#options;
+    const { trees, isRebuilding } = this.#options;
     const isRepair = task === 'antiEntropy';
     return slots.filter(
-      (slot) => !trees.isBuilt(slot) || votes.behind.has(slot) || (isRepair && isRebuilding(slot)),
+      (slot) => !trees.isBuilt(slot) || this.isBehind(slot) || (isRepair && isRebuilding(slot)),
     );
   }
 
