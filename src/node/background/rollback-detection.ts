@@ -80,7 +80,9 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
 
   /** Checks the log position that a peer remembers for this node against the local history. */
   onHandshake(peer: string, body: Body): void {
-    const { history, recovery, log } = this.#options;
+    const { history, recovery, log, state } = this.#options;
+    // A peer that was down while this node got a new disk remembers the position of the old one.
+    if ((body.toIdentity ?? state.identity.id) !== state.identity.id) return;
     const remembered = s.parse(logPosition, body.remembered);
     if (remembered === undefined || history.has(remembered)) return;
     log.error(ROLLBACK_MESSAGE, { peer });
