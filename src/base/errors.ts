@@ -94,6 +94,12 @@ export function stoppingError(): KvError {
   return definite('BUSY', 'this node is stopping; try another node');
 }
 
+export const OVERLOADED = 'this node is overloaded; try again after a pause';
+
+export function overloadedError(): KvError {
+  return definite('BUSY', OVERLOADED);
+}
+
 export const KEY_HELD = 'timed out waiting for a transaction that has locked the key';
 
 export function heldError(): KvError {

@@ -212,7 +212,8 @@ export class InboundConnection implements ConnectionHandler {
     const proceed = (): void => this.#guard(() => this.#releaseHeld());
     scheduler.wait((waitedMs) => {
       if (stallGuard.mustWait) stallGuard.wait(proceed);
-      else host.service.afterWait(waitedMs, proceed);
+      // A Redis command carries no timeout, so its deadline starts when it is admitted.
+      else host.service.afterWait(this.#redis === undefined ? waitedMs : 0, proceed);
     });
   }
 

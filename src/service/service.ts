@@ -5,6 +5,7 @@ import type { Origin } from '../base/origin.js';
 import { requireFeature } from '../membership/availability.js';
 import { majority, quorumOf } from '../membership/config/cluster-config.js';
 import { LEASES_LEVEL, RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
+import type { Admission } from '../replication/coordinator/admission.js';
 import type { MemoryBudget } from '../scheduling/memory/budget.js';
 import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { TransactionLimits } from '../transactions/limits.js';
@@ -146,7 +147,12 @@ export class Service {
     return this.#backend.executor.coordinator.isFull;
   }
 
-  /** A new request would be refused as BUSY. */
+  /** The lanes in which clients wait for room. */
+  get admission(): Pick<Admission, 'reads' | 'writes' | 'waitedMs' | 'waitMsMax'> {
+    return this.#backend.executor.coordinator.admission;
+  }
+
+  /** Reads or writes have reached their load limit. */
   get isOverloaded(): boolean {
     return this.#backend.executor.coordinator.isOverloaded;
   }

@@ -123,5 +123,5 @@ t.test('a client over the in-flight limit gets backpressure instead of BUSY', as
   const others = Array.from({ length: 4 }, () => cluster.client('a'));
   await cluster.until(Promise.all(others.map((other) => other.connect())));
   const replies = (await cluster.until(Promise.all(others.map((other) => other.get('k1'))))).map(brief);
-  t.strictSame(replies.sort(), ['BUSY!', 'v', 'v', 'v'], 'a client with nothing in flight gets BUSY');
+  t.strictSame(replies, ['v', 'v', 'v', 'v'], 'a client with nothing in flight waits too');
 });

@@ -4,7 +4,7 @@ import { latin1 } from '../../base/bytes.js';
 import { parseDatabase } from '../../base/databases.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
-import { FROM_HTTP } from '../../base/origin.js';
+import { FROM_HTTP, type RequestKind } from '../../base/origin.js';
 import type { HttpRequest } from '../../ports/http.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import type { Caller } from '../../service/access/principal.js';
@@ -18,6 +18,7 @@ import type { Service } from '../../service/service.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { GatewayHost } from '../host.js';
 import type { RedisHost } from '../redis/host.js';
+import { waitForTurn } from './admission.js';
 import type { ConsoleAssets } from './console-assets.js';
 import { unescapeBytes } from './escapes.js';
 import { DB, KEY_BASE64, type Parameter, TIMEOUT } from './parameter.js';
@@ -69,6 +70,7 @@ export class HttpContext {
   readonly openedMs = Number.POSITIVE_INFINITY;
   #memory: RequestMemory | undefined;
   #service: Service | undefined;
+  #waitedMs = 0;
   readonly #query: ReadonlyMap<string, string>;
 
   /** @throws KvError `BAD_REQUEST` for an unknown query parameter, so that a typo is not silently ignored. */
@@ -119,6 +121,17 @@ export class HttpContext {
   get #budgets(): Service {
     this.#service ??= (this.node.host ?? this.host).service;
     return this.#service;
+  }
+
+  /** Undefined if a request on keys may start at once. Otherwise it must await the result. */
+  admit(kind: RequestKind): Promise<void> | undefined {
+    const { host } = this.node;
+    if (host === undefined || kind === 'other') return undefined;
+    const lane = host.service.admission[kind === 'get' ? 'reads' : 'writes'];
+    if (lane.admits()) return undefined;
+    return waitForTurn(lane, host.clock, this.request, this.param(TIMEOUT)).then((waitedMs) => {
+      this.#waitedMs = waitedMs;
+    });
   }
 
   /** @param name in lower case. */
@@ -196,7 +209,8 @@ export class HttpContext {
     store.database = this.param(DB);
     store.r = r;
     store.w = w;
-    store.timeoutMs = this.param(TIMEOUT);
+    const timeoutMs = this.param(TIMEOUT);
+    store.timeoutMs = timeoutMs === 0 ? 0 : timeoutMs - this.#waitedMs;
     store.account.waitsWithoutDeadline = store.timeoutMs === 0;
     return store;
   }

@@ -99,6 +99,8 @@ export class HttpGateway implements HttpHandler, HttpNode {
       let status = 500;
       if (host?.service.feed.isActive) feedRequest(context, match.route);
       try {
+        const turn = context.admit(route.kind ?? 'other');
+        if (turn !== undefined) await turn;
         const response = await faults.wait(Promise.resolve(match.route.run(context)));
         status = response.status;
         const body = this.host === undefined ? response.body : context.memory.counted(response.body);

@@ -6,7 +6,7 @@
  */
 
 import { toBytes } from '../../base/bytes.js';
-import { definite, type ErrorCode, requireKvError, stoppingError } from '../../base/errors.js';
+import { definite, type ErrorCode, OVERLOADED, requireKvError, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
 import { VALUE_TYPES } from '../../collections/collection.js';
@@ -65,6 +65,7 @@ import { block, command } from './command.js';
 import { CountedResponder } from './counted-responder.js';
 import { feedFrame } from './monitored.js';
 import { streamRefusal } from './older-clients.js';
+import { ParkedFrames } from './parked-frames.js';
 import { newTrace } from './request-trace.js';
 import { NATIVE_REQUESTS, type NativeHost, tracedRequest } from './requests.js';
 import { NativeSubscriptions } from './subscriptions.js';
@@ -95,6 +96,7 @@ export class NativeSession implements FrameConsumer, Responder {
   readonly #claims: ClientClaims;
   readonly #onOtherFrame: OtherFrames;
   readonly #notices: WaitingNotices;
+  readonly #parked: ParkedFrames;
   readonly #key = new KeyRef();
   readonly #gets: CountedResponder;
   readonly #sets: CountedResponder;
@@ -137,6 +139,11 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#store.account = this.memory.account;
     this.#store.writeOrder = new WriteOrder();
     this.#clock = faults.guardClock(host.clock);
+    this.#parked = new ParkedFrames(host.service, this.#clock, faults, (frame, isOverdue) => {
+      if (isOverdue) this.refuse(frame, 'BUSY', OVERLOADED);
+      else this.#start(frame);
+      this.#endIfDone();
+    });
     this.#notices = new WaitingNotices(this.#clock, outbox);
     this.memory.account.presence.onWaiting = (isWaiting) => this.#notices.onWaiting(isWaiting);
     // The outbox may end in half a frame.
@@ -150,11 +157,12 @@ export class NativeSession implements FrameConsumer, Responder {
 
   /** Whether requests are in flight or wait. */
   get isBusy(): boolean {
-    return this.#inFlight > 0 || this.waits.count > 0;
+    return this.#inFlight > 0 || this.waits.count > 0 || this.#parked.count > 0;
   }
 
   /** For graceful shutdown: rejects new requests, and closes with an error frame once those in flight are answered. */
   finish(): void {
+    this.#parked.releaseAll();
     this.#isShuttingDown = true;
     this.#streams?.closeAll();
     this.#endIfDone();
@@ -171,6 +179,12 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   onFrame(frame: Frame): void {
+    if (this.#isShuttingDown || !this.#parked.park(frame)) this.#start(frame);
+    // Checked after every frame type, because any unread response uses memory.
+    this.#pauseIfFull();
+  }
+
+  #start(frame: Frame): void {
     this.#store.isPatient = (frame.flags & FLAG_PATIENT) !== 0;
     this.#notices.areWanted ||= this.#store.isPatient;
     if (!this.#isShuttingDown || frame.type === PING || frame.type === UNBLOCK) this.#dispatch(frame);
@@ -179,8 +193,6 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#store.isPatient = false;
     // The key would otherwise pin the buffer of a large frame for as long as the connection is idle.
     this.#key.bytes = NO_BYTES;
-    // Checked after every frame type, because any unread response uses memory.
-    this.#pauseIfFull();
   }
 
   #dispatch(frame: Frame): void {
@@ -372,6 +384,7 @@ export class NativeSession implements FrameConsumer, Responder {
     this.memory.close();
     this.waits.endAll('gone');
     this.#claims.close();
+    this.#parked.close();
     this.#streams?.closeAll();
   }
 
@@ -511,7 +524,7 @@ export class NativeSession implements FrameConsumer, Responder {
   #isFull(): boolean {
     if (this.#inFlight >= IN_FLIGHT_MAX || this.memory.account.isBackedUp(this.channel.outbox.pendingBytes))
       return true;
-    // With no request in flight, nothing would resume the session. Let the request through to be rejected with BUSY.
+    // With no request in flight, nothing would resume the session. The next request is parked or refused.
     return this.#inFlight > 0 && this.#host.service.isFull;
   }
 

@@ -1,19 +1,24 @@
 /**
  * Decides whether a request may start. It refuses one whose quorum exceeds the replica count, that would exceed the node's
  * limits, or that could not finish in time ({@link LoadLimit}), and all of them on a node that is leaving or stopping.
+ *
+ * Gateways avoid the refusals for load by waiting in a lane. The steps of a command that has passed it are not shed.
  */
-import { definite, type KvError, stoppingError } from '../../base/errors.js';
+import { definite, type KvError, OVERLOADED, stoppingError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { FROM_FRAME } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { membershipProblem } from '../../membership/availability.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
+import { AdmissionLine, type Lane, type Room } from '../../scheduling/admission-line.js';
 import type { Responder } from '../peer.js';
-import type { LoadLimit } from './load-limit.js';
+import { LoadLimit } from './load-limit.js';
 import { type RequestContext, refuse } from './request.js';
 import type { OperationCounts } from './request-meter.js';
 
-const OVERLOADED = 'this node is overloaded; try again after a pause';
+/** Waiters take all room as soon as it appears, so the requests that cannot wait need a higher limit beside them. */
+const LIMIT_BESIDE_WAITERS = 1.5;
 
 /** The state of the coordinator that admission depends on. */
 interface Occupancy {
@@ -24,12 +29,38 @@ interface Occupancy {
 
 export class Admission {
   isDraining = false;
+  readonly readLoad: LoadLimit;
+  readonly writeLoad: LoadLimit;
+  readonly line: AdmissionLine;
+  readonly reads: Lane;
+  readonly writes: Lane;
   readonly #context: RequestContext;
   readonly #node: Occupancy;
 
   constructor(context: RequestContext, node: Occupancy) {
     this.#context = context;
     this.#node = node;
+    this.readLoad = new LoadLimit(context.roundTrips);
+    this.writeLoad = new LoadLimit(context.roundTrips);
+    this.line = new AdmissionLine(context.clock);
+    this.reads = this.line.addLane(() => this.#roomIn(this.readLoad));
+    this.writes = this.line.addLane(() => this.#roomIn(this.writeLoad));
+  }
+
+  #roomIn(load: LoadLimit): Room {
+    if (this.isDraining) return 'free';
+    if (this.#node.isFull) return 'none';
+    return load.isCrowded(this.#context.clock.monotonicMs()) ? 'scarce' : 'free';
+  }
+
+  /** How long the input that is being handled has already waited. */
+  get waitedMs(): number {
+    return this.#context.waitedMs;
+  }
+
+  /** How long a request with this timeout can wait in a lane. It keeps twice the time that the load limit aims at. */
+  waitMsMax(givenMs: number): number {
+    return this.timeoutOf(givenMs) - this.timeoutOf(0) / 2;
   }
 
   /** @param givenMs 0 for the default. */
@@ -81,7 +112,17 @@ export class Admission {
     token: number,
   ): boolean {
     const { clock, waitedMs } = this.#context;
-    if (load.admits(clock.monotonicMs(), timeoutMs, waitedMs)) return true;
+    const nowMs = clock.monotonicMs();
+    const lane = load === this.readLoad ? this.reads : this.writes;
+    // Only native requests and recovery, which has no operation, can get here without a turn.
+    const hasHadTurn =
+      operation !== undefined &&
+      (responder.origin !== FROM_FRAME || this.reads.isServing || this.writes.isServing);
+    if (hasHadTurn && waitedMs < timeoutMs && !load.isFailing(nowMs)) return true;
+    if (load.admits(nowMs, timeoutMs, waitedMs, lane.size > 0 ? LIMIT_BESIDE_WAITERS : 1)) {
+      lane.onOvertaken();
+      return true;
+    }
     if (operation !== undefined) this.#context.meter.onError(operation, responder.origin, 'BUSY', true);
     responder.onError(token, 'BUSY', OVERLOADED, true);
     return false;

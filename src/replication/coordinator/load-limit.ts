@@ -1,11 +1,11 @@
 /**
- * Load shedding: decides whether the node can finish one more request in time. Reads and writes have separate limits,
+ * Decides whether the node can finish one more request in time. Reads and writes have separate limits,
  * because a slow disk delays only writes.
  *
  * The limit turns on after two consecutive windows in which even the fastest request was slow, and off after a second
  * without such a window or a refusal. While it is on, the node admits as many requests as it can finish, at its recent
- * rate, in a quarter of their timeout. The others fail at once and definitely. Without the limit, all requests would
- * queue until each timed out.
+ * rate, in a quarter of their timeout. The others wait, or fail at once and definitely. Without the limit, all requests
+ * would queue until each timed out.
  *
  * The minimum latency distinguishes a standing queue from a burst (CoDel: Nichols and Jacobson 2012).
  */
@@ -30,10 +30,15 @@ const RATE_OVER_MS = 500;
 const CALM_MS = 1000;
 /** This many concurrent requests are always admitted, so that the rate can still be measured. */
 const ADMITTED_MIN = 16;
+/** Before the limit is on, clients that can wait start only this many, unless the rate allows more. A burst on cold code would time out. */
+const BURST_MAX = 2048;
 
 export class LoadLimit {
   /** Admitted beyond the limit. A large transaction bounds its own steps, which would otherwise take every place for minutes. */
   headroom = 0;
+  /** Requests time out, and none has succeeded for a whole timeout. Waiting would not help. */
+  #failingUntilMs = FLOAT_ZERO;
+  #succeededAtMs = FLOAT_ZERO;
   readonly #roundTrips: RoundTrips;
   #limitedUntilMs = FLOAT_ZERO;
   #active = 0;
@@ -57,11 +62,12 @@ export class LoadLimit {
    * Whether one more request can finish in time.
    * @param timeoutMs the request's whole timeout.
    * @param waitedMs how much of it has passed.
+   * @param factor multiplies the limit.
    */
-  admits(nowMs: number, timeoutMs: number, waitedMs: number): boolean {
+  admits(nowMs: number, timeoutMs: number, waitedMs: number, factor = 1): boolean {
     // With nothing in flight, there is no queue to wait in.
     const isFree = nowMs >= this.#limitedUntilMs || this.#active === 0;
-    const isAdmitted = isFree ? waitedMs < timeoutMs : this.#hasRoom(timeoutMs, waitedMs);
+    const isAdmitted = isFree ? waitedMs < timeoutMs : this.#hasRoom(timeoutMs, waitedMs, factor);
     if (!isAdmitted) this.#hasRefused = true;
     return isAdmitted;
   }
@@ -69,6 +75,17 @@ export class LoadLimit {
   /** Whether a request with the default timeout would be refused now, for callers that prefer to apply backpressure. */
   refuses(nowMs: number): boolean {
     return nowMs < this.#limitedUntilMs && !this.admits(nowMs, this.#roundTrips.requestTimeoutMs, 0);
+  }
+
+  /** Whether a client that can wait should do so. */
+  isCrowded(nowMs: number): boolean {
+    if (this.isFailing(nowMs)) return false;
+    if (this.#active < BURST_MAX || nowMs < this.#limitedUntilMs) return this.refuses(nowMs);
+    return !this.#hasRoom(this.#roundTrips.requestTimeoutMs, 0, 1);
+  }
+
+  isFailing(nowMs: number): boolean {
+    return nowMs < this.#failingUntilMs;
   }
 
   /** Whether requests are slow, and numerous enough to be the cause. */
@@ -80,10 +97,13 @@ export class LoadLimit {
     return elapsedMs > this.#roundTrips.waitMs(STANDING_MS, STANDING_ROUND_TRIPS);
   }
 
-  #hasRoom(timeoutMs: number, waitedMs: number): boolean {
+  #hasRoom(timeoutMs: number, waitedMs: number, factor: number): boolean {
     const shareMs = this.#roundTrips.waitMs(timeoutMs * SHARE_OF_TIMEOUT, SHARE_ROUND_TRIPS);
     const leftMs = Math.min(shareMs, timeoutMs) - waitedMs;
-    return leftMs > 0 && this.#active - this.headroom < Math.max(ADMITTED_MIN, this.#completedPerMs * leftMs);
+    return (
+      leftMs > 0 &&
+      this.#active - this.headroom < factor * Math.max(ADMITTED_MIN, this.#completedPerMs * leftMs)
+    );
   }
 
   onBegin(): void {
@@ -110,6 +130,9 @@ export class LoadLimit {
       if (isLimited ? isStanding || this.#hasRefused : isStanding && this.#hadStandingQueue)
         this.#limitedUntilMs = nowMs + CALM_MS;
       this.#hadStandingQueue = isStanding;
+      if (this.#completed > 0) this.#succeededAtMs = nowMs;
+      const isFailing = nowMs - this.#succeededAtMs >= this.#roundTrips.requestTimeoutMs;
+      this.#failingUntilMs = isFailing ? this.#limitedUntilMs : 0;
     }
     this.#sinceMs = nowMs;
     this.#completed = 0;

@@ -9,7 +9,7 @@ import type { Responder } from '../peer.js';
 import { type Admission, isNeverShed } from './admission.js';
 import { BatchedReads, type BatchedReadsOptions } from './batched-reads.js';
 import type { WaitingRead } from './large-reads.js';
-import { LoadLimit } from './load-limit.js';
+import type { LoadLimit } from './load-limit.js';
 import { type ReadPurpose, ReadRequest } from './read-request.js';
 import { POOL_MAX, type RequestContext, refuse } from './request.js';
 
@@ -32,7 +32,7 @@ export class Reads {
     this.#admission = options.admission;
     this.#memory = options.memory;
     this.#enter = options.enter;
-    this.load = new LoadLimit(options.context.roundTrips);
+    this.load = options.admission.readLoad;
     this.batched = new BatchedReads({
       ...options,
       onSuccess: (elapsedMs) => this.load.onEnd(elapsedMs, true),

@@ -39,6 +39,7 @@ export const BATCH_ROUTE: Route = {
 };
 
 async function batch(context: HttpContext): Promise<HttpResponse> {
+  await context.admit('set');
   const { host } = context;
   const store = context.store(context.quorum(R), context.quorum(W));
   const text = bodyText(await context.memory.readBody(VALUE_BYTES_MAX));

@@ -1,6 +1,6 @@
 /**
  * One Redis protocol connection: looks up and authorizes each request's command, and passes it to the pipeline or queues it for
- * EXEC. Requests wait while the pipeline is full, or the client leaves too many replies unread.
+ * EXEC. Requests wait while the pipeline is full, the node has no room, or the client leaves too many replies unread.
  */
 
 import { FROM_REDIS } from '../../../base/origin.js';
@@ -42,6 +42,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   readonly #pipeline: Pipeline;
   readonly #stuckCheck = new StuckCheck();
   #isRecheckScheduled = false;
+  readonly #onTurn = (): void => this.faults.run(() => this.resumeRequests());
 
   constructor(
     connection: Connection,
@@ -186,6 +187,8 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
 
   #stopRequests(cause: 'closing' | 'gone'): void {
     this.#input.stop();
+    const { reads, writes } = this.host.service.admission;
+    for (const lane of [reads, writes]) lane.leave(this.#onTurn);
     this.waiting?.unblock(cause);
     this.subscriptions?.clear();
     this.monitor?.close();
@@ -214,9 +217,20 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     const refusal = refusalOf(access, command, args, database) ?? this.subscriptions?.refusalOf(name);
     if (refusal !== undefined) return this.#refuse(refusal, command);
     if (this.transaction.queues(name)) return this.#queue(command, args);
+    if (command.usesData && !this.#takeTurn(command)) return false;
     const started = this.#pipeline.start(command, args);
     if (typeof started !== 'boolean') return this.#refuse(errorTextOf(started));
     return started || this.#wait();
+  }
+
+  /** @returns false after joining the line for admission. */
+  #takeTurn({ kind }: RunnableCommand): boolean {
+    const { admission } = this.host.service;
+    const lane = kind === 'get' ? admission.reads : admission.writes;
+    if (lane.admits(this.#onTurn)) return true;
+    lane.join(this.#onTurn);
+    this.#input.isWaiting = true;
+    return false;
   }
 
   /** Queues the command for EXEC. */
@@ -244,7 +258,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
 
   #isFull(): boolean {
     if (this.#pipeline.replies.isFull || this.#hasUnread(1)) return true;
-    // With no command in flight, nothing would resume the session. Let the command through to be rejected with BUSY.
+    // The room goes first to the connections that have no command in flight.
     const { service } = this.host;
     return this.#pipeline.replies.running > 0 && (service.isFull || service.isOverloaded);
   }

@@ -1,0 +1,99 @@
+/** Clients that wait for their replies are slowed down by load, and get no error from it. */
+import t from 'tap';
+import { show } from '../clients/resp-reply.js';
+import { Cluster } from '../support/cluster.js';
+import { brief } from '../support/frame-client.js';
+import { RespClient } from '../support/resp-client.js';
+import { answerOf, HttpRig } from './http/rig.js';
+
+const times = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
+const ask = async (client: RespClient, lines: readonly string[]): Promise<string[]> =>
+  (await client.pipeline(lines.map((line) => line.split(' ')))).map((reply) => show(reply!));
+
+/** Node `a` has distant peers, and this many Redis clients. */
+async function slowNode(delayMs: number, count: number, requestsMax = 100_000) {
+  const cluster = await Cluster.formed({ options: { requestsMax } });
+  const clients = await cluster.until(Promise.all(times(count, () => RespClient.open(cluster, 'a'))));
+  const native = cluster.client('a');
+  await cluster.until(native.connect());
+  for (const name of ['b', 'c']) cluster.network.setDelay('a', name, [delayMs, delayMs]);
+  const gateway = new HttpRig(cluster).gateway('a');
+  const put = async (path: string) => (await answerOf(gateway, `PUT /v1/kv/${path}`, { body: 'v' })).status;
+  return { cluster, clients, native, put };
+}
+
+t.test('a stampede on a node with a standing queue gets no error', async (t) => {
+  const { cluster, clients, native, put } = await slowNode(150, 30);
+  for (let i = 0; i < 4; i++) await cluster.until(ask(clients[0]!, ['SET w v', 'GET r']));
+  const commands = (i: number) => [`SET a${i} v`, `SET b${i} v`, `MGET x${i} y${i}`, `MSET c${i} v d${i} v`];
+  const redis = Promise.all(clients.map((client, i) => ask(client, commands(i))));
+  await cluster.run(20);
+  t.ok(cluster.machine('a').node!.host!.service.isOverloaded);
+  const sets = Promise.all(times(20, (i) => native.set(`n${i}`, 'v', { budgetMs: 10_000 })));
+  const puts = Promise.all(times(5, (i) => put(`h${i}`)));
+  t.strictSame(new Set((await cluster.until(redis)).flat()), new Set(['+OK', '[$-1, $-1]']));
+  t.strictSame(new Set((await cluster.until(sets)).map(brief)), new Set(['done']));
+  t.ok((await cluster.until(puts)).every((status) => status < 300));
+});
+
+t.test('a full node serves connections in turn, and refuses only at a timeout of their own', async (t) => {
+  const { cluster, clients, native, put } = await slowNode(50, 32, 1);
+  const [probe, killed] = clients.splice(30) as [RespClient, RespClient];
+  const id = (await killed.run('CLIENT', 'ID')).slice(1);
+  let isLongDone = false;
+  void ask(
+    clients.pop()!,
+    times(20, (i) => `SET long${i} v`),
+  ).then(() => {
+    isLongDone = true;
+  });
+  const short = Promise.all(clients.map((client, i) => ask(client, [`SET k${i} v`])));
+  await cluster.run(20);
+  void killed.ask('SET', 'late', 'v');
+  const late = Promise.all([native.set('late', 'v').then(brief), put('late?timeout=1s')]);
+  t.strictSame(await cluster.until(late), ['BUSY!', 503]);
+  t.strictSame(await probe.lines('PING', `CLIENT KILL ID ${id}`), ['+PONG', ':1']);
+  t.strictSame(new Set((await cluster.until(short)).flat()), new Set(['+OK']));
+  t.notOk(isLongDone, 'a long pipeline does not go first');
+  await cluster.eventually(() => isLongDone);
+  t.equal(await probe.run('GET', 'late'), '$-1', 'a request that has left the line never runs');
+});
+
+t.test('a command that waits during a flush does not build on the old key', async (t) => {
+  const { cluster, clients } = await slowNode(20, 2);
+  await clients[0]!.run('SET', 'n', '100');
+  const { writes } = cluster.machine('a').node!.host!.service.admission;
+  const shut = [
+    t.capture(writes, 'admits', () => false),
+    t.intercept(writes, 'readyPlace', { value: Infinity }),
+  ];
+  const counted = ask(clients[0]!, ['INCR n']);
+  await cluster.eventually(() => writes.size === 1);
+  t.equal(await (await RespClient.connect(cluster, 'b')).run('FLUSHALL'), '+OK', 'peers do not wait');
+  for (const each of shut) each.restore();
+  t.strictSame(await cluster.until(counted), [':1']);
+});
+
+t.test('a client that does not wait for its replies cannot starve those that do', async (t) => {
+  const { cluster, clients, native } = await slowNode(150, 10);
+  const flood = async (): Promise<void> => {
+    for (let i = 0; i < 100; i++) {
+      for (let j = 0; j < 10; j++) void native.set(`f${i}:${j}`, 'v', { budgetMs: 900 });
+      await cluster.run(20);
+    }
+  };
+  for (let i = 0; i < 4; i++) await clients[0]!.run('SET', 'w', 'v');
+  const replies: string[] = [];
+  cluster.clock.setTimer(100, () => {
+    for (const [i, client] of clients.entries())
+      void ask(
+        client,
+        times(3, (j) => `SET k${i}:${j} v`),
+      ).then((each) => replies.push(...each));
+  });
+  await flood();
+  t.strictSame(
+    replies,
+    times(30, () => '+OK'),
+  );
+});
