@@ -107,6 +107,8 @@ const pages: Checker = { name: 'pages', check: ({ wrongTrees }) => [...wrongTree
 
 const queues: Checker = { name: 'queues', check: ({ wrongQueues }) => [...wrongQueues] };
 
+const outages: Checker = { name: 'outages', check: ({ wrongOutages }) => [...wrongOutages] };
+
 const backups: Checker = {
   name: 'backups',
   check: (run) => run.backups.flatMap((backup) => findBackupProblems(backup, run.histories, run.replicas)),
@@ -178,6 +180,7 @@ export const ALL_CHECKERS: readonly Checker[] = [
   intents,
   watches,
   queues,
+  outages,
   replicas,
   repairs,
   liveness,

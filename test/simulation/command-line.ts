@@ -20,6 +20,7 @@ export const USAGE = `npm run sim -- [options]
   --pages                 like --transactions, on collections with tiny pages
   --queues                with blocking pops and streams, for 30 virtual seconds by default; --pages makes their pages tiny
   --large                 with thresholds so low that most transactions are large or long; alone, it implies --transactions
+  --outages               with members that stay away until tombstones are collected without them
   --colliding             with four keys that have the same hash
   --latency 300ms         in three regions, with unequal round trips up to this, and jitter
   --beyond                losses beyond the tolerated faults, on 1 to 5 nodes; takes only --nodes, --engine and --trace
@@ -75,6 +76,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       pages: { type: 'boolean', default: false },
       large: { type: 'boolean', default: false },
       queues: { type: 'boolean', default: false },
+      outages: { type: 'boolean', default: false },
       colliding: { type: 'boolean', default: false },
       latency: { type: 'string' },
       scenario: { type: 'string' },
@@ -105,6 +107,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ...(values.pages ? { pages: true } : {}),
     ...(values.large ? { large: true } : {}),
     ...(values.queues ? { queues: true } : {}),
+    ...(values.outages ? { outages: true } : {}),
     ...(values.colliding ? { colliding: true } : {}),
     ...(values.latency === undefined ? {} : { latencyMs: parseLatencyMs(values.latency) }),
   };
@@ -112,6 +115,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   if (values.runs !== undefined && !explore) throw new Error('--runs is for --explore');
   if (values.queues && (explore || values.watch || values.ordered))
     throw new Error('--queues does not combine with --explore, --watch or --ordered');
+  if (values.outages && explore) throw new Error('--outages does not combine with --explore');
   const hasOthers = Object.keys(given).some((option) => option !== 'nodes' && option !== 'engine');
   if (beyond && (hasOthers || explore || messages))
     throw new Error('--beyond takes only --nodes, --engine and --trace');
@@ -147,6 +151,7 @@ export function commandOf(seed: number, given: GivenOptions): string {
     pages,
     queues,
     large,
+    outages,
     colliding,
     latencyMs,
   } = given;
@@ -158,6 +163,7 @@ export function commandOf(seed: number, given: GivenOptions): string {
     ...(pages ? ['--pages'] : []),
     ...(queues ? ['--queues'] : []),
     ...(large ? ['--large'] : []),
+    ...(outages ? ['--outages'] : []),
     ...(colliding ? ['--colliding'] : []),
     ...(latencyMs === undefined ? [] : [`--latency ${latencyMs}ms`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),

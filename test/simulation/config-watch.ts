@@ -1,6 +1,6 @@
 /** Sees every configuration that some node has taken over: of one epoch there may only be one. */
 import { isDeepStrictEqual } from 'node:util';
-import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
+import { type ClusterConfig, memberNamed, parseConfig } from '../../src/membership/config/cluster-config.js';
 import { SlotOwners } from '../../src/membership/config/slot-owners.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
@@ -10,6 +10,11 @@ import type { Cluster } from '../support/cluster.js';
 const hasher = await loadKeyHasher();
 
 export class ConfigWatch {
+  /** How often a member got an absence mark, and how often one cleared its own. */
+  excusals = 0;
+  resyncs = 0;
+  /** The starts and ends of the steps of resyncs, which may drop writes that only a minority acknowledged. */
+  readonly resyncingAt: number[] = [];
   readonly #seen = new Map<string, { readonly config: Body; readonly by: string }>();
   readonly #problems: string[] = [];
   #newest: ClusterConfig | undefined;
@@ -18,6 +23,11 @@ export class ConfigWatch {
   /** What two nodes hold differently of one epoch, a sentence each. */
   get problems(): readonly string[] {
     return this.#problems;
+  }
+
+  /** The members with an absence mark in the newest configuration. */
+  get marked(): string[] {
+    return this.#newest!.members.filter(({ absence }) => absence !== undefined).map(({ name }) => name);
   }
 
   /** A slot's owners in the newest configuration, with the previous or next ones until its move is final. */
@@ -34,7 +44,8 @@ export class ConfigWatch {
     const stored = cluster.disk(node).get(CLUSTER_KEY);
     const config = mapField(decodeBody(stored ?? new Uint8Array()) ?? {}, 'config');
     if (config === undefined) return;
-    if (Number(config.epoch) > (this.#newest?.epoch ?? 0)) this.#newest = parseConfig(config) ?? this.#newest;
+    if (Number(config.epoch) > (this.#newest?.epoch ?? 0))
+      this.#onNewest(parseConfig(config), cluster.clock.monotonicMs());
     const epoch = `${String(config.clusterId)} ${String(config.epoch)}`;
     const before = this.#seen.get(epoch);
     if (before === undefined) this.#seen.set(epoch, { config, by: node });
@@ -42,5 +53,17 @@ export class ConfigWatch {
       this.#problems.push(
         `epoch ${String(config.epoch)} is one thing at ${before.by} and another at ${node}: ${JSON.stringify([before.config, config])}`,
       );
+  }
+
+  #onNewest(config: ClusterConfig | undefined, atMs: number): void {
+    if (config === undefined) return;
+    for (const { name, identity, absence } of config.members) {
+      const before = this.#newest && memberNamed(this.#newest, name);
+      if (before?.identity !== identity) continue;
+      if (absence && !before.absence) this.excusals++;
+      if (before.absence && !absence) this.resyncs++;
+      if (absence?.returning || before.absence?.returning) this.resyncingAt.push(atMs);
+    }
+    this.#newest = config;
   }
 }

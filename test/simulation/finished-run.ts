@@ -68,6 +68,8 @@ export interface FinishedRun extends Circumstances {
   readonly wrongTrees: readonly string[];
   /** The violations of blocking pops and streams, a sentence each. */
   readonly wrongQueues: readonly string[];
+  /** Absence marks that stayed, or outages that tested nothing, a sentence each. */
+  readonly wrongOutages: readonly string[];
   /** Backups that were read completely. */
   readonly backups: readonly TakenBackup[];
   readonly watches: readonly RecordedWatch[];

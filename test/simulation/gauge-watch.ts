@@ -86,6 +86,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
   const { nodes } = options;
   const clients =
     options.clients +
+    (options.outages ? 1 : 0) +
     (options.transactions ? TRANSACTION_CLIENTS : 0) +
     (options.queues ? QUEUE_CLIENTS : 0) +
     (options.ordered ? LISTING_CLIENTS : 0) +
@@ -113,7 +114,11 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     pendingCalls: nodes * (clients + CALLS_OF_LINK_MAX),
     // A scan that not enough members answered waits a moment before it asks again.
     timers:
-      TIMERS_OF_NODE_MAX + nodes + clients + blocked + (options.changeEveryMs > 0 ? TIMERS_OF_CHANGE_MAX : 0),
+      TIMERS_OF_NODE_MAX +
+      nodes +
+      clients +
+      blocked +
+      (options.changeEveryMs > 0 || options.outages ? TIMERS_OF_CHANGE_MAX : 0),
     slotsWithoutVote: SLOT_COUNT,
     sockets: ROUNDS_MAX * (nodes + clients),
   };

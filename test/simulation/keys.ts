@@ -5,6 +5,7 @@ import { JOB_KEYS } from './queues/layout.js';
 import { groupsOf } from './transactions/groups.js';
 
 const QUEUE_KEYS = 24;
+const DOOMED_KEYS = 20;
 
 export interface Keys {
   /** Used by all clients. */
@@ -21,6 +22,8 @@ export interface Keys {
   readonly growing: readonly string[];
   /** Created and deleted in key order. */
   readonly queue: readonly string[];
+  /** Deleted while a member is away. */
+  readonly doomed: readonly string[];
   /** All of the above: the keys of the ordinary clients. */
   readonly all: readonly string[];
   /** The keys of the transaction clients. */
@@ -44,7 +47,8 @@ export function keysOf(options: SimulationOptions): Keys {
   const large = names('large', options.largeKeys);
   const growing = names('growing', options.growingKeys);
   const queue = names('queue', options.ordered ? QUEUE_KEYS : 0).sort();
-  const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing, ...queue];
+  const doomed = names('doomed', options.outages ? DOOMED_KEYS : 0);
+  const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing, ...queue, ...doomed];
   const transactional = groupsOf(options).flatMap(({ keys }) => keys);
   const jobs = options.queues ? JOB_KEYS : [];
   return {
@@ -55,6 +59,7 @@ export function keysOf(options: SimulationOptions): Keys {
     large,
     growing,
     queue,
+    doomed,
     all,
     transactional,
     jobs,

@@ -75,6 +75,8 @@ export interface SimulationOptions {
   readonly pages?: true;
   /** Tiny thresholds (`transactions/large.ts`). Without `queues`, it implies `transactions`. It is never drawn. */
   readonly large?: true;
+  /** Adds the long outages of `outages/`, with tiny thresholds for excusing a member. It is never drawn. */
+  readonly outages?: true;
   /** Adds a hot, a cold and a growing key with the hash of the first hot key. It is never drawn. */
   readonly colliding?: true;
   /** With `ordered`: the cluster starts below the feature level of the index, and is upgraded under load. */
@@ -200,6 +202,7 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     // The checker of transactions expects the lasting marks of the same level.
     ...(given.ordered ? { upgrade: seed % 4 === 0 && !hasTransactions } : {}),
     ...(given.latencyMs === undefined ? {} : acrossRegions(drawn)),
+    ...(given.outages && withOutages(drawn, given.nodes ?? nodes)),
     ...(known as GivenOptions),
   };
   const storing = options.weights.slice(0, options.nodes).filter((weight) => weight > 0).length;
@@ -212,6 +215,21 @@ function acrossRegions(drawn: Pick<SimulationOptions, 'requestsMax' | 'faultEver
     delayMs: [0.1, 2],
     budgetMs: [500, 10_000],
     requestsMax: Math.max(24, drawn.requestsMax),
+    faultEveryMs: 2 * drawn.faultEveryMs,
+    virtualSeconds: VIRTUAL_SECONDS_DEFAULT,
+  };
+}
+
+/** A member can be excused only from three replicas on, and at the newest feature level. The rest need calm moments to collect. */
+function withOutages(
+  drawn: Pick<SimulationOptions, 'replicas' | 'weights' | 'faultEveryMs'>,
+  nodes: number,
+): GivenOptions {
+  return {
+    replicas: Math.max(3, drawn.replicas),
+    weights: nodes > 4 ? drawn.weights : drawn.weights.map((weight) => weight || 1),
+    upgrade: false,
+    tombstoneGraceMs: 2000,
     faultEveryMs: 2 * drawn.faultEveryMs,
     virtualSeconds: VIRTUAL_SECONDS_DEFAULT,
   };

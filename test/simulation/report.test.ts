@@ -6,8 +6,9 @@ import { FAULT_NAMES } from './faults.js';
 import type { GivenOptions } from './options.js';
 import { readsAskOne } from './planted/quorum-bugs.js';
 import { failureText, listText } from './report.js';
+import type { SimulationResult } from './result.js';
 import { SCENARIOS } from './scenarios/index.js';
-import { type SimulationResult, simulate } from './simulator.js';
+import { simulate } from './simulator.js';
 
 const SEEDS_MAX = 10;
 const GIVEN: GivenOptions = { nodes: 3, clients: 8, virtualSeconds: 10, faults: ['slow-link', 'one-way'] };

@@ -3,8 +3,8 @@ import type { Operation } from '../support/linearizability.js';
 import { commandOf } from './command-line.js';
 import { FAULTS } from './faults.js';
 import type { GivenOptions } from './options.js';
+import type { SimulationResult } from './result.js';
 import { SCENARIOS } from './scenarios/index.js';
-import type { SimulationResult } from './simulator.js';
 
 /** Failures and operations of one key that are shown. */
 const FAILURES_SHOWN_MAX = 20;
@@ -20,6 +20,7 @@ export class Report {
   readonly faults = new Map<string, number>();
   readonly pageActivity = new Map<string, number>();
   readonly queueActivity = new Map<string, number>();
+  readonly outageActivity = new Map<string, number>();
   readonly failed: number[] = [];
   runs = 0;
   #virtualMs = 0;
@@ -48,6 +49,7 @@ export class Report {
     addAll(this.faults, result.faults);
     addAll(this.pageActivity, result.pageActivity);
     addAll(this.queueActivity, result.queueActivity);
+    addAll(this.outageActivity, result.outageActivity);
     if (!result.ok) this.failed.push(result.options.seed);
   }
 
@@ -62,6 +64,7 @@ export class Report {
       `faults: ${listed(this.faults)}`,
       ...(this.pageActivity.size === 0 ? [] : [`pages: ${listed(this.pageActivity)}`]),
       ...(this.queueActivity.size === 0 ? [] : [`queues: ${listed(this.queueActivity)}`]),
+      ...(this.outageActivity.size === 0 ? [] : [`outages: ${listed(this.outageActivity)}`]),
       ...(this.failed.length === 0 ? [] : [`failed: ${this.failed.join(' ')}`]),
     ].join('\n');
   }

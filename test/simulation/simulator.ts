@@ -10,7 +10,6 @@ import { OWNERS } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import type { DecodedRecord } from '../support/decoded-record.js';
 import type { FrameClient } from '../support/frame-client.js';
-import type { Operation } from '../support/linearizability.js';
 import { randomStream } from '../support/random-stream.js';
 import { Regions } from '../support/regions.js';
 import { Admin } from './admin.js';
@@ -38,8 +37,10 @@ import {
   type SimulationOptions,
   TINY_CACHE_BYTES,
 } from './options.js';
+import { OutageWorkload, outageOptionsOf } from './outages/workload.js';
 import { PageWatch, pageOptionsOf } from './pages/page-watch.js';
 import { QueueWorkload } from './queues/workload.js';
+import type { SimulationResult } from './result.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
 import { groupsOf } from './transactions/groups.js';
 import { largeOptionsOf } from './transactions/large.js';
@@ -54,30 +55,6 @@ export interface SimulationHooks {
   readonly onLine?: LineSink;
   /** Messages between nodes and clients as lines, too. */
   readonly messages?: boolean;
-}
-
-export interface SimulationResult {
-  readonly options: SimulationOptions;
-  readonly ok: boolean;
-  /** What is wrong, each with the checker's name before it. */
-  readonly failures: readonly string[];
-  /** The history of every key that a failure names. */
-  readonly offending: ReadonlyMap<string, readonly Operation[]>;
-  readonly operations: number;
-  /** How often each kind of operation ended in each way. */
-  readonly outcomes: ReadonlyMap<string, number>;
-  /** How often each fault struck. */
-  readonly faults: ReadonlyMap<string, number>;
-  /** Empty without `pages`. */
-  readonly pageActivity: ReadonlyMap<string, number>;
-  /** Empty without `queues`. */
-  readonly queueActivity: ReadonlyMap<string, number>;
-  readonly virtualMs: number;
-  /** Pieces of bytes that arrived somewhere. */
-  readonly pieces: number;
-  /** How long after the last fault all disks agreed; undefined when they never did. */
-  readonly convergedMs: number | undefined;
-  readonly transcriptHash: string;
 }
 
 /**
@@ -135,6 +112,7 @@ class Simulation {
   readonly #endMs: number;
   #nemesis: Nemesis | undefined;
   #queues: QueueWorkload | undefined;
+  #outages: OutageWorkload | undefined;
   #healedAt = 0;
   /** It grows by the time that the final transactions take, up to their allowance. */
   #recoveryMs = RECOVERY_MS;
@@ -164,6 +142,7 @@ class Simulation {
         ...orderedOptionsOf(options),
         ...pageOptionsOf(options),
         ...largeOptionsOf(options),
+        ...outageOptionsOf(options),
       },
       delayMs,
       onLog: (node, level, message, fields) => {
@@ -213,6 +192,7 @@ class Simulation {
       faults: this.#nemesis?.struck ?? new Map(),
       pageActivity: new Map(Object.entries(this.#pages?.activity ?? {})),
       queueActivity: this.#queues?.activity ?? new Map(),
+      outageActivity: this.#outages?.activity ?? new Map(),
       virtualMs: this.#cluster.clock.monotonicMs(),
       pieces: this.#transcript.pieces,
       convergedMs: this.#convergedMs,
@@ -262,6 +242,7 @@ class Simulation {
       await this.#readAgain(name, client, key);
     });
     await this.#converge();
+    const wrongOutages = (await this.#outages?.finish(this.#healedAt + CONVERGENCE_MS)) ?? [];
     const unresolved = await this.#awaitSweep();
     const settled = [await this.#settle('after the faults')];
     if (transactions !== undefined) {
@@ -297,7 +278,10 @@ class Simulation {
     const leftovers = await this.#stop();
     return this.#check({
       replicas: replicasMax(this.#options),
-      forgotAt: this.#nemesis!.strikes.filter(({ fault }) => !KEEPING.has(fault)).map(({ atMs }) => atMs),
+      forgotAt: this.#nemesis!.strikes.filter(({ fault }) => !KEEPING.has(fault))
+        .map(({ atMs }) => atMs)
+        .concat(this.#configs.resyncingAt)
+        .sort((a, b) => a - b),
       histories: this.#history.byKey,
       weakReads: this.#history.weakReads,
       sightings: this.#history.sightings,
@@ -315,6 +299,7 @@ class Simulation {
       wrongIndexes,
       wrongTrees,
       wrongQueues,
+      wrongOutages,
       backups: backups.taken,
       watches: watches?.recorded ?? [],
       outdatedWatches: watches?.problems ?? [],
@@ -380,8 +365,12 @@ class Simulation {
     const admin = new Admin(context);
     const nemesis = new Nemesis(stage, options.faults, options.faultEveryMs, options.faultForMs);
     this.#nemesis = nemesis;
+    const outages =
+      options.outages && new OutageWorkload(context, this.#values, apart(stage, 'outages'), this.#configs);
+    this.#outages = outages;
+    if (outages !== undefined) await cluster.until(outages.open(), CLIENT_TIMEOUT_MS);
     nemesis.start();
-    cluster.clock.setTimer(context.endMs - cluster.clock.monotonicMs(), () => {
+    cluster.clock.setTimer(Math.max(0, context.endMs - this.#now), () => {
       nemesis.finish();
       this.#healedAt = cluster.clock.monotonicMs();
     });
@@ -389,6 +378,7 @@ class Simulation {
     await cluster.until(
       Promise.all([
         ...[...clients, operator, admin, ...others].map((each) => each.run()),
+        outages?.run(),
         ...(options.ordered ? this.#stressIndexes(stage, context.endMs) : []),
         ...(this.#pages && options.faults.includes('bit-flip')
           ? [this.#pages.harmUntil(apart(stage, 'pages'), context.endMs)]

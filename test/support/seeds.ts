@@ -12,6 +12,7 @@ export type SeedFile =
   | 'pages'
   | 'queues'
   | 'large'
+  | 'outages'
   | 'regions'
   | 'beyond'
   | 'clocks'

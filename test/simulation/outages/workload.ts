@@ -1,0 +1,184 @@
+/**
+ * Keeps one member after another away until the others have collected tombstones without it (`src/docs/outages.md`). Each outage
+ * deletes keys that nobody writes again, so the checkers of histories see a value that returns.
+ */
+import type { NodeOptions } from '../../../src/node/options.js';
+import type { ConfigWatch } from '../config-watch.js';
+import { pick, type Stage } from '../fault.js';
+import { startAgain } from '../forgetting-faults.js';
+import type { SimulationOptions } from '../options.js';
+import type { Values } from '../values.js';
+import { Client, type WorkloadContext } from '../workload.js';
+
+const CLIENT_NUMBER = 900;
+const KEYS_PER_OUTAGE = 5;
+const TRIES_MAX = 100;
+const STEP_MS = 250;
+/** Other faults may keep the rest from excusing the member, or from collecting. */
+const OUTAGE_MS_MAX = 30_000;
+const LINGER_MS_MAX = 5000;
+const BETWEEN_MS_MAX = 8000;
+
+interface Cause {
+  readonly name: string;
+  /** Called at every step, because the end of another fault may undo it. */
+  hold(stage: Stage, name: string): void;
+  end(stage: Stage, name: string): void;
+}
+
+const CAUSES: readonly Cause[] = [
+  {
+    name: 'down',
+    hold: ({ cluster }, name) => cluster.isRunning(name) && cluster.crash(name),
+    end: startAgain,
+  },
+  {
+    name: 'cut off',
+    hold: ({ cluster }, name) => cluster.isolate(name),
+    end({ cluster: { names, network } }, name) {
+      for (const other of names) {
+        network.healOneWay(name, other);
+        network.healOneWay(other, name);
+      }
+    },
+  },
+  {
+    name: 'without storage',
+    hold: ({ cluster }, name) => (cluster.disk(name).failure = 'input/output error'),
+    end: ({ cluster }, name) => (cluster.disk(name).failure = undefined),
+  },
+];
+
+interface Outage {
+  readonly member: string;
+  readonly cause: Cause;
+}
+
+/** So low that ordinary faults get members excused too. */
+export function outageOptionsOf({ outages, seed }: SimulationOptions): Partial<NodeOptions> {
+  return outages ? { excuseAfterMs: seed % 2 === 0 ? 1000 : 3000, excuseAboveBytes: 0 } : {};
+}
+
+export class OutageWorkload {
+  readonly #context: WorkloadContext;
+  readonly #stage: Stage;
+  readonly #configs: ConfigWatch;
+  readonly #client: Client;
+  readonly #deleted: string[] = [];
+  #outage: Outage | undefined;
+  #outages = 0;
+  #collections = 0;
+
+  constructor(context: WorkloadContext, values: Values, stage: Stage, configs: ConfigWatch) {
+    this.#context = context;
+    this.#stage = stage;
+    this.#configs = configs;
+    this.#client = new Client(CLIENT_NUMBER, context, values);
+  }
+
+  get activity(): ReadonlyMap<string, number> {
+    const { excusals, resyncs } = this.#configs;
+    return new Map(
+      Object.entries({ outages: this.#outages, excusals, collections: this.#collections, resyncs }),
+    );
+  }
+
+  /** The first outage begins before the load and the other faults, so that every run has a member with deleted values. */
+  async open(): Promise<void> {
+    await this.#client.open('frames');
+    for (const key of this.#context.keys.doomed) await this.#client.setUntilDone(key, TRIES_MAX);
+    await this.#pause(STEP_MS);
+    await this.#begin();
+  }
+
+  async run(): Promise<void> {
+    const { random } = this.#stage;
+    while (!this.#isOver) {
+      await this.#readDeleted(random.below(LINGER_MS_MAX));
+      this.#end();
+      await this.#readDeleted(random.below(BETWEEN_MS_MAX));
+      if (!this.#isOver) await this.#begin();
+    }
+    await this.#client.close();
+  }
+
+  /** Lets time pass until all marks are cleared. @returns the violations, a sentence each. */
+  async finish(giveUpMs: number): Promise<string[]> {
+    while (this.#configs.marked.length > 0 && this.#now < giveUpMs) await this.#context.cluster.run(STEP_MS);
+    return [
+      ...(this.#collections === 0 ? ['no tombstone was collected without an absent member'] : []),
+      ...this.#configs.marked.map((name) => `${name} keeps its absence mark`),
+    ];
+  }
+
+  /** Resolves when the member is the only one with a record of a deleted key, or the time is up. */
+  async #begin(): Promise<void> {
+    const { random, replicas, tell } = this.#stage;
+    const { doomed } = this.#context.keys;
+    const first = this.#outages++ * KEYS_PER_OUTAGE;
+    const keys = doomed.slice(first % doomed.length).slice(0, KEYS_PER_OUTAGE);
+    if (first >= doomed.length) await Promise.all(keys.map((key) => this.#client.setUntilDone(key)));
+    const outage = { member: pick(replicas(keys[0]!), random), cause: pick(CAUSES, random) };
+    tell(`outage: ${outage.member} is ${outage.cause.name}`);
+    this.#outage = outage;
+    void this.#hold(outage);
+    this.#deleted.push(...keys);
+    let left = keys;
+    for (const untilMs = this.#now + OUTAGE_MS_MAX; this.#now < untilMs && !this.#isOver; ) {
+      const answers = await Promise.all(left.map((key) => this.#client.delete(key)));
+      left = left.filter((_, i) => answers[i]!.kind !== 'done');
+      if (left.length > 0) await this.#changeNode();
+      await this.#pause(STEP_MS);
+      if (!keys.some((key) => this.#isOnlyAt(outage.member, key))) continue;
+      this.#collections++;
+      return tell(`outage: tombstones were collected without ${outage.member}`);
+    }
+  }
+
+  /** The client may be connected to the absent member. */
+  async #changeNode(): Promise<void> {
+    await this.#client.close();
+    await this.#client.open('frames');
+  }
+
+  #isOnlyAt(member: string, key: string): boolean {
+    const { cluster } = this.#context;
+    return cluster.names.every(
+      (name) => cluster.isSound(name, key) && (cluster.stored(name, key) !== undefined) === (name === member),
+    );
+  }
+
+  /** The end of all faults also ends the last outage. */
+  async #hold(outage: Outage): Promise<void> {
+    while (this.#outage === outage && !this.#isOver) {
+      outage.cause.hold(this.#stage, outage.member);
+      await this.#pause(STEP_MS);
+    }
+  }
+
+  #end(): void {
+    const { member, cause } = this.#outage!;
+    this.#outage = undefined;
+    this.#stage.tell(`outage: ${member} is back`);
+    cause.end(this.#stage, member);
+  }
+
+  async #readDeleted(forMs: number): Promise<void> {
+    for (const untilMs = this.#now + forMs; this.#now < untilMs && !this.#isOver; ) {
+      await this.#client.get(pick(this.#deleted, this.#stage.random));
+      await this.#pause(this.#stage.random.below(STEP_MS));
+    }
+  }
+
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#context.cluster.clock.setTimer(ms, resolve));
+  }
+
+  get #isOver(): boolean {
+    return this.#now >= this.#context.endMs;
+  }
+
+  get #now(): number {
+    return this.#context.cluster.clock.monotonicMs();
+  }
+}
