@@ -143,10 +143,10 @@ const ALERTS: readonly Alert[] = [
   },
   {
     name: 'QuoralOverloaded',
-    expression: 'rate(quoral_busy_total[5m]) > 0',
+    expression: 'rate(quoral_busy_total[5m]) > 0 or avg_over_time(quoral_clients_waiting[5m]) > 0',
     duration: '10m',
     severity: 'warning',
-    summary: `${NODE} is shedding load.`,
+    summary: `${NODE} delays or rejects requests because of load.`,
     action: 'Add nodes, or reduce the concurrency of the clients.',
   },
   {

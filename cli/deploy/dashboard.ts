@@ -57,6 +57,7 @@ const SECTIONS: Readonly<Record<string, readonly Panel[]>> = {
     ['Memory', 'bytes', 'quoral_memory_used_bytes', NODE],
     ['Connections', 'short', 'sum by (instance) (quoral_connections)', NODE],
     ['Requests in flight', 'short', 'quoral_requests_in_flight', NODE],
+    ['Clients waiting for room', 'short', 'quoral_clients_waiting', NODE],
     ['Requests rejected as BUSY', 'reqps', rate('quoral_busy_total'), NODE],
   ],
   Storage: [

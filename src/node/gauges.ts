@@ -14,6 +14,7 @@ export function gaugesOf(parts: NodeParts, inboundBytes: number): Readonly<Recor
   return {
     requestsInFlight: coordinator.inFlight,
     requestBytes: coordinator.bytesInFlight,
+    clientsWaiting: coordinator.admission.line.size,
     rememberedVersions: replica.rememberedVersions,
     answersWaiting: replica.answersWaiting,
     commitsQueued: committer.queuedOperations,

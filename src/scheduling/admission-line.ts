@@ -119,7 +119,7 @@ export class AdmissionLine {
   /** Call it when there may be new room. */
   wake(): void {
     if (!this.#isCheckScheduled || this.#scheduledTurns > 0) return;
-    this.#scheduledTurns = Math.min(TURNS_MAX, this.#size());
+    this.#scheduledTurns = Math.min(TURNS_MAX, this.size);
     // Each turn has its own callback, so that a request that starts in a microtask has taken its room before the next.
     for (let i = 0; i < this.#scheduledTurns; i++) this.#clock.defer(this.#serve);
   }
@@ -133,7 +133,7 @@ export class AdmissionLine {
     this.wake();
   };
 
-  #size(): number {
+  get size(): number {
     return this.#lanes.reduce((sum, { size }) => sum + size, 0);
   }
 
@@ -142,7 +142,7 @@ export class AdmissionLine {
     this.#isCheckScheduled = true;
     this.#clock.setTimer(CHECK_MS, () => {
       this.#isCheckScheduled = false;
-      if (this.#size() === 0) return;
+      if (this.size === 0) return;
       for (const lane of this.#lanes) lane.onCheck();
       this.#scheduleCheck();
       this.wake();

@@ -49,6 +49,7 @@ t.test('a full node serves connections in turn, and refuses only at a timeout of
   });
   const short = Promise.all(clients.map((client, i) => ask(client, [`SET k${i} v`])));
   await cluster.run(20);
+  t.equal(cluster.gauges('a')!.clientsWaiting, 29);
   void killed.ask('SET', 'late', 'v');
   const late = Promise.all([native.set('late', 'v').then(brief), put('late?timeout=1s')]);
   t.strictSame(await cluster.until(late), ['BUSY!', 503]);

@@ -120,6 +120,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
       blocked +
       (options.changeEveryMs > 0 || options.outages ? TIMERS_OF_CHANGE_MAX : 0),
     slotsWithoutVote: SLOT_COUNT,
+    clientsWaiting: ROUNDS_MAX * (nodes + clients),
     sockets: ROUNDS_MAX * (nodes + clients),
   };
 }

@@ -162,6 +162,12 @@ export const REQUEST_METRICS: readonly Metric[] = [
     read: ({ gauges }) => gauges.requestBytes,
   },
   {
+    name: 'clients_waiting',
+    type: 'gauge',
+    help: 'Connections and HTTP requests that wait because this node has no room for more requests.',
+    read: ({ gauges }) => gauges.clientsWaiting,
+  },
+  {
     name: 'commits_queued',
     type: 'gauge',
     help: 'Records waiting to be written to the log.',
