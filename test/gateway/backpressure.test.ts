@@ -98,3 +98,15 @@ t.test('a client that does not wait for its replies cannot starve those that do'
     times(30, () => '+OK'),
   );
 });
+
+t.test('native requests that wait count against the memory for clients', async (t) => {
+  const { cluster, clients, native } = await slowNode(50, 1, 1);
+  const { ledger } = cluster.machine('a').node!.host!.service.memory;
+  void clients[0]!.ask('SET', 'k', 'v');
+  await cluster.run(10);
+  const sets = Promise.all(times(3, (i) => native.set(`n${i}`, 'v'.repeat(1000))));
+  await cluster.run(10);
+  t.ok(ledger.running > 3000);
+  t.strictSame((await cluster.until(sets)).map(brief), ['done', 'done', 'done']);
+  t.equal(ledger.running, 0);
+});

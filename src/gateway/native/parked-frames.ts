@@ -7,6 +7,7 @@
 import { copyBytes } from '../../base/bytes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Lane } from '../../scheduling/admission-line.js';
+import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { Service } from '../../service/service.js';
 import { REQUEST_BODY_BYTES, readTimeoutField } from '../../wire/client-messages.js';
@@ -16,6 +17,8 @@ import { DELETE, GET, PING, SET } from '../../wire/message-type.js';
 const FRAMES_MAX = 128;
 /** As much as a paused connection may hold of its last read. */
 const BYTES_MAX = 64 * 1024;
+/** An estimate of the objects that hold one frame. */
+const OVERHEAD_BYTES = 512;
 const BYPASS_MS = 10_000;
 
 interface Parked {
@@ -28,6 +31,7 @@ interface Parked {
 
 export class ParkedFrames {
   readonly #service: Service;
+  readonly #account: MemoryAccount;
   readonly #clock: Clock;
   readonly #onLeft: (frame: Frame, isOverdue: boolean) => void;
   readonly #onTurn: () => void;
@@ -40,11 +44,13 @@ export class ParkedFrames {
   /** @param onLeft starts the request, or refuses one that is overdue. */
   constructor(
     service: Service,
+    account: MemoryAccount,
     clock: Clock,
     faults: FaultBoundary,
     onLeft: (frame: Frame, isOverdue: boolean) => void,
   ) {
     this.#service = service;
+    this.#account = account;
     this.#clock = clock;
     this.#onLeft = onLeft;
     this.#onTurn = () => faults.run(() => this.#takeTurn());
@@ -83,8 +89,9 @@ export class ParkedFrames {
     if (nowMs < this.#bypassUntilMs || this.#bytes + bytes > BYTES_MAX) return false;
     const arrivedMs = nowMs - admission.waitedMs;
     const untilMs = arrivedMs + admission.waitMsMax(readTimeoutField(frame));
-    if (untilMs <= nowMs) return false;
+    if (untilMs <= nowMs || this.#service.memory.ledger.isFull) return false;
     this.#bytes += bytes;
+    this.#account.addRunning(bytes + OVERHEAD_BYTES);
     if (this.#parked.push({ frame: copyOf(frame), lane, arrivedMs, untilMs }) === 1) lane.join(this.#onTurn);
     if (untilMs < this.#dueMs) this.#setDue(untilMs);
     return true;
@@ -104,6 +111,7 @@ export class ParkedFrames {
   #shift(): Parked {
     const first = this.#parked.shift()!;
     this.#bytes -= first.frame.bytes.length;
+    this.#account.addRunning(-first.frame.bytes.length - OVERHEAD_BYTES);
     first.lane.leave(this.#onTurn);
     if (this.count === 0) this.#setDue(Number.POSITIVE_INFINITY);
     return first;

@@ -136,10 +136,11 @@ export class NativeSession implements FrameConsumer, Responder {
       disconnect,
       unsentBytesMax: UNREAD_BYTES_MAX,
     });
-    this.#store.account = this.memory.account;
+    const { account } = this.memory;
+    this.#store.account = account;
     this.#store.writeOrder = new WriteOrder();
     this.#clock = faults.guardClock(host.clock);
-    this.#parked = new ParkedFrames(host.service, this.#clock, faults, (frame, isOverdue) => {
+    this.#parked = new ParkedFrames(host.service, account, this.#clock, faults, (frame, isOverdue) => {
       if (isOverdue) this.refuse(frame, 'BUSY', OVERLOADED);
       else this.#start(frame);
       this.#endIfDone();
