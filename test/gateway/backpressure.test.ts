@@ -110,3 +110,11 @@ t.test('native requests that wait count against the memory for clients', async (
   t.strictSame((await cluster.until(sets)).map(brief), ['done', 'done', 'done']);
   t.equal(ledger.running, 0);
 });
+
+t.test('new commands leave room for the later steps of admitted ones', async (t) => {
+  const { cluster, clients } = await slowNode(10, 60, 40);
+  const replies = clients.map((client, i) =>
+    ask(client, i % 10 === 0 ? [`MSET a${i} v b${i} v`] : times(6, (j) => `SET k${i}:${j} v`)),
+  );
+  t.strictSame(new Set((await cluster.until(Promise.all(replies))).flat()), new Set(['+OK']));
+});

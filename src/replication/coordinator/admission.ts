@@ -19,12 +19,15 @@ import type { OperationCounts } from './request-meter.js';
 
 /** Waiters take all room as soon as it appears, so the requests that cannot wait need a higher limit beside them. */
 const LIMIT_BESIDE_WAITERS = 1.5;
+/** The rest of the node's count and memory limits is left for the later steps of admitted commands. */
+const NEW_COMMANDS_SHARE = 3 / 4;
 
 /** The state of the coordinator that admission depends on. */
 interface Occupancy {
   readonly isRetired: boolean;
   readonly isFull: boolean;
   readonly inFlight: number;
+  isFilledTo(share: number): boolean;
 }
 
 export class Admission {
@@ -49,7 +52,7 @@ export class Admission {
 
   #roomIn(load: LoadLimit): Room {
     if (this.isDraining) return 'free';
-    if (this.#node.isFull) return 'none';
+    if (this.#node.isFilledTo(NEW_COMMANDS_SHARE)) return this.#node.isFull ? 'none' : 'scarce';
     return load.isCrowded(this.#context.clock.monotonicMs()) ? 'scarce' : 'free';
   }
 
