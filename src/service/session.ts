@@ -232,6 +232,7 @@ export class ServiceSession extends ClusterSession {
     timeMax = 0,
   ): void {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
+    responder.account = this.account;
     const key = this.#storedRef(given);
     const w = this.observer === undefined ? givenW : this.#observe(responder, key, givenW, 'writeQuorum');
     const permission = value === undefined ? permissions.DEL : permissions.SET;

@@ -118,3 +118,22 @@ t.test('new commands leave room for the later steps of admitted ones', async (t)
   );
   t.strictSame(new Set((await cluster.until(Promise.all(replies))).flat()), new Set(['+OK']));
 });
+
+t.test('a command without a timeout outlasts slow replicas, but not silent ones', async (t) => {
+  const { cluster, clients, put } = await slowNode(1, 36);
+  const replies: Promise<string[]>[] = [];
+  for (const [i, client] of clients.entries()) {
+    const delayMs = Math.min(100 * i, 2300);
+    for (const name of ['b', 'c']) cluster.network.setDelayOneWay(name, 'a', [delayMs, delayMs]);
+    replies.push(ask(client, [[`SET k${i} v`, `GET k${i}`, `INCR k${i}`][i % 3]!]));
+    await cluster.run(100);
+  }
+  const timed = put('own?timeout=2s');
+  t.strictSame(new Set((await cluster.until(Promise.all(replies))).flat()), new Set(['+OK', '$-1', ':1']));
+  t.ok((await cluster.until(timed)) >= 500, 'a given timeout holds');
+
+  const stuck = await slowNode(1, 1);
+  await stuck.clients[0]!.run('SET', 'k', 'v');
+  for (const name of ['b', 'c']) stuck.cluster.disk(name).writeMs = [20_000, 20_000];
+  t.match(await stuck.cluster.until(ask(stuck.clients[0]!, ['SET k w']), 2100), [/QUORUM_TIMEOUT/]);
+});

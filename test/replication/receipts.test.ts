@@ -60,6 +60,7 @@ class Register {
         work: new WorkBudget(new VirtualClock()),
         ticket: new Ticket('write'),
         onPostponed() {},
+        extend: () => false,
         onResize() {},
         onIntent() {},
         onEnd() {},

@@ -41,6 +41,8 @@ export interface BatchOwner {
   onResize(bytes: number): void;
   /** The operation did not run, because the key holds this intent. The owner now answers it. */
   onIntent(waiting: WaitingOperation, intent: Uint8Array): void;
+  /** Moves the deadlines of the operations whose clients have set no timeout. @returns whether there is one. */
+  extend(waiting: readonly WaitingOperation[], untilMs: number): boolean;
   /** All operations have been answered. */
   onEnd(hasSucceeded: boolean): void;
 }

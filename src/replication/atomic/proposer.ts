@@ -376,6 +376,14 @@ export class Proposer extends Request {
     this.proceed();
   }
 
+  protected override get neededReplicas(): number {
+    return this.#majority();
+  }
+
+  protected override keepClientsUntil(untilMs: number): boolean {
+    return this.#batch.owner.extend(this.#batch.waiting, untilMs);
+  }
+
   override onDeadline(): void {
     if (this.#isCommitted()) return this.#onCommitted();
     if (this.#phase === 'prepare') this.#prepare.release();

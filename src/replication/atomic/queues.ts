@@ -82,6 +82,14 @@ class Queue extends KeyEntry implements BatchOwner {
     this.postponed.push(waiting as Entry);
   }
 
+  extend(waiting: readonly WaitingOperation[], untilMs: number): boolean {
+    const running = (waiting as readonly Entry[]).filter(hasNoTimeout);
+    if (running.length === 0) return false;
+    for (const entry of [...running, ...this.waiting.filter(hasNoTimeout)])
+      entry.deadlineMs = Math.max(entry.deadlineMs, untilMs);
+    return true;
+  }
+
   onEnd(hasSucceeded: boolean): void {
     this.#queues.onEnd(this, hasSucceeded);
   }
@@ -299,6 +307,10 @@ export class AtomicQueues {
     if (batch.isEmpty) batch.end();
     else this.#start(queue.key, batch, longestMs);
   }
+}
+
+function hasNoTimeout({ hasOwnTimeout, operation }: Entry): boolean {
+  return !hasOwnTimeout && operation.requester?.account?.waitsWithoutDeadline === true;
 }
 
 function extendDeadline(entry: Entry, { progressMs }: Queue, { requestTimeoutMs }: RoundTrips): void {

@@ -84,6 +84,11 @@ export class LoadLimit {
     return !this.#hasRoom(this.#roundTrips.requestTimeoutMs, 0, 1);
   }
 
+  /** The end of the last window in which a request succeeded. */
+  get succeededAtMs(): number {
+    return this.#succeededAtMs;
+  }
+
   isFailing(nowMs: number): boolean {
     return nowMs < this.#failingUntilMs;
   }

@@ -237,6 +237,10 @@ export class ReadRequest extends Request {
     this.proceed();
   }
 
+  protected override get neededReplicas(): number {
+    return this.#needed;
+  }
+
   override onDeadline(): void {
     const problem = this.#lastProblem === '' ? '' : `; ${this.#lastProblem}`;
     this.fail('QUORUM_TIMEOUT', this.#timeoutText() + problem, true);

@@ -19,6 +19,8 @@ export interface InFlight {
   onReply(replica: number, reply: Reply): void;
   /** Called periodically before the deadline. */
   onSweep(nowMs: number): void;
+  /** Called at the deadline. @returns whether it has moved. */
+  extendDeadline?(): boolean;
   onDeadline(): void;
   /** The configuration has changed. */
   onPlacement(): void;

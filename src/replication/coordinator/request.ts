@@ -9,6 +9,7 @@ import type { RequestCounters } from '../../base/counters.js';
 import { showStoredKey } from '../../base/databases.js';
 import type { ErrorCode, KvError } from '../../base/errors.js';
 import { FLOAT_ZERO } from '../../base/float-zero.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { majority } from '../../membership/config/cluster-config.js';
@@ -25,7 +26,7 @@ import { COUNTER_LIMIT } from '../../version/version.js';
 import type { ReplicaPrefix } from '../../wire/replica-messages.js';
 import type { Hints } from '../hints/hints.js';
 import type { PageLoader } from '../pages/page-loader.js';
-import type { Placement, ReplicaPeer, Responder } from '../peer.js';
+import { isMoving, type Placement, type ReplicaPeer, type Responder } from '../peer.js';
 import type { Replica } from '../replica/replica.js';
 import type { ReplicaClient } from '../replica/replica-client.js';
 import type { Reply } from '../reply.js';
@@ -69,6 +70,8 @@ export interface RequestContext {
   trackBytes(request: Request, bytes: number): void;
   /** Starts the read again once its memory is reserved. */
   waitForMemory(read: WaitingRead): void;
+  /** When a request of the same kind last succeeded on this node (monotonic). */
+  succeededAtMs(request: Request): number;
   /** Frees the table entry of a finished request. */
   release(request: Request): void;
 }
@@ -81,6 +84,11 @@ export const POOL_MAX = 4096;
 const RESEND_MS_MAX = 200;
 /** The time that two rounds need, with room for jitter. */
 const TWO_ROUNDS_REPLY_TIMES = 3;
+
+/** A deadline moves in steps of this size. */
+const EXTENSION_MS = 250;
+/** No progress for this share of the default timeout indicates an outage rather than load. */
+const OUTAGE_SHARE = 3 / 4;
 
 const CLOCK_AHEAD =
   'the version clock of this node is ahead of its persisted bound; try again, or use another node';
@@ -102,6 +110,7 @@ export abstract class Request implements InFlight {
   #waitedMs = FLOAT_ZERO;
   deadlineMs = 0;
   #resendAtMs = FLOAT_ZERO;
+  #hasDefaultTimeout = false;
   hasFailed = false;
   #isStepping = false;
   #stepAgain = false;
@@ -145,11 +154,39 @@ export abstract class Request implements InFlight {
     this.#isStepping = true;
     do {
       this.#stepAgain = false;
-      if (this.context.clock.monotonicMs() < this.deadlineMs) this.step();
+      if (this.context.clock.monotonicMs() < this.deadlineMs || this.extendDeadline()) this.step();
       else this.onDeadline();
     } while (this.#stepAgain && this.isActive);
     this.#isStepping = false;
   }
+
+  /**
+   * Gives more time to a request whose client has set no timeout, if its replicas are only slow. To them it is a request with the
+   * longest timeout.
+   */
+  extendDeadline(): boolean {
+    const nowMs = this.context.clock.monotonicMs();
+    const untilMs = Math.min(nowMs + EXTENSION_MS, this.startMs + REQUEST_TIMEOUT_MS_MAX);
+    if (untilMs <= nowMs || !this.#isOnlySlow(nowMs) || !this.keepClientsUntil(untilMs)) return false;
+    this.deadlineMs = untilMs;
+    return true;
+  }
+
+  #isOnlySlow(nowMs: number): boolean {
+    const { context, owners } = this;
+    const outageMs = context.roundTrips.requestTimeoutMs * OUTAGE_SHARE;
+    const answering = owners.filter(({ isLive, replyTimes }) => isLive && replyTimes.unansweredMs < outageMs);
+    // All clients may be waiting for the same cutover, so that no request succeeds.
+    if (answering.length === owners.length && isMoving(context.placement, this.slot)) return true;
+    return answering.length >= this.neededReplicas && nowMs - context.succeededAtMs(this) < outageMs;
+  }
+
+  /** @returns whether a client without a timeout waits for this request. */
+  protected keepClientsUntil(_untilMs: number): boolean {
+    return this.#hasDefaultTimeout && this.responder?.account?.waitsWithoutDeadline === true;
+  }
+
+  protected abstract get neededReplicas(): number;
 
   /** Acts on the replies received so far. */
   protected abstract step(): void;
@@ -169,6 +206,7 @@ export abstract class Request implements InFlight {
     this.#waitedMs = waitedMs;
     this.startMs = this.context.clock.monotonicMs() - this.#waitedMs;
     this.deadlineMs = this.startMs + timeoutMs;
+    this.#hasDefaultTimeout = timeoutMs === this.context.roundTrips.requestTimeoutMs;
     this.#resendAtMs = 0;
     this.slot = slotOf(key.hashHi);
     this.lookUpReplicas();

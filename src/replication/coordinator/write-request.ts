@@ -159,6 +159,10 @@ export class WriteRequest extends Request {
     this.proceed();
   }
 
+  protected override get neededReplicas(): number {
+    return this.#needed;
+  }
+
   override onDeadline(): void {
     if (this.#phase === 'accept') {
       const isLate = this.#accept.quorum.accepted >= this.#needed;
