@@ -1,8 +1,10 @@
 /** Clients that wait for their replies are slowed down by load, and get no error from it. */
 import t from 'tap';
+import { connected } from '../client/on-cluster.js';
 import { show } from '../clients/resp-reply.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
+import { longTest } from '../support/long-test.js';
 import { RespClient } from '../support/resp-client.js';
 import { answerOf, HttpRig } from './http/rig.js';
 
@@ -12,7 +14,8 @@ const ask = async (client: RespClient, lines: readonly string[]): Promise<string
 
 /** Node `a` has distant peers, and this many Redis clients. */
 async function slowNode(delayMs: number, count: number, requestsMax = 100_000) {
-  const cluster = await Cluster.formed({ options: { requestsMax } });
+  const transactionLimits = { small: { keysMax: 16 } };
+  const cluster = await Cluster.formed({ options: { requestsMax, transactionLimits } });
   const clients = await cluster.until(Promise.all(times(count, () => RespClient.open(cluster, 'a'))));
   const native = cluster.client('a');
   await cluster.until(native.connect());
@@ -137,3 +140,31 @@ t.test('a command without a timeout outlasts slow replicas, but not silent ones'
   for (const name of ['b', 'c']) stuck.cluster.disk(name).writeMs = [20_000, 20_000];
   t.match(await stuck.cluster.until(ask(stuck.clients[0]!, ['SET k w']), 2100), [/QUORUM_TIMEOUT/]);
 });
+
+longTest('a burst from the library that cannot all be parked ends within its timeout', async (t) => {
+  const { cluster } = await slowNode(150, 0);
+  cluster.network.setDelay('b', 'c', [150, 150]);
+  const kv = await connected(cluster, 'library', { timeoutMs: 10_000 });
+  const burst = (count: number) => cluster.until(Promise.all(times(count, (i) => kv.set(`k${i}`, 'v'))));
+  for (let i = 0; i < 4; i++) await burst(9);
+  await t.resolves(burst(600));
+});
+
+for (const event of ['a rebuild', 'a large transaction'])
+  longTest(`clients that wait during ${event} get no error`, async (t) => {
+    const { cluster, clients } = await slowNode(150, 30, event === 'a rebuild' ? 100 : undefined);
+    for (let i = 0; i < 4; i++) await clients[0]!.run('SET', `w${i}`, 'v');
+    const pipelines = clients.map((_, i) =>
+      times(12, (j) => (j % 4 === 3 ? `INCR k${i}:${j}` : `SET k${i}:${j} v`)),
+    );
+    if (event === 'a rebuild') {
+      cluster.loseDisk('c');
+      await cluster.until(cluster.start('c'));
+    } else pipelines[0] = ['MULTI', ...times(100, (i) => `SET large${i} v`), 'EXEC'];
+    const replies = Promise.all(clients.map((client, i) => ask(client, pipelines[i]!)));
+    await cluster.eventually(() => cluster.machine('a').node!.host!.service.admission.writes.size > 0);
+    t.strictSame(
+      (await cluster.until(replies)).flat().filter((reply) => reply.includes('-')),
+      [],
+    );
+  });
