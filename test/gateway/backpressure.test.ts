@@ -138,7 +138,7 @@ t.test('a command without a timeout outlasts slow replicas, but not silent ones'
   const stuck = await slowNode(1, 1);
   await stuck.clients[0]!.run('SET', 'k', 'v');
   for (const name of ['b', 'c']) stuck.cluster.disk(name).writeMs = [20_000, 20_000];
-  t.match(await stuck.cluster.until(ask(stuck.clients[0]!, ['SET k w']), 2100), [/QUORUM_TIMEOUT/]);
+  t.matchStrict(await stuck.cluster.until(ask(stuck.clients[0]!, ['SET k w']), 2100), [/QUORUM_TIMEOUT/]);
 });
 
 longTest('a burst from the library that cannot all be parked ends within its timeout', async (t) => {
@@ -168,3 +168,16 @@ for (const event of ['a rebuild', 'a large transaction'])
       [],
     );
   });
+
+longTest('slow nodes that grow from three to six give a pipeline no error', async (t) => {
+  const { cluster, clients } = await slowNode(1, 1);
+  for (const name of 'def') cluster.add(name);
+  await cluster.until(Promise.all([...'def'].map((name) => cluster.start(name))));
+  for (const name of 'bcdef') cluster.disk(name).writeMs = [500, 1100];
+  const replies: string[] = [];
+  for (let i = 0; i < 60; i++) {
+    const sets = times(16, (j) => `SET k${i}:${j} v`);
+    replies.push(...(await cluster.until(ask(clients[0]!, sets))));
+  }
+  t.strictSame(new Set(replies), new Set(['+OK']));
+});
