@@ -43,7 +43,7 @@ const versionsOfTheGone: PlantedBug = {
 const replacementUnnoticed: PlantedBug = {
   name: 'a replaced node does not learn so from the peers that dial it',
   run: playing(removedNodeLearnsIt),
-  violation: /^a read of one replica at d: expected NOT_A_MEMBER!, found QUORUM_UNAVAILABLE!$/,
+  violation: /^a read of one replica at d: expected NOT_A_MEMBER!, found old$/,
   plant: () => patch(Handshake.prototype, { isReplaced: () => false }),
 };
 
