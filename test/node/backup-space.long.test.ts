@@ -57,6 +57,8 @@ t.test('a node releases a view that retains the memory that it needs', async (t)
   const backup = await new BackupClient(cluster, 'c').begin();
   await cluster.run(1000);
   t.strictSame(await viewsOf(cluster), [1, 1, 1]);
+  // The full node refuses these keys, but stores their tombstones.
+  await writeAll(cluster, LARGE);
   await writeAll(cluster, new Map([...LARGE.keys()].map((key) => [key, undefined])));
   await cluster.run(1000);
   t.strictSame(await viewsOf(cluster), [1, 1, 0]);

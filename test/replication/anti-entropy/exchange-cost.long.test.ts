@@ -67,6 +67,7 @@ function scheduleOf(here: Side, there: Side): AntiEntropy {
     builder: { wake() {}, async stop() {} },
     coordinator: { placement: { owners: () => owners } },
     peers: () => [peer],
+    isMarked: () => false,
     onPeerRepaired() {},
   } as unknown as AntiEntropyOptions);
 }
