@@ -13,7 +13,7 @@ const JOBS = 20;
 
 for (const [nodes, expected] of [
   ['abc', 149],
-  ['abcde', 221],
+  ['abcde', 218],
 ] as const)
   t.test(`${nodes.length} nodes`, async (t) => {
     const cluster = await steadyCluster([...nodes]);
