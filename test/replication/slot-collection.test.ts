@@ -1,6 +1,6 @@
 /** Each replica's part in collecting tombstones: what goes is what all have agreed on, and nothing that arrived since. */
 import t from 'tap';
-import { DueWork } from '../../src/replication/tombstones/due-work.js';
+import { DueWork, READS_PER_KEY_MAX } from '../../src/replication/tombstones/due-work.js';
 import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
@@ -30,13 +30,18 @@ const SLOT = slotOf(KEY.hashHi) as Slot;
 interface Part {
   readonly rig: ReplicaRig;
   readonly slots: SlotCollection;
+  readonly scheduler: Scheduler;
 }
 
 async function part(isBuilt = true): Promise<Part> {
   const rig = await replicaRig();
   for (let slot = 0; slot < SLOT_COUNT && isBuilt; slot++) rig.trees.declareBuilt(slot);
   const parts = { ...rig, hasher, isSound: () => true, scheduler: new Scheduler(rig.clock, () => 0) };
-  return { rig, slots: new SlotCollection({ ...parts, work: new DueWork(parts) }) };
+  return {
+    rig,
+    scheduler: parts.scheduler,
+    slots: new SlotCollection({ ...parts, work: new DueWork(parts) }),
+  };
 }
 
 /** Stores a value, or a tombstone, as an exchange would bring it. */
@@ -135,4 +140,25 @@ t.test('nothing is collected without a proposed watermark or a vote', async (t) 
     'up to there it has not promised',
   );
   t.equal(await collected(one, digest), 1);
+});
+
+t.test('current deletes pay for reading their slots, so that a busy node keeps up with them', async (t) => {
+  const one = await part();
+  const { rig, scheduler } = one;
+  const keys = Array.from({ length: 100 }, (_, i) => keyRef(`k${i}`));
+  const fields = { time: 10, node: NODE, tombstone: true, expiryMs: 0, value: new Uint8Array(0) };
+  for (const key of keys)
+    rig.replica.apply(key, new RecordRef().setWhole(encodeRecord(fields, key.hashLo)), true, rig.client, 1);
+  await rig.settle();
+  const slots = [...new Set(keys.map((key) => slotOf(key.hashHi)))];
+  const indexed = await until(one, one.slots.promise(slots, HORIZON));
+  const read = () => {
+    rig.dueIndex.forgetAll();
+    return until(one, one.slots.promise(slots, HORIZON));
+  };
+  t.strictSame(await read(), indexed);
+  t.equal(scheduler.view().workMs.collection, 0, "nothing waits for the scheduler's share");
+  for (let i = 0; i < READS_PER_KEY_MAX; i++) await read();
+  t.ok(scheduler.view().workMs.collection > 0, 'until the credit is used up');
+  t.equal(await until(one, one.slots.collect(slots, HORIZON, indexed as Uint8Array[])), keys.length);
 });

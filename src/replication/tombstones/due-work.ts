@@ -20,15 +20,38 @@ const STEP_BYTES = 1024 * 1024;
 const QUEUED_BYTES_MAX = 32 * 1024;
 /** The most keys per step on top of the charged ones, and the most that earlier writes can still add. */
 const EXTRA_MAX = 2048;
-const CREDIT_MAX = 2 * EXTRA_MAX;
+const CREDIT_MAX = 8 * EXTRA_MAX;
+/** While the due index lacks room, a slot is read once that costs at most this many records per key that is due. */
+export const READS_PER_KEY_MAX = 16;
+const READ_BYTES_PER_KEY = READS_PER_KEY_MAX * 1024;
+
+/** The part of `DueIndex.workCaused` that has neither been used nor lapsed. */
+class Credit {
+  readonly #dueIndex: DueWorkParts['dueIndex'];
+  #used = 0;
+
+  constructor(dueIndex: DueWorkParts['dueIndex']) {
+    this.#dueIndex = dueIndex;
+  }
+
+  take(wanted: number): number {
+    const { workCaused } = this.#dueIndex;
+    this.#used = Math.max(this.#used, workCaused - CREDIT_MAX);
+    const taken = Math.min(wanted, EXTRA_MAX, workCaused - this.#used);
+    this.#used += taken;
+    return taken;
+  }
+}
 
 export class DueWork {
   readonly #parts: DueWorkParts;
-  /** The part of `DueIndex.workCaused` that has been used or has lapsed. */
-  #used = 0;
+  readonly #credit: Credit;
+  readonly #readCredit: Credit;
 
   constructor(parts: DueWorkParts) {
     this.#parts = parts;
+    this.#credit = new Credit(parts.dueIndex);
+    this.#readCredit = new Credit(parts.dueIndex);
   }
 
   /**
@@ -43,7 +66,7 @@ export class DueWork {
       if (allowed === 0 || bytes > STEP_BYTES) {
         const charged = Math.min(STEP, keys.length - at);
         await scheduler.turn('collection', { read: charged, written: charged, bytes });
-        allowed = charged + this.#takeCredit(keys.length - at - charged);
+        allowed = charged + this.#credit.take(keys.length - at - charged);
         bytes = 0;
       }
       const slice = keys.slice(at, at + Math.min(allowed, chunk.records));
@@ -66,12 +89,11 @@ export class DueWork {
     return changed;
   }
 
-  #takeCredit(wanted: number): number {
-    const { workCaused } = this.#parts.dueIndex;
-    this.#used = Math.max(this.#used, workCaused - CREDIT_MAX);
-    const taken = Math.min(wanted, EXTRA_MAX, workCaused - this.#used);
-    this.#used += taken;
-    return taken;
+  /** Paces the reading of a slot. */
+  async chargeReads(records: number, bytes: number): Promise<void> {
+    const wanted = Math.max(records / READS_PER_KEY_MAX, bytes / READ_BYTES_PER_KEY);
+    if (this.#readCredit.take(wanted) < wanted)
+      await this.#parts.scheduler.turn('collection', { read: records, bytes });
   }
 
   #correct(key: DueKey): void {

@@ -20,15 +20,13 @@ import type { Exclusion } from '../../storage/slot-watermarks.js';
 import { isTombstone, recordTime } from '../../version/record.js';
 import { COUNTER_LIMIT } from '../../version/version.js';
 import type { Parts } from '../replica/local-parts.js';
-import type { DueWork, DueWorkParts } from './due-work.js';
-import { READS_PER_REQUEST, type SurveyParts, surveySlot } from './slot-survey.js';
+import { type DueWorkParts, READS_PER_KEY_MAX } from './due-work.js';
+import { type SurveyParts, surveySlots } from './slot-survey.js';
 
 export interface SlotCollectionOptions
   extends SurveyParts,
     DueWorkParts,
-    Parts<'clock' | 'trees' | 'gcWatermarks' | 'votes'> {
-  readonly work: DueWork;
-}
+    Parts<'clock' | 'trees' | 'gcWatermarks' | 'votes'> {}
 
 /** A slot's records up to the horizon. */
 interface Summary {
@@ -43,9 +41,7 @@ interface Promised extends Summary {
 
 /** A summary is discarded if no COLLECT has come for this long. */
 const PROMISED_MS = 30_000;
-/** While the due index lacks room, a slot is read once that costs at most this many records per tombstone removed. */
-const READS_PER_TOMBSTONE_MAX = 16;
-/** Fewer tombstones wait this long per record of the slot. Over all slots, that reads about 2,000 records a second. */
+/** Tombstones that are too few to be worth reading their slot wait this long per record of the slot. Over all slots, that reads about 2,000 records a second. */
 const WAIT_PER_RECORD_MS = 2000;
 
 export class SlotCollection {
@@ -71,7 +67,7 @@ export class SlotCollection {
     const records = trees.recordsIn(slot);
     const due = trees.tombstonesUpTo(slot, horizon) ?? trees.tombstonesIn(slot);
     const waitedMs = (horizon - gcWatermarks.collected(slot)) / COUNTER_LIMIT;
-    return records > due * READS_PER_TOMBSTONE_MAX && waitedMs < records * WAIT_PER_RECORD_MS;
+    return records > due * READS_PER_KEY_MAX && waitedMs < records * WAIT_PER_RECORD_MS;
   }
 
   /**
@@ -84,12 +80,14 @@ export class SlotCollection {
     const { gcWatermarks, votes, committer, clock } = this.#options;
     for (const slot of slots) gcWatermarks.propose(slot, horizon);
     const { failures } = committer;
-    const survey = { tree: new SlotTrees(), reads: 0 };
-    const summaries: (Summary | undefined)[] = [];
-    for (const slot of slots) {
-      if (votes.isSyncing(slot)) summaries.push(undefined);
-      else summaries.push(this.#recall(slot, horizon) ?? (await this.#read(slot, horizon, survey)));
-    }
+    const recalled = slots.map((slot) => (votes.isSyncing(slot) ? undefined : this.#recall(slot, horizon)));
+    const unknown = slots.filter(
+      (slot, i) => recalled[i] === undefined && !votes.isSyncing(slot) && !this.isDeferred(slot, horizon),
+    );
+    const read = unknown.length === 0 ? undefined : await this.#read(unknown, horizon);
+    const summaries = slots.map((slot, i) =>
+      votes.isSyncing(slot) ? undefined : (recalled[i] ?? read?.get(slot)),
+    );
     // The summaries include queued writes, which a failure would have lost.
     await committer.synced();
     if (committer.failures !== failures) throw storageFailed();
@@ -159,22 +157,18 @@ export class SlotCollection {
     return tombstones === undefined ? undefined : { digest, tombstones };
   }
 
-  async #read(
-    slot: Slot,
-    horizon: number,
-    survey: { tree: SlotTrees; reads: number },
-  ): Promise<Summary | undefined> {
-    if (survey.reads >= READS_PER_REQUEST || this.isDeferred(slot, horizon)) return undefined;
-    const { tree } = survey;
-    tree.beginBuilding(slot);
-    const tombstones = await surveySlot(this.#options, slot, (key, record) => {
-      survey.reads++;
+  async #read(slots: readonly Slot[], horizon: number): Promise<Map<Slot, Summary>> {
+    const tree = new SlotTrees();
+    for (const slot of slots) tree.beginBuilding(slot);
+    const found = await surveySlots(this.#options, slots, (key, record) => {
       if (recordTime(record) > horizon) return false;
       tree.add(key, record, 0);
       return isTombstone(record);
     });
-    tree.finishBuilding(slot);
-    return tombstones === undefined ? undefined : { digest: tree.digest([slot]), tombstones };
+    for (const slot of slots) tree.finishBuilding(slot);
+    return new Map(
+      [...found].map(([slot, tombstones]) => [slot, { digest: tree.digest([slot]), tombstones }]),
+    );
   }
 }
 

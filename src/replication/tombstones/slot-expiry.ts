@@ -4,18 +4,16 @@
  * Every replica derives the same tombstone from a record, so no key has to be sent. The tombstone goes through the accept
  * rule as a repair. To the protocols, this is a read that has written the expired form back to some replicas.
  */
-import type { Slot } from '../../ring/slot.js';
+import { type Slot, slotOf } from '../../ring/slot.js';
 import type { DueKey } from '../../storage/due-table.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { expiredForm, isExpired, isTombstone } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { ReplicaClient } from '../replica/replica-client.js';
-import type { DueWork, DueWorkParts } from './due-work.js';
-import { READS_PER_REQUEST, type SurveyParts, surveySlot } from './slot-survey.js';
+import type { DueWorkParts } from './due-work.js';
+import { type SurveyParts, surveySlots } from './slot-survey.js';
 
-export interface SlotExpiryOptions extends SurveyParts, DueWorkParts {
-  readonly work: DueWork;
-}
+export type SlotExpiryOptions = SurveyParts & DueWorkParts;
 
 /** Nothing waits for the commit. If the tombstone is lost, the record expires again. */
 class IgnoredReplies extends ReplicaClient {
@@ -38,19 +36,14 @@ export class SlotExpiry {
    */
   async expire(slots: readonly Slot[], untilMs: readonly number[]): Promise<number> {
     const { dueIndex, work } = this.#options;
-    const lists: DueKey[][] = [];
-    let reads = 0;
-    for (const [i, slot] of slots.entries()) {
-      const limit = untilMs[i]!;
-      let keys = dueIndex.expiring.listDue(slot, limit);
-      if (keys === undefined && reads < READS_PER_REQUEST) {
-        keys = await surveySlot(this.#options, slot, (_key, record) => {
-          reads++;
-          return isExpired(record, 0, limit);
-        });
-      }
-      lists.push(keys ?? []);
-    }
+    const limits = new Map(slots.map((slot, i) => [slot, untilMs[i]!]));
+    const indexed = slots.map((slot, i) => dueIndex.expiring.listDue(slot, untilMs[i]!));
+    const read = await surveySlots(
+      this.#options,
+      slots.filter((_, i) => indexed[i] === undefined),
+      (key, record) => isExpired(record, 0, limits.get(slotOf(key.hashHi))!),
+    );
+    const lists = slots.map((slot, i) => indexed[i] ?? read.get(slot) ?? []);
     return work.run(lists.flat(), (key) => this.#expireKey(key));
   }
 

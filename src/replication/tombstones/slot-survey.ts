@@ -12,22 +12,48 @@ import { DueKey } from '../../storage/due-table.js';
 import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import { recordNode } from '../../version/record.js';
 import type { Parts } from '../replica/local-parts.js';
+import type { DueWork } from './due-work.js';
 
-export type SurveyParts = Parts<'store' | 'committer' | 'dueIndex' | 'scheduler' | 'isSound' | 'hasher'>;
+export interface SurveyParts extends Parts<'store' | 'committer' | 'dueIndex' | 'isSound' | 'hasher'> {
+  readonly work: DueWork;
+}
 
-/** After reading this many records, a request skips further slots that need reading, so that it ends in time. */
+/** Called for each record; returns whether its key is due. */
+type Select = (key: DueKey, record: Uint8Array) => boolean;
+
+/** After reading this many records, a request skips its further slots, so that it ends in time. */
 export const READS_PER_REQUEST = 50_000;
+/** Small slots are read together up to these sizes. A slot takes several event-loop turns, which are long on a busy node. */
+const TOGETHER_MAX = { slots: 32, records: 2048, bytes: 512 * 1024 };
 
-/**
- * @param select called for each record; returns whether its key is due.
- * @returns the selected keys; undefined if a record is corrupt or storage has failed.
- */
-export async function surveySlot(
+/** @returns the selected keys by slot. A slot is missing if it was skipped, a record is corrupt or storage has failed. */
+export async function surveySlots(
   parts: SurveyParts,
-  slot: Slot,
-  select: (key: DueKey, record: Uint8Array) => boolean,
-): Promise<DueKey[] | undefined> {
-  const { store, committer, dueIndex, scheduler, isSound, hasher } = parts;
+  slots: readonly Slot[],
+  select: Select,
+): Promise<Map<Slot, DueKey[]>> {
+  const found = new Map<Slot, DueKey[]>();
+  let [records, bytes] = [0, 0];
+  const survey = async (slot: Slot): Promise<void> => {
+    const keys = await surveySlot(parts, slot, (key, record) => {
+      records++;
+      bytes += key.length + record.length;
+      return select(key, record);
+    });
+    if (keys !== undefined) found.set(slot, keys);
+  };
+  for (let at = 0, count = 1; at < slots.length && records < READS_PER_REQUEST; ) {
+    for (const result of await Promise.allSettled(slots.slice(at, at + count).map(survey)))
+      if (result.status === 'rejected') throw result.reason;
+    at += count;
+    const fitting = at * Math.min(TOGETHER_MAX.records / records, TOGETHER_MAX.bytes / bytes);
+    count = Math.min(TOGETHER_MAX.slots, 4 * count, Math.ceil(fitting));
+  }
+  return found;
+}
+
+async function surveySlot(parts: SurveyParts, slot: Slot, select: Select): Promise<DueKey[] | undefined> {
+  const { store, committer, dueIndex, work, isSound, hasher } = parts;
   const fill = dueIndex.beginFilling(slot);
   if (!(await committer.whenCommitted())) return undefined;
   const { from, to } = slotRange(slot);
@@ -50,7 +76,7 @@ export async function surveySlot(
       }
       isLast = entries.length < chunk.records;
       chunk.onRead(entries.length, bytes);
-      if (entries.length > 0) await scheduler.turn('collection', { read: entries.length, bytes });
+      if (entries.length > 0) await work.chargeReads(entries.length, bytes);
     }
     if (iterator.corruptSlots?.has(slot) === true) return undefined;
   } finally {

@@ -57,7 +57,7 @@ export interface TombstoneCollectorOptions extends Omit<SlotCollectionOptions, '
   readonly isDeferred: () => boolean;
 }
 
-/** A slot that is due, with the number of records that its round will read. */
+/** A slot that is due, with the number of records that its round will work on. */
 interface DueSlot {
   readonly slot: Slot;
   readonly records: number;
@@ -67,6 +67,8 @@ interface DueSlot {
 const PASS_INTERVAL_MS = 1000;
 /** The replicas' trees differ while they work through a round, so a round is small. */
 const RECORDS_PER_ROUND = 4096;
+/** This many reads in search of tombstones count as one record. */
+const READS_PER_RECORD = 8;
 /** Slots per pass if a replica is of an older release, which reads them whole and without pauses. */
 const SLOTS_PER_OLD_PASS = 32;
 /** The minimum time between two attempts to collect a slot. */
@@ -194,7 +196,8 @@ export class TombstoneCollector {
       if (absent !== undefined) this.#waitsFor = absent.name;
       // A new owner may hold an old value of a deleted key.
       if (old === 0 || absent !== undefined || !isStable) continue;
-      toCollect.push({ slot, records: trees.digestUpTo(slot, horizon) === undefined ? records : old });
+      const due = trees.tombstonesUpTo(slot, horizon);
+      toCollect.push({ slot, records: due === undefined ? records : Math.max(due, old / READS_PER_RECORD) });
       hasOldPeer ||= collectorsOf(placement, slot).some(
         ({ name }) => this.#options.peer(name)?.supports(EXPIRE_SLOTS) === false,
       );
