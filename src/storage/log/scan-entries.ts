@@ -125,16 +125,20 @@ function isGap(words: Int32Array, at: number, options: ScanOptions): boolean {
   if (at + MARK_WORDS >= words.length) return false;
   if (isLogEntry(words, at, number, at, hash) && !isWhole(words, at, options)) return false;
   if (isSyncedExact || words[at] === MARK) return true;
+  // The writer may have appended to a page after the kernel dropped it. Its zeros then end within a sector, but not before
+  // this entry does. Either the entry starts in that page, after a value that ends with zeros, or it reaches into it.
+  if (isUnwritten(words, at - (at % PAGE_WORDS), at + HEADER_WORDS, number)) return true;
   const next = nextEntry(words, at + 1, options);
+  const end = isWhole(words, at, options) ? at + entryLength(words, at) : next;
   for (let start = at - (at % SECTOR_WORDS); start < next; start += SECTOR_WORDS) {
-    // The writer may have appended to a page after the kernel dropped it.
-    const isAppendedTo = start >= at && start % PAGE_WORDS === 0 && next < start + SECTOR_WORDS;
-    if (isUnwritten(words, start, isAppendedTo ? next : start + SECTOR_WORDS, number)) return true;
+    const reachesIntoPage = start % PAGE_WORDS === 0 && at < start && start < end;
+    const length = reachesIntoPage ? Math.min(end - start, SECTOR_WORDS) : SECTOR_WORDS;
+    if (isUnwritten(words, start, start + length, number)) return true;
   }
   return false;
 }
 
-/** Whether the start of a sector holds only zeros, after the file's header or the second half of an end mark. */
+/** Whether the start of a sector or page holds only zeros, after the file's header or the second half of an end mark. */
 function isUnwritten(words: Int32Array, start: number, end: number, number: number): boolean {
   const mark = new Int32Array(MARK_WORDS);
   putMark(mark, 0, number, start - 1);

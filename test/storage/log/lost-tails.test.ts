@@ -124,12 +124,25 @@ t.test('a reopen ends the log at a page that shows old disk content', async (t) 
 });
 
 t.test('a dropped page that a later batch was appended to ends the log', async (t) => {
-  const store = await new Store().start();
-  await store.write(keyOf(0), filled('a'), true);
-  await store.write(keyOf(0), 'b'.repeat(1200));
-  store.bytes(LOG).fill(0, PAGE);
-  await store.write(keyOf(1), 'b');
-  t.equal(await (await store.start()).state(2), 'a- tail');
+  // The first value ends in the dropped page. If it ends with zeros, it stays intact.
+  const cases = [
+    ['a value is cut', 'b'.repeat(1200), 'a--'],
+    ['zeros end in the first sector', 'b'.padEnd(1200, '\0'), 'b--'],
+    ['zeros end in a later sector', 'b'.padEnd(1700, '\0'), 'b--'],
+  ] as const;
+  for (const [name, value, expected] of cases) {
+    for (const isKilled of [false, true]) {
+      const store = await new Store().start();
+      await store.write(keyOf(0), filled('a'), true);
+      await store.write(keyOf(0), value);
+      await store.write(keyOf(1), 'b');
+      store.bytes(LOG).fill(0, PAGE);
+      await store.write(isKilled ? keyOf(2).padEnd(PAGE) : keyOf(2), 'b');
+      if (isKilled) store.disk.files.get(LOG)!.bytes = store.bytes(LOG).slice(0, 2 * PAGE);
+      const title = isKilled ? `${name}, and a kill cuts the appended key` : name;
+      t.equal(await (await store.start()).state(3), `${expected} tail`, title);
+    }
+  }
 });
 
 t.test('closing fsyncs a first write that is still in flight', async (t) => {
@@ -266,6 +279,10 @@ const DAMAGE: Record<string, (store: Store) => void> = {
     disk.files.get(LOG)!.bytes = disk.files.get(LOG)!.bytes.slice(0, 2 * PAGE);
   },
   'has a zeroed page below the fsync marker': (store) => store.bytes(LOG).fill(0, PAGE, 2 * PAGE),
+  'has a zeroed entry header past the fsync marker, in a written page': (store) => {
+    const key = Buffer.from(store.bytes(LOG)).lastIndexOf(keyOf(2));
+    store.bytes(LOG).fill(0, key - 16, key);
+  },
   'is missing': ({ disk }) => disk.files.delete(LOG),
   'has a zeroed page, and its fsync marker is missing': (store) => {
     store.bytes(LOG).fill(0, PAGE, 2 * PAGE);
