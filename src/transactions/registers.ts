@@ -10,7 +10,7 @@ import type { Collection } from '../collections/collection.js';
 import { type FoundKey, foundByRead, type KeyState, versionByRead } from '../ops/key-view.js';
 import type { Outcome } from '../ops/operation-type.js';
 import { AT_LEAST_MAJORITY } from '../replication/coordinator/blocked-requests.js';
-import { growthOf, noMajorityRoomError } from '../replication/coordinator/room.js';
+import { growthOf, hasShortage, noMajorityRoomError } from '../replication/coordinator/room.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import { hasSelf } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
@@ -66,6 +66,11 @@ export class Registers {
   /** Whether this node is a replica of the key. */
   isLocal(key: Uint8Array): boolean {
     return hasSelf(this.#coordinator.placement.owners(slotOf(this.keyRef(key).hashHi)));
+  }
+
+  /** Whether a replica of the key is short of memory or disk space. */
+  hasShortReplica(key: Uint8Array): boolean {
+    return hasShortage(this.#coordinator.placement.owners(slotOf(this.keyRef(key).hashHi)));
   }
 
   /** About the size of the key's record, if this node is a replica. It is 0 if the engine cannot tell. */

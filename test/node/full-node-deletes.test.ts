@@ -48,6 +48,34 @@ t.test('during an outage, deletes add no record and no hint to full nodes', asyn
   t.equal(await hints(), 0);
 });
 
+for (const full of [['a', 'b', 'c'], ['b']]) {
+  t.test(`a transaction stores nothing for a key that stays absent, with ${full} full`, async (t) => {
+    const { cluster, redis, fill, holders } = await limitedCluster();
+    const cases = [
+      ['DEL absent? old?'],
+      ['MULTI', 'DEL absent? old?', 'EXEC'],
+      ['MULTI', 'DEL absent?', 'SET old? 2', 'EXEC'],
+      ['MULTI', 'GET absent?', 'DEL old?', 'EXEC'],
+      ['WATCH old?', 'MULTI', 'UNLINK absent?', 'DEL old?', 'EXEC'],
+      ["EVAL return(redis.call('del',unpack(KEYS))) 2 absent? old?"],
+    ];
+    await redis.lines(...cases.map((_, i) => `SET old${i} 1`));
+    await fill(...full);
+    for (const [i, lines] of cases.entries()) {
+      await redis.lines(...lines.map((line) => line.replaceAll('?', String(i))));
+      await cluster.run(50);
+      const isChanged = cluster.storedValues(`old${i}`, ['a'])[0] !== '1';
+      t.strictSame([isChanged, holders(`absent${i}`)], [true, []], lines.join(', '));
+    }
+    await redis.lines('MULTI', 'SET new 1', 'DEL old2', 'EXEC');
+    t.strictSame(
+      await redis.lines('EXISTS new', 'EXISTS old2'),
+      full.length === 1 ? [':1', ':0'] : [':0', ':1'],
+      'one that creates a key commits only if a majority has room',
+    );
+  });
+}
+
 t.test('plain deletes beside one full replica', async (t) => {
   const { cluster, redis, fill, holders } = await limitedCluster();
   await redis.run('SET', 'all', 'v');

@@ -189,7 +189,8 @@ for (const resource of ['disk', 'memory'] as const)
 
 t.test('a transaction that grows only once it has locked its keys is refused', async (t) => {
   const { cluster } = await clusterWithKeys();
-  await report(cluster, ALL, 'memory', 'short');
+  // A full disk refuses the lock of the present key, so the first run is the trial.
+  await report(cluster, ALL, 'disk', 'short');
   let runs = 0;
   const changing = sessionOn(cluster, 'a').transact({
     keys: ['one', 'new'].map(bytes),

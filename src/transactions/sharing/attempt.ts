@@ -9,7 +9,7 @@ import { WATCH_CHANGED } from '../running/run.js';
 import type { Holder, Steps } from '../steps.js';
 import { NO_WRITES, type Writes } from '../transaction-record.js';
 import type { Batch } from './batch.js';
-import { type LockParts, Locks, onlyDeletes } from './locks.js';
+import { type LockParts, Locks } from './locks.js';
 import { ALONE, CONFLICT, type Setback, type Unknown } from './participant.js';
 import { Series } from './series.js';
 import { SpeculativeSeries, type Speculator } from './speculation.js';
@@ -57,7 +57,7 @@ export class Attempt {
     try {
       const { speculator } = this.#parts;
       if (speculator.suits(this.batch)) await this.#speculate();
-      else if (this.batch.participants().some(onlyDeletes) && this.#mayObserve())
+      else if (this.#mayObserve())
         this.locks.mayBeAbsent = (key) => speculator.local.peek(key)?.value === undefined;
       series = await this.prepare();
       series?.namePages();

@@ -49,7 +49,7 @@ export class Locks {
   readonly skipped = new Set<string>();
   /** If set, only these keys get locks, and the others are observed. */
   expectedWrites: Writes | undefined;
-  /** If set, a key that is only to be deleted is observed if it passes this test and is absent. Its lock would leave a tombstone. */
+  /** If set, a key that passes this test may be observed if it is absent. Its lock would leave a tombstone. */
   mayBeAbsent: ((key: Uint8Array) => boolean) | undefined;
   /** Set when a large attempt starts to release. Resolves once its large values are released, or one of them has failed. */
   slowReleases: Promise<unknown> | undefined;
@@ -177,7 +177,8 @@ export class Locks {
     const key = payer.job.keys.get(name)!;
     try {
       const isOnlyRead = this.expectedWrites?.has(name) === false;
-      const readsFirst = isOnlyRead || (users.every(onlyDeletes) && this.mayBeAbsent?.(key) === true);
+      const readsFirst =
+        isOnlyRead || (this.#avoidsTombstone(name, key, users) && this.mayBeAbsent?.(key) === true);
       const first = readsFirst ? await this.steps.observe(key, this.batch.deadline.step()) : undefined;
       if (first === undefined || (!isOnlyRead && first.state.value !== undefined))
         await this.#lock(name, key, payer);
@@ -193,6 +194,15 @@ export class Locks {
       this.#lose(name, { kind: 'failed', error: cause });
     }
     if (this.#lost.has(name)) for (const user of users) this.#stopped.add(user);
+  }
+
+  /**
+   * A transaction that creates an observed key needs a second round, which is worth the risk only if a replica is short of space.
+   * A watched key always gets a lock.
+   */
+  #avoidsTombstone(name: string, key: Uint8Array, users: readonly Participant[]): boolean {
+    if (users.every(({ job }) => job.isSplittableDelete)) return true;
+    return this.steps.registers.hasShortReplica(key) && !users.some(({ job }) => job.watched.has(name));
   }
 
   async #lock(name: string, key: Uint8Array, payer: Participant): Promise<void> {
@@ -269,8 +279,4 @@ export class Locks {
     }
     return blockers === undefined ? other : { kind: 'conflict', blockers };
   }
-}
-
-export function onlyDeletes({ job }: Participant): boolean {
-  return job.isSplittableDelete;
 }
