@@ -50,6 +50,8 @@ export interface RemotePeer extends ReplicaPeer, RpcPeer {
 
 /** Receives the results of requests: exactly one per token. Byte ranges are valid only during the call. */
 export interface Responder extends Requester {
+  /** The request is a step of a command that its gateway has admitted, so the load limit does not shed it. */
+  readonly isAdmitted?: boolean;
   readonly origin: Origin;
   /** The account that reserves a large record before it is read; the node's own by default. */
   readonly account?: MemoryAccount | undefined;

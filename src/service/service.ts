@@ -148,7 +148,7 @@ export class Service {
   }
 
   /** The lanes in which clients wait for room. */
-  get admission(): Pick<Admission, 'reads' | 'writes' | 'waitedMs' | 'waitMsMax'> {
+  get admission(): Pick<Admission, 'reads' | 'writes' | 'waitedMs' | 'waitMsMax' | 'admitCommand'> {
     return this.#backend.executor.coordinator.admission;
   }
 

@@ -1,5 +1,5 @@
 /** Commands on collections in the native protocol: the handlers of COMMAND and BLOCK, and the operation `command`. */
-import { definite } from '../../base/errors.js';
+import { definite, overloadedError } from '../../base/errors.js';
 import { FRAME_BYTES_MAX } from '../../base/limits.js';
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
 import type { CollectionCommand } from '../../ops/collections/command.js';
@@ -48,6 +48,7 @@ export async function command(
     if (r === null) throw definite('BAD_REQUEST', INVALID_QUORUM);
     const streams = knowsPieces ? host.service.reads.streams : undefined;
     const operation = operationOf(host, definition, args.slice(1), streams?.pieceBytes);
+    if (definition.access === 'read' && !host.service.admission.admitCommand()) throw overloadedError();
     const { reply, stream }: ReadResult = (await store.execute(args[0]!, operation, { r, timeoutMs })).result;
     return stream === undefined ? { reply } : firstPiece(streams!, stream, store);
   }

@@ -1,5 +1,5 @@
 /**
- * The plain reads and writes of one native connection that wait for room on the node, in order. The socket is still read, so that
+ * The reads and writes of one native connection that wait for room on the node, in order. The socket is still read, so that
  * pings are answered and each timeout counts from its request's arrival.
  *
  * A client that exceeds the bounds here probably does not wait for its replies. For a while, its requests then start or fail at once.
@@ -10,9 +10,12 @@ import type { Lane } from '../../scheduling/admission-line.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { Service } from '../../service/service.js';
+import { frameBody } from '../../wire/body.js';
 import { REQUEST_BODY_BYTES, readTimeoutField } from '../../wire/client-messages.js';
 import { Frame } from '../../wire/frame.js';
-import { DELETE, GET, PING, SET } from '../../wire/message-type.js';
+import { CHANGE, COMMAND, DELETE, EVAL, GET, PING, RING, SET, TRANSACT } from '../../wire/message-type.js';
+import { timeout } from '../../wire/requests/fields.js';
+import { parse } from '../../wire/schema.js';
 
 const FRAMES_MAX = 128;
 /** As much as a paused connection may hold of its last read. */
@@ -20,20 +23,26 @@ const BYTES_MAX = 64 * 1024;
 /** An estimate of the objects that hold one frame. */
 const OVERHEAD_BYTES = 512;
 const BYPASS_MS = 10_000;
+const TYPES_WITH_BUDGET: ReadonlySet<number> = new Set([CHANGE, COMMAND, EVAL, TRANSACT]);
 
 interface Parked {
   readonly frame: Frame;
   readonly lane: Lane;
   readonly arrivedMs: number;
+  /** 0 for the default. */
+  readonly timeoutMs: number;
   /** After this, too little of its timeout would be left. */
   readonly untilMs: number;
 }
+
+/** Starts the request, or refuses one that is overdue. `budgetMs` replaces the `budget` in its body. */
+type OnLeft = (frame: Frame, isOverdue: boolean, budgetMs?: number) => void;
 
 export class ParkedFrames {
   readonly #service: Service;
   readonly #account: MemoryAccount;
   readonly #clock: Clock;
-  readonly #onLeft: (frame: Frame, isOverdue: boolean) => void;
+  readonly #onLeft: OnLeft;
   readonly #onTurn: () => void;
   readonly #parked: Parked[] = [];
   #bytes = 0;
@@ -41,14 +50,7 @@ export class ParkedFrames {
   #timer: Timer | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
 
-  /** @param onLeft starts the request, or refuses one that is overdue. */
-  constructor(
-    service: Service,
-    account: MemoryAccount,
-    clock: Clock,
-    faults: FaultBoundary,
-    onLeft: (frame: Frame, isOverdue: boolean) => void,
-  ) {
+  constructor(service: Service, account: MemoryAccount, clock: Clock, faults: FaultBoundary, onLeft: OnLeft) {
     this.#service = service;
     this.#account = account;
     this.#clock = clock;
@@ -60,13 +62,11 @@ export class ParkedFrames {
     return this.#parked.length;
   }
 
-  /** @returns false if the caller must handle the frame now. Only a ping overtakes earlier frames. */
+  /** @returns false if the caller must handle the frame now. Only PING and RING overtake earlier frames. */
   park(frame: Frame): boolean {
     const { type } = frame;
-    const isPlain =
-      (type === GET || type === SET || type === DELETE) && frame.bodyLength >= REQUEST_BODY_BYTES;
-    if (isPlain && this.#tryAdd(frame)) return true;
-    if (this.count > 0 && type !== PING) this.releaseAll();
+    if ((isPlain(frame) || TYPES_WITH_BUDGET.has(type)) && this.#tryAdd(frame)) return true;
+    if (this.count > 0 && type !== PING && type !== RING) this.releaseAll();
     return false;
   }
 
@@ -81,18 +81,21 @@ export class ParkedFrames {
 
   #tryAdd(frame: Frame): boolean {
     const { admission } = this.#service;
-    const lane = frame.type === GET ? admission.reads : admission.writes;
+    const lane = frame.type === GET || frame.type === COMMAND ? admission.reads : admission.writes;
     if (this.count === 0 && lane.admits()) return false;
     const nowMs = this.#clock.monotonicMs();
     if (this.count === FRAMES_MAX) this.#bypassUntilMs = nowMs + BYPASS_MS;
     const bytes = frame.bodyStart + frame.bodyLength - frame.keyStart;
     if (nowMs < this.#bypassUntilMs || this.#bytes + bytes > BYTES_MAX) return false;
+    const timeoutMs = timeoutOf(frame);
+    if (timeoutMs === undefined) return false;
     const arrivedMs = nowMs - admission.waitedMs;
-    const untilMs = arrivedMs + admission.waitMsMax(readTimeoutField(frame));
+    const untilMs = arrivedMs + admission.waitMsMax(timeoutMs);
     if (untilMs <= nowMs || this.#service.memory.ledger.isFull) return false;
     this.#bytes += bytes;
     this.#account.addRunning(bytes + OVERHEAD_BYTES);
-    if (this.#parked.push({ frame: copyOf(frame), lane, arrivedMs, untilMs }) === 1) lane.join(this.#onTurn);
+    if (this.#parked.push({ frame: copyOf(frame), lane, arrivedMs, timeoutMs, untilMs }) === 1)
+      lane.join(this.#onTurn);
     if (untilMs < this.#dueMs) this.#setDue(untilMs);
     return true;
   }
@@ -103,9 +106,13 @@ export class ParkedFrames {
   }
 
   #releaseFirst(): void {
-    const { frame, arrivedMs, untilMs } = this.#shift();
+    const { frame, arrivedMs, timeoutMs, untilMs } = this.#shift();
     const nowMs = this.#clock.monotonicMs();
-    this.#service.afterWait(nowMs - arrivedMs, () => this.#onLeft(frame, nowMs >= untilMs));
+    const waitedMs = nowMs - arrivedMs;
+    if (isPlain(frame)) return this.#service.afterWait(waitedMs, () => this.#onLeft(frame, nowMs >= untilMs));
+    // `afterWait` would reach only the first step. Atomic writes share batches, so even a late one may finish in time.
+    const leftMs = timeoutMs === 0 ? undefined : Math.floor(timeoutMs - waitedMs);
+    this.#service.afterWait(0, () => this.#onLeft(frame, leftMs !== undefined && leftMs <= 0, leftMs));
   }
 
   #shift(): Parked {
@@ -132,6 +139,19 @@ export class ParkedFrames {
     this.#bypassUntilMs = nowMs + BYPASS_MS;
     this.releaseAll();
   }
+}
+
+function isPlain({ type, bodyLength }: Frame): boolean {
+  return (type === GET || type === SET || type === DELETE) && bodyLength >= REQUEST_BODY_BYTES;
+}
+
+/** Undefined if the request is malformed, or must not wait because a lease, a reservation or a legacy id would expire meanwhile. */
+function timeoutOf(frame: Frame): number | undefined {
+  if (isPlain(frame)) return readTimeoutField(frame);
+  const body = frameBody(frame);
+  if (body === undefined) return undefined;
+  const isUrgent = body.op === 'renew' || (body.reservation ?? body.id) !== undefined;
+  return isUrgent ? undefined : parse(timeout, body.budget ?? 0);
 }
 
 /** The decoder reuses its frame and its buffer. */

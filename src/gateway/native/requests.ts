@@ -77,6 +77,8 @@ export interface NativeRequest {
   readonly trace: RequestTrace;
   /** Monotonic arrival time. If the connection was paused, the earliest time at which the frame may have arrived. */
   readonly arrivedMs: number;
+  /** What a wait for admission has left of the `budget` in the body. */
+  readonly budgetMs?: number | undefined;
   readonly knowsStreams: boolean;
   readonly knowsPieces: boolean;
   readonly knowsLongWrites: boolean;
@@ -150,19 +152,23 @@ export function bodyOf(frame: Frame): Body {
 
 /** {@link requestIn}, which also traces the request. */
 export function tracedRequest<Q>(
-  { host, frame, trace }: Pick<NativeRequest, 'host' | 'frame' | 'trace'>,
+  { host, frame, trace, budgetMs }: Pick<NativeRequest, 'host' | 'frame' | 'trace' | 'budgetMs'>,
   declaration: ClientRequest<Q>,
 ): Q {
   const body = frameBody(frame);
   if (body !== undefined) traceBody(trace, host, frame, body);
-  return readClientRequest(declaration, body);
+  return readClientRequest(declaration, body && withBudget(body, budgetMs));
 }
 
 /** {@link bodyOf}, which also traces the request. */
-function tracedBody({ host, frame, trace }: NativeRequest): Body {
+function tracedBody({ host, frame, trace, budgetMs }: NativeRequest): Body {
   const body = bodyOf(frame);
   traceBody(trace, host, frame, body);
-  return body;
+  return withBudget(body, budgetMs);
+}
+
+function withBudget(body: Body, budget: number | undefined): Body {
+  return budget === undefined ? body : { ...body, budget };
 }
 
 async function ring(

@@ -140,11 +140,17 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#store.account = account;
     this.#store.writeOrder = new WriteOrder();
     this.#clock = faults.guardClock(host.clock);
-    this.#parked = new ParkedFrames(host.service, account, this.#clock, faults, (frame, isOverdue) => {
-      if (isOverdue) this.refuse(frame, 'BUSY', OVERLOADED);
-      else this.#start(frame);
-      this.#endIfDone();
-    });
+    this.#parked = new ParkedFrames(
+      host.service,
+      account,
+      this.#clock,
+      faults,
+      (frame, isOverdue, budgetMs) => {
+        if (isOverdue) this.refuse(frame, 'BUSY', OVERLOADED);
+        else this.#start(frame, budgetMs);
+        this.#endIfDone();
+      },
+    );
     this.#notices = new WaitingNotices(this.#clock, outbox);
     this.memory.account.presence.onWaiting = (isWaiting) => this.#notices.onWaiting(isWaiting);
     // The outbox may end in half a frame.
@@ -185,10 +191,11 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#pauseIfFull();
   }
 
-  #start(frame: Frame): void {
+  #start(frame: Frame, budgetMs?: number): void {
     this.#store.isPatient = (frame.flags & FLAG_PATIENT) !== 0;
     this.#notices.areWanted ||= this.#store.isPatient;
-    if (!this.#isShuttingDown || frame.type === PING || frame.type === UNBLOCK) this.#dispatch(frame);
+    if (!this.#isShuttingDown || frame.type === PING || frame.type === UNBLOCK)
+      this.#dispatch(frame, budgetMs);
     // An error with id 0 applies to the whole connection, and would close it while requests may still be in flight.
     else if (frame.id !== 0) this.refuse(frame, 'BUSY', stoppingError().message);
     this.#store.isPatient = false;
@@ -196,7 +203,7 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#key.bytes = NO_BYTES;
   }
 
-  #dispatch(frame: Frame): void {
+  #dispatch(frame: Frame, budgetMs?: number): void {
     if (this.#host.service.feed.isActive) feedFrame(this.#host.service.feed, this.access, frame);
     switch (frame.type) {
       case GET:
@@ -223,7 +230,7 @@ export class NativeSession implements FrameConsumer, Responder {
         if (this.waits.count > 0 || !this.#refuseWithoutLogin(frame)) this.waits.unblock(frame.id);
         return;
       default:
-        this.#onRequest(frame);
+        this.#onRequest(frame, budgetMs);
     }
   }
 
@@ -262,7 +269,7 @@ export class NativeSession implements FrameConsumer, Responder {
     }
   }
 
-  #onRequest(frame: Frame): void {
+  #onRequest(frame: Frame, budgetMs?: number): void {
     const handle = NATIVE_REQUESTS.get(frame.type);
     if (handle === undefined) return this.#onOtherFrame(this, frame);
     if (this.#refuseWithoutLogin(frame)) return;
@@ -275,6 +282,7 @@ export class NativeSession implements FrameConsumer, Responder {
         frame,
         trace,
         arrivedMs,
+        budgetMs,
         knowsStreams: this.#knowsStreams,
         knowsPieces: this.#knowsPieces,
         knowsLongWrites: this.#knowsLongWrites,

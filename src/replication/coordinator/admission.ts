@@ -114,20 +114,37 @@ export class Admission {
     responder: Responder,
     token: number,
   ): boolean {
+    // Only plain native requests and recovery, which has no operation, can get here without a turn.
+    const hasHadTurn =
+      operation !== undefined &&
+      (responder.origin !== FROM_FRAME || responder.isAdmitted === true || this.#isServing);
+    if (this.#admits(load, timeoutMs, hasHadTurn)) return true;
+    if (operation !== undefined) this.#context.meter.onError(operation, responder.origin, 'BUSY', true);
+    responder.onError(token, 'BUSY', OVERLOADED, true);
+    return false;
+  }
+
+  /** Decides once for all the reads of a native command, because they may start after its turn. */
+  admitCommand(): boolean {
+    if (this.#admits(this.readLoad, this.timeoutOf(0), this.#isServing)) return true;
+    const { meter } = this.#context;
+    meter.onError(meter.operations.get, FROM_FRAME, 'BUSY', true);
+    return false;
+  }
+
+  get #isServing(): boolean {
+    return this.reads.isServing || this.writes.isServing;
+  }
+
+  #admits(load: LoadLimit, timeoutMs: number, hasHadTurn: boolean): boolean {
     const { clock, waitedMs } = this.#context;
     const nowMs = clock.monotonicMs();
     const lane = load === this.readLoad ? this.reads : this.writes;
-    // Only native requests and recovery, which has no operation, can get here without a turn.
-    const hasHadTurn =
-      operation !== undefined &&
-      (responder.origin !== FROM_FRAME || this.reads.isServing || this.writes.isServing);
     if (hasHadTurn && waitedMs < timeoutMs && !load.isFailing(nowMs)) return true;
     if (load.admits(nowMs, timeoutMs, waitedMs, lane.size > 0 ? LIMIT_BESIDE_WAITERS : 1)) {
       lane.onOvertaken();
       return true;
     }
-    if (operation !== undefined) this.#context.meter.onError(operation, responder.origin, 'BUSY', true);
-    responder.onError(token, 'BUSY', OVERLOADED, true);
     return false;
   }
 }

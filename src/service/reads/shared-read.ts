@@ -46,6 +46,7 @@ type Budgets = Pick<Coordinator, 'work' | 'memory'>;
 
 /** Reusable, so that a GET allocates nothing: any reader may start the next read on it from within its callback. */
 export class SharedRead implements Responder {
+  readonly isAdmitted = true;
   /** Those of the first reader, which pays for the record. */
   origin: Origin = FROM_NODE;
   account: Responder['account'];
