@@ -5,12 +5,13 @@ import { FROM_NODE } from '../base/origin.js';
 import { areMaps } from '../ops/sequence.js';
 import { hasSelf, isResponsive, type RemotePeer } from '../replication/peer.js';
 import { slotOf } from '../ring/slot.js';
+import { MemoryAccount } from '../scheduling/memory/account.js';
 import { ticketSchema } from '../transactions/forwarding/rpcs.js';
 import type { Body } from '../wire/body.js';
 import { peerRpc, type RequestOf } from '../wire/peer-rpc.js';
 import { requestIdSchema } from '../wire/request-id.js';
 import * as s from '../wire/schema.js';
-import { type Executor, type RetryIdentity, replyOf } from './executor.js';
+import { type Execution, type Executor, type RetryIdentity, replyOf } from './executor.js';
 
 const FORWARD_TIMEOUT_MS = 500;
 /** The hop, the batch in flight on the target, and this batch take five, and more after a conflict. */
@@ -42,6 +43,8 @@ export interface Batch {
   readonly wantsVersion: boolean;
   /** Operations are left out from the first one whose result would exceed this total. Undefined: all must run. */
   readonly answerBytesMax?: number;
+  /** On the sender: one of its clients has set no timeout. */
+  readonly hasNoTimeout?: boolean;
 }
 
 /** Both ends of CHANGES. Replies have `answers`, each with its `version`. */
@@ -82,19 +85,20 @@ export function batchOf({ key, changes, wantsVersion = false }: RequestOf<typeof
   return { key: requireKey(key), changes, wantsVersion };
 }
 
+type Timing = Pick<Execution, 'timeoutMs' | 'isForwarded' | 'requester'>;
+
 /** Executes the batch as one atomic operation. Resolves with the reply to CHANGES. @throws KvError */
 export async function executeBatch(
   executor: Executor,
   batch: Batch,
   identity: RetryIdentity | undefined,
-  retryTimeoutMs?: number,
+  timing: Timing = { timeoutMs: forwardTimeoutMs(executor), isForwarded: true },
 ): Promise<Body> {
   const { key, changes, wantsVersion, answerBytesMax } = batch;
   const sequence = { op: 'sequence', operations: changes, answerBytesMax } as const;
   const executed = await executor.write(key, sequence, {
     origin: FROM_NODE,
-    timeoutMs: retryTimeoutMs ?? forwardTimeoutMs(executor),
-    isForwarded: retryTimeoutMs === undefined,
+    ...timing,
     wantsVersion,
     identity,
     givesUp: answerBytesMax !== undefined && changes.some(mayBeLong) ? 'early' : undefined,
@@ -119,13 +123,17 @@ export async function retryBatch(
   deadlineMs: number,
 ): Promise<Body> {
   try {
-    return await executeBatch(
-      executor,
-      batch,
-      identity,
-      Math.max(1, deadlineMs - executor.clock.monotonicMs()),
-    );
+    return await executeBatch(executor, batch, identity, retryTiming(executor, batch, deadlineMs));
   } catch (error) {
     throw error instanceof KvError ? indefinite(error.code, error.message, error) : error;
   }
+}
+
+function retryTiming({ clock, coordinator }: Executor, batch: Batch, deadlineMs: number): Timing {
+  const timeoutMs = Math.max(1, deadlineMs - clock.monotonicMs());
+  if (batch.hasNoTimeout !== true || timeoutMs > coordinator.roundTrips.requestTimeoutMs)
+    return { timeoutMs };
+  // With a client's own account, the whole batch would be dropped when that client leaves.
+  const account = new MemoryAccount(coordinator.memory.nodeAccount.arbiter, { waitsWithoutDeadline: true });
+  return { timeoutMs: 0, requester: { account, isPatient: false } };
 }

@@ -27,7 +27,9 @@ interface Waiting {
   readonly operation: Operation;
   readonly execution: Execution;
   /** Monotonic. */
-  readonly deadlineMs: number;
+  deadlineMs: number;
+  /** Its deadline passes only between batches, and starts over after each one that does not fail. */
+  readonly hasNoTimeout: boolean;
   readonly resolve: (executed: Executed | Promise<Executed>) => void;
   readonly reject: (error: unknown) => void;
   /** It is in a batch that has been sent, so it may have taken effect. */
@@ -77,8 +79,7 @@ export class Forwarding {
       return redirect(key) ?? executor.write(key, operation, execution, redirect);
     }
     if (execution.identity !== undefined) return executor.write(key, operation, execution);
-    const timeoutMs = execution.timeoutMs || executor.coordinator.roundTrips.requestTimeoutMs;
-    const deadlineMs = executor.clock.monotonicMs() + timeoutMs;
+    const deadlineMs = this.#deadlineIn(execution.timeoutMs);
     const forward = (bytes: Uint8Array) => this.#forward(bytes, operation, execution, deadlineMs);
     return (
       (forward(key) as Promise<Executed<ResultOf<O>>> | undefined) ??
@@ -89,6 +90,12 @@ export class Forwarding {
   /** CHANGES from a peer. Its kind of id decides, not the feature level, so all attempts meet the same mechanism while the level rises. */
   onChanges(body: RequestOf<typeof CHANGES>, sender: string): Promise<Body> {
     return (body.id === undefined ? this.#forwarder : this.#legacyForwarder).onChanges(body, sender);
+  }
+
+  /** @param timeoutMs 0 for the default. */
+  #deadlineIn(timeoutMs: number): number {
+    const { clock, coordinator } = this.#executor;
+    return clock.monotonicMs() + (timeoutMs || coordinator.roundTrips.requestTimeoutMs);
   }
 
   #featureLevel(): number {
@@ -111,8 +118,13 @@ export class Forwarding {
       return undefined;
     // A released node returns every result, however large.
     if (operation.get === true && this.#featureLevel() < RECEIPTS_LEVEL) return undefined;
+    // Nodes remember a legacy id only for a fixed time.
+    const hasNoTimeout =
+      execution.timeoutMs === 0 &&
+      (execution.requester ?? execution).account?.waitsWithoutDeadline === true &&
+      this.#featureLevel() >= RECEIPTS_LEVEL;
     return new Promise((resolve, reject) => {
-      const waiting = { operation, execution, deadlineMs, resolve, reject, isSent: false };
+      const waiting = { operation, execution, deadlineMs, hasNoTimeout, resolve, reject, isSent: false };
       this.#unanswered.add(waiting);
       this.#sweepLater();
       const name = latin1(key);
@@ -146,8 +158,11 @@ export class Forwarding {
       const taken = queue.splice(0, batchLength(queue));
       for (const waiting of taken) if (waiting.deadlineMs <= nowMs) this.#expire(waiting);
       const batch = taken.filter((waiting) => this.#unanswered.has(waiting));
+      if (batch.length === 0) continue;
       try {
-        if (batch.length > 0) queue.unshift(...(await this.#send(key, batch, nowMs)));
+        queue.unshift(...(await this.#send(key, batch, nowMs)));
+        const deadlineMs = this.#deadlineIn(0);
+        for (const waiting of queue) if (waiting.hasNoTimeout) waiting.deadlineMs = deadlineMs;
       } catch (error) {
         for (const waiting of batch) if (this.#unanswered.delete(waiting)) waiting.reject(error);
       }
@@ -161,7 +176,12 @@ export class Forwarding {
     const deadlinesMs = batch.map(({ deadlineMs }) => deadlineMs);
     const forwarder = this.#featureLevel() >= RECEIPTS_LEVEL ? this.#forwarder : this.#legacyForwarder;
     const reply = await forwarder.forward(
-      { key, changes: batch.map(({ operation }) => operation), wantsVersion: wantsVersion(batch.at(-1)!) },
+      {
+        key,
+        changes: batch.map(({ operation }) => operation),
+        wantsVersion: wantsVersion(batch.at(-1)!),
+        hasNoTimeout: batch.some(({ hasNoTimeout }) => hasNoTimeout),
+      },
       Math.min(forwardTimeoutMs(this.#executor), Math.ceil((Math.min(...deadlinesMs) - nowMs) / 2)),
       Math.max(...deadlinesMs),
     );
@@ -185,7 +205,9 @@ export class Forwarding {
 
   #runHere(key: Uint8Array, waiting: Waiting): void {
     if (!this.#unanswered.delete(waiting)) return;
-    const timeoutMs = Math.max(1, waiting.deadlineMs - this.#executor.clock.monotonicMs());
+    const timeoutMs = waiting.hasNoTimeout
+      ? 0
+      : Math.max(1, waiting.deadlineMs - this.#executor.clock.monotonicMs());
     waiting.resolve(this.#executor.write(key, waiting.operation, { ...waiting.execution, timeoutMs }));
   }
 
@@ -202,7 +224,8 @@ export class Forwarding {
   #sweep(): void {
     this.#willSweep = false;
     const overdueMs = this.#executor.clock.monotonicMs() - SWEEP_MS;
-    for (const waiting of this.#unanswered) if (waiting.deadlineMs <= overdueMs) this.#expire(waiting);
+    for (const waiting of this.#unanswered)
+      if (!waiting.hasNoTimeout && waiting.deadlineMs <= overdueMs) this.#expire(waiting);
     this.#sweepLater();
   }
 
