@@ -1,5 +1,7 @@
 /** Clients that wait for their replies are slowed down by load, and get no error from it. */
 import t from 'tap';
+import { toBytes } from '../../src/base/bytes.js';
+import { CHANGE, COMMAND, EVAL, RING, TRANSACT } from '../../src/wire/message-type.js';
 import { connected } from '../client/on-cluster.js';
 import { show } from '../clients/resp-reply.js';
 import { Cluster } from '../support/cluster.js';
@@ -25,9 +27,18 @@ async function slowNode(delayMs: number, count: number, requestsMax = 100_000) {
   return { cluster, clients, native, put };
 }
 
+/** Turns the load limits of a slow node on. */
+async function crowd(cluster: Cluster): Promise<void> {
+  const client = cluster.client('a');
+  for (let round = 0; round < 4; round++)
+    await cluster.until(
+      Promise.all(times(16, (i) => [client.set(`w${i}`, 'v'), client.get(`r${i}`)]).flat()),
+    );
+}
+
 t.test('a stampede on a node with a standing queue gets no error', async (t) => {
-  const { cluster, clients, native, put } = await slowNode(150, 30);
-  for (let i = 0; i < 4; i++) await cluster.until(ask(clients[0]!, ['SET w v', 'GET r']));
+  const { cluster, clients, native, put } = await slowNode(150, 50);
+  await crowd(cluster);
   const commands = (i: number) => [`SET a${i} v`, `SET b${i} v`, `MGET x${i} y${i}`, `MSET c${i} v d${i} v`];
   const redis = Promise.all(clients.map((client, i) => ask(client, commands(i))));
   await cluster.run(20);
@@ -86,7 +97,7 @@ t.test('a client that does not wait for its replies cannot starve those that do'
       await cluster.run(20);
     }
   };
-  for (let i = 0; i < 4; i++) await clients[0]!.run('SET', 'w', 'v');
+  await crowd(cluster);
   const replies: string[] = [];
   cluster.clock.setTimer(100, () => {
     for (const [i, client] of clients.entries())
@@ -112,6 +123,43 @@ t.test('native requests that wait count against the memory for clients', async (
   t.ok(ledger.running > 3000);
   t.strictSame((await cluster.until(sets)).map(brief), ['done', 'done', 'done']);
   t.equal(ledger.running, 0);
+});
+
+t.test('native operations, commands, scripts and transactions wait for a full node', async (t) => {
+  const { cluster, clients, native } = await slowNode(100, 1, 1);
+  const key = toBytes('n');
+  const increment = { op: 'increment', by: '1' };
+  const fill = () => {
+    void clients[0]!.ask('SET', 'k', 'v');
+    return cluster.run(10);
+  };
+  for (const [type, body] of [
+    [COMMAND, { command: 'hlen', args: [key] }],
+    [EVAL, { source: toBytes('return redis.call("get", KEYS[1])'), keys: [key], args: [] }],
+    [TRANSACT, { conditions: [{ key, value: key }] }],
+    [CHANGE, increment],
+  ] as const) {
+    await fill();
+    const answers = Promise.all([native.call(type, body, 'n'), native.call(RING, {})]);
+    t.strictSame((await cluster.until(answers)).map(brief), ['result', 'result']);
+  }
+  await fill();
+  const late = native.call(CHANGE, { ...increment, budget: 1500 }, 'late');
+  await cluster.run(150);
+  for (const name of ['b', 'c']) cluster.disk(name).writeMs = [20_000, 20_000];
+  t.match(brief(await cluster.until(late, 1400)), /QUORUM_TIMEOUT/, 'the timeout counts from arrival');
+});
+
+t.test('native reads of collections are shed only if they cannot wait', async (t) => {
+  const { cluster, native } = await slowNode(150, 0);
+  await crowd(cluster);
+  const outcomes = async (count: number) => {
+    const read = (i: number) =>
+      native.call(COMMAND, { command: 'hlen', args: [toBytes(`h${i >> 1}`)], budget: 1800 });
+    return new Set((await cluster.until(Promise.all(times(count, read)))).map(brief));
+  };
+  t.strictSame(await outcomes(60), new Set(['result']));
+  t.strictSame(await outcomes(300), new Set(['result', 'BUSY!']));
 });
 
 t.test('new commands leave room for the later steps of admitted ones', async (t) => {
@@ -141,19 +189,48 @@ t.test('a command without a timeout outlasts slow replicas, but not silent ones'
   t.matchStrict(await stuck.cluster.until(ask(stuck.clients[0]!, ['SET k w']), 2100), [/QUORUM_TIMEOUT/]);
 });
 
+t.test('a forwarded command outlasts slow replicas, but not silent ones', async (t) => {
+  const { cluster, clients, native } = await slowNode(1, 6);
+  const { coordinator } = cluster.machine('a').node!.host!.service.reads;
+  const target = coordinator.placement.owners(0).find(({ isSelf }) => !isSelf);
+  t.intercept(coordinator, 'hasContendedKeys', { value: true });
+  t.capture(coordinator, 'forwardingTargetOf', () => target);
+  t.capture(coordinator, 'prefersAtomicWrite', () => false);
+  await clients[0]!.run('INCR', 'n');
+  for (const name of ['b', 'c']) cluster.disk(name).writeMs = [600, 600];
+  const replies: Promise<string[]>[] = [];
+  for (let i = 0; i < 40; i++) {
+    void native.set(`other${i}`, 'v');
+    if (i < clients.length) replies.push(ask(clients[i]!, ['INCR n']));
+    await cluster.run(200);
+  }
+  const counts = (await cluster.until(Promise.all(replies))).flat();
+  t.strictSame(counts.sort(), [':2', ':3', ':4', ':5', ':6', ':7']);
+  for (const name of ['b', 'c']) cluster.disk(name).writeMs = [20_000, 20_000];
+  const failed = await cluster.until(Promise.all(clients.map((client) => ask(client, ['INCR n']))), 5000);
+  for (const [reply] of failed) t.match(reply, /QUORUM_TIMEOUT/);
+});
+
 longTest('a burst from the library that cannot all be parked ends within its timeout', async (t) => {
   const { cluster } = await slowNode(150, 0);
   cluster.network.setDelay('b', 'c', [150, 150]);
   const kv = await connected(cluster, 'library', { timeoutMs: 10_000 });
   const burst = (count: number) => cluster.until(Promise.all(times(count, (i) => kv.set(`k${i}`, 'v'))));
-  for (let i = 0; i < 4; i++) await burst(9);
+  for (let i = 0; i < 4; i++) await burst(60);
   await t.resolves(burst(600));
+});
+
+t.test('a few slow requests do not limit a later burst', async (t) => {
+  const { cluster, native } = await slowNode(150, 0);
+  const burst = (count: number) => cluster.until(Promise.all(times(count, (i) => native.set(`k${i}`, 'v'))));
+  for (let i = 0; i < 4; i++) await burst(3);
+  t.strictSame(new Set((await burst(200)).map(brief)), new Set(['done']));
 });
 
 for (const event of ['a rebuild', 'a large transaction'])
   longTest(`clients that wait during ${event} get no error`, async (t) => {
     const { cluster, clients } = await slowNode(150, 30, event === 'a rebuild' ? 100 : undefined);
-    for (let i = 0; i < 4; i++) await clients[0]!.run('SET', `w${i}`, 'v');
+    await crowd(cluster);
     const pipelines = clients.map((_, i) =>
       times(12, (j) => (j % 4 === 3 ? `INCR k${i}:${j}` : `SET k${i}:${j} v`)),
     );

@@ -7,6 +7,8 @@
  * rate, in a quarter of their timeout. The others wait, or fail at once and definitely. Without the limit, all requests
  * would queue until each timed out.
  *
+ * A few slow successes do not turn it on: their rate shows the demand, and not what the node could finish.
+ *
  * The minimum latency distinguishes a standing queue from a burst (CoDel: Nichols and Jacobson 2012).
  */
 
@@ -50,6 +52,7 @@ export class LoadLimit {
   #sinceMs = 0;
   #hasRefused = false;
   #completed = 0;
+  #activeMax = 0;
   /** A slow request failed. If none succeeded in the window, that counts as a standing queue. */
   #isStalled = false;
   #fastestMs = Number.POSITIVE_INFINITY;
@@ -116,6 +119,7 @@ export class LoadLimit {
   }
 
   onEnd(elapsedMs: number, hasSucceeded: boolean): void {
+    if (this.#active > this.#activeMax) this.#activeMax = this.#active;
     this.#active--;
     if (hasSucceeded) {
       this.#completed++;
@@ -130,8 +134,9 @@ export class LoadLimit {
     if (this.#completed > 0 || this.#isStalled) {
       const weight = Math.min(1, elapsedMs / RATE_OVER_MS);
       this.#completedPerMs += (this.#completed / elapsedMs - this.#completedPerMs) * weight;
-      const isStanding = this.#isSlow(this.#fastestMs);
       const isLimited = nowMs < this.#limitedUntilMs;
+      const mayBeLoad = isLimited || this.#isStalled || this.#activeMax >= ADMITTED_MIN;
+      const isStanding = mayBeLoad && this.#isSlow(this.#fastestMs);
       if (isLimited ? isStanding || this.#hasRefused : isStanding && this.#hadStandingQueue)
         this.#limitedUntilMs = nowMs + CALM_MS;
       this.#hadStandingQueue = isStanding;
@@ -141,6 +146,7 @@ export class LoadLimit {
     }
     this.#sinceMs = nowMs;
     this.#completed = 0;
+    this.#activeMax = 0;
     this.#isStalled = false;
     this.#hasRefused = false;
     this.#fastestMs = Number.POSITIVE_INFINITY;
