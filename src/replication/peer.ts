@@ -52,6 +52,8 @@ export interface RemotePeer extends ReplicaPeer, RpcPeer {
 export interface Responder extends Requester {
   /** The request is a step of a command that its gateway has admitted, so the load limit does not shed it. */
   readonly isAdmitted?: boolean;
+  /** It starts on a full node too. A transaction bounds its own steps, and no new one starts meanwhile. */
+  readonly isTransactionStep?: boolean;
   readonly origin: Origin;
   /** The account that reserves a large record before it is read; the node's own by default. */
   readonly account?: MemoryAccount | undefined;

@@ -148,7 +148,10 @@ export class Service {
   }
 
   /** The lanes in which clients wait for room. */
-  get admission(): Pick<Admission, 'reads' | 'writes' | 'waitedMs' | 'waitMsMax' | 'admitCommand'> {
+  get admission(): Pick<
+    Admission,
+    'reads' | 'writes' | 'waitedMs' | 'waitMsMax' | 'admitCommand' | 'transactionProblem'
+  > {
     return this.#backend.executor.coordinator.admission;
   }
 

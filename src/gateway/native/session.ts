@@ -41,7 +41,9 @@ import type { FrameConnection, FrameConsumer } from '../../wire/frame-connection
 import { CLIENT_HELLO, CREDENTIALS } from '../../wire/handshake-messages.js';
 import {
   BLOCK,
+  COMMAND,
   DELETE,
+  EVAL,
   FLAG_ANY_TYPE,
   FLAG_EXISTED,
   FLAG_EXPIRY_ABSOLUTE,
@@ -53,6 +55,7 @@ import {
   RESULT,
   SET,
   SUBSCRIBE,
+  TRANSACT,
   UNBLOCK,
   UNWATCH,
   WATCH,
@@ -273,6 +276,9 @@ export class NativeSession implements FrameConsumer, Responder {
     const handle = NATIVE_REQUESTS.get(frame.type);
     if (handle === undefined) return this.#onOtherFrame(this, frame);
     if (this.#refuseWithoutLogin(frame)) return;
+    const mayTransact = frame.type === TRANSACT || frame.type === EVAL || frame.type === COMMAND;
+    const problem = mayTransact ? this.#host.service.admission.transactionProblem() : undefined;
+    if (problem !== undefined) return this.refuse(frame, problem.code, problem.message);
     const arrivedMs = Math.min(this.#heldSinceMs, this.#host.clock.monotonicMs());
     this.respond(frame, (trace) =>
       handle({

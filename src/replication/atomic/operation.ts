@@ -48,6 +48,8 @@ export interface AtomicOperation {
    * below the bound.
    */
   readonly timeMax?: number | undefined;
+  /** It is queued on a full node too. */
+  readonly isTransactionStep?: boolean;
   /** It does not count as a use of its key. */
   readonly isEviction?: boolean;
   /** The result is an intent whose transaction checks for itself that the replicas have room. */

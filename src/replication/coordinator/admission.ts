@@ -81,7 +81,7 @@ export class Admission {
     responder: Responder,
     token: number,
   ): boolean {
-    const problem = this.problemWith(key, quorum);
+    const problem = this.problemWith(key, quorum, responder);
     if (problem === undefined) return true;
     if (operation !== undefined) this.#context.meter.onError(operation, responder.origin, problem.code, true);
     refuse(responder, token, problem);
@@ -89,7 +89,11 @@ export class Admission {
   }
 
   /** The reason why a request cannot start, if any. */
-  problemWith(key: KeyRef, quorum: number): KvError | undefined {
+  problemWith(
+    key: KeyRef,
+    quorum: number,
+    request?: Pick<Responder, 'isTransactionStep'>,
+  ): KvError | undefined {
     const { placement } = this.#context;
     const problem = membershipProblem(placement);
     if (problem !== undefined) return problem;
@@ -101,7 +105,19 @@ export class Admission {
       const message = `a quorum of ${quorum} cannot be reached: keys have ${replicas} replicas in this cluster`;
       return definite('QUORUM_UNAVAILABLE', message);
     }
-    if (!this.#node.isFull || isNeverShed(key)) return undefined;
+    if (!this.#node.isFull || request?.isTransactionStep === true || isNeverShed(key)) return undefined;
+    return this.#fullError();
+  }
+
+  /** For a native request that may be a transaction, and may not have waited. A full node would not refuse its steps. */
+  transactionProblem(): KvError | undefined {
+    if (!this.#node.isFull) return undefined;
+    const [{ meter }, error] = [this.#context, this.#fullError()];
+    meter.onAtomic(FROM_FRAME, meter.nowMs(), error);
+    return error;
+  }
+
+  #fullError(): KvError {
     const message = `this node has ${this.#node.inFlight} requests in flight; try again after a pause`;
     return definite('BUSY', message);
   }

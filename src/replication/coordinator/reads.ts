@@ -109,7 +109,7 @@ export class Reads {
 
   /** Starts the read with its reservation, or returns the reason why it cannot. */
   #restart(read: WaitingRead, timeoutMs: number): KvError | undefined {
-    const problem = this.#admission.problemWith(read.key, read.r);
+    const problem = this.#admission.problemWith(read.key, read.r, read.responder);
     if (problem !== undefined) return problem;
     const request = this.#pool.pop() ?? new ReadRequest(this.#context);
     this.load.onBegin();
