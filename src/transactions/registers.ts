@@ -116,6 +116,7 @@ export class Registers {
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       const responder = new PromiseResponder(FROM_NODE, reject, options);
+      responder.isTransactionStep = true;
       let watermark: number | undefined;
       if (options.wantsWatermark === true)
         responder.onWatermark = (reported) => {
@@ -143,6 +144,7 @@ export class Registers {
         this.keyRef(key),
         {
           requester: options,
+          isTransactionStep: true,
           seesIntents: options.waitsForIntents !== true,
           wantsFoundVersion: options.wantsFoundVersion === true,
           skipsRoomCheck: options.skipsRoomCheck === true,

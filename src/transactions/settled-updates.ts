@@ -97,6 +97,7 @@ export class SettledUpdates {
       const operation: AtomicOperation = {
         ...step,
         requester: options,
+        isTransactionStep: true,
         wantsFoundVersion,
         onDone: ({ time, node }, fast) => resolve({ version: [time, node], fast }),
         onDuplicate: (reply) => resolve({ applied: reply[0] === APPLIED[0] }),

@@ -37,12 +37,16 @@ async function crowd(cluster: Cluster): Promise<void> {
 }
 
 t.test('a stampede on a node with a standing queue gets no error', async (t) => {
-  const { cluster, clients, native, put } = await slowNode(150, 50);
+  const { cluster, clients, native, put } = await slowNode(150, 30);
   await crowd(cluster);
-  const commands = (i: number) => [`SET a${i} v`, `SET b${i} v`, `MGET x${i} y${i}`, `MSET c${i} v d${i} v`];
+  const commands = (i: number) => [
+    ...times(4, (j) => `SET a${i}:${j} v`),
+    `MGET x${i} y${i}`,
+    `MSET c${i} v d${i} v`,
+  ];
   const redis = Promise.all(clients.map((client, i) => ask(client, commands(i))));
   await cluster.run(20);
-  t.ok(cluster.machine('a').node!.host!.service.isOverloaded);
+  t.ok(cluster.gauges('a')!.clientsWaiting > 0);
   const sets = Promise.all(times(20, (i) => native.set(`n${i}`, 'v', { budgetMs: 10_000 })));
   const puts = Promise.all(times(5, (i) => put(`h${i}`)));
   t.strictSame(new Set((await cluster.until(redis)).flat()), new Set(['+OK', '[$-1, $-1]']));
@@ -147,7 +151,7 @@ t.test('native operations, commands, scripts and transactions wait for a full no
   const late = native.call(CHANGE, { ...increment, budget: 1500 }, 'late');
   await cluster.run(150);
   for (const name of ['b', 'c']) cluster.disk(name).writeMs = [20_000, 20_000];
-  t.match(brief(await cluster.until(late, 1400)), /QUORUM_TIMEOUT/, 'the timeout counts from arrival');
+  t.matchStrict(brief(await cluster.until(late, 1400)), /QUORUM_TIMEOUT/, 'the timeout counts from arrival');
 });
 
 t.test('native reads of collections are shed only if they cannot wait', async (t) => {
@@ -168,6 +172,18 @@ t.test('new commands leave room for the later steps of admitted ones', async (t)
     ask(client, i % 10 === 0 ? [`MSET a${i} v b${i} v`] : times(6, (j) => `SET k${i}:${j} v`)),
   );
   t.strictSame(new Set((await cluster.until(Promise.all(replies))).flat()), new Set(['+OK']));
+});
+
+t.test('a full node finishes its transactions, and refuses a new one that cannot wait', async (t) => {
+  const { cluster, clients, native } = await slowNode(50, 4, 4);
+  const replies = clients.map((client, i) => {
+    const keys = times(8, (j) => `k${i}:${j}`);
+    return ask(client, [`MSETNX ${keys.join(' v ')} v`, `DEL ${keys.join(' ')}`]);
+  });
+  await cluster.eventually(() => cluster.machine('a').node!.host!.service.isFull);
+  const conditions = [{ key: toBytes('k'), value: toBytes('v') }];
+  t.equal(brief(await cluster.until(native.call(TRANSACT, { conditions, budget: 500 }))), 'BUSY!');
+  t.strictSame(new Set((await cluster.until(Promise.all(replies))).flat()), new Set([':1', ':8']));
 });
 
 t.test('a command without a timeout outlasts slow replicas, but not silent ones', async (t) => {
@@ -208,7 +224,7 @@ t.test('a forwarded command outlasts slow replicas, but not silent ones', async 
   t.strictSame(counts.sort(), [':2', ':3', ':4', ':5', ':6', ':7']);
   for (const name of ['b', 'c']) cluster.disk(name).writeMs = [20_000, 20_000];
   const failed = await cluster.until(Promise.all(clients.map((client) => ask(client, ['INCR n']))), 5000);
-  for (const [reply] of failed) t.match(reply, /QUORUM_TIMEOUT/);
+  for (const [reply] of failed) t.matchStrict(reply, /QUORUM_TIMEOUT/);
 });
 
 longTest('a burst from the library that cannot all be parked ends within its timeout', async (t) => {
