@@ -119,11 +119,13 @@ export class Cluster {
   /** Another machine, with an empty disk. It joins through the first one by default. */
   add(name: string, overrides: Partial<NodeOptions> = {}): void {
     const first = this.names[0];
+    const defaults = defaultOptions(name);
     const options: NodeOptions = {
-      ...defaultOptions(name),
+      ...defaults,
       listen: addressOf(name),
       join: first === undefined ? [] : [addressOf(first)],
       tombstoneGraceMs: 60_000,
+      excuseAfterMs: defaults.excuseAfter * 1000,
       cacheBytes: 1024 * 1024,
       storage: 'virtual',
       software: 'quoral/test',
