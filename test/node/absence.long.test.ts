@@ -74,6 +74,16 @@ t.test('a cheap outage, a short one, or one at an older level changes nothing', 
   }
 });
 
+t.test('full nodes excuse a member although they keep nothing for it', async (t) => {
+  const { cluster, count } = await filled({ options: { memoryLimitBytes: 128 * MIB } });
+  for (const name of 'abc') cluster.machine(name).memory.liveBytes = 127 * MIB;
+  await cluster.run(12_000);
+  t.equal(count('excused an absent member'), 0, 'not while it is up');
+  cluster.crash('c');
+  await cluster.run(20_000);
+  t.ok(count('excused an absent member') > 0);
+});
+
 t.test('the member returns from one source, and never shows a deleted key', async (t) => {
   const { cluster, outage, status, read, start, resynced } = await filled();
   await outage();

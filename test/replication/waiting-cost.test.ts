@@ -13,7 +13,7 @@ for (const [what, tombstones, hints, capacity, expected] of [
   ['below a share of the disk', 80_000, 0, { diskBytes: 128 * MIB }, false],
   ['above it', 80_000, 10_000, { diskBytes: 128 * MIB }, true],
   ['anything on a node that is low on room', 0, 1, { isLow: true }, true],
-  ['but not nothing', 0, 0, { isLow: true }, false],
+  ['even nothing, because a full node stores no hints', 0, 0, { isLow: true }, true],
 ] as const) {
   const room = { memoryBytes: 0, diskBytes: undefined, isLow: false, ...capacity };
   t.equal(isExpensive({ tombstones, hints }, room), expected, what);

@@ -66,30 +66,32 @@ export class Excusal {
   }
 
   #consider(member: Member, link: ReplicaPeer): void {
-    const { state, capacity, bytesMax } = this.#options;
+    const { state, trees, hints, capacity, bytesMax } = this.#options;
     // A mark would suspend the move that may give a full member room.
     if (link.isLive && member.absence === undefined && isUnfinished(state.config!)) return;
-    const backlog = this.#backlogFor(member, link);
+    const slots = this.#slotsHeldUpBy(member, link);
+    const backlog = {
+      tombstones: slots.reduce((sum, slot) => sum + trees.tombstonesIn(slot), 0),
+      hints: hints.store.find(member.identity)?.hints ?? 0,
+    };
+    const mayGiveRoom = backlog.hints > 0 || slots.some((slot) => trees.recordsIn(slot) > 0);
     // A full member still votes, which is worth more than a few tombstones.
-    const room = { ...capacity(), ...(link.isLive && { isLow: false }) };
+    const room = { ...capacity(), ...((link.isLive || !mayGiveRoom) && { isLow: false }) };
     if (!isExpensive(backlog, room, bytesMax) || !this.#canServeWithout(link)) return;
     this.#proposal = this.#propose(member, backlog).finally(() => {
       this.#proposal = undefined;
     });
   }
 
-  #backlogFor({ identity, absence }: Member, link: ReplicaPeer): Backlog {
-    const { coordinator, trees, gcWatermarks, hints, afterMs } = this.#options;
+  #slotsHeldUpBy({ absence }: Member, link: ReplicaPeer): number[] {
+    const { coordinator, gcWatermarks, afterMs } = this.#options;
     const { placement } = coordinator;
-    let tombstones = 0;
-    for (const slot of ALL_SLOTS) {
+    return ALL_SLOTS.filter((slot) => {
       const isNeeded = placement.owners(slot).includes(link) || isMoving(placement, slot);
       // A member that runs takes part in the rounds, and holds up only those that keep failing.
       const failingMs = (gcWatermarks.proposed(slot) - gcWatermarks.collected(slot)) / COUNTER_LIMIT;
-      if (isNeeded && !isExcusedIn(absence, partOf(slot)) && (!link.isLive || failingMs >= afterMs))
-        tombstones += trees.tombstonesIn(slot);
-    }
-    return { tombstones, hints: hints.store.find(identity)?.hints ?? 0 };
+      return isNeeded && !isExcusedIn(absence, partOf(slot)) && (!link.isLive || failingMs >= afterMs);
+    });
   }
 
   /** A node that is cut off takes all others for absent, and its proposal could be chosen when the network heals. */

@@ -12,7 +12,10 @@ export interface Capacity {
   readonly memoryBytes: number;
   /** Undefined if it is unknown. */
   readonly diskBytes: number | undefined;
-  /** Memory or disk is running out. This also covers long keys, which cost more than the estimates. */
+  /**
+   * Memory or disk is running out. The backlog is no measure then: a full node stores no hints, and evicts nothing while tombstones
+   * stay. This also covers long keys, which cost more than the estimates.
+   */
   readonly isLow: boolean;
 }
 
@@ -30,6 +33,6 @@ export function memoryBytesOf({ tombstones, hints }: Backlog): number {
 export function isExpensive(backlog: Backlog, capacity: Capacity, bytesMax?: number): boolean {
   const { memoryBytes, diskBytes = Infinity, isLow } = capacity;
   const entries = backlog.tombstones + backlog.hints;
-  if (entries * ENTRY_DISK_BYTES > (isLow ? 0 : diskBytes * SHARE_MAX)) return true;
+  if (isLow || entries * ENTRY_DISK_BYTES > diskBytes * SHARE_MAX) return true;
   return memoryBytesOf(backlog) > (bytesMax ?? (memoryBytes * SHARE_MAX || MEMORY_BYTES_WITHOUT_LIMIT));
 }

@@ -158,3 +158,24 @@ t.test('a declaration on a full disk makes room, and keeps most keys', async (t)
   t.strictSame(await cache.send([['SET', 'c:new', 'v']]), ['+OK']);
   within(t, 'evicted', cache.total('evicted'), written / 10, written / 4);
 });
+
+t.test('a cache that is full before a replica goes down evicts again after the excusal', async (t) => {
+  const cache = await CacheCluster.start(['a', 'b', 'c']);
+  const { cluster } = cache;
+  await cache.set(named('c:', 800));
+  await cache.declare('');
+  await cache.useMemory(0.92);
+  cluster.crash('c');
+  await cache.useMemory(0.92);
+  await cache.declare('0:c:*');
+  await cluster.run(45_000);
+  await cache.set(['c:new']);
+  t.matchStrict(cache.errors, [/^-OOM/]);
+  t.hasStrict(cache.status(), {
+    eviction: { state: 'paused' },
+    hints: { hints: 0 },
+    tombstones: { waiting: 0 },
+  });
+  await cluster.run(30_000);
+  t.ok(cache.total('evicted') > 0);
+});
