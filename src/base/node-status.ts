@@ -156,14 +156,29 @@ const STATUS = {
     /** Writes with W below a majority that resyncs have dropped since startup. `file` is present while the file of saved ones exists. */
     minorityWrites: { saved: 0, discarded: 0, ...optional({ file: '' }) },
     /** Present while tombstones or hints wait for absent `members`. `memoryBytes` is an estimate; `outlook` is a {@link BacklogOutlook}. */
-    backlog: { members: [''], tombstones: 0, hints: 0, memoryBytes: 0, isLarge: false, outlook: '' },
+    backlog: {
+      members: [''],
+      full: [''],
+      tombstones: 0,
+      hints: 0,
+      memoryBytes: 0,
+      isLarge: false,
+      outlook: '',
+    },
     /** One bit per slot; only in the reply to a request for the overview. */
     nonVoting: new Uint8Array(0) as Uint8Array,
   }),
 };
 
 /** `excusal` if the absent members can be excused. Otherwise, what keeps the backlog in place. */
-export type BacklogOutlook = 'excusal' | 'disabled' | 'feature-level' | 'no-majority' | 'move' | 'link';
+export type BacklogOutlook =
+  | 'excusal'
+  | 'disabled'
+  | 'feature-level'
+  | 'no-majority'
+  | 'move'
+  | 'link'
+  | 'room';
 
 /** This node's own status. */
 export type NodeStatus = Readonly<typeof STATUS>;

@@ -13,6 +13,7 @@ const OUTLOOKS: ReadonlyMap<unknown, string> = new Map(
     'no-majority': 'they stay, because too few other replicas are up',
     move: 'they stay until their slots have moved',
     link: 'they stay until the link works again',
+    room: 'they stay until the full members have room',
   } satisfies Record<BacklogOutlook, string>),
 );
 
@@ -39,10 +40,15 @@ export function roomAdvice(
 ): string {
   const absent = absentMembers(status).join(', ');
   const backlog = backlogOf(status);
-  if (backlog !== undefined && (resource === 'memory' || backlog.isLarge === true)) {
+  const full = backlog?.full ?? [];
+  const down = backlog?.members?.filter((name) => !full.includes(name));
+  if (full.length > 0 && down?.length === 0) {
+    // Nodes tend to fill up together, and then a small backlog is not the cause.
+    if (backlog?.isLarge === true) return `make room on ${full.join(', ')}, or ${otherwise}`;
+  } else if (backlog !== undefined && (resource === 'memory' || backlog.isLarge === true)) {
     if (absent === '') return `wait for the rebalance, or ${otherwise}`;
     const step = backlog.outlook === 'link' ? 'repair the link to' : 'restart or remove';
-    return `${step} ${backlog.members?.join(', ') ?? absent}, or ${otherwise}`;
+    return `${step} ${down?.join(', ') ?? absent}, or ${otherwise}`;
   }
   if (absent === '') return `${deletion}, ${otherwise}, or add a node`;
   return `${deletion}, or ${otherwise}; a new node would wait for ${absent}`;

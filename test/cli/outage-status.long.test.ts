@@ -32,6 +32,32 @@ t.test('a full node says what waits for whom, and why', async (t) => {
   });
 });
 
+t.test('the backlog names a member that is too full to store', async (t) => {
+  const cluster = await Cluster.formed({
+    options: { tombstoneGraceMs: 4000, memoryLimitBytes: 128 * MIB, excuseAboveBytes: 0 },
+  });
+  const backlog = async () => readStatus(await cluster.status('b')).backlog;
+  const fill = (name: string) => {
+    cluster.machine(name).memory.liveBytes = 127 * MIB;
+    return cluster.run(4000);
+  };
+  const client = cluster.client('b');
+  const keys = (prefix: string) => Array.from({ length: 150 }, (_, i) => prefix + i);
+  await cluster.until(Promise.all(keys('old').map((key) => client.set(key, 'v'))));
+  await fill('a');
+  t.equal(await backlog(), undefined, 'nothing waits for it yet');
+  await cluster.until(Promise.all(keys('new').map((key) => client.set(key, 'v'))));
+  await cluster.until(Promise.all(keys('old').map((key) => client.delete(key))));
+  await cluster.run(15_000);
+  const tombstones = keys('old').filter((key) => cluster.stored('b', key)).length;
+  t.ok(tombstones > 0, 'tombstones stay in the slots of refused keys');
+  t.hasStrict(await backlog(), { members: ['a'], full: ['a'], tombstones, outlook: 'excusal' });
+  await fill('b');
+  const { text } = await kvcli(cluster, 'b', 'status');
+  t.matchStrict(text, /wait for a; they stay until the full members have room/);
+  t.matchStrict(text, /new keys are refused: make room on a, or raise/);
+});
+
 t.test('a member is shown as excused and then as resyncing, and a join waits for it', async (t) => {
   const { cluster, output, status } = await outage(10_000);
   const shownAs = (absence: string) =>
