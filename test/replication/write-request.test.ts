@@ -141,3 +141,24 @@ for (const superseded of [new Reply().named('stale', 1e15, 7), new Reply().unsur
       t.equal(answer(), 'done');
     },
   );
+
+for (const [before, needed] of [
+  [3, 3],
+  [4, 2],
+] as const)
+  t.test(`W = 2 of ${before} needs ${needed} replicas once a move has made them five`, async (t) => {
+    const rig = coordinating(5);
+    const { coordinator, clock, peers, placement, sent } = rig;
+    const previous = peers.slice(0, before);
+    coordinator.setPlacement({ ...placement, owners: () => previous });
+    const { first, id: firstId, answer } = writing(rig, 2);
+    coordinator.onReply(first, firstId, reply.applied(false));
+    coordinator.setPlacement({ ...placement, epoch: 2, since: () => 2 });
+    clock.advance(100);
+    const { id } = sent()[0]!;
+    for (const peer of peers.slice(1, needed)) {
+      t.equal(answer(), '');
+      coordinator.onReply(peer, id, reply.applied(false));
+    }
+    t.equal(answer(), 'done');
+  });
