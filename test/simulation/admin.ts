@@ -5,7 +5,7 @@
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { Body } from '../../src/wire/body.js';
 import { CHANGE_CLUSTER, RING } from '../../src/wire/message-type.js';
-import { brief } from '../support/frame-client.js';
+import { type Answer, brief } from '../support/frame-client.js';
 import { REPLICAS_ADDED_MAX } from './options.js';
 import type { WorkloadContext } from './workload.js';
 
@@ -57,6 +57,16 @@ export class Admin {
       await this.#pause(LOOK_MS);
     }
     return [`the cluster is not what it was ${RESTORE_MS} ms after the last fault: ${left}`];
+  }
+
+  /** Force-removes a member that is down, if the cluster can spare it. @returns whether that may take effect. */
+  async remove(name: string): Promise<boolean> {
+    const { cluster, options } = this.#context;
+    if (options.changeEveryMs === 0) return false;
+    const at = this.#pick(cluster.names.filter((other) => other !== name));
+    if (!(await this.#canSpare(at, name))) return false;
+    const answer = await this.#ask(at, 'remove', { name, force: true });
+    return !(answer?.kind === 'error' && answer.definite);
   }
 
   async #changeSomething(): Promise<void> {
@@ -149,13 +159,14 @@ export class Admin {
     return answer?.kind === 'result' ? answer.body : undefined;
   }
 
-  async #ask(at: string, change: string, fields: Body): Promise<void> {
+  async #ask(at: string, change: string, fields: Body): Promise<Answer | undefined> {
     const { cluster, transcript } = this.#context;
     const client = cluster.client(at);
     const answer = await this.#within(client.call(CHANGE_CLUSTER, { change, ...fields }));
     client.close();
     const said = answer === undefined ? 'nothing' : brief(answer);
     transcript.tell('admin', `${at}: ${change} ${JSON.stringify(fields)} → ${said}`);
+    return answer;
   }
 
   #within<T>(promise: Promise<T>): Promise<T | undefined> {

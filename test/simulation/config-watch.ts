@@ -1,6 +1,11 @@
 /** Sees every configuration that some node has taken over: of one epoch there may only be one. */
 import { isDeepStrictEqual } from 'node:util';
-import { type ClusterConfig, memberNamed, parseConfig } from '../../src/membership/config/cluster-config.js';
+import {
+  type ClusterConfig,
+  type Member,
+  memberNamed,
+  parseConfig,
+} from '../../src/membership/config/cluster-config.js';
 import { SlotOwners } from '../../src/membership/config/slot-owners.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
@@ -13,8 +18,10 @@ export class ConfigWatch {
   /** How often a member got an absence mark, and how often one cleared its own. */
   excusals = 0;
   resyncs = 0;
-  /** The starts and ends of the steps of resyncs, which may drop writes that only a minority acknowledged. */
-  readonly resyncingAt: number[] = [];
+  /** How often a marked member was force-removed. */
+  removals = 0;
+  /** Force-removals, and the starts and ends of the steps of resyncs. Both may drop writes that only a minority acknowledged. */
+  readonly droppingAt: number[] = [];
   readonly #seen = new Map<string, { readonly config: Body; readonly by: string }>();
   readonly #problems: string[] = [];
   #newest: ClusterConfig | undefined;
@@ -28,6 +35,10 @@ export class ConfigWatch {
   /** The members with an absence mark in the newest configuration. */
   get marked(): string[] {
     return this.#newest!.members.filter(({ absence }) => absence !== undefined).map(({ name }) => name);
+  }
+
+  member(name: string): Member | undefined {
+    return memberNamed(this.#newest!, name);
   }
 
   /** A slot's owners in the newest configuration, with the previous or next ones until its move is final. */
@@ -57,12 +68,14 @@ export class ConfigWatch {
 
   #onNewest(config: ClusterConfig | undefined, atMs: number): void {
     if (config === undefined) return;
-    for (const { name, identity, absence } of config.members) {
+    for (const { name, identity, absence, leaving } of config.members) {
       const before = this.#newest && memberNamed(this.#newest, name);
       if (before?.identity !== identity) continue;
       if (absence && !before.absence) this.excusals++;
-      if (before.absence && !absence) this.resyncs++;
-      if (absence?.returning || before.absence?.returning) this.resyncingAt.push(atMs);
+      const isRemoval = leaving === 'dead' && before.leaving !== 'dead';
+      if (before.absence && isRemoval) this.removals++;
+      else if (before.absence && !absence) this.resyncs++;
+      if (isRemoval || absence?.returning || before.absence?.returning) this.droppingAt.push(atMs);
     }
     this.#newest = config;
   }

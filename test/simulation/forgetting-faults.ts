@@ -14,7 +14,7 @@ const EARLY_MS = 1000;
 type Ending = 'kill' | 'lose power' | 'stop';
 
 /** Whether every other replica has everything that this node may be about to forget. */
-function mayForget(stage: Stage, name: string): boolean {
+export function mayForget(stage: Stage, name: string): boolean {
   const { cluster, lost, off, isAnyoneAlone } = stage;
   if (isAnyoneAlone || lost.size + off.size > 0 || cluster.names.some((each) => cluster.losses.has(each)))
     return false;

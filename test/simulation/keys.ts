@@ -1,11 +1,11 @@
 /** The keys of a run, by what is done to them. */
 import { SAME_HASH } from '../support/colliding-keys.js';
 import type { SimulationOptions } from './options.js';
+import { doomedKeys } from './outages/keys.js';
 import { JOB_KEYS } from './queues/layout.js';
 import { groupsOf } from './transactions/groups.js';
 
 const QUEUE_KEYS = 24;
-const DOOMED_KEYS = 20;
 
 export interface Keys {
   /** Used by all clients. */
@@ -47,7 +47,7 @@ export function keysOf(options: SimulationOptions): Keys {
   const large = names('large', options.largeKeys);
   const growing = names('growing', options.growingKeys);
   const queue = names('queue', options.ordered ? QUEUE_KEYS : 0).sort();
-  const doomed = names('doomed', options.outages ? DOOMED_KEYS : 0);
+  const doomed = options.outages ? doomedKeys() : [];
   const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing, ...queue, ...doomed];
   const transactional = groupsOf(options).flatMap(({ keys }) => keys);
   const jobs = options.queues ? JOB_KEYS : [];

@@ -220,17 +220,13 @@ function acrossRegions(drawn: Pick<SimulationOptions, 'requestsMax' | 'faultEver
   };
 }
 
-/** A member can be excused only from three replicas on, and at the newest feature level. The rest need calm moments to collect. */
-function withOutages(
-  drawn: Pick<SimulationOptions, 'replicas' | 'weights' | 'faultEveryMs'>,
-  nodes: number,
-): GivenOptions {
+/** A member can be excused only from three replicas on, and at the newest feature level. */
+function withOutages(drawn: Pick<SimulationOptions, 'replicas' | 'weights'>, nodes: number): GivenOptions {
   return {
     replicas: Math.max(3, drawn.replicas),
     weights: nodes > 4 ? drawn.weights : drawn.weights.map((weight) => weight || 1),
     upgrade: false,
     tombstoneGraceMs: 2000,
-    faultEveryMs: 2 * drawn.faultEveryMs,
     virtualSeconds: VIRTUAL_SECONDS_DEFAULT,
   };
 }

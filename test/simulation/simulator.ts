@@ -280,7 +280,7 @@ class Simulation {
       replicas: replicasMax(this.#options),
       forgotAt: this.#nemesis!.strikes.filter(({ fault }) => !KEEPING.has(fault))
         .map(({ atMs }) => atMs)
-        .concat(this.#configs.resyncingAt)
+        .concat(this.#configs.droppingAt)
         .sort((a, b) => a - b),
       histories: this.#history.byKey,
       weakReads: this.#history.weakReads,
@@ -366,7 +366,8 @@ class Simulation {
     const nemesis = new Nemesis(stage, options.faults, options.faultEveryMs, options.faultForMs);
     this.#nemesis = nemesis;
     const outages =
-      options.outages && new OutageWorkload(context, this.#values, apart(stage, 'outages'), this.#configs);
+      options.outages &&
+      new OutageWorkload(context, this.#values, apart(stage, 'outages'), this.#configs, admin);
     this.#outages = outages;
     if (outages !== undefined) await cluster.until(outages.open(), CLIENT_TIMEOUT_MS);
     nemesis.start();

@@ -2,22 +2,26 @@
  * Keeps one member after another away until the others have collected tombstones without it (`src/docs/outages.md`). Each outage
  * deletes keys that nobody writes again, so the checkers of histories see a value that returns.
  */
+import type { Member } from '../../../src/membership/config/cluster-config.js';
 import type { NodeOptions } from '../../../src/node/options.js';
+import type { Admin } from '../admin.js';
 import type { ConfigWatch } from '../config-watch.js';
 import { pick, type Stage } from '../fault.js';
-import { startAgain } from '../forgetting-faults.js';
+import { mayForget, startAgain } from '../forgetting-faults.js';
 import type { SimulationOptions } from '../options.js';
 import type { Values } from '../values.js';
 import { Client, type WorkloadContext } from '../workload.js';
+import { KEYS_PER_OUTAGE } from './keys.js';
 
 const CLIENT_NUMBER = 900;
-const KEYS_PER_OUTAGE = 5;
 const TRIES_MAX = 100;
 const STEP_MS = 250;
 /** Other faults may keep the rest from excusing the member, or from collecting. */
 const OUTAGE_MS_MAX = 30_000;
 const LINGER_MS_MAX = 5000;
 const BETWEEN_MS_MAX = 8000;
+const FULL_HEAP_SHARE = 0.8;
+const SHORTAGE_NOTICED_MS = 2000;
 
 interface Cause {
   readonly name: string;
@@ -49,6 +53,16 @@ const CAUSES: readonly Cause[] = [
   },
 ];
 
+/** The member runs, and refuses new keys. It still applies deletes, so it does not suit the first outage. */
+const FULL: Cause = {
+  name: 'full',
+  hold({ cluster }, name) {
+    const { memory } = cluster.machine(name);
+    memory.heapBytes = memory.heapLimitBytes * FULL_HEAP_SHARE;
+  },
+  end: ({ cluster }, name) => (cluster.machine(name).memory.heapBytes = 0),
+};
+
 interface Outage {
   readonly member: string;
   readonly cause: Cause;
@@ -63,23 +77,33 @@ export class OutageWorkload {
   readonly #context: WorkloadContext;
   readonly #stage: Stage;
   readonly #configs: ConfigWatch;
+  readonly #admin: Admin;
   readonly #client: Client;
   readonly #deleted: string[] = [];
   #outage: Outage | undefined;
   #outages = 0;
   #collections = 0;
+  #fullExcusals = 0;
 
-  constructor(context: WorkloadContext, values: Values, stage: Stage, configs: ConfigWatch) {
+  constructor(context: WorkloadContext, values: Values, stage: Stage, configs: ConfigWatch, admin: Admin) {
     this.#context = context;
     this.#stage = stage;
     this.#configs = configs;
+    this.#admin = admin;
     this.#client = new Client(CLIENT_NUMBER, context, values);
   }
 
   get activity(): ReadonlyMap<string, number> {
-    const { excusals, resyncs } = this.#configs;
+    const { excusals, resyncs, removals } = this.#configs;
     return new Map(
-      Object.entries({ outages: this.#outages, excusals, collections: this.#collections, resyncs }),
+      Object.entries({
+        outages: this.#outages,
+        excusals,
+        'excusals of full members': this.#fullExcusals,
+        collections: this.#collections,
+        resyncs,
+        removals,
+      }),
     );
   }
 
@@ -88,16 +112,17 @@ export class OutageWorkload {
     await this.#client.open('frames');
     for (const key of this.#context.keys.doomed) await this.#client.setUntilDone(key, TRIES_MAX);
     await this.#pause(STEP_MS);
-    await this.#begin();
+    await this.#begin(CAUSES);
   }
 
   async run(): Promise<void> {
     const { random } = this.#stage;
     while (!this.#isOver) {
       await this.#readDeleted(random.below(LINGER_MS_MAX));
+      if (!this.#isOver && random.below(2) === 0) await this.#remove(this.#outage!.member);
       this.#end();
       await this.#readDeleted(random.below(BETWEEN_MS_MAX));
-      if (!this.#isOver) await this.#begin();
+      if (!this.#isOver) await this.#begin([...CAUSES, FULL]);
     }
     await this.#client.close();
   }
@@ -111,28 +136,54 @@ export class OutageWorkload {
     ];
   }
 
-  /** Resolves when the member is the only one with a record of a deleted key, or the time is up. */
-  async #begin(): Promise<void> {
+  /** Resolves when the others have collected a deleted key without the member, or the time is up. */
+  async #begin(causes: readonly Cause[]): Promise<void> {
     const { random, replicas, tell } = this.#stage;
     const { doomed } = this.#context.keys;
     const first = this.#outages++ * KEYS_PER_OUTAGE;
     const keys = doomed.slice(first % doomed.length).slice(0, KEYS_PER_OUTAGE);
     if (first >= doomed.length) await Promise.all(keys.map((key) => this.#client.setUntilDone(key)));
-    const outage = { member: pick(replicas(keys[0]!), random), cause: pick(CAUSES, random) };
+    const cause = pick(causes, random);
+    const watched = cause === FULL ? keys.slice(-1) : keys;
+    const outage = { member: pick(replicas(watched[0]!), random), cause };
     tell(`outage: ${outage.member} is ${outage.cause.name}`);
     this.#outage = outage;
     void this.#hold(outage);
+    const untilMs = this.#now + OUTAGE_MS_MAX;
+    if (outage.cause === FULL) await this.#writeRefusedKey();
     this.#deleted.push(...keys);
     let left = keys;
-    for (const untilMs = this.#now + OUTAGE_MS_MAX; this.#now < untilMs && !this.#isOver; ) {
+    while (this.#now < untilMs && !this.#isOver) {
       const answers = await Promise.all(left.map((key) => this.#client.delete(key)));
       left = left.filter((_, i) => answers[i]!.kind !== 'done');
       if (left.length > 0) await this.#changeNode();
       await this.#pause(STEP_MS);
-      if (!keys.some((key) => this.#isOnlyAt(outage.member, key))) continue;
+      if (!watched.some((key) => this.#isCollected(outage, key))) continue;
+      if (cause === FULL && !this.#configs.marked.includes(outage.member)) return;
+      if (cause === FULL) this.#fullExcusals++;
       this.#collections++;
       return tell(`outage: tombstones were collected without ${outage.member}`);
     }
+  }
+
+  /** A full member holds nothing up until it has refused a key, so this creates the last deleted one again. */
+  async #writeRefusedKey(): Promise<void> {
+    await this.#pause(SHORTAGE_NOTICED_MS);
+    await this.#client.setUntilDone(this.#deleted.at(-1)!);
+  }
+
+  /** A removal loses a replica, so no other node may lose data until the slots have moved. The admin then joins a new machine. */
+  async #remove(name: string): Promise<void> {
+    const { lost } = this.#stage;
+    const member = this.#configs.member(name);
+    if (member?.absence === undefined || !mayForget(this.#stage, name)) return;
+    lost.add(name);
+    if (await this.#admin.remove(name)) void this.#whenGone(member).then(() => lost.delete(name));
+    else lost.delete(name);
+  }
+
+  async #whenGone({ name, identity }: Member): Promise<void> {
+    while (this.#configs.member(name)?.identity === identity && !this.#isOver) await this.#pause(STEP_MS);
   }
 
   /** The client may be connected to the absent member. */
@@ -141,19 +192,23 @@ export class OutageWorkload {
     await this.#client.open('frames');
   }
 
-  #isOnlyAt(member: string, key: string): boolean {
+  #isCollected({ member, cause }: Outage, key: string): boolean {
     const { cluster } = this.#context;
-    return cluster.names.every(
-      (name) => cluster.isSound(name, key) && (cluster.stored(name, key) !== undefined) === (name === member),
-    );
+    return cluster.names
+      .filter((name) => cause !== FULL || name !== member)
+      .every(
+        (name) =>
+          cluster.isSound(name, key) && (cluster.stored(name, key) !== undefined) === (name === member),
+      );
   }
 
-  /** The end of all faults also ends the last outage. */
+  /** The end of all faults also ends the last outage, except that it frees no memory. */
   async #hold(outage: Outage): Promise<void> {
     while (this.#outage === outage && !this.#isOver) {
       outage.cause.hold(this.#stage, outage.member);
       await this.#pause(STEP_MS);
     }
+    if (this.#isOver) FULL.end(this.#stage, outage.member);
   }
 
   #end(): void {
