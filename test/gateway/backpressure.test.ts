@@ -46,7 +46,7 @@ t.test('a stampede on a node with a standing queue gets no error', async (t) => 
   ];
   const redis = Promise.all(clients.map((client, i) => ask(client, commands(i))));
   await cluster.run(20);
-  t.ok(cluster.gauges('a')!.clientsWaiting > 0);
+  t.ok(cluster.gauges('a')!.clientsWaiting! > 0);
   const sets = Promise.all(times(20, (i) => native.set(`n${i}`, 'v', { budgetMs: 10_000 })));
   const puts = Promise.all(times(5, (i) => put(`h${i}`)));
   t.strictSame(new Set((await cluster.until(redis)).flat()), new Set(['+OK', '[$-1, $-1]']));
