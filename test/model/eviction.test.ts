@@ -1,10 +1,20 @@
-/** The rules of `src/docs/eviction.md` are sufficient in their model, and each one is necessary. */
+/** The rules of `src/docs/eviction.md` are sufficient in their models, and each one is necessary. */
 import t from 'tap';
+import { EARLY_EXPIRY_RULES, earlyExpiryModel } from './early-expiry.js';
 import { EVICTION_RULES, evictionModel } from './eviction.js';
-import { search } from './search.js';
+import { type Model, search } from './search.js';
 
-for (const rule of [undefined, ...(Object.keys(EVICTION_RULES) as (keyof typeof EVICTION_RULES)[])]) {
-  const { states, violation, trace } = search(evictionModel(rule));
-  const name = rule === undefined ? 'eviction' : `without "${rule}"`;
-  t.equal(violation, rule && EVICTION_RULES[rule], `${name} (${states} states)`, { trace });
+function check<Rule extends string, State extends object>(
+  title: string,
+  rules: Record<Rule, string>,
+  model: (without?: Rule) => Model<State>,
+): void {
+  for (const rule of [undefined, ...(Object.keys(rules) as Rule[])]) {
+    const { states, violation, trace } = search(model(rule));
+    const name = rule === undefined ? title : `without "${rule}"`;
+    t.equal(violation, rule && rules[rule], `${name} (${states} states)`, { trace });
+  }
 }
+
+check('eviction', EVICTION_RULES, evictionModel);
+check('early expiry', EARLY_EXPIRY_RULES, earlyExpiryModel);
