@@ -109,9 +109,9 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     hasQuorumWithRoom: (slot) => hasQuorumWithRoom(coordinator.placement, slot),
     onCorrupt: (key, bound) => recovery.onFound(key, bound),
     onStored: (key) => recovery.onStored(key),
-    onExpired: (key, time, from, seq) => {
+    onExpired: (key, time, from, seq, dueMs) => {
       hints.store.onExpired(key);
-      node.background()?.expiryReports.onExpired(key, time, from, seq);
+      node.background()?.expiryReports.onExpired(key, time, from, seq, dueMs);
     },
     onContention: (key) => coordinator.noteContention(key),
     onAbandoned: (key) => coordinator.rewrite(key),

@@ -191,7 +191,9 @@ export class DueIndex {
     if (to === undefined) return;
     const node = recordNode(newBytes, newStart);
     to.set(key, dueOf(newBytes, newStart), node);
-    if (from !== to && (node & EXPIRED_BIT) === 0) this.workCaused += to === this.expiring ? 2 : 1;
+    // An expired form was counted with its TTL. An evicted value may have had none.
+    const isCounted = (node & EXPIRED_BIT) !== 0 && (from !== undefined || oldStart < 0);
+    if (from !== to && !isCounted) this.workCaused += to === this.expiring ? 2 : 1;
   }
 
   /** Corrects the entries of a key from its current record. `start` is −1 if it has none. */

@@ -56,6 +56,7 @@ import { SENTINEL_STATE } from '../../src/service/cluster/common-master.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
 import { MONITOR_INTEREST, MONITOR_LINES } from '../../src/service/command-feed/rpcs.js';
 import { EXPIRED_KEYS } from '../../src/service/events/expiry-reports.js';
+import { EVICT_KEYS } from '../../src/service/eviction/early-expiry.js';
 import { KEY_AGES } from '../../src/service/eviction/recency.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
 import { CHANGES } from '../../src/service/forwarded-batch.js';
@@ -299,6 +300,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   FLUSH_HOLD: map(FLUSH_HOLD.type, { epoch: 3, id: '7', database: 1 }),
   FLUSH_FENCE: map(FLUSH_FENCE.type, { step: 'end', id: '7', relays: true }),
   KEY_AGES: map(KEY_AGES.type, { hashes: Buffer.alloc(8, 1) }),
+  EVICT_KEYS: map(EVICT_KEYS.type, { epoch: 3, keys: [[Buffer.of(1), 4096, 2]] }),
   FLUSH_KEYS: map(FLUSH_KEYS.type, { epoch: 3, time: 4096, keys: [Buffer.of(1)] }),
   LOAD_TABLE: map(LOAD_TABLE.type, { by: 'key', windowMs: 1000 }),
   LOAD_WAITS: map(LOAD_WAITS.type, { keys: [] }),

@@ -112,6 +112,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   FLUSH_FENCE: 0x89,
   FLUSH_KEYS: 0x8a,
   KEY_AGES: 0xb0,
+  EVICT_KEYS: 0xb2,
   CONTEND: 0x75,
   LOAD_TABLE: 0xbc,
   LOAD_WAITS: 0xbd,

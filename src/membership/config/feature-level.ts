@@ -52,6 +52,8 @@ export const UNLOCKED_READS_LEVEL = 8;
  * intents, and could not read the record.
  */
 export const LARGE_TRANSACTIONS_LEVEL = 8;
+/** Members evict a key by storing its expired form. An older release would report it as expired. */
+export const EARLY_EXPIRY_LEVEL = 9;
 /** Members collect tombstones without an absent one, and expire keys in moving slots. An older release would drop its mark. */
 export const ABSENCE_LEVEL = 9;
 /** The highest level that this version supports. */

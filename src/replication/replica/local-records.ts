@@ -13,6 +13,7 @@ import {
   holdsRoot,
   isExpired,
   isTombstone,
+  recordExpiryMs,
   recordNodeIn,
   recordRoot,
   recordTimeIn,
@@ -132,20 +133,29 @@ export class LocalRecords {
     dueIndex.replace(key, store.bytes, heldStart, bytes, start);
     const isDeleted = isTombstone(bytes, start);
     const isStateNew = heldStart < 0 || isDeleted !== isTombstone(store.bytes, heldStart);
+    const endsValue = isDeleted && isStateNew && heldStart >= 0;
+    const dueMs = endsValue ? this.#dueMs(record) : 0;
     const seq = store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, record);
     if (seq === 0) trees.forget(slotOf(key.hashHi));
     else {
       if (isStateNew) this.#parts.orderedKeys.onChange(key, isDeleted ? TOMBSTONE : LIVE);
       this.listener?.onStored(key, recordTimeIn(view, start), recordNodeIn(view, start));
-      if (isDeleted && isStateNew && heldStart >= 0) this.#onDeleted(key, record, seq);
+      if (endsValue) this.#onDeleted(key, record, seq, dueMs);
     }
     return seq;
   }
 
-  #onDeleted(key: KeyRef, { view, start }: RecordRef, seq: number): void {
+  /** When the value just found expires, if this tombstone is its expired form; otherwise 0. */
+  #dueMs({ view, start }: RecordRef): number {
+    if (this.compareToHeld(recordTimeIn(view, start), recordNodeIn(view, start) - EXPIRED_BIT) !== 0)
+      return 0;
+    return recordExpiryMs(this.#store.bytes, this.#store.start) || Infinity;
+  }
+
+  #onDeleted(key: KeyRef, { view, start }: RecordRef, seq: number, dueMs: number): void {
     const node = recordNodeIn(view, start);
     if ((node & EXPIRED_BIT) !== 0 && this.canVote(key))
-      this.#parts.onExpired?.(key, recordTimeIn(view, start), node, seq);
+      this.#parts.onExpired?.(key, recordTimeIn(view, start), node, seq, dueMs);
   }
 
   /** Queues the removal of the record just found. The caller updates the trees. @returns the same as {@link put}. */

@@ -17,6 +17,8 @@ import type { GroupCommitter } from '../../storage/group-committer.js';
 import { handle, peerRpc, type RpcMembers } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 
+/** An expired form that comes longer than this before its time is an eviction. */
+export const EARLY_MS = 2000;
 const REPORTS_PER_CALL = 256;
 const CALL_TIMEOUT_MS = 3000;
 /** How long a report is retried, and waits for the others. */
@@ -74,9 +76,9 @@ export class ExpiryReports {
   }
 
   /** This node's voting replica has replaced a value with an expired form, in the log's batch `seq`. */
-  onExpired(key: KeyRef, time: number, node: number, seq: number): void {
+  onExpired(key: KeyRef, time: number, node: number, seq: number, dueMs: number): void {
     const { coordinator, committer, clock, counters } = this.#options;
-    if (coordinator.events?.enabled.includes('expired') !== true) return;
+    if (coordinator.events?.enabled.includes('expired') !== true || dueMs > clock.wallMs() + EARLY_MS) return;
     if (this.#reportBytes > BYTES_MAX) {
       counters.eventsDropped++;
       return;

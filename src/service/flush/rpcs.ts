@@ -16,7 +16,10 @@ export const EXTRA_HOLD_MS_MAX = 10_000;
 const id = s.where(s.string, (text) => text.length <= 64);
 const scope = { id, database: s.optional(s.integer(0, DATABASE_COUNT - 1)) };
 const time = s.integer(1, VERSION_TIME_MAX);
-const userKey = s.where(s.bytes, (key) => key.length > 0 && key.length <= KEY_BYTES_MAX && !isSystemKey(key));
+export const userKey = s.where(
+  s.bytes,
+  (key) => key.length > 0 && key.length <= KEY_BYTES_MAX && !isSystemKey(key),
+);
 
 export const FLUSH_HOLD = peerRpc('FLUSH_HOLD', 0x88, {
   level: FENCED_FLUSH_LEVEL,
