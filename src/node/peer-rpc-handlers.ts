@@ -62,6 +62,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.counts,
     targets.detection.detector,
     targets.expiryReports,
+    targets.eviction.deletes.earlyExpiry,
     targets.eviction.recency,
     targets.feed,
     targets.flushes,

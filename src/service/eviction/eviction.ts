@@ -16,6 +16,7 @@ import type { ClusterSettings } from '../system/cluster-settings.js';
 import { CACHE_KEYS_SETTING, CacheKeys } from './cache-keys.js';
 import { Candidates } from './candidates.js';
 import { Capacity } from './capacity.js';
+import { Deletes, type Outcome } from './deletes.js';
 import { type Footprint, type GaugeParts, Gauges } from './gauges.js';
 import { Recency, type UsedKey } from './recency.js';
 import { type Victim, Victims } from './victims.js';
@@ -56,6 +57,7 @@ interface Excess {
 
 export class Eviction {
   readonly recency: Recency;
+  readonly deletes: Deletes;
   readonly #options: EvictionOptions;
   readonly #counters = newCounters(EVICTION_COUNTERS);
   readonly #gauges: Gauges;
@@ -71,6 +73,7 @@ export class Eviction {
     this.#options = options;
     this.#gauges = new Gauges(options);
     this.#victims = new Victims(options);
+    this.deletes = new Deletes(options);
     this.recency = new Recency({ ...options, links: () => options.peers.links() });
     options.settings.observe(CACHE_KEYS_SETTING, (text) => this.#declare(CacheKeys.of(text)));
   }
@@ -225,16 +228,13 @@ export class Eviction {
     const declared = unused.filter(({ key }) => this.#cache?.keys.has(key));
     this.#counters.spared += victims.length - declared.length;
     const startMs = clock.monotonicMs();
-    await coordinator.withHeadroom(declared.length, () =>
-      Promise.all(declared.map((one) => this.#evict(one))),
-    );
+    await this.deletes.run(declared, (victim, outcome) => this.#count(victim, outcome));
     if (clock.monotonicMs() - startMs > coordinator.roundTrips.requestTimeoutMs * ROUND.timeoutShare)
       this.#roundKeys = Math.max(ROUND.keysMin, this.#roundKeys >> 1);
     else this.#roundKeys = Math.min(ROUND.keysMax, this.#roundKeys + (declared.length >> 1));
   }
 
-  async #evict(victim: Victim): Promise<void> {
-    const outcome = await this.#victims.delete(victim);
+  #count(victim: Victim, outcome: Outcome): void {
     this.#counters[outcome]++;
     if (outcome !== 'evicted') return;
     this.#gauges.onEvicted(victim.key.length);

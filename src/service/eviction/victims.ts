@@ -1,11 +1,10 @@
-/** Reads the versions of candidates from this node's replica, and deletes exactly those versions from the cluster. */
+/** Reads the versions of candidates from this node's replica. */
 import { isPaged } from '../../collections/collection.js';
-import { ABSENT, type FoundKey, foundByRead } from '../../ops/key-view.js';
-import type { AtomicOperation } from '../../replication/atomic/operation.js';
+import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
 import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
-import { isSameVersion, type Version } from '../../version/version.js';
+import type { Version } from '../../version/version.js';
 import type { ClusterParts } from '../cluster/parts.js';
 import type { Footprint } from './gauges.js';
 import type { UsedKey } from './recency.js';
@@ -18,10 +17,7 @@ export interface Victim extends UsedKey, Footprint {
   readonly expiryMs: number;
 }
 
-/** A failed delete may still take effect. */
-export type Outcome = 'evicted' | 'spared' | 'failed';
-
-type VictimParts = Pick<ClusterParts, 'store' | 'committer' | 'coordinator' | 'transactions'>;
+type VictimParts = Pick<ClusterParts, 'store' | 'committer' | 'coordinator'>;
 
 export class Victims {
   readonly #parts: VictimParts;
@@ -50,30 +46,6 @@ export class Victims {
       bytes += store.length;
     }
     return victims;
-  }
-
-  delete(victim: Victim): Promise<Outcome> {
-    const { coordinator, transactions } = this.#parts;
-    if (transactions.claims.holdsWrite(victim.key, 0)) return Promise.resolve('spared');
-    return new Promise((resolve) => {
-      let isDeleted = false;
-      const operation: AtomicOperation = {
-        isEviction: true,
-        seesIntents: true,
-        apply: (found) => {
-          isDeleted = this.isUnchanged(victim, found);
-          return isDeleted ? ABSENT : undefined;
-        },
-        onDone: () => resolve(isDeleted ? 'evicted' : 'spared'),
-        onError: () => resolve('failed'),
-      };
-      coordinator.executeAtomic(victim.key, operation, coordinator.roundTrips.requestTimeoutMs);
-    });
-  }
-
-  /** The renewal of a lease changes only the expiry. */
-  isUnchanged({ version, expiryMs }: Victim, found: FoundKey): boolean {
-    return isEvictable(found) && isSameVersion(found.version, version) && found.expiryMs === expiryMs;
   }
 
   /** Caches the first of these records, off the main thread. @returns their number. */

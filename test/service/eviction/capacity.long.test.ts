@@ -139,8 +139,8 @@ t.test(
     for (const key of named('d:', 350)) await cache.set([key], 'v'.repeat(16_000));
     await cache.cluster.run(6000);
     await cache.set(named('c:', 200, 1500));
-    // The first collection in each slot stores a watermark, which at this scale would count.
-    await cache.cluster.run(GRACE_MS);
+    // The first collection in each slot stores a watermark, which at this scale would count. It comes a grace period after the first writes.
+    await cache.cluster.run(GRACE_MS / 2);
     // Sizes this small are rough estimates, which may cost two more rounds.
     within(t, 'evicted for 200 new keys', cache.total('evicted'), 100, 200 + 2 * 128);
   },

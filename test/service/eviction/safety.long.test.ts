@@ -2,8 +2,8 @@
 
 import t, { type Test } from 'tap';
 import { CacheKeys } from '../../../src/service/eviction/cache-keys.js';
+import { Deletes } from '../../../src/service/eviction/deletes.js';
 import { Recency } from '../../../src/service/eviction/recency.js';
-import { Victims } from '../../../src/service/eviction/victims.js';
 import { ClusterSettings } from '../../../src/service/system/cluster-settings.js';
 import { RecordSync } from '../../../src/service/system/record-sync.js';
 import { Steps } from '../../../src/transactions/steps.js';
@@ -13,6 +13,8 @@ import { takeEvents } from '../events/rig.js';
 import { CacheCluster, named } from './cache-cluster.js';
 
 const OLD = named('c:old', 40);
+/** Options of SET. Only the last kind of record needs an atomic delete. */
+const KINDS = [[], ['EX', '1000'], ['NX', 'EX', '1000'], ['NX']];
 const OUTSIDE = ['b', 'c', 'c;', 'd'];
 
 function replace<T, K extends keyof T>(t: Test, target: T, name: K, replacement: T[K]): void {
@@ -27,7 +29,9 @@ function replace<T, K extends keyof T>(t: Test, target: T, name: K, replacement:
 async function fullCache(nodes = ['a']): Promise<CacheCluster> {
   const cache = await CacheCluster.start(nodes);
   for (const keys of [OUTSIDE, OLD, named('c:recent', 700)]) {
-    await cache.set(keys);
+    await cache.send(
+      keys.map((key, i) => ['SET', key, 'v', ...(keys === OLD ? KINDS[i % KINDS.length]! : [])]),
+    );
     await cache.cluster.run(1000);
   }
   await cache.useMemory(0.7, ['a']);
@@ -68,10 +72,10 @@ function check(name: string, plant: (t: Test) => void, lostKeys: (t: Test) => Pr
 
 check(
   'a value that is written while its delete is in flight survives',
-  (t) => replace(t, Victims.prototype, 'isUnchanged', () => true),
+  (t) => replace(t, Deletes.prototype, 'isUnchanged', () => true),
   async (t) => {
     const cache = await fullCache();
-    const release = hold(t, Victims.prototype, 'delete');
+    const release = hold(t, Deletes.prototype, 'run');
     await overfill(cache);
     await cache.declare('');
     await cache.set(OLD, 'durable');
@@ -120,11 +124,11 @@ check(
 
 check(
   'a key that a transaction has locked survives',
-  (t) => replace(t, Victims.prototype, 'isUnchanged', () => true),
+  (t) => replace(t, Deletes.prototype, 'isUnchanged', () => true),
   async (t) => {
     const cache = await fullCache();
     const { cluster } = cache;
-    const release = hold(t, Victims.prototype, 'delete');
+    const release = hold(t, Deletes.prototype, 'run');
     await overfill(cache);
     const commit = hold(t, Steps.prototype, 'commit');
     const client = await RespClient.connect(cluster, 'a');
@@ -140,10 +144,10 @@ check(
   },
 );
 
-t.test('each eviction has one `evicted` event, and no `del`, although all replicas evict', async (t) => {
+t.test('each eviction has one `evicted` event, and no other, although all replicas evict', async (t) => {
   const cache = await fullCache(['a', 'b', 'c']);
   await cache.useMemory(0.7);
-  await cache.send([['CONFIG', 'SET', 'notify-keyspace-events', 'Ege']]);
+  await cache.send([['CONFIG', 'SET', 'notify-keyspace-events', 'Egex']]);
   const listener = await subscriber(cache.cluster, 'a', 'PSUBSCRIBE __keyevent@*');
   await overfill(cache);
   const events = takeEvents(listener).sort();
@@ -153,6 +157,7 @@ t.test('each eviction has one `evicted` event, and no `del`, although all replic
     events,
     missing.map((key) => `evicted ${key}`),
   );
+  t.equal(cache.total('evicted'), missing.length);
   const [info] = await cache.send([['INFO', 'stats']]);
   t.equal(Number(/evicted_keys:(\d+)/.exec(info!)![1]), cache.status().eviction!.evicted);
 });
