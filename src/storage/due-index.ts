@@ -63,6 +63,17 @@ export class DueQueue {
     return this.#tables.reduce((sum, table) => sum + (table?.bytes ?? 0), 0);
   }
 
+  get liveBytes(): number {
+    return this.#tables.reduce((sum, table) => sum + (table?.liveBytes ?? 0), 0);
+  }
+
+  /** Whether the key's record is of this kind; undefined if it must be read. */
+  has(key: KeyRef): boolean | undefined {
+    const slot = slotOf(key.hashHi);
+    if (this.#tables[slot]?.has(key)) return true;
+    return this.#covers(slot, Infinity) ? false : undefined;
+  }
+
   /** The number of the slot's keys that are due at or before `limit`; undefined if the slot must be read. */
   countDue(slot: number, limit: number): number | undefined {
     return this.#covers(slot, limit) ? (this.#tables[slot]?.countDue(limit) ?? 0) : undefined;

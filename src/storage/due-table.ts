@@ -20,11 +20,17 @@ const ENTRY_BYTES = ENTRY_WORDS * 4;
 const ENTRY_FLOATS = ENTRY_WORDS / 2;
 const LENGTH_BYTES = 2;
 const CAPACITY_MIN = 8;
+const KEY_ROOM = 1.5;
 const KEY_BYTES_MIN = 128;
 /** A table moves once this share of its block would do. Deletes drain all tables alike, so until then they free nothing. */
 const SHRINK_AT = 2 / 3;
 /** Up to this length, a loop is faster than `set` with the view that it needs. */
 const LOOP_BYTES_MAX = 48;
+
+/** The memory that keys of this total length add to a table that has just been resized. */
+export function dueBytesOf(keys: number, keyBytes: number): number {
+  return (capacityFor(keys) - CAPACITY_MIN) * ENTRY_BYTES + KEY_ROOM * (keyBytes + keys * LENGTH_BYTES);
+}
 
 /** A key and its entry. */
 export class DueKey extends KeyRef {
@@ -80,6 +86,11 @@ export class DueTable implements MovableTable {
   constructor(memory: TableMemory, onFree: () => void) {
     this.#memory = memory;
     this.#onFree = onFree;
+  }
+
+  /** The memory that its keys need. Unlike {@link bytes}, it falls with each delete. */
+  get liveBytes(): number {
+    return dueBytesOf(this.size, this.#keyBytes - this.size * LENGTH_BYTES);
   }
 
   /** Allocated memory. */
@@ -301,7 +312,7 @@ function capacityFor(size: number): number {
 
 /** The size of a new block, which has room for half as many keys again. */
 function blockBytesFor(size: number, keyBytes: number): number {
-  return keyBytes === 0 ? 0 : capacityFor(size) * ENTRY_BYTES + KEY_BYTES_MIN + 1.5 * keyBytes;
+  return keyBytes === 0 ? 0 : capacityFor(size) * ENTRY_BYTES + KEY_BYTES_MIN + KEY_ROOM * keyBytes;
 }
 
 /** Separate from `copyRange`, which would get slower for all callers once it has seen a view of a resizable buffer. */
