@@ -11,10 +11,12 @@ import { PromiseSpan } from '../../../src/replication/replica/acceptor/promise-s
 import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
 import { Reply } from '../../../src/replication/reply.js';
+import { EarlyExpiry } from '../../../src/service/eviction/early-expiry.js';
 import { COUNTER_LIMIT, isInChain } from '../../../src/version/version.js';
 import type { WorkloadOptions } from '../../support/workload.js';
 import { appendThatOnlyOneHas } from '../scenarios/append-that-only-one-has.js';
 import { appendToAnUncommittedWrite } from '../scenarios/append-to-an-uncommitted-write.js';
+import { evictionRacesAnIncrement } from '../scenarios/eviction-races-an-increment.js';
 import { firstAttemptArrivesLast } from '../scenarios/first-attempt-arrives-last.js';
 import { incrementSentAgain } from '../scenarios/increment-sent-again.js';
 import { lostDiskBesideADeadCoordinator } from '../scenarios/lost-disk-beside-a-dead-coordinator.js';
@@ -201,6 +203,13 @@ const notAdjacent: PlantedBug = {
   },
 };
 
+const baseExpiresEarly: PlantedBug = {
+  name: 'an eviction expires a base of the fast path',
+  run: playing(evictionRacesAnIncrement),
+  violation: /^an increment after the eviction: expected 1, found 6$/,
+  plant: () => patch(EarlyExpiry.prototype, { allows: () => true }),
+};
+
 const expiredIsFollowed: PlantedBug = {
   name: 'the fast path builds on a record that may have expired',
   run: schedules.expiredBetweenAppends,
@@ -254,6 +263,7 @@ export const ATOMIC_BUGS: readonly PlantedBug[] = [
   triesForgotten,
   notAdjacent,
   expiredIsFollowed,
+  baseExpiresEarly,
   followedTwice,
   firstTryBelieved,
   allIsKnown,

@@ -32,6 +32,7 @@ import { equalKeysAreNotRepaired } from './equal-keys-are-not-repaired.js';
 import { equalTimestampsCommute } from './equal-timestamps-commute.js';
 import { erasedReceiptOnASilentLink } from './erased-receipt-on-a-silent-link.js';
 import { errorsAreHonest } from './errors-are-honest.js';
+import { evictionRacesAnIncrement } from './eviction-races-an-increment.js';
 import { exchangeRevivesNothing } from './exchange-revives-nothing.js';
 import { expiredKeysStayAway } from './expired-keys-stay-away.js';
 import { expiredWhileCollecting } from './expired-while-collecting.js';
@@ -153,6 +154,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     equalKeysAreNotRepaired,
     equalTimestampsCommute,
     errorsAreHonest,
+    evictionRacesAnIncrement,
     exchangeRevivesNothing,
     expiredKeysStayAway,
     failedFsyncDropsAPage,

@@ -1,0 +1,46 @@
+/** What three nodes send and log for a round of evictions, beside the sets of the same keys. */
+import t from 'tap';
+import { LogBatch } from '../../src/storage/log/log-batch.js';
+import { count, keysOf } from '../simulation/scenario.js';
+import { chooseVictims } from '../support/evictor.js';
+import { RespClient } from '../support/resp-client.js';
+import { costsOf, steadyCluster } from './meter.js';
+
+const KEYS = 128;
+const cluster = await steadyCluster();
+const redis = await RespClient.connect(cluster, 'a');
+const { putWithin } = LogBatch.prototype;
+let entries = 0;
+LogBatch.prototype.putWithin = function (key, value) {
+  entries++;
+  putWithin.call(this, key, value);
+};
+
+async function measure(send: () => Promise<unknown>) {
+  entries = 0;
+  const { peerMessages } = await costsOf(cluster, send);
+  return { frames: peerMessages, logEntriesPerKey: Math.round(entries / KEYS) };
+}
+
+const EARLY_EXPIRY = { frames: 8, logEntriesPerKey: 3 };
+const PLAIN = { frames: 4 * KEYS, logEntriesPerKey: 3 };
+const ATOMIC = { frames: 8 * KEYS, logEntriesPerKey: 6 };
+
+for (const [options, set, eviction] of [
+  [[], PLAIN, EARLY_EXPIRY],
+  [['EX', '1000'], PLAIN, EARLY_EXPIRY],
+  [['NX', 'EX', '1000'], ATOMIC, EARLY_EXPIRY],
+  [['NX'], ATOMIC, ATOMIC],
+] as const)
+  t.test(['SET', ...options].join(' '), async (t) => {
+    const keys = keysOf(KEYS, options.join(''));
+    t.strictSame(
+      await measure(() => redis.pipeline(keys.map((key) => ['SET', key, 'v', ...options]))),
+      set,
+      'sets',
+    );
+    // Node a could take the fast path, which an old key does not have.
+    const evict = chooseVictims(cluster, 'b', keys);
+    const costs = await measure(async () => t.strictSame(count(await evict()), { evicted: KEYS }));
+    t.strictSame(costs, eviction, 'evictions');
+  });

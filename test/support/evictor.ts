@@ -1,0 +1,42 @@
+/** Evicts chosen keys from a virtual cluster, without a declaration or any pressure. */
+import { loadKeyHasher } from '../../src/ring/hash.js';
+import { hashedKey } from '../../src/ring/key-ref.js';
+import type { Deletes, Outcome } from '../../src/service/eviction/deletes.js';
+import { Eviction } from '../../src/service/eviction/eviction.js';
+import type { Victim } from '../../src/service/eviction/victims.js';
+import { recordExpiryMs, recordKeptVersion, recordVersion } from '../../src/version/record.js';
+import type { Cluster } from './cluster.js';
+
+const hasher = await loadKeyHasher();
+
+/** Reads the keys' versions on a node now. @returns a function with which that node deletes them. */
+export function chooseVictims(
+  cluster: Cluster,
+  node: string,
+  keys: readonly string[],
+): () => Promise<Outcome[]> {
+  const deletes = deletesOf(cluster, node);
+  const victims = keys.map((key) => {
+    const record = cluster.storedBytes(node, key)!;
+    const version = recordKeptVersion(record) ?? recordVersion(record);
+    return { key: hashedKey(hasher, Buffer.from(key)), version, expiryMs: recordExpiryMs(record) } as Victim;
+  });
+  return async () => {
+    const outcomes: Outcome[] = [];
+    await deletes.run(victims, (_, outcome) => outcomes.push(outcome));
+    return outcomes;
+  };
+}
+
+/** A node exposes its eviction only through its status. */
+function deletesOf(cluster: Cluster, node: string): Deletes {
+  const { status } = Eviction.prototype;
+  let deletes: Deletes | undefined;
+  Eviction.prototype.status = function () {
+    deletes = this.deletes;
+    return status.call(this);
+  };
+  cluster.machine(node).node!.status();
+  Eviction.prototype.status = status;
+  return deletes!;
+}
