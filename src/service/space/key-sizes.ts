@@ -1,4 +1,5 @@
 /** Measures this node's copies of keys. It reads no pages and, if the engine allows, only the start of a large record. It caches nothing. */
+import { userKey } from '../../base/databases.js';
 import { KvError } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { isCollection, typeOf, type Value, type ValueType } from '../../collections/collection.js';
@@ -6,12 +7,13 @@ import type { EntryHead } from '../../ports/entry-sizes.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
-import { keyOfEngineKey } from '../../storage/keyspace.js';
+import { keyOfEngineKey, SLOT_BYTES } from '../../storage/keyspace.js';
 import { decodeIntent } from '../../transactions/intent.js';
 import {
   isProvisional,
   isRecordShape,
   isTombstone,
+  recordBytes,
   recordExpiryMs,
   recordValue,
   typedValue,
@@ -36,7 +38,7 @@ export interface KeySize {
 
 /** Reads records by engine key, in chunks of bounded size. Omits absent ones. */
 export async function* readHeads(
-  { engine }: SpaceParts,
+  { engine }: Parts<'engine'>,
   keys: readonly Uint8Array[],
 ): AsyncGenerator<EntryHead[]> {
   const chunkSize = new ChunkSize();
@@ -74,6 +76,11 @@ export function sizeOf(entry: EntryHead, nowMs: number): KeySize | undefined {
     if (error instanceof KvError) return undefined;
     throw error;
   }
+}
+
+/** The key's bytes, as MEMORY USAGE counts them. */
+export function usageOf({ key, valueBytes, expiryMs }: KeySize): number {
+  return SLOT_BYTES + userKey(key).length + recordBytes(valueBytes, expiryMs);
 }
 
 function contentOf(head: Uint8Array): { value: Value | undefined; expiryMs: number } {

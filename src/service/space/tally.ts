@@ -1,10 +1,8 @@
 /** Adds up the keys that a member has measured, by folder, and keeps the largest. */
 import { copyBytes, latin1 } from '../../base/bytes.js';
 import { userKey } from '../../base/databases.js';
-import { SLOT_BYTES } from '../../storage/keyspace.js';
-import { recordBytes } from '../../version/record.js';
 import { LARGEST_KEYS } from '../../wire/requests/space.js';
-import type { KeySize } from './key-sizes.js';
+import { type KeySize, usageOf } from './key-sizes.js';
 import { folderLength } from './query.js';
 import type { SpaceQuery, Survey } from './rpc.js';
 import { addSums, bytesOf, marginOf, NO_SUMS, type Sums, sumsOfKey } from './sums.js';
@@ -23,10 +21,10 @@ export class Tally {
     this.#query = query;
   }
 
-  add(position: string, { key, type, valueBytes, expiryMs }: KeySize, chance: number): void {
+  add(position: string, size: KeySize, chance: number): void {
+    const { key, type, expiryMs } = size;
     const own = userKey(key);
-    // As MEMORY USAGE counts it.
-    const bytes = SLOT_BYTES + own.length + recordBytes(valueBytes, expiryMs);
+    const bytes = usageOf(size);
     const name = position[0] + latin1(own, this.#query.prefix.length, folderLength(position, this.#query));
     this.#rows.set(name, addSums(this.#rows.get(name) ?? NO_SUMS, sumsOfKey(bytes, expiryMs !== 0, chance)));
     this.#measuredKeys++;
