@@ -28,6 +28,11 @@ export interface StoreListener {
   onStored(key: KeyRef, time: number, node: number): void;
 }
 
+export interface RecordObserver {
+  /** The replica has queued a record, or the key's removal. Both arguments are valid only during the call. */
+  onChange(key: KeyRef, record: RecordRef | undefined): void;
+}
+
 export class LocalRecords {
   readonly corruptKeys: CorruptKeys;
   /** The version that the last lookup found; 0 if the record is missing or corrupt. */
@@ -35,6 +40,8 @@ export class LocalRecords {
   heldNode = 0;
   /** Set only while a member watches keys here. */
   listener: StoreListener | undefined;
+  /** Set only while a cache has a size. */
+  observer: RecordObserver | undefined;
   /** The record whose tree the page gate has just found complete. */
   completeRecord: RecordRef | undefined;
   /** Of the record that the last lookup found. */
@@ -139,6 +146,7 @@ export class LocalRecords {
     if (seq === 0) trees.forget(slotOf(key.hashHi));
     else {
       if (isStateNew) this.#parts.orderedKeys.onChange(key, isDeleted ? TOMBSTONE : LIVE);
+      this.observer?.onChange(key, record);
       this.listener?.onStored(key, recordTimeIn(view, start), recordNodeIn(view, start));
       if (endsValue) this.#onDeleted(key, record, seq, dueMs);
     }
@@ -163,7 +171,10 @@ export class LocalRecords {
     if (this.#mayHavePages) this.#replaceTree(key, undefined);
     const seq = this.#store.remove(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
     if (seq === 0) this.#parts.trees.forget(slotOf(key.hashHi));
-    else this.#parts.orderedKeys.onChange(key, REMOVED);
+    else {
+      this.#parts.orderedKeys.onChange(key, REMOVED);
+      this.observer?.onChange(key, undefined);
+    }
     return seq;
   }
 

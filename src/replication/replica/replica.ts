@@ -57,7 +57,7 @@ import { Acceptor } from './acceptor.js';
 import { ColdReads } from './cold-reads.js';
 import { GrowthGate, type RecordSource } from './growth-gate.js';
 import { IncomingRecord } from './incoming-record.js';
-import { LocalRecords, type StoreListener } from './local-records.js';
+import { LocalRecords, type RecordObserver, type StoreListener } from './local-records.js';
 import { Maintenance } from './maintenance.js';
 import { PageGate } from './page-gate.js';
 import type { ReplicaClient } from './replica-client.js';
@@ -342,6 +342,10 @@ export class Replica {
   /** The listener learns of every record that is stored, whatever its source. */
   listen(listener: StoreListener | undefined): void {
     this.#records.listener = listener;
+  }
+
+  observe(observer: RecordObserver | undefined): void {
+    this.#records.observer = observer;
   }
 
   /** A stored record of this key fails its checksum. */
