@@ -121,8 +121,13 @@ const STATUS = {
   copied: newCounters(COPY_COUNTERS),
   purged: 0,
   tombstones: { waiting: 0, collected: 0, expired: 0, waitsFor: '', indexBytes: 0 },
-  /** `state` is `off`, `idle`, `evicting`, `behind` or `paused`. In the last three, `resource` is `memory` or `disk`. */
-  eviction: { state: '', resource: '', ...newCounters(EVICTION_COUNTERS) },
+  /** `state` is `off`, `idle`, `evicting`, `behind` or `paused`. In the last three, `resource` is `memory`, `disk` or `size`. */
+  eviction: {
+    state: '',
+    resource: '',
+    sizes: [{ pattern: '', usedBytes: 0, limitBytes: 0, isMeasuring: false }],
+    ...newCounters(EVICTION_COUNTERS),
+  },
   backups: { running: 0, lastTakenAtMs: NUMBER_OR_NULL },
   scheduler: { load: 0, workMs: {} as Readonly<Record<string, number>> },
   work: { ...newCounters(WORK_COUNTERS), waiting: 0 },

@@ -20,6 +20,7 @@ import { ReplicaScan } from '../service/cluster/replica-scan.js';
 import { Collections } from '../service/collections.js';
 import { eventSinkOf } from '../service/events/event-sink.js';
 import { NOTIFY_SETTING } from '../service/events/flags.js';
+import { cacheLevelOf } from '../service/eviction/cache-keys.js';
 import { Eviction } from '../service/eviction/eviction.js';
 import { Executor } from '../service/executor.js';
 import { Flushes } from '../service/flush/flushes.js';
@@ -78,7 +79,7 @@ export function composeService(context: ServiceContext) {
     links: () => parts.peers.links(),
     isStored: (key) => parts.store.readRemains(executor.keyRef(key).hashHi, key, 0, key.length) !== undefined,
   });
-  const settings = new ClusterSettings(executor, recordSync);
+  const settings = new ClusterSettings(executor, recordSync, cacheLevelOf);
   settings.observe(NOTIFY_SETTING, (flags) => {
     coordinator.events = eventSinkOf(flags, background.pubsub);
   });

@@ -35,7 +35,7 @@ export async function checkEviction(source: Source, cluster: Cluster): Promise<F
       subject: 'maxmemory-policy',
       message: `the source evicts keys (${showName(policy)}${count}), but a full cluster refuses writes`,
       remedy: isVolatile
-        ? `name the prefixes whose least recently used keys it may evict, with or without a TTL: ${command}`
+        ? `name the prefixes whose least recently used keys it may evict, and append ,volatile to a pattern to spare keys without a TTL: ${command}`
         : `let it evict the least recently used keys: ${command}`,
     },
   ];

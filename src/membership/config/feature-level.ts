@@ -56,6 +56,8 @@ export const LARGE_TRANSACTIONS_LEVEL = 8;
 export const EARLY_EXPIRY_LEVEL = 9;
 /** Members collect tombstones without an absent one, and expire keys in moving slots. An older release would drop its mark. */
 export const ABSENCE_LEVEL = 9;
+/** A pattern of `cache-keys` may have options. An older release would take the whole setting for empty. */
+export const CACHE_OPTIONS_LEVEL = 9;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = ABSENCE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

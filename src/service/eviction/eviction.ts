@@ -1,10 +1,11 @@
 /**
- * Evicts keys of the declared cache while this node's live data exceeds its capacity (`src/docs/eviction.md`). Without a declaration, it
- * does nothing.
+ * Evicts keys of the declared cache while this node's live data exceeds its capacity, or a pattern exceeds its size
+ * (`src/docs/eviction.md`). Without a declaration, it does nothing.
  */
 import { latin1 } from '../../base/bytes.js';
 import { EVICTION_COUNTERS, newCounters } from '../../base/counters.js';
 import { messageOf } from '../../base/errors.js';
+import { type KeyRange, prefixRange } from '../../base/key-range.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
@@ -14,10 +15,12 @@ import type { Resource } from '../../storage/space.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
 import type { ClusterSettings } from '../system/cluster-settings.js';
 import { CACHE_KEYS_SETTING, CacheKeys } from './cache-keys.js';
+import { CacheSizes } from './cache-sizes.js';
 import { Candidates } from './candidates.js';
 import { Capacity } from './capacity.js';
 import { Deletes, type Outcome } from './deletes.js';
-import { type Footprint, type GaugeParts, Gauges } from './gauges.js';
+import { type GaugeParts, Gauges, type Measure } from './gauges.js';
+import { type Excess, excessOf, type Limit } from './limit.js';
 import { Recency, type UsedKey } from './recency.js';
 import { type Victim, Victims } from './victims.js';
 
@@ -25,8 +28,9 @@ import { type Victim, Victims } from './victims.js';
 const WARM_UP_MS = 5000;
 /** A tombstone is collected within about this many grace periods. */
 const GRACE_PERIODS = 1.5;
-/** With this much more than its capacity, a node no longer gives way to requests. It warns if that lasts. */
-const BEHIND_SHARE = 0.02;
+/** From this share of its size on, a pattern counts as full. */
+const FULL_SHARE = 0.95;
+/** A node warns if a large excess lasts this long. */
 const BEHIND_MS = 10_000;
 /** Rounds grow while they take less than this share of the request timeout. Longer ones would make the clients' requests time out. */
 const ROUND = { keysMin: 128, keysMax: 1024, timeoutShare: 1 / 4 };
@@ -46,13 +50,20 @@ interface Cache {
   readonly keys: CacheKeys;
   readonly sinceMs: number;
   readonly capacities: Readonly<Record<Resource, Capacity>>;
-  readonly candidates: Candidates;
-  queue: UsedKey[];
+  readonly limits: readonly Limit[];
 }
 
-interface Excess {
-  readonly isLarge: boolean;
-  readonly shareOf: (data: Footprint) => number;
+/** A limit's part of a run. Cycles and searches count from its last eviction. */
+interface Effort {
+  readonly limit: Limit;
+  cycles: number;
+  searches: number;
+  steppedAtMs: number;
+}
+
+/** The first cycle may only complete the sample. */
+function isExhausted({ limit, cycles, searches }: Effort): boolean {
+  return limit.queue.length === 0 && (cycles >= 2 || searches >= SEARCHES_MAX);
 }
 
 export class Eviction {
@@ -62,11 +73,14 @@ export class Eviction {
   readonly #counters = newCounters(EVICTION_COUNTERS);
   readonly #gauges: Gauges;
   readonly #victims: Victims;
+  readonly #sizes: CacheSizes;
   #cache: Cache | undefined;
   #state: 'idle' | 'evicting' | 'behind' | 'paused' = 'idle';
-  #resource: Resource | undefined;
+  #resource: Limit['resource'] | undefined;
   #keptUpAtMs = 0;
   #isRunning = false;
+  /** The last run has left no excess, so the next need not wait for a tick. */
+  #mayWake = false;
   #roundKeys = ROUND.keysMin;
 
   constructor(options: EvictionOptions) {
@@ -74,6 +88,7 @@ export class Eviction {
     this.#gauges = new Gauges(options);
     this.#victims = new Victims(options);
     this.deletes = new Deletes(options);
+    this.#sizes = new CacheSizes(options, () => this.#wake());
     this.recency = new Recency({ ...options, links: () => options.peers.links() });
     options.settings.observe(CACHE_KEYS_SETTING, (text) => this.#declare(CacheKeys.of(text)));
   }
@@ -81,12 +96,27 @@ export class Eviction {
   onTick(nowMs: number): void {
     const cache = this.#cache;
     if (cache === undefined) return;
-    const { clock, log } = this.#options;
     this.recency.onTick(nowMs);
     this.#gauges.onTick();
+    this.#sizes.onTick();
     if (nowMs < cache.sinceMs + WARM_UP_MS || !this.#canMeasure()) return;
     this.#adjust(cache, nowMs);
-    if (this.#isRunning || this.#state === 'idle') return;
+    if (this.#state === 'idle') this.#mayWake = true;
+    else this.#start();
+  }
+
+  /** A small cache can outgrow its size by far within one tick. */
+  #wake(): void {
+    if (!this.#mayWake) return;
+    this.#mayWake = false;
+    this.#options.clock.defer(() => this.#start());
+  }
+
+  #start(): void {
+    const { clock, log } = this.#options;
+    const cache = this.#cache;
+    if (this.#isRunning || cache === undefined || clock.monotonicMs() < cache.sinceMs + WARM_UP_MS) return;
+    this.#mayWake = false;
     this.#isRunning = true;
     this.#run(cache)
       .catch((error) => {
@@ -100,25 +130,48 @@ export class Eviction {
 
   status(): NodeStatus['eviction'] {
     const state = this.#cache === undefined ? 'off' : this.#state;
-    return { state, resource: this.#resource ?? '', ...this.#counters };
+    return { state, resource: this.#resource ?? '', sizes: this.#sizes.status(), ...this.#counters };
   }
 
   #declare(keys: CacheKeys): void {
-    const { clock, random, graceMs, memory } = this.#options;
+    const { clock, graceMs, memory } = this.#options;
     this.recency.follow(keys);
+    this.#sizes.follow(keys.sized);
     this.#cache = undefined;
     this.#state = 'idle';
     this.#resource = undefined;
     memory.isEvicting = false;
     if (keys.ranges.length === 0) return;
     const periodMs = graceMs * GRACE_PERIODS;
+    const capacities = { memory: new Capacity(periodMs), disk: new Capacity(periodMs) };
     this.#cache = {
       keys,
       sinceMs: clock.monotonicMs(),
-      capacities: { memory: new Capacity(periodMs), disk: new Capacity(periodMs) },
-      candidates: new Candidates(this.#options, this.recency, keys.ranges, random.next()),
-      queue: [],
+      capacities,
+      limits: this.#limitsOf(keys, capacities),
     };
+  }
+
+  #limitsOf(keys: CacheKeys, capacities: Cache['capacities']): Limit[] {
+    const options = this.#options;
+    const limitOf = (resource: Limit['resource'], ranges: readonly KeyRange[], read: Limit['read']) => {
+      const candidates = new Candidates(options, this.recency, keys, ranges, options.random.next());
+      return { resource, read, candidates, queue: [] };
+    };
+    const ofNode = (resource: Resource) =>
+      limitOf(resource, keys.ranges, () => {
+        const { limit } = capacities[resource];
+        if (limit === Infinity) return undefined;
+        const gauge = this.#gauges.read().find((one) => one.resource === resource);
+        return gauge && { ...gauge, limit, toFree: gauge.size - limit };
+      });
+    const sizes = keys.sized.map((pattern) =>
+      limitOf('size', [prefixRange(pattern.from)], () => ({
+        ...this.#sizes.fillOf(pattern),
+        sizeOf: ({ bytes }) => bytes,
+      })),
+    );
+    return [ofNode('memory'), ofNode('disk'), ...sizes];
   }
 
   /** The counts of records and tombstones come from the Merkle trees, which are rebuilt after a crash. */
@@ -134,11 +187,16 @@ export class Eviction {
     const canCollect = pressed.length === 0 || this.#canCollect();
     for (const gauge of gauges)
       cache.capacities[gauge.resource].update(gauge, canCollect, HEARTBEAT_INTERVAL_MS);
-    if (this.#excess(cache, gauges)?.isLarge !== true) this.#keptUpAtMs = nowMs;
-    this.#resource = pressed[0]?.resource;
-    if (pressed.length === 0) this.#state = 'idle';
+    const behind = cache.limits.find((limit) => excessOf(limit)?.isLarge);
+    if (behind === undefined) this.#keptUpAtMs = nowMs;
+    const isFull = cache.keys.sized.some(
+      (one) => this.#sizes.fillOf(one).size >= one.limitBytes * FULL_SHARE,
+    );
+    this.#resource = pressed[0]?.resource ?? (isFull ? 'size' : undefined);
+    if (this.#resource === undefined) this.#state = 'idle';
     else if (!canCollect && pressed.some(({ needsCollection }) => needsCollection)) this.#state = 'paused';
     else this.#state = nowMs - this.#keptUpAtMs > BEHIND_MS ? 'behind' : 'evicting';
+    if (this.#state === 'behind') this.#resource = behind?.resource;
     this.#options.memory.isEvicting = this.#state === 'evicting' && this.#resource === 'memory';
   }
 
@@ -151,64 +209,66 @@ export class Eviction {
     });
   }
 
-  #excess({ capacities }: Cache, gauges = this.#gauges.read()): Excess | undefined {
-    const over = gauges
-      .map(({ resource, size, sizeOf }) => ({ size, sizeOf, limit: capacities[resource].limit }))
-      .filter(({ size, limit }) => size > limit);
-    if (over.length === 0) return undefined;
-    return {
-      isLarge: over.some(({ size, limit }) => size > limit * (1 + BEHIND_SHARE)),
-      shareOf: (data) => Math.min(...over.map(({ size, sizeOf, limit }) => sizeOf(data) / (size - limit))),
-    };
-  }
-
-  /**
-   * Measures before each step, so that the evictions of the other replicas count too. On a busy node, each wait takes as long as a client's
-   * whole pipeline. A node that is behind therefore takes large steps, searches during its rounds, and does not wait for its turn.
-   */
+  /** Measures before each step, so that the evictions of the other replicas count too. The exceeded limits take turns. */
   async #run(cache: Cache): Promise<void> {
-    const { scheduler, committer, clock } = this.#options;
-    const counters = this.#counters;
-    // Both count from the last eviction. The first cycle may only complete the sample.
-    let [cycles, searches] = [0, 0];
-    while (cache.queue.length > 0 || (cycles < 2 && searches < SEARCHES_MAX)) {
+    const { committer, clock } = this.#options;
+    const efforts = cache.limits.map((limit): Effort => ({ limit, cycles: 0, searches: 0, steppedAtMs: 0 }));
+    for (;;) {
       await committer.whenCommitted();
-      const excess = cache === this.#cache && this.#canMeasure() ? this.#excess(cache) : undefined;
-      if (excess?.isLarge !== true) this.#keptUpAtMs = clock.monotonicMs();
-      if (excess === undefined) return;
-      const before = { ...counters };
-      const keys = excess.isLarge ? this.#roundKeys : ROUND.keysMin;
-      const victims = await this.#victims.take(cache.queue, keys, excess.shareOf);
-      const round = this.#round(victims);
-      const isSearchDue = cache.queue.length === 0 && (victims.length === 0 || excess.isLarge);
-      const search = isSearchDue ? this.#search(cache, keys * SEARCHED_PER_VICTIM) : 0;
-      await Promise.allSettled([round, search]);
-      await round;
-      cycles += await search;
-      searches += Number(isSearchDue);
-      const written = counters.evicted - before.evicted;
-      if (written > 0) [cycles, searches] = [0, 0];
-      else if (counters.failed > before.failed) return;
-      if (excess.isLarge && written > 0) continue;
-      await scheduler.turn(
-        'eviction',
-        excess.isLarge ? {} : { read: counters.examined - before.examined, written },
-      );
+      if (cache !== this.#cache || !this.#canMeasure()) return;
+      const excesses = efforts.map(({ limit }) => excessOf(limit));
+      if (!excesses.some((excess) => excess?.isLarge)) this.#keptUpAtMs = clock.monotonicMs();
+      this.#mayWake = excesses.every((excess) => excess === undefined);
+      // Another limit may keep the run going for good.
+      for (const effort of efforts)
+        if (isExhausted(effort) && clock.monotonicMs() > effort.steppedAtMs + HEARTBEAT_INTERVAL_MS)
+          effort.cycles = effort.searches = 0;
+      const at = efforts.findIndex((effort, i) => excesses[i] !== undefined && !isExhausted(effort));
+      if (at < 0 || !(await this.#step(efforts[at]!, excesses[at]!))) return;
+      efforts[at]!.steppedAtMs = clock.monotonicMs();
+      efforts.push(...efforts.splice(at, 1));
     }
   }
 
+  /**
+   * On a busy node, each wait takes as long as a client's whole pipeline. A node that is behind therefore takes large steps, searches during
+   * its rounds, and does not wait for its turn.
+   * @returns false if the deletes have failed.
+   */
+  async #step(effort: Effort, excess: Excess): Promise<boolean> {
+    const { limit } = effort;
+    const counters = this.#counters;
+    const before = { ...counters };
+    const keys = excess.isLarge ? this.#roundKeys : ROUND.keysMin;
+    const victims = await this.#victims.take(limit.queue, keys, excess.shareOf);
+    const round = this.#round(victims);
+    const isSearchDue = limit.queue.length === 0 && (victims.length === 0 || excess.isLarge);
+    const search = isSearchDue ? this.#search(limit, keys * SEARCHED_PER_VICTIM, excess.measure) : 0;
+    await Promise.allSettled([round, search]);
+    await round;
+    effort.cycles += await search;
+    effort.searches += Number(isSearchDue);
+    const written = counters.evicted - before.evicted;
+    if (written > 0) effort.cycles = effort.searches = 0;
+    else if (counters.failed > before.failed) return false;
+    if (excess.isLarge && written > 0) return true;
+    const work = excess.isLarge ? {} : { read: counters.examined - before.examined, written };
+    await this.#options.scheduler.turn('eviction', work);
+    return true;
+  }
+
   /** Refills the queue. @returns the search's progress. */
-  async #search(cache: Cache, keys: number): Promise<number> {
-    const { candidates, keysRead, progress } = await cache.candidates.search(keys);
+  async #search(limit: Limit, keys: number, measure: Measure): Promise<number> {
+    const { candidates, keysRead, progress } = await limit.candidates.search(keys, measure);
     this.#counters.examined += keysRead;
-    this.#enqueue(cache, candidates);
+    this.#enqueue(limit, candidates);
     return progress;
   }
 
   /** A node starts with the keys whose first replica it is, so replicas that have found the same candidates take different ones. */
-  #enqueue(cache: Cache, candidates: readonly UsedKey[]): void {
+  #enqueue(limit: Limit, candidates: readonly UsedKey[]): void {
     const { placement } = this.#options.coordinator;
-    cache.queue = candidates
+    limit.queue = candidates
       .map(({ key, usedAtMs }) => {
         const rank = placement.owners(slotOf(key.hashHi)).findIndex(({ isSelf }) => isSelf);
         return { key, usedAtMs, rank };
@@ -225,7 +285,7 @@ export class Eviction {
     if (victims.length === 0) return;
     const { settings, coordinator, clock } = this.#options;
     const [unused] = await Promise.all([this.recency.stillUnused(victims), settings.load()]);
-    const declared = unused.filter(({ key }) => this.#cache?.keys.has(key));
+    const declared = unused.filter(({ key, expiryMs }) => this.#cache?.keys.mayEvict(key, expiryMs));
     this.#counters.spared += victims.length - declared.length;
     const startMs = clock.monotonicMs();
     await this.deletes.run(declared, (victim, outcome) => this.#count(victim, outcome));

@@ -26,7 +26,7 @@ const STUB_BYTES = 56;
 const MEAN_KEYS = 10_000;
 
 export interface GaugeParts
-  extends Parts<'engine' | 'trees' | 'promises' | 'pages' | 'space' | 'orderedKeys'> {
+  extends Parts<'engine' | 'trees' | 'promises' | 'pages' | 'space' | 'orderedKeys' | 'dueIndex'> {
   readonly hints: Hints;
   readonly memory: MemoryMonitor;
   readonly diskWatch: DiskWatch;
@@ -38,12 +38,19 @@ export interface Footprint {
   /** Records and pages. */
   readonly entries: number;
   readonly bytes: number;
+  /** The memory of keys with a TTL in the due index, which holds their names. */
+  readonly dueBytes: number;
 }
 
-export interface Gauge extends Reading {
-  readonly resource: Resource;
-  /** Converts to the unit of `size`. */
+/** How a limit counts data. */
+export interface Measure {
   readonly sizeOf: (data: Footprint) => number;
+  /** All keys count alike. */
+  readonly countsKeys?: boolean;
+}
+
+export interface Gauge extends Reading, Measure {
+  readonly resource: Resource;
 }
 
 export class Gauges {
@@ -77,8 +84,8 @@ export class Gauges {
     const holdsValues = engine.heapBytes !== undefined;
     if (!holdsValues && (engine.indexedPages === undefined || !memory.hasLimit)) return undefined;
     const share = Math.min(...this.#memoryShares);
-    const sizeOf = ({ entries, bytes }: Footprint) =>
-      holdsValues ? entries * HEAP_ENTRY_BYTES + bytes : entries * INDEX_BYTES;
+    const sizeOf = ({ entries, bytes, dueBytes }: Footprint) =>
+      dueBytes + (holdsValues ? entries * HEAP_ENTRY_BYTES + bytes : entries * INDEX_BYTES);
     return {
       resource: 'memory',
       pressure: this.#pressure('memory', share >= MEMORY.near, share >= MEMORY.over),
@@ -102,6 +109,7 @@ export class Gauges {
       size: sizeOf(live),
       sizeMin: use === undefined ? KEYS_MIN : disk.reserveBytes * DISK.dataMin,
       needsCollection: false,
+      countsKeys: use === undefined,
       sizeOf,
     };
   }
@@ -113,7 +121,7 @@ export class Gauges {
 
   /** What the engine holds, less everything that will go by itself. */
   #liveData(): Footprint {
-    const { engine, trees, promises, hints, pages, orderedKeys } = this.#parts;
+    const { engine, trees, promises, hints, pages, orderedKeys, dueIndex } = this.#parts;
     let [records, tombstones, unsweptBytes] = [0, 0, 0];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       records += trees.recordsIn(slot);
@@ -130,6 +138,7 @@ export class Gauges {
       entries:
         records - tombstones + Math.max(0, (engine.indexedPages ?? 0) - unsweptBytes / TYPICAL_PAGE_BYTES),
       bytes: storedBytes - journalBytes - stubBytes - unsweptBytes,
+      dueBytes: dueIndex.expiring.liveBytes,
     };
   }
 }

@@ -2,10 +2,10 @@
 import { isPaged } from '../../collections/collection.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
-import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import type { Version } from '../../version/version.js';
 import type { ClusterParts } from '../cluster/parts.js';
+import { footprintOf } from './footprints.js';
 import type { Footprint } from './gauges.js';
 import type { UsedKey } from './recency.js';
 
@@ -70,16 +70,8 @@ export class Victims {
     if (!isEvictable(found)) return undefined;
     const { value, version, expiryMs } = found;
     const pageBytes = isPaged(value) ? value.length : 0;
-    const entries = 1 + pageBytes / TYPICAL_PAGE_BYTES;
-    return {
-      key,
-      usedAtMs,
-      version,
-      expiryMs,
-      keys: 1,
-      entries,
-      bytes: key.length + store.length + pageBytes,
-    };
+    const footprint = footprintOf(key, key.length + store.length + pageBytes, pageBytes, expiryMs !== 0);
+    return { key, usedAtMs, version, expiryMs, ...footprint };
   }
 }
 

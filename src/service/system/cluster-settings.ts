@@ -32,8 +32,9 @@ export class ClusterSettings {
   readonly #sync: RecordSync;
   readonly #listeners: (() => void)[] = [];
 
-  constructor(executor: Executor, sync: RecordSync) {
-    this.#record = new SystemRecord(SETTINGS, executor, () => {
+  /** @param levelOf the feature level from which every member understands these settings. */
+  constructor(executor: Executor, sync: RecordSync, levelOf: (settings: Settings) => number) {
+    this.#record = new SystemRecord({ ...SETTINGS, levelOf }, executor, () => {
       for (const listener of this.#listeners) listener();
     });
     this.#sync = sync;

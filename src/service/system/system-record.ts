@@ -21,6 +21,8 @@ export interface RecordType<T> {
   readonly key: Uint8Array;
   /** The feature level from which the record may exist. */
   readonly level: number;
+  /** The feature level that a value needs, if that can be higher. */
+  levelOf?(value: T): number;
   /** The value while there is no record. */
   readonly initial: T;
   /** @throws KvError if the value exceeds a limit. */
@@ -101,8 +103,10 @@ export class SystemRecord<T> {
   }
 
   #encode(value: T): Uint8Array {
-    if (this.isAvailable) return this.type.encode(value);
-    const cause = `${this.type.name} need cluster feature level ${this.type.level}`;
+    const { type } = this;
+    const level = Math.max(type.level, type.levelOf?.(value) ?? 0);
+    if (this.#executor.coordinator.placement.featureLevel >= level) return type.encode(value);
+    const cause = `${level > type.level ? 'these ' : ''}${type.name} need cluster feature level ${level}`;
     throw definite('BAD_REQUEST', `${cause}; kvcli status shows which nodes hold it back`);
   }
 

@@ -27,6 +27,12 @@ t.test('a user needs write access to each pattern that makes more keys evictable
     ['%W~s:*', '', '0:%73:a*', true],
     ['~s:*', '1:* 0:t:*', '1:* 0:t:a* 0:s:*', true],
     ['~s:*', '1:*', '', true],
+    ['~s:*', '0:*,volatile', '0:*', false],
+    ['~s:*', '0:*,volatile', '0:*,volatile 0:t:*', false],
+    ['~s:*', '0:*', '0:*,size=1gb', false],
+    ['~s:*', '0:*,size=2gb', '0:*,size=2gb 0:t:*,size=1gb', false],
+    ['~s:*', '0:* 0:t:*,size=1gb', '0:*,size=1gb', false],
+    ['~s:*', '0:*,size=1gb', '0:*,volatile,size=2gb 0:t:* 0:s:*,size=1mb', true],
   ] as const) {
     await prepare(rules, before);
     t.matchStrict(await user.run(...declaring(after)), isAllowed ? /^\+OK/ : /^-NOPERM/, `${rules} ${after}`);

@@ -7,6 +7,8 @@ import { USERS_KEY } from '../../../src/base/system-keys.js';
 import { KeyRef } from '../../../src/ring/key-ref.js';
 import { CacheKeys } from '../../../src/service/eviction/cache-keys.js';
 import { Capacity, type Pressure } from '../../../src/service/eviction/capacity.js';
+import { LeafSample } from '../../../src/service/eviction/leaf-sample.js';
+import { SizeSketch } from '../../../src/service/eviction/size-sketch.js';
 import { STAMP_MS, UseSketch } from '../../../src/service/eviction/use-sketch.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
@@ -39,9 +41,57 @@ t.test('a declaration covers exactly its prefixes', async (t) => {
     '0:a?*',
     '0:%2*',
     '0:a,1:*',
+    '0:*,1:*',
+    '0:*,',
+    '0:*volatile',
+    '0:*,size=0',
+    '0:*,size=2',
+    '0:*,size=2 gb',
+    '0:*,size=1,5gb',
+    '0:*,size=1gb,size=2gb',
+    '0:*,size=1gb 0:*',
+    '0:* 0:tags:*,volatile',
     '0:* '.repeat(65),
   ])
     t.type(CacheKeys.parse(text), 'string', text.slice(0, 20));
+});
+
+t.test('a size has the units of Redis', async (t) => {
+  for (const [size, bytes] of Object.entries({
+    '2gb': 2 ** 31,
+    '2G': 2e9,
+    '1.5MiB': 1.5 * 2 ** 20,
+    70000: 70_000,
+  }))
+    t.equal(CacheKeys.of(`0:*,size=${size}`).sized[0]?.limitBytes, bytes, size);
+});
+
+t.test('a size sketch follows more keys than it holds', async (t) => {
+  const random = new SeededRandom(1);
+  const sketch = new SizeSketch();
+  const keys = Array.from({ length: 40_000 }, () => ({ hashHi: random.u32(), hashLo: random.u32() }));
+  for (const key of keys) sketch.set(key, 100, 0);
+  for (const key of keys.slice(0, 10_000)) sketch.delete(key);
+  for (const key of keys.slice(-4)) sketch.set(key, 500_000, 0);
+  t.ok(sketch.stepBytes > 100 && Math.abs(sketch.bytes / 5e6 - 1) < 0.02, `${sketch.bytes}`);
+});
+
+t.test('a leaf of large recent values yields candidates only if it holds most of the cache', async (t) => {
+  const sample = new LeafSample();
+  const large = { usedAtMs: 1000, cost: 1000 };
+  sample.add({ from: 'a', to: 'b' }, 0, Array(20).fill(large));
+  for (let i = 0; i < 70; i++) sample.add({ from: `b${i}:`, to: `b${i};` }, 0, [{ usedAtMs: i, cost: 1 }]);
+  sample.trim(0);
+  const keys = [large, { usedAtMs: 0, cost: 1 }];
+  t.strictSame(keys.map(sample.candidateTest(71)), [true, false]);
+  t.strictSame(keys.map(sample.candidateTest(50_000)), [false, true]);
+});
+
+t.test('options need feature level 9', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: 8 } });
+  const redis = await RespClient.connect(cluster, 'a');
+  const commands = ['1:*', '1:*,volatile', '1:*,size=1gb'].map((text) => `CONFIG SET cache-keys ${text}`);
+  t.matchStrict(await redis.lines(...commands), ['+OK', /level 9/, /level 9/]);
 });
 
 t.test('the capacity holds the size at which the pressure began, and shrinks within bounds', async (t) => {
@@ -98,4 +148,7 @@ t.test('only cache-keys declares a cache, and the policy describes the selected 
   await redis.run('SELECT', '1');
   t.matchStrict(await redis.lines(...policy), [/"allkeys-lru"/, /maxmemory_policy:allkeys-lru/, '+OK']);
   t.matchStrict(await redis.run('CONFIG', 'SET', 'maxmemory-policy', 'noeviction'), /^-ERR .* cache-keys/);
+  t.matchStrict(await redis.run('CONFIG', 'SET', 'maxmemory', '2gb'), /^-ERR .*size=2gb/);
+  await redis.run('CONFIG', 'SET', 'cache-keys', '1:*,volatile 1:page:*');
+  t.matchStrict(await redis.lines(...policy), [/"volatile-lru"/, /maxmemory_policy:volatile-lru/, /^-ERR/]);
 });

@@ -112,15 +112,23 @@ check(
 check(
   'a node that has not heard of a withdrawn declaration evicts nothing',
   (t) => replace(t, ClusterSettings.prototype, 'load', async () => {}),
-  async (t) => {
-    const cache = await fullCache(['a', 'b']);
-    replace(t, RecordSync.prototype, 'onTick', () => {});
-    replace(t, RecordSync.prototype, 'announce', async () => {});
-    await cache.declare('', 'b');
-    await overfill(cache);
-    return cache.missing(OLD);
-  },
+  (t) => lostAfterUnheard(t, ''),
 );
+
+check(
+  'a node that has not heard of `volatile` spares keys without a TTL',
+  (t) => replace(t, CacheKeys.prototype, 'mayEvict', CacheKeys.prototype.has),
+  (t) => lostAfterUnheard(t, '0:c:*,volatile'),
+);
+
+async function lostAfterUnheard(t: Test, patterns: string): Promise<string[]> {
+  const cache = await fullCache(['a', 'b']);
+  replace(t, RecordSync.prototype, 'onTick', () => {});
+  replace(t, RecordSync.prototype, 'announce', async () => {});
+  await cache.declare(patterns, 'b');
+  await overfill(cache);
+  return cache.missing(OLD);
+}
 
 check(
   'a key that a transaction has locked survives',

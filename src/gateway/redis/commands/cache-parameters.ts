@@ -2,7 +2,7 @@
 import { latin1 } from '../../../base/bytes.js';
 import type { KvError } from '../../../base/errors.js';
 import type { CallerAccess } from '../../../service/access/caller-access.js';
-import { CACHE_KEYS_SETTING, CacheKeys } from '../../../service/eviction/cache-keys.js';
+import { CACHE_KEYS_SETTING, CacheKeys, TEXT_BYTES_MAX } from '../../../service/eviction/cache-keys.js';
 import type { RedisHost } from '../host.js';
 
 export const CACHE_KEYS = {
@@ -10,10 +10,9 @@ export const CACHE_KEYS = {
   read: ({ service }: RedisHost) => service.settings.get(CACHE_KEYS_SETTING),
   change: {
     problem(value: Uint8Array) {
+      // Escapes make the stored text longer, and keep an error that quotes it printable.
       const text = latin1(value);
-      const given = CacheKeys.parse(text);
-      // Escapes make the stored text longer.
-      const stored = typeof given === 'string' ? given : CacheKeys.parse(CacheKeys.normalize(text));
+      const stored = CacheKeys.parse(text.length > TEXT_BYTES_MAX ? text : CacheKeys.normalize(text));
       return typeof stored === 'string' ? stored : undefined;
     },
     stored: (value: Uint8Array) => CacheKeys.normalize(latin1(value)),
@@ -28,11 +27,22 @@ export const CACHE_KEYS = {
   },
 };
 
+export const MAXMEMORY = {
+  name: 'maxmemory',
+  read: ({ memoryLimitBytes }: RedisHost) => String(memoryLimitBytes),
+  refusal:
+    "can't set immutable config; kvd --max-memory limits a node's memory, " +
+    'and CONFIG SET cache-keys "1:*,size=2gb" makes database 1 a cache of that size',
+};
+
 /** Job queues warn of any policy but `noeviction`, so a cache in another database, or under a prefix, does not change it. */
 export const MAXMEMORY_POLICY = {
   name: 'maxmemory-policy',
-  read: (host: RedisHost, database: number) =>
-    CacheKeys.of(CACHE_KEYS.read(host)).hasAllOf(database) ? 'allkeys-lru' : 'noeviction',
+  read(host: RedisHost, database: number) {
+    const pattern = CacheKeys.of(CACHE_KEYS.read(host)).patternOf(database);
+    if (pattern === undefined) return 'noeviction';
+    return pattern.isVolatile ? 'volatile-lru' : 'allkeys-lru';
+  },
   refusal:
     'the policy follows from cache-keys, which names the databases or prefixes that may be evicted; ' +
     'for example, use CONFIG SET cache-keys "1:* 0:page:*"',

@@ -13,7 +13,7 @@ import type { RuntimeConfig } from '../../../service/runtime-config.js';
 import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
 import { parseInteger } from '../arguments.js';
 import type { RedisHost } from '../host.js';
-import { CACHE_KEYS, MAXMEMORY_POLICY } from './cache-parameters.js';
+import { CACHE_KEYS, MAXMEMORY, MAXMEMORY_POLICY } from './cache-parameters.js';
 import { isOnDisk } from './info.js';
 
 const INT64_MAX_TEXT = '9223372036854775807';
@@ -42,7 +42,7 @@ export const PARAMETERS: readonly Parameter[] = [
   fixed('port', (host) => splitAt(host.address()).port),
   fixed('databases', () => String(DATABASE_COUNT)),
   fixed('maxclients', ({ connectionLimit }) => String(connectionLimit.max)),
-  fixed('maxmemory', ({ memoryLimitBytes }) => String(memoryLimitBytes)),
+  MAXMEMORY,
   MAXMEMORY_POLICY,
   CACHE_KEYS,
   fixed('timeout', () => '0'),

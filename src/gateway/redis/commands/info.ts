@@ -163,6 +163,13 @@ function memoryFields({ host, database, status }: InfoInput): Field[] {
     ['maxmemory_human', humanBytes(host.memoryLimitBytes)],
     ['maxmemory_policy', MAXMEMORY_POLICY.read(host, database)],
     ['cache_keys', CACHE_KEYS.read(host)],
+    ...(status.eviction?.sizes ?? []).map(
+      ({ pattern = '', usedBytes, limitBytes, isMeasuring }, i): Field => [
+        `cache_size${i}`,
+        // Clients split the fields at `=`.
+        `pattern=${pattern.replaceAll('=', '%3d')},used=${usedBytes},limit=${limitBytes},measuring=${Number(isMeasuring)}`,
+      ],
+    ),
     ['eviction_state', status.eviction?.state ?? 'off'],
     ['record_cache_limit_bytes', status.memory?.cacheLimitBytes ?? host.cacheBytes],
     ['record_cache_records', status.storage?.cacheRecords ?? 0],

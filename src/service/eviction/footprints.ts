@@ -1,0 +1,68 @@
+/** What keys occupy on this node. The indexes in memory usually tell, so that few records are read. */
+import { latin1 } from '../../base/bytes.js';
+import type { Parts } from '../../replication/replica/local-parts.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import { slotOf } from '../../ring/slot.js';
+import { dueBytesOf } from '../../storage/due-table.js';
+import { engineKey } from '../../storage/keyspace.js';
+import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
+import { type KeySize, readHeads, sizeOf, usageOf } from '../space/key-sizes.js';
+import type { CacheKeys } from './cache-keys.js';
+import type { Footprint, Measure } from './gauges.js';
+
+export type FootprintParts = Parts<'engine' | 'store' | 'pages' | 'dueIndex' | 'clock'>;
+
+/** @param bytes including `pageBytes`. */
+export function footprintOf(key: KeyRef, bytes: number, pageBytes: number, hasTtl: boolean): Footprint {
+  const dueBytes = hasTtl ? dueBytesOf(1, key.length) : 0;
+  return { keys: 1, entries: 1 + pageBytes / TYPICAL_PAGE_BYTES, bytes, dueBytes };
+}
+
+/** The key's size on the disk, if the engine's index has all of it. */
+export function indexedBytesOf({ store, pages }: FootprintParts, key: KeyRef): number | undefined {
+  if (pages.slots.has(slotOf(key.hashHi))) return undefined;
+  return store.diskBytesOf(key.hashHi, key.bytes, key.start, key.length) || undefined;
+}
+
+interface Usage extends Pick<KeySize, 'isPaged' | 'expiryMs'> {
+  readonly bytes: number;
+}
+
+/** Reads the starts of the committed records. Omits keys without a value. */
+export async function readSizes(parts: FootprintParts, keys: readonly KeyRef[]): Promise<Map<KeyRef, Usage>> {
+  const byName = new Map(keys.map((key) => [latin1(key.key()), key]));
+  const engineKeys = keys.map((key) => engineKey(slotOf(key.hashHi), key.key()));
+  const sizes = new Map<KeyRef, Usage>();
+  for await (const heads of readHeads(parts, engineKeys))
+    for (const head of heads) {
+      const size = sizeOf(head, parts.clock.wallMs());
+      if (size === undefined) continue;
+      const key = byName.get(latin1(size.key));
+      if (key !== undefined)
+        sizes.set(key, { bytes: usageOf(size), isPaged: size.isPaged, expiryMs: size.expiryMs });
+    }
+  return sizes;
+}
+
+/** What evicting each of these keys of the cache would free. Omits those that the declaration spares. */
+export async function costsOf(
+  parts: FootprintParts,
+  cache: CacheKeys,
+  measure: Measure,
+  keys: readonly KeyRef[],
+): Promise<Map<KeyRef, number>> {
+  const costs = new Map<KeyRef, number>();
+  const unknown: KeyRef[] = [];
+  for (const key of keys) {
+    const hasTtl = parts.dueIndex.expiring.has(key);
+    const isEvictable = cache.mayEvict(key, 0) || hasTtl;
+    if (isEvictable === false) continue;
+    const bytes = measure.countsKeys ? 0 : indexedBytesOf(parts, key);
+    if (isEvictable === undefined || bytes === undefined) unknown.push(key);
+    else costs.set(key, measure.sizeOf(footprintOf(key, bytes, 0, hasTtl === true)));
+  }
+  for (const [key, { bytes, isPaged, expiryMs }] of await readSizes(parts, unknown))
+    if (cache.mayEvict(key, expiryMs))
+      costs.set(key, measure.sizeOf(footprintOf(key, bytes, isPaged ? bytes : 0, expiryMs !== 0)));
+  return costs;
+}
