@@ -1,6 +1,9 @@
 /** The state of a node's storage and clock, and its reach, as the flags of its PING and PONG. Older versions ignore the flags that they do not know. */
+
+import { CACHE_PACE_LEVEL } from '../membership/config/feature-level.js';
 import { FULL_REACH, MAJORITY_REACH, NO_REACH, type Reach } from '../membership/reach.js';
 import type { ClockVerdict } from '../membership/time/cluster-time.js';
+import { encodeNotice } from '../storage/eviction-notice.js';
 import type { Resource } from '../storage/space.js';
 import {
   FLAG_CLOCK_RIGHT,
@@ -21,6 +24,11 @@ export function heartbeatFlags({ replica, offeredReach, clock }: LinkNode): numb
   const space = shortage === undefined ? 0 : shortage === 'disk' ? FLAG_NO_DISK : FLAG_NO_MEMORY;
   const serving = replica.isServing ? 0 : FLAG_NOT_SERVING;
   return serving | space | REACH_FLAGS[offeredReach()] | CLOCK_FLAGS[clock.verdict() ?? 'unknown'];
+}
+
+export function evictionField(node: LinkNode): number {
+  const field = encodeNotice(node.replica.space.eviction);
+  return field !== 0 && node.featureLevel() >= CACHE_PACE_LEVEL ? field : 0;
 }
 
 export function clockVerdictIn(flags: number): ClockVerdict | undefined {

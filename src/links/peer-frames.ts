@@ -58,7 +58,7 @@ import {
   readHaveTimeField,
   writePing,
 } from '../wire/replica-messages.js';
-import { heartbeatFlags } from './heartbeat-flags.js';
+import { evictionField, heartbeatFlags } from './heartbeat-flags.js';
 import type { LinkContext, LinkNode } from './link-context.js';
 import type { PendingRpcs } from './pending-rpcs.js';
 import { type LinkClient, readReply } from './reply-frames.js';
@@ -242,7 +242,8 @@ function onReply(link: FrameLink, context: LinkNode, frame: Frame): void {
 }
 
 function onPing<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): void {
-  if (frame.bodyLength !== PING_BYTES) return refuseMalformed(link, frame);
+  if (frame.bodyLength !== PING_BYTES && frame.bodyLength !== PING_BYTES + 1)
+    return refuseMalformed(link, frame);
   const { hybridClock, clock } = context;
   hybridClock.observe(readClockField(frame));
   const epoch = readEpochField(frame);
@@ -251,7 +252,16 @@ function onPing<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Fr
   link.onPing(frame);
   if ((frame.flags & FLAG_UNANSWERED) !== 0) return;
   const flags = heartbeatFlags(context);
-  writePing(link.outbox, frame.id, hybridClock.current(), context.epoch(), clock.ownWallMs(), true, flags);
+  writePing(
+    link.outbox,
+    frame.id,
+    hybridClock.current(),
+    context.epoch(),
+    clock.ownWallMs(),
+    true,
+    flags,
+    evictionField(context),
+  );
 }
 
 function onError(link: FrameLink, context: LinkNode, frame: Frame): void {

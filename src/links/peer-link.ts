@@ -26,6 +26,7 @@ import type { Timer } from '../ports/clock.js';
 import { type Connection, LOOKUP_MS_MAX } from '../ports/network.js';
 import type { ReplicaPeer } from '../replication/peer.js';
 import { ReplyTimes } from '../replication/reply-times.js';
+import { decodeNotice, NO_EVICTION } from '../storage/eviction-notice.js';
 import type { Resource } from '../storage/space.js';
 import { type Body, decodeBody, writeBody } from '../wire/body.js';
 import { readError } from '../wire/error-message.js';
@@ -36,11 +37,16 @@ import { LINK_FIELDS, PEER_HELLO } from '../wire/handshake-messages.js';
 import { ERROR, FLAG_NOT_SERVING, FLAG_UNANSWERED, HELLO, PONG, WELCOME } from '../wire/message-type.js';
 import type { Outbox } from '../wire/outbox.js';
 import type { PeerRpc } from '../wire/peer-rpc.js';
-import { readHashesAhead, readPingWallField, writePing } from '../wire/replica-messages.js';
+import {
+  readHashesAhead,
+  readPingEvictionField,
+  readPingWallField,
+  writePing,
+} from '../wire/replica-messages.js';
 import { parse } from '../wire/schema.js';
 import { DiallerLogin } from './dialler-login.js';
 import { COMPARES, READS_REPLACED } from './features.js';
-import { clockVerdictIn, heartbeatFlags, reachIn, shortageIn } from './heartbeat-flags.js';
+import { clockVerdictIn, evictionField, heartbeatFlags, reachIn, shortageIn } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import { dispatchPeerFrame } from './peer-frames.js';
 import { notConnected, PendingRpcs } from './pending-rpcs.js';
@@ -115,6 +121,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   latencyMs = 1;
   canCompare = false;
   shortage: Resource | undefined;
+  eviction = NO_EVICTION;
   /** From the peer's last heartbeat on this connection. */
   offeredReach: Reach = NO_REACH;
   /** The feature levels that the peer advertised in its last handshake. */
@@ -344,6 +351,9 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     const [wallMs, verdict] = [readPingWallField(frame), clockVerdictIn(frame.flags)];
     if (this.#peerClock.onHeartbeat(wallMs, verdict, frame.type === PONG, clock.monotonicMs())) clock.check();
     this.shortage = shortageIn(frame.flags);
+    const { pace } = this.eviction;
+    this.eviction = decodeNotice(readPingEvictionField(frame));
+    if (this.eviction.pace !== pace) this.#context.coordinator.admission.cache.refresh();
     this.offeredReach = reachIn(frame.flags);
     this.onServing((frame.flags & FLAG_NOT_SERVING) === 0);
   }
@@ -445,6 +455,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#attempts = 0;
     this.#isServing = true;
     this.shortage = undefined;
+    this.eviction = NO_EVICTION;
     this.offeredReach = NO_REACH;
     this.#liveness = 'alive';
     this.#lastProblem = '';
@@ -486,7 +497,16 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     }
     const { hybridClock, clock } = this.#context;
     const flags = heartbeatFlags(this.#context) | (expectsPong ? 0 : FLAG_UNANSWERED);
-    writePing(this.outbox, 0, hybridClock.current(), this.#context.epoch(), clock.ownWallMs(), false, flags);
+    writePing(
+      this.outbox,
+      0,
+      hybridClock.current(),
+      this.#context.epoch(),
+      clock.ownWallMs(),
+      false,
+      flags,
+      evictionField(this.#context),
+    );
   }
 
   #onLivenessChanged(): void {

@@ -4,6 +4,7 @@ import { FLOAT_ZERO } from '../base/float-zero.js';
 import type { ReplicaPeer } from '../replication/peer.js';
 import type { Replica } from '../replication/replica/replica.js';
 import { ReplyTimes } from '../replication/reply-times.js';
+import type { EvictionNotice } from '../storage/eviction-notice.js';
 import type { Resource } from '../storage/space.js';
 import type { Outbox } from '../wire/outbox.js';
 
@@ -33,6 +34,10 @@ export class SelfPeer implements ReplicaPeer {
 
   get shortage(): Resource | undefined {
     return this.#replica.space.shortage;
+  }
+
+  get eviction(): EvictionNotice {
+    return this.#replica.space.eviction;
   }
 
   get outbox(): Outbox {

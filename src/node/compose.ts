@@ -153,7 +153,10 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   recovery.attach(coordinator, replica);
   const state: ClusterState = new ClusterState(storage.identity, storage.notes, log, node.onConfigChange);
   const peers = new Peers();
-  space.onChange = () => peers.announce();
+  space.onChange = () => {
+    coordinator.admission.cache.refresh();
+    peers.announce();
+  };
   const { name } = options;
   const auth = new PeerAuth({
     crypto: ports.crypto,

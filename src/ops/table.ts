@@ -127,3 +127,14 @@ export function featureLevelFor(operation: Body): number {
   const nested = (arrayField(operation, 'operations') ?? []) as readonly Body[];
   return nested.reduce((level, each) => Math.max(level, featureLevelFor(each)), own);
 }
+
+/** They may add data. Whether a collection command does is part of its definition. */
+export const GROWING_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName>([
+  'set',
+  'setCollection',
+  'setLeased',
+  'increment',
+  'add',
+  'append',
+  'overwrite',
+]);

@@ -9,6 +9,7 @@ import { type Absence, isBehindIn, isExcusedIn } from '../membership/config/abse
 import { partOf } from '../membership/config/move.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import type { MemoryAccount, Requester } from '../scheduling/memory/account.js';
+import type { EvictionNotice } from '../storage/eviction-notice.js';
 import type { Resource } from '../storage/space.js';
 import type { Outbox } from '../wire/outbox.js';
 import type { PeerRpc, RpcPeer } from '../wire/peer-rpc.js';
@@ -26,6 +27,7 @@ export interface ReplicaPeer {
   readonly isSuspect: boolean;
   /** The resource that the replica is short of, as of its last heartbeat. It refuses growth meanwhile. */
   readonly shortage?: Resource | undefined;
+  readonly eviction?: EvictionNotice;
   /** Whether the replica supports REPLICA_COMPARE. */
   readonly canCompare: boolean;
   /** Buffers requests to the replica. Valid only while `isLive`, and unused for the local node. */

@@ -14,7 +14,7 @@ const REQUESTS_PER_TURN = 16;
 /** The most turns in one iteration of the event loop. */
 const TURNS_MAX = 128;
 /** Room can appear without the end of a request. A lane that has not moved for this long also gets a pass. */
-const CHECK_MS = 100;
+export const CHECK_MS = 100;
 
 export class Lane {
   readonly #line: AdmissionLine;

@@ -150,7 +150,7 @@ export class Service {
   /** The lanes in which clients wait for room. */
   get admission(): Pick<
     Admission,
-    'reads' | 'writes' | 'waitedMs' | 'waitMsMax' | 'admitCommand' | 'transactionProblem'
+    'reads' | 'writes' | 'cache' | 'waitedMs' | 'waitMsMax' | 'admitCommand' | 'transactionProblem'
   > {
     return this.#backend.executor.coordinator.admission;
   }

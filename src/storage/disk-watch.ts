@@ -30,6 +30,7 @@ export interface DiskStatus extends DiskSpace {
 export class DiskWatch {
   /** What merges could free at the last measurement; 0 if the engine cannot tell. */
   garbageBytes = 0;
+  onMeasured: () => void = () => {};
   readonly #options: DiskWatchOptions;
   #measured: DiskSpace | undefined;
   #reserve = 0;
@@ -100,6 +101,7 @@ export class DiskWatch {
     else if (level === 'enough' && !committer.isFailed)
       this.#setAside(disk, Math.max(this.#ballastBytes ?? 0, ballastOf(measured, this.#reserve)));
     engine.onRoom?.(roomOf(measured.freeBytes, this.#reserve));
+    this.onMeasured();
   }
 
   #report(): void {

@@ -77,7 +77,7 @@ export interface MemoryMonitorOptions {
   readonly committer: Pick<GroupCommitter, 'committedSeq'>;
   readonly trees: Pick<SlotTrees, 'recordsIn' | 'tombstonesIn'>;
   readonly dueIndex: DueIndex;
-  readonly space: Pick<Space, 'levelOf' | 'report'>;
+  readonly space: Pick<Space, 'levelOf' | 'report' | 'eviction'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly log: Log;
 }
@@ -263,11 +263,11 @@ export class MemoryMonitor {
   }
 
   #warn(isLow: boolean, use: MemoryUse): void {
-    const { log, limitBytes, clock } = this.#options;
+    const { log, limitBytes, clock, space } = this.#options;
     const now = clock.monotonicMs();
     if (isLow && !this.#isWarning && now >= this.#warnAtMs) {
       this.#warnAtMs = now + WARN_PAUSE_MS;
-      log.warn(`memory is running low; ${spaceAdvice('memory')}`, {
+      log.warn(`memory is running low; ${spaceAdvice('memory', space.eviction.outlook)}`, {
         ...use,
         limitBytes,
       });

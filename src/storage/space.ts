@@ -4,6 +4,13 @@
  */
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
+import {
+  type EvictionNotice,
+  type EvictionOutlook,
+  encodeNotice,
+  NO_EVICTION,
+  PACE,
+} from './eviction-notice.js';
 
 export type Resource = 'disk' | 'memory';
 
@@ -16,6 +23,8 @@ export type SpaceLevel = 'enough' | 'short' | 'exhausted';
 
 /** How long coordinators may take to learn of a shortage. */
 const NOTICE_MS = 500;
+/** Cache writes wait this long for eviction to end a shortage. After that, they are refused at once. */
+const STOP_MS = 5000;
 
 const ENLARGE: Readonly<Record<Resource, string>> = {
   disk: 'enlarge the disk',
@@ -23,28 +32,38 @@ const ENLARGE: Readonly<Record<Resource, string>> = {
 };
 
 /** During an outage, deletes may only add tombstones, and a new node gets no data. */
-export function spaceAdvice(resource: Resource): string {
-  return `${ENLARGE[resource]} or, if all members are up, delete keys or add a node`;
+export function spaceAdvice(resource: Resource, outlook?: EvictionOutlook): string {
+  if (outlook === 'working')
+    return `eviction has not made room yet: write more slowly, or ${ENLARGE[resource]}`;
+  const cause = outlook === 'exhausted' ? 'nothing is left to evict: ' : '';
+  return `${cause}${ENLARGE[resource]} or, if all members are up, delete keys or add a node`;
 }
 
 /**
  * The message of a NO_SPACE error.
  * @param absent a replica that is down, if the caller knows of one.
  */
-export function noSpaceMessage(node: string, resource: Resource, absent?: string): string {
+export function noSpaceMessage(
+  node: string,
+  resource: Resource,
+  absent?: string,
+  outlook?: EvictionOutlook,
+): string {
   const what = resource === 'disk' ? 'disk space' : 'memory';
   const problem = `node ${node} is out of ${what}`;
-  if (absent === undefined) return `${problem}; ${spaceAdvice(resource)}`;
+  if (absent === undefined) return `${problem}; ${spaceAdvice(resource, outlook)}`;
   return `${problem} while ${absent} is down; restart ${absent} or ${ENLARGE[resource]}; kvcli status shows any tombstones and hints that wait for it`;
 }
 
 export class Space {
   /** The resource that is short or exhausted. If both are, it is the disk, which refuses more. */
   shortage: Resource | undefined;
-  /** Called when {@link shortage} has changed. */
+  eviction = NO_EVICTION;
+  /** Called when {@link shortage} or {@link eviction} has changed. */
   onChange: () => void = () => {};
   readonly #levels: Record<Resource, SpaceLevel> = { disk: 'enough', memory: 'enough' };
   #shortSinceMs = 0;
+  #reported = NO_EVICTION;
   readonly #node: string;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #log: Log;
@@ -70,7 +89,7 @@ export class Space {
 
   /** Valid during a shortage. */
   get message(): string {
-    return noSpaceMessage(this.#node, this.shortage!);
+    return noSpaceMessage(this.#node, this.shortage!, undefined, this.eviction.outlook);
   }
 
   /** The caller provides the hysteresis: each change is logged and sent to all peers. */
@@ -79,12 +98,28 @@ export class Space {
     const hadRoom = levels[resource] === 'enough';
     levels[resource] = level;
     if (hadRoom === (level === 'enough')) return;
-    if (hadRoom) this.#log.warn(`refusing new data: ${noSpaceMessage(this.#node, resource)}`, { resource });
+    const message = noSpaceMessage(this.#node, resource, undefined, this.eviction.outlook);
+    if (hadRoom) this.#log.warn(`refusing new data: ${message}`, { resource });
     else this.#log.info('there is room for new data again', { resource });
     const before = this.shortage;
     this.shortage = levels.disk !== 'enough' ? 'disk' : levels.memory !== 'enough' ? 'memory' : undefined;
     if (this.shortage === before) return;
     this.#shortSinceMs = this.#clock.monotonicMs();
+    this.eviction = this.#notice();
     this.onChange();
+  }
+
+  reportEviction(notice: EvictionNotice): void {
+    const before = this.eviction;
+    this.#reported = notice;
+    this.eviction = this.#notice();
+    if (encodeNotice(this.eviction) !== encodeNotice(before)) this.onChange();
+  }
+
+  #notice(): EvictionNotice {
+    const { outlook } = this.#reported;
+    if (this.shortage === undefined || outlook !== 'working') return this.#reported;
+    const isRecent = this.#clock.monotonicMs() - this.#shortSinceMs < STOP_MS;
+    return { outlook, pace: isRecent ? PACE.stopped : PACE.free };
   }
 }

@@ -332,7 +332,7 @@ function beginReply(outbox: Outbox, type: number, flags: number, id: number, bod
   return outbox.begin(type, flags, id, 0, REPLY_PREFIX_BYTES + bodyBytes);
 }
 
-/** A heartbeat or its reply, with the sender's hybrid clock, epoch and wall clock. */
+/** A heartbeat or its reply, with the sender's hybrid clock, epoch and wall clock. An `eviction` of 0 is left out. */
 export function writePing(
   outbox: Outbox,
   id: number,
@@ -341,11 +341,17 @@ export function writePing(
   wallMs: number,
   isReply: boolean,
   flags = 0,
+  eviction = 0,
 ): void {
-  const at = outbox.begin(isReply ? PONG : PING, flags, id, 0, PING_BYTES);
+  const at = outbox.begin(isReply ? PONG : PING, flags, id, 0, PING_BYTES + Number(eviction !== 0));
+  if (eviction !== 0) outbox.bytes[at + PING_BYTES] = eviction;
   writeU64(outbox.view, at, clock);
   outbox.view.setUint32(at + EPOCH_OFFSET, epoch);
   writeU64(outbox.view, at + HASH_OFFSET, wallMs);
+}
+
+export function readPingEvictionField(frame: Frame): number {
+  return frame.bodyLength > PING_BYTES ? frame.bytes[frame.bodyStart + PING_BYTES]! : 0;
 }
 
 /** The wall time of a PING or PONG, in milliseconds since 1970. */

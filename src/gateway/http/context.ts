@@ -1,7 +1,7 @@
 /** The context passed to a route handler: the request, its parsed parameters and key, and the node that serves it. */
 
 import { latin1 } from '../../base/bytes.js';
-import { parseDatabase } from '../../base/databases.js';
+import { parseDatabase, storedKey } from '../../base/databases.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
 import { FROM_HTTP, type RequestKind } from '../../base/origin.js';
@@ -131,6 +131,23 @@ export class HttpContext {
     if (lane.admits()) return undefined;
     return waitForTurn(lane, host.clock, this.request, this.param(TIMEOUT)).then((waitedMs) => {
       this.#waitedMs = waitedMs;
+    });
+  }
+
+  /**
+   * Like {@link admit}, for a write whose keys are known. The wait is taken from the timeout of `store`.
+   * @param keys those to which it may add data.
+   */
+  pace(store: ServiceSession, keys: readonly Uint8Array[]): Promise<void> | undefined {
+    const { cache } = this.#budgets.admission;
+    if (!cache.isPaced) return undefined;
+    const stored = keys.map((key) => storedKey(store.database, key));
+    const weight = cache.weigh(stored, Number(this.header('content-length')) || 0);
+    if (weight === 0) return undefined;
+    if (cache.lane.admits()) return void cache.onStarted(weight);
+    return waitForTurn(cache.lane, this.host.clock, this.request, store.timeoutMs).then((waitedMs) => {
+      cache.onStarted(weight);
+      if (store.timeoutMs > 0) store.timeoutMs -= waitedMs;
     });
   }
 

@@ -40,6 +40,8 @@ export class KeyWriter {
 
   /** @param expiryMs 0 for none. */
   async set(value: Value, expiryMs = 0): Promise<Version> {
+    const turn = this.#context.pace(this.#store, [this.#key]);
+    if (turn !== undefined) await turn;
     const precondition = this.#precondition;
     if (precondition !== undefined)
       return this.#writeIf(precondition, (condition) => this.#trySet(value, expiryMs, condition));
@@ -65,6 +67,8 @@ export class KeyWriter {
 
   /** @returns the sum. */
   async add(addition: Addition): Promise<string> {
+    const turn = this.#context.pace(this.#store, [this.#key]);
+    if (turn !== undefined) await turn;
     const precondition = this.#precondition;
     if (precondition === undefined) return (await this.#store.execute(this.#key, addition)).result.value;
     return this.#readAndWriteIf(precondition, async (condition, entry) => {

@@ -3,6 +3,7 @@
  * pings are answered and each timeout counts from its request's arrival.
  *
  * A client that exceeds the bounds here probably does not wait for its replies. For a while, its requests then start or fail at once.
+ * Paced cache writes have wider bounds, and start when their time is up.
  */
 import { copyBytes } from '../../base/bytes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -16,10 +17,13 @@ import { Frame } from '../../wire/frame.js';
 import { CHANGE, COMMAND, DELETE, EVAL, GET, PING, RING, SET, TRANSACT } from '../../wire/message-type.js';
 import { timeout } from '../../wire/requests/fields.js';
 import { parse } from '../../wire/schema.js';
+import { growingKeys } from './growing-keys.js';
 
 const FRAMES_MAX = 128;
 /** As much as a paused connection may hold of its last read. */
 const BYTES_MAX = 64 * 1024;
+/** The bounds with paced writes, which load shedding would not slow. */
+const PACED = { framesMax: 4096, bytesMax: 16 * 1024 * 1024 };
 /** An estimate of the objects that hold one frame. */
 const OVERHEAD_BYTES = 512;
 const BYPASS_MS = 10_000;
@@ -28,6 +32,10 @@ const TYPES_WITH_BUDGET: ReadonlySet<number> = new Set([CHANGE, COMMAND, EVAL, T
 interface Parked {
   readonly frame: Frame;
   readonly lane: Lane;
+  /** Above 0 for a paced cache write. */
+  readonly weight: number;
+  /** It is, or has waited behind, such a write. */
+  readonly isPaced: boolean;
   readonly arrivedMs: number;
   /** 0 for the default. */
   readonly timeoutMs: number;
@@ -46,6 +54,7 @@ export class ParkedFrames {
   readonly #onTurn: () => void;
   readonly #parked: Parked[] = [];
   #bytes = 0;
+  #pacedWrites = 0;
   #bypassUntilMs = 0;
   #timer: Timer | undefined;
   #dueMs = Number.POSITIVE_INFINITY;
@@ -81,23 +90,37 @@ export class ParkedFrames {
 
   #tryAdd(frame: Frame): boolean {
     const { admission } = this.#service;
-    const lane = frame.type === GET || frame.type === COMMAND ? admission.reads : admission.writes;
-    if (this.count === 0 && lane.admits()) return false;
+    const { cache, reads, writes } = admission;
+    const weight = cache.isPaced ? cache.weigh(growingKeys(frame), frame.bodyLength) : 0;
+    const lane = weight > 0 ? cache.lane : frame.type === GET || frame.type === COMMAND ? reads : writes;
+    if (this.count === 0 && lane.admits()) {
+      if (weight > 0) cache.onStarted(weight);
+      return false;
+    }
     const nowMs = this.#clock.monotonicMs();
-    if (this.count === FRAMES_MAX) this.#bypassUntilMs = nowMs + BYPASS_MS;
     const bytes = frame.bodyStart + frame.bodyLength - frame.keyStart;
-    if (nowMs < this.#bypassUntilMs || this.#bytes + bytes > BYTES_MAX) return false;
+    const isPaced = weight > 0 || this.#pacedWrites > 0;
+    if (!this.#fits(bytes, isPaced, nowMs)) return false;
     const timeoutMs = timeoutOf(frame);
     if (timeoutMs === undefined) return false;
     const arrivedMs = nowMs - admission.waitedMs;
     const untilMs = arrivedMs + admission.waitMsMax(timeoutMs);
     if (untilMs <= nowMs || this.#service.memory.ledger.isFull) return false;
     this.#bytes += bytes;
+    if (weight > 0) this.#pacedWrites++;
     this.#account.addRunning(bytes + OVERHEAD_BYTES);
-    if (this.#parked.push({ frame: copyOf(frame), lane, arrivedMs, timeoutMs, untilMs }) === 1)
+    if (
+      this.#parked.push({ frame: copyOf(frame), lane, weight, isPaced, arrivedMs, timeoutMs, untilMs }) === 1
+    )
       lane.join(this.#onTurn);
     if (untilMs < this.#dueMs) this.#setDue(untilMs);
     return true;
+  }
+
+  #fits(bytes: number, isPaced: boolean, nowMs: number): boolean {
+    if (isPaced) return this.count < PACED.framesMax && this.#bytes + bytes <= PACED.bytesMax;
+    if (this.count >= FRAMES_MAX) this.#bypassUntilMs = nowMs + BYPASS_MS;
+    return nowMs >= this.#bypassUntilMs && this.#bytes + bytes <= BYTES_MAX;
   }
 
   #takeTurn(): void {
@@ -106,10 +129,12 @@ export class ParkedFrames {
   }
 
   #releaseFirst(): void {
-    const { frame, arrivedMs, timeoutMs, untilMs } = this.#shift();
+    const { frame, weight, isPaced, arrivedMs, timeoutMs, untilMs } = this.#shift();
+    if (weight > 0) this.#service.admission.cache.onStarted(weight);
     const nowMs = this.#clock.monotonicMs();
     const waitedMs = nowMs - arrivedMs;
-    if (isPlain(frame)) return this.#service.afterWait(waitedMs, () => this.#onLeft(frame, nowMs >= untilMs));
+    if (isPlain(frame))
+      return this.#service.afterWait(waitedMs, () => this.#onLeft(frame, !isPaced && nowMs >= untilMs));
     // `afterWait` would reach only the first step. Atomic writes share batches, so even a late one may finish in time.
     const leftMs = timeoutMs === 0 ? undefined : Math.floor(timeoutMs - waitedMs);
     this.#service.afterWait(0, () => this.#onLeft(frame, leftMs !== undefined && leftMs <= 0, leftMs));
@@ -119,6 +144,7 @@ export class ParkedFrames {
     const first = this.#parked.shift()!;
     this.#bytes -= first.frame.bytes.length;
     this.#account.addRunning(-first.frame.bytes.length - OVERHEAD_BYTES);
+    if (first.weight > 0) this.#pacedWrites--;
     first.lane.leave(this.#onTurn);
     if (this.count === 0) this.#setDue(Number.POSITIVE_INFINITY);
     return first;
@@ -134,6 +160,10 @@ export class ParkedFrames {
   #onDue(): void {
     this.#timer = undefined;
     const nowMs = this.#clock.monotonicMs();
+    const overduePaced =
+      this.#parked.findLastIndex(({ isPaced, untilMs }) => isPaced && untilMs <= nowMs) + 1;
+    for (let i = 0; i < overduePaced && this.count > 0; i++) this.#releaseFirst();
+    this.#parked[0]?.lane.join(this.#onTurn);
     const dueMs = Math.min(...this.#parked.map(({ untilMs }) => untilMs));
     if (dueMs > nowMs) return this.#setDue(dueMs);
     this.#bypassUntilMs = nowMs + BYPASS_MS;

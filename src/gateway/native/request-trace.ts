@@ -89,7 +89,7 @@ function isRead(step: Body): boolean {
   return (OPERATIONS.has(step.op) ? accessOf(step as Operation) : commandIn(step)?.access) === 'read';
 }
 
-function commandIn({ command }: Body): CollectionCommand | undefined {
+export function commandIn({ command }: Body): CollectionCommand | undefined {
   return COLLECTION_COMMANDS.get(nameIn(command)?.toLowerCase() ?? '');
 }
 

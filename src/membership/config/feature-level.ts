@@ -58,6 +58,8 @@ export const EARLY_EXPIRY_LEVEL = 9;
 export const ABSENCE_LEVEL = 9;
 /** A pattern of `cache-keys` may have options. An older release would take the whole setting for empty. */
 export const CACHE_OPTIONS_LEVEL = 9;
+/** Heartbeats may carry the pace of cache writes. */
+export const CACHE_PACE_LEVEL = 9;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = ABSENCE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

@@ -13,6 +13,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { AdmissionLine, type Lane, type Room } from '../../scheduling/admission-line.js';
 import type { Responder } from '../peer.js';
+import { CacheLane } from './cache-lane.js';
 import { LoadLimit } from './load-limit.js';
 import { type RequestContext, refuse } from './request.js';
 import type { OperationCounts } from './request-meter.js';
@@ -37,6 +38,7 @@ export class Admission {
   readonly line: AdmissionLine;
   readonly reads: Lane;
   readonly writes: Lane;
+  readonly cache: CacheLane;
   readonly #context: RequestContext;
   readonly #node: Occupancy;
 
@@ -48,6 +50,9 @@ export class Admission {
     this.line = new AdmissionLine(context.clock);
     this.reads = this.line.addLane(() => this.#roomIn(this.readLoad));
     this.writes = this.line.addLane(() => this.#roomIn(this.writeLoad));
+    this.cache = new CacheLane(this.line, context.clock, (mustWait) =>
+      mustWait && !this.isDraining ? 'none' : this.#roomIn(this.writeLoad),
+    );
   }
 
   #roomIn(load: LoadLimit): Room {
@@ -149,7 +154,7 @@ export class Admission {
   }
 
   get #isServing(): boolean {
-    return this.reads.isServing || this.writes.isServing;
+    return this.reads.isServing || this.writes.isServing || this.cache.lane.isServing;
   }
 
   #admits(load: LoadLimit, timeoutMs: number, hasHadTurn: boolean): boolean {
@@ -159,6 +164,7 @@ export class Admission {
     if (hasHadTurn && waitedMs < timeoutMs && !load.isFailing(nowMs)) return true;
     if (load.admits(nowMs, timeoutMs, waitedMs, lane.size > 0 ? LIMIT_BESIDE_WAITERS : 1)) {
       lane.onOvertaken();
+      if (lane === this.writes) this.cache.lane.onOvertaken();
       return true;
     }
     return false;

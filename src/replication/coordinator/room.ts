@@ -47,7 +47,8 @@ export function noRoomError(
   );
   if (full.length === 0 || live.length - full.length >= needed) return undefined;
   const absent = owners.find(({ isLive }) => !isLive);
-  return definite('NO_SPACE', noSpaceMessage(full[0]!.name, full[0]!.shortage!, absent?.name));
+  const { name, shortage, eviction } = full[0]!;
+  return definite('NO_SPACE', noSpaceMessage(name, shortage!, absent?.name, eviction?.outlook));
 }
 
 /** {@link noRoomError} for a majority of the key's replicas. */

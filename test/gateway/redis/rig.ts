@@ -308,7 +308,7 @@ export class Rig {
     const none = new Uint8Array(0);
     const lane = new AdmissionLine(this.clock).addLane(() => 'free');
     const coordinator = {
-      admission: { reads: lane, writes: lane },
+      admission: { reads: lane, writes: lane, cache: { lane, isPaced: false } },
       // Below the level of the system keyspace, so there are no users to load.
       placement: { epoch: 1, featureLevel: 1 },
       work: new WorkBudget(this.clock),

@@ -45,7 +45,11 @@ async function batch(context: HttpContext): Promise<HttpResponse> {
   const text = bodyText(await context.memory.readBody(VALUE_BYTES_MAX));
   const items = () => parseBatch(text, host.service.collections.bytesMax);
   // Parse everything first, so that an invalid line cannot leave the batch half executed. Parsed lines are too large to keep.
-  await context.work.forEach(items(), () => {});
+  const written: Uint8Array[] = [];
+  await context.work.forEach(items(), ({ op, key }) => {
+    if (op === 'set' && host.service.admission.cache.isPaced) written.push(key);
+  });
+  await context.pace(store, written.splice(0));
   return {
     status: 200,
     headers: { 'Content-Type': LINES_TYPE, 'Cache-Control': 'no-store' },

@@ -2,7 +2,7 @@
 
 import { REQUEST_TIMEOUT_MS_MAX, VALUE_BYTES_MAX } from '../../../base/limits.js';
 import { encodedBytesMax } from '../../../ops/sequence.js';
-import { accessOf } from '../../../ops/table.js';
+import { accessOf, GROWING_OPERATIONS } from '../../../ops/table.js';
 import type { HttpResponse } from '../../../ports/http.js';
 import { runConditional } from '../../../service/conditional-transaction.js';
 import type { HttpContext } from '../context.js';
@@ -74,6 +74,11 @@ async function transact(context: HttpContext): Promise<HttpResponse> {
     context.trace.kind = 'get';
   if (host.service.feed.isActive)
     for (const { key, operation } of transaction.operations) feedStep(context, operation.op, key);
+  const growing = transaction.operations.filter(({ operation }) => GROWING_OPERATIONS.has(operation.op));
+  await context.pace(
+    store,
+    growing.map(({ key }) => key),
+  );
   const outcome = await runConditional(store, transaction, store.timeoutMs);
   if ('failed' in outcome) throw new FailedCondition(outcome.failed);
   const results = transaction.operations.map(({ key, type }, i) => type.resultJson(outcome.results[i]!, key));

@@ -73,7 +73,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
         name: 'set',
         syntax: `key value [expiration: ${EXPIRY_SYNTAX}] <W w:integer>`,
         categories: ['string'],
-        flags: ['write'],
+        flags: ['write', 'denyoom'],
         keyAccess: WRITE,
         summary: 'Like SET, with an explicit write quorum.',
         hasOwnQuorum: true,

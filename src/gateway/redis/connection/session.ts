@@ -25,6 +25,7 @@ import type { RunStatistics } from '../execution/run-statistics.js';
 import type { RedisHost } from '../host.js';
 import { Pipeline, type PipelineSession } from '../pipeline/pipeline.js';
 import type { Reply } from '../replies.js';
+import { cacheWeight } from './cache-weight.js';
 import { RequestInput } from './request-input.js';
 import { StuckCheck } from './stuck-check.js';
 
@@ -187,8 +188,8 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
 
   #stopRequests(cause: 'closing' | 'gone'): void {
     this.#input.stop();
-    const { reads, writes } = this.host.service.admission;
-    for (const lane of [reads, writes]) lane.leave(this.#onTurn);
+    const { reads, writes, cache } = this.host.service.admission;
+    for (const lane of [reads, writes, cache.lane]) lane.leave(this.#onTurn);
     this.waiting?.unblock(cause);
     this.subscriptions?.clear();
     this.monitor?.close();
@@ -217,16 +218,21 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     const refusal = refusalOf(access, command, args, database) ?? this.subscriptions?.refusalOf(name);
     if (refusal !== undefined) return this.#refuse(refusal, command);
     if (this.transaction.queues(name)) return this.#queue(command, args);
-    if (command.usesData && !this.#takeTurn(command)) return false;
+    const { cache } = this.host.service.admission;
+    const weight = cache.isPaced
+      ? cacheWeight(cache, name === 'exec' ? this.transaction.commands : [{ command, args }], database)
+      : 0;
+    if (command.usesData && !this.#takeTurn(command, weight > 0)) return false;
     const started = this.#pipeline.start(command, args);
     if (typeof started !== 'boolean') return this.#refuse(errorTextOf(started));
+    if (started && weight > 0) cache.onStarted(weight);
     return started || this.#wait();
   }
 
   /** @returns false after joining the line for admission. */
-  #takeTurn({ kind }: RunnableCommand): boolean {
+  #takeTurn({ kind }: RunnableCommand, isPaced: boolean): boolean {
     const { admission } = this.host.service;
-    const lane = kind === 'get' ? admission.reads : admission.writes;
+    const lane = isPaced ? admission.cache.lane : kind === 'get' ? admission.reads : admission.writes;
     if (lane.admits(this.#onTurn)) return true;
     lane.join(this.#onTurn);
     this.#input.isWaiting = true;

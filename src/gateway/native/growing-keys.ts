@@ -1,0 +1,36 @@
+/** The stored keys to which a native request may add data. Its body has not been validated. */
+import { DATABASE_COUNT, storedKey } from '../../base/databases.js';
+import { keyIndexesIn } from '../../collections/key-positions.js';
+import { GROWING_OPERATIONS } from '../../ops/table.js';
+import { arrayField, type Body, frameBody, integerField, isMap } from '../../wire/body.js';
+import type { Frame } from '../../wire/frame.js';
+import { CHANGE, COMMAND, DELETE, EVAL, GET, SET } from '../../wire/message-type.js';
+import { commandIn } from './request-trace.js';
+
+const isBytes = (value: unknown): value is Uint8Array => value instanceof Uint8Array;
+
+export function growingKeys(frame: Frame): Uint8Array[] {
+  const { type } = frame;
+  if (type === SET) return [frame.key()];
+  const body = type === GET || type === DELETE ? undefined : frameBody(frame);
+  if (body === undefined) return [];
+  if (type === CHANGE) return keysOfStep(body, frame.key());
+  if (type === COMMAND) return keysOfStep(body, undefined);
+  if (type === EVAL) return keysOfScript(body);
+  return (arrayField(body, 'operations') ?? []).filter(isMap).flatMap((step) => keysOfStep(step, step.key));
+}
+
+function keysOfStep(step: Body, key: unknown): Uint8Array[] {
+  const command = commandIn(step);
+  if (!GROWING_OPERATIONS.has(step.op) && command?.grows !== true) return [];
+  if (isBytes(key)) return [key];
+  const args = (arrayField(step, 'args') ?? []).filter(isBytes);
+  const indexes = command?.keys === undefined ? [0] : keyIndexesIn(command.keys, args);
+  return indexes.map((i) => args[i]).filter(isBytes);
+}
+
+function keysOfScript(body: Body): Uint8Array[] {
+  if (body.readOnly === true) return [];
+  const database = integerField(body, 'db', 0, DATABASE_COUNT - 1) ?? 0;
+  return (arrayField(body, 'keys') ?? []).filter(isBytes).map((key) => storedKey(database, key));
+}

@@ -1,0 +1,140 @@
+/** Chooses the pace of cache writes that this node asks of all coordinators (`src/docs/eviction.md`). */
+import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
+import { ALL_SLOTS } from '../../ring/slot.js';
+import { type EvictionOutlook, PACE, writesPerSecondAt } from '../../storage/eviction-notice.js';
+import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
+import type { CacheKeys } from './cache-keys.js';
+import type { GaugeParts } from './gauges.js';
+
+type Span = readonly [free: number, slowest: number];
+
+const FILL: Span = [1.02, 1.25];
+const FREE_RESERVES: Span = [2, 1.25];
+/** Shares of the memory budget. */
+const MEMORY_USE: Span = [0.78, 0.89];
+const TOMBSTONE_USE: Span = [0.01, 0.08];
+/** About what an eviction holds until its tombstone is collected. */
+const TOMBSTONE_BYTES = 350;
+/** Garbage looks like use, so the lowest reading of this many ticks counts. */
+const MEMORY_TICKS = 3;
+/** Without progress for this long, waiting does not help. */
+const STALLED_MS = 3000;
+/** Below this fill, a node will evict nothing soon, so its data is not what fills the disk. */
+const FILL_MIN = 0.9;
+
+type PacerParts = Pick<GaugeParts, 'space' | 'memory' | 'diskWatch' | 'trees'> &
+  Pick<ClusterParts, 'coordinator' | 'peers'> &
+  Pick<ClusterPorts, 'clock'>;
+
+export interface Progress {
+  /** The highest ratio of live data to a capacity or size limit; 0 if none applies. */
+  readonly fill: number;
+  /** The count so far. */
+  readonly evicted: number;
+  readonly isPaused: boolean;
+}
+
+export class Pacer {
+  readonly #parts: PacerParts;
+  #outlook: EvictionOutlook = 'none';
+  #last: Progress = { fill: 0, evicted: 0, isPaused: false };
+  /** The pace that the fill and the memory called for at the last tick. */
+  #tickPace = 0;
+  #memoryShares: number[] = [];
+  /** The lowest fill to which eviction has come back since it fell behind. */
+  #bestFill = Infinity;
+  #progressAtMs = 0;
+  #exhaustedAtMs = -Infinity;
+
+  constructor(parts: PacerParts) {
+    this.#parts = parts;
+    // Large values can fill the disk between two ticks.
+    parts.diskWatch.onMeasured = () => {
+      if (this.#outlook === 'working') this.#publish();
+    };
+  }
+
+  follow(keys: CacheKeys): void {
+    const { coordinator, clock } = this.#parts;
+    const isDeclared = keys.ranges.length > 0;
+    this.#outlook = isDeclared ? 'working' : 'none';
+    this.#tickPace = PACE.free;
+    this.#bestFill = Infinity;
+    this.#progressAtMs = clock.monotonicMs();
+    this.#publish();
+    coordinator.admission.cache.follow(
+      isDeclared ? { has: (key) => keys.has(key), pace: () => this.#slowestPace() } : undefined,
+    );
+  }
+
+  /** A search of the whole cache has yielded nothing. */
+  onExhausted(): void {
+    this.#exhaustedAtMs = this.#parts.clock.monotonicMs();
+  }
+
+  onTick(nowMs: number, progress: Progress): void {
+    const { space, coordinator } = this.#parts;
+    const { fill, evicted, isPaused } = progress;
+    const needsRoom = fill > FILL[0] || space.shortage !== undefined;
+    if (!needsRoom || evicted > this.#last.evicted || fill < this.#last.fill) this.#progressAtMs = nowMs;
+    if (isPaused) this.#outlook = 'none';
+    else if (fill > 1 && nowMs - this.#exhaustedAtMs < STALLED_MS) this.#outlook = 'exhausted';
+    else this.#outlook = nowMs - this.#progressAtMs < STALLED_MS ? 'working' : 'none';
+    this.#tickPace = Math.max(this.#fillPace(progress), this.#memoryPace());
+    this.#last = progress;
+    this.#publish();
+    // A member may have gone down.
+    coordinator.admission.cache.refresh();
+  }
+
+  status(): { outlook: string; slowsWrites: boolean } {
+    const { outlook, pace } = this.#parts.space.eviction;
+    return { outlook, slowsWrites: pace !== PACE.free };
+  }
+
+  #publish(): void {
+    const outlook = this.#outlook;
+    const pace = outlook === 'working' ? Math.max(this.#tickPace, this.#diskPace()) : PACE.free;
+    this.#parts.space.reportEviction({ outlook, pace });
+  }
+
+  #slowestPace(): number {
+    const { space, peers } = this.#parts;
+    const live = [...peers.links()].filter(({ isLive }) => isLive);
+    return Math.max(...[space, ...live].map(({ eviction }) => eviction.pace));
+  }
+
+  /** A lowered limit can take long to reach. While eviction gains ground, writes may therefore have up to half of its rate. */
+  #fillPace({ fill, evicted }: Progress): number {
+    let pace = paceIn(FILL, fill);
+    if (pace === PACE.free) this.#bestFill = Infinity;
+    else if (fill < Math.min(this.#bestFill, this.#last.fill)) {
+      this.#bestFill = fill;
+      const evictedPerSecond = ((evicted - this.#last.evicted) * 1000) / HEARTBEAT_INTERVAL_MS;
+      while (pace > 1 && writesPerSecondAt(pace - 1) <= evictedPerSecond / 2) pace--;
+    }
+    return pace;
+  }
+
+  /** Eviction that keeps up can still fill the memory with tombstones. Waiting does not lower any other use. */
+  #memoryPace(): number {
+    const { memory, trees } = this.#parts;
+    this.#memoryShares = [memory.load.share, ...this.#memoryShares].slice(0, MEMORY_TICKS);
+    const pace = paceIn(MEMORY_USE, Math.min(...this.#memoryShares));
+    if (pace === PACE.free) return pace;
+    const tombstones = ALL_SLOTS.reduce((sum, slot) => sum + trees.tombstonesIn(slot), 0);
+    return Math.min(pace, paceIn(TOMBSTONE_USE, (tombstones * TOMBSTONE_BYTES) / memory.load.budgetBytes));
+  }
+
+  #diskPace(): number {
+    const disk = this.#parts.diskWatch.status();
+    const { fill } = this.#last;
+    if (disk === undefined || (fill > 0 && fill < FILL_MIN)) return PACE.free;
+    return paceIn(FREE_RESERVES, disk.freeBytes / disk.reserveBytes);
+  }
+}
+
+function paceIn([free, slowest]: Span, value: number): number {
+  const share = (value - free) / (slowest - free);
+  return share > 0 ? Math.ceil(Math.min(1, share) * PACE.slowest) : PACE.free;
+}
