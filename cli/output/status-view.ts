@@ -8,6 +8,7 @@ import type { ReportedMember, ReportedPart, ReportedStatus } from '../../src/bas
 import { formatCount, formatShare, plural } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/changes/move-progress.js';
 import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
+import { evictionLine, isEvicting } from '../../src/monitoring/eviction-status.js';
 import { memoryUse } from '../../src/monitoring/memory-status.js';
 import { movesLine, repairLine } from '../../src/monitoring/progress-text.js';
 import { releaseOf } from '../../src/monitoring/release.js';
@@ -75,7 +76,7 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
     return [
       name,
       address,
-      stateCell(status.state, colour),
+      ownStateCell(status, colour),
       duration(status.uptimeMs),
       count(requests.reads),
       count(requests.writes),
@@ -126,11 +127,15 @@ function memberTable(
   return renderTable(columns, rows, style);
 }
 
+function ownStateCell(status: ReportedStatus, colour: Colour): string {
+  return `${stateCell(status.state, colour)}${isEvicting(status) ? ', evicting' : ''}`;
+}
+
 function ownCells(report: NodeReport | undefined, colour: Colour): string[] {
   if (report === undefined) return [UNKNOWN, UNKNOWN, UNKNOWN];
   const { status } = report;
   if (status === undefined) return [colour.red('no answer'), UNKNOWN, UNKNOWN];
-  return [stateCell(status.state, colour), count(status.hints?.hints), inSyncCell(status)];
+  return [ownStateCell(status, colour), count(status.hints?.hints), inSyncCell(status)];
 }
 
 /** The fraction of a node's slots that it knows to be in sync with its peers. */
@@ -163,7 +168,13 @@ function factsOf(view: StatusView): Fact[] {
     ...repairFacts(view),
     ...(verbose ? loadFacts(status) : []),
     ...memoryFacts(status.memory ?? {}, verbose),
+    ...evictionFacts(status),
   ];
+}
+
+function evictionFacts(status: ReportedStatus): Fact[] {
+  const line = evictionLine(status);
+  return line === undefined ? [] : [['eviction', line]];
 }
 
 function memoryFacts(memory: ReportedPart<'memory'>, verbose: boolean): Fact[] {

@@ -126,6 +126,10 @@ const STATUS = {
     state: '',
     resource: '',
     sizes: [{ pattern: '', usedBytes: 0, limitBytes: 0, isMeasuring: false }],
+    /** `working`, `exhausted` if no key is left to evict, or `none` while eviction is off, paused or failing. */
+    outlook: '',
+    /** The node asks all members to limit the rate of cache writes. */
+    slowsWrites: false,
     ...newCounters(EVICTION_COUNTERS),
   },
   backups: { running: 0, lastTakenAtMs: NUMBER_OR_NULL },

@@ -145,6 +145,8 @@ export interface OverviewMember {
   readonly disk?: { readonly freeBytes: number; readonly totalBytes: number; readonly state: SpaceState };
   /** `limitBytes` is 0 without a limit; `usedBytes` is then the resident size. */
   readonly memory?: { readonly usedBytes: number; readonly limitBytes: number; readonly state: SpaceState };
+  /** Present while it evicts keys of the cache. */
+  readonly evicting?: true;
   /** The hints that it holds for other members. `targets` lists only members for which it has hints. */
   readonly hints?: {
     readonly hints: number;

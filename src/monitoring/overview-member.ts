@@ -2,6 +2,7 @@
 
 import type { ReportedPart, ReportedStatus } from '../base/node-status.js';
 import type { OverviewMember, SpaceState } from '../base/overview.js';
+import { isEvicting } from './eviction-status.js';
 import { releaseOf } from './release.js';
 import { isNumber, numberOf, text } from './status-fields.js';
 
@@ -16,6 +17,7 @@ export function reportedFields(status: ReportedStatus): Partial<OverviewMember> 
     ...(isNumber(diskBytes) && { dataBytes: diskBytes }),
     ...(disk && { disk: { ...numbers(disk, 'freeBytes', 'totalBytes'), state: spaceState(disk) } }),
     ...(memory && { memory: memoryOf(memory) }),
+    ...(isEvicting(status) && { evicting: true }),
     ...(hints && { hints: hintsOf(hints) }),
     ...(slots && { slots: numbers(slots, 'replicated', 'inSync', 'divergent') }),
     ...(repair && {

@@ -32,12 +32,7 @@ export function backlogWarnings(status: ReportedStatus): string[] {
  * While tombstones wait, a delete frees its value on disk, but no memory. A new node gets no data while a member is absent.
  * @param otherwise a step that helps in any case.
  */
-export function roomAdvice(
-  status: ReportedStatus,
-  resource: 'disk' | 'memory',
-  otherwise: string,
-  deletion = 'delete keys',
-): string {
+export function roomAdvice(status: ReportedStatus, resource: 'disk' | 'memory', otherwise: string): string {
   const absent = absentMembers(status).join(', ');
   const backlog = backlogOf(status);
   const full = backlog?.full ?? [];
@@ -50,8 +45,15 @@ export function roomAdvice(
     const step = backlog.outlook === 'link' ? 'repair the link to' : 'restart or remove';
     return `${step} ${down?.join(', ') ?? absent}, or ${otherwise}`;
   }
-  if (absent === '') return `${deletion}, ${otherwise}, or add a node`;
-  return `${deletion}, or ${otherwise}; a new node would wait for ${absent}`;
+  const step = ownStep(status, resource);
+  if (absent === '') return `${step}, ${otherwise}, or add a node`;
+  return `${step}, or ${otherwise}; a new node would wait for ${absent}`;
+}
+
+function ownStep({ eviction }: ReportedStatus, resource: string): string {
+  if (eviction?.outlook === 'exhausted') return 'delete keys that cannot be evicted';
+  const isEvicting = eviction?.outlook === 'working' && eviction.resource === resource;
+  return isEvicting ? 'write more slowly while eviction makes room' : 'delete keys';
 }
 
 /** The members for which a move would wait. */

@@ -8,6 +8,7 @@ import { securityWarnings } from '../base/security-status.js';
 import { STORED_ACCEPTORS_LEVEL } from '../membership/config/feature-level.js';
 import { DOWN_STATES } from './broken-links.js';
 import { targetReplicas } from './cluster-health.js';
+import { evictionWarnings } from './eviction-status.js';
 import { memoryWarnings } from './memory-status.js';
 import { minorityWarnings } from './minority-warnings.js';
 import { recoveryLine } from './progress-text.js';
@@ -71,19 +72,6 @@ function diskWarnings(status: ReportedStatus): string[] {
   return [
     `disk almost full (${free}); new data is refused below ${formatBytes(numberOf(reserveBytes))}: ${advice}`,
   ];
-}
-
-/** A full cache is normal. It needs attention only if eviction cannot hold its size. */
-function evictionWarnings(status: ReportedStatus): string[] {
-  const { state, resource } = status.eviction ?? {};
-  if (state === 'paused')
-    return [
-      'eviction is paused, because deletes free no memory until the absent replica is back, removed or excused',
-    ];
-  if (state !== 'behind') return [];
-  const short = resource === 'disk' ? 'disk' : 'memory';
-  const advice = roomAdvice(status, short, 'write more slowly', 'delete keys outside the cache');
-  return [`eviction frees too little ${short === 'disk' ? 'disk space' : short}: ${advice}`];
 }
 
 /** On a full disk, writes also wait for merges. */

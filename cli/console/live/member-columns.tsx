@@ -37,10 +37,11 @@ export function MemberStateBadge({
   return <Badge tone={tone}>{absence === 'excused' ? `${label}, excused` : label}</Badge>;
 }
 
-function StateCell({ member: { state, absence, change } }: { member: OverviewMember }) {
+function StateCell({ member: { state, absence, change, evicting } }: { member: OverviewMember }) {
   return (
     <span class="row">
       <MemberStateBadge state={state} absence={absence} />
+      {evicting && <span class="muted small">evicting</span>}
       {change && <span class="muted small">{escapeText(change)}</span>}
     </span>
   );
