@@ -2,6 +2,7 @@
  * Evicts keys of the declared cache while this node's live data exceeds its capacity, or a pattern exceeds its size
  * (`src/docs/eviction.md`). Without a declaration, it does nothing.
  */
+
 import { latin1 } from '../../base/bytes.js';
 import { EVICTION_COUNTERS, newCounters } from '../../base/counters.js';
 import { messageOf } from '../../base/errors.js';
@@ -20,7 +21,8 @@ import { Candidates } from './candidates.js';
 import { Capacity } from './capacity.js';
 import { Deletes, type Outcome } from './deletes.js';
 import { type GaugeParts, Gauges, type Measure } from './gauges.js';
-import { type Excess, excessOf, type Limit } from './limit.js';
+import { type Excess, excessOf, highestFill, type Limit } from './limit.js';
+import { Pacer } from './pacer.js';
 import { Recency, type UsedKey } from './recency.js';
 import { type Victim, Victims } from './victims.js';
 
@@ -72,6 +74,7 @@ export class Eviction {
   readonly #options: EvictionOptions;
   readonly #counters = newCounters(EVICTION_COUNTERS);
   readonly #gauges: Gauges;
+  readonly #pacer: Pacer;
   readonly #victims: Victims;
   readonly #sizes: CacheSizes;
   #cache: Cache | undefined;
@@ -86,6 +89,7 @@ export class Eviction {
   constructor(options: EvictionOptions) {
     this.#options = options;
     this.#gauges = new Gauges(options);
+    this.#pacer = new Pacer(options);
     this.#victims = new Victims(options);
     this.deletes = new Deletes(options);
     this.#sizes = new CacheSizes(options, () => this.#wake());
@@ -99,6 +103,12 @@ export class Eviction {
     this.recency.onTick(nowMs);
     this.#gauges.onTick();
     this.#sizes.onTick();
+    const { evicted } = this.#counters;
+    this.#pacer.onTick(nowMs, {
+      fill: highestFill(cache.limits),
+      evicted,
+      isPaused: this.#state === 'paused',
+    });
     if (nowMs < cache.sinceMs + WARM_UP_MS || !this.#canMeasure()) return;
     this.#adjust(cache, nowMs);
     if (this.#state === 'idle') this.#mayWake = true;
@@ -130,12 +140,19 @@ export class Eviction {
 
   status(): NodeStatus['eviction'] {
     const state = this.#cache === undefined ? 'off' : this.#state;
-    return { state, resource: this.#resource ?? '', sizes: this.#sizes.status(), ...this.#counters };
+    return {
+      state,
+      resource: this.#resource ?? '',
+      sizes: this.#sizes.status(),
+      ...this.#pacer.status(),
+      ...this.#counters,
+    };
   }
 
   #declare(keys: CacheKeys): void {
     const { clock, graceMs, memory } = this.#options;
     this.recency.follow(keys);
+    this.#pacer.follow(keys);
     this.#sizes.follow(keys.sized);
     this.#cache = undefined;
     this.#state = 'idle';
@@ -251,6 +268,7 @@ export class Eviction {
     const written = counters.evicted - before.evicted;
     if (written > 0) effort.cycles = effort.searches = 0;
     else if (counters.failed > before.failed) return false;
+    if (effort.cycles >= 2 && limit.queue.length === 0) this.#pacer.onExhausted();
     if (excess.isLarge && written > 0) return true;
     const work = excess.isLarge ? {} : { read: counters.examined - before.examined, written };
     await this.#options.scheduler.turn('eviction', work);

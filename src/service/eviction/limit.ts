@@ -37,3 +37,14 @@ export function excessOf(limit: Limit): Excess | undefined {
     shareOf: (data) => fill.sizeOf(data) / fill.toFree,
   };
 }
+
+/** The highest ratio of data to a capacity, or to a size that it exceeds; 0 if there is none. */
+export function highestFill(limits: readonly Limit[]): number {
+  const ratios = limits.map(({ resource, read }) => {
+    const fill = read();
+    return fill === undefined || (resource === 'size' && fill.size <= fill.limit)
+      ? 0
+      : fill.size / fill.limit;
+  });
+  return Math.max(0, ...ratios);
+}

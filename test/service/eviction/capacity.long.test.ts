@@ -127,7 +127,9 @@ t.test('whole leaves of hot keys survive, and keys outside the cache are never e
   const examined = cache.total('examined');
   await cache.cluster.run(3000);
   t.equal(cache.total('examined'), examined);
-  t.matchStrict(cache.warnings(), [/eviction frees too little memory/]);
+  t.matchStrict(cache.warnings(), [
+    /nothing is left to evict at the memory limit: delete keys that cannot be evicted/,
+  ]);
   t.strictSame(await cache.missing(others), []);
 });
 

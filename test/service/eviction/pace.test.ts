@@ -1,0 +1,130 @@
+/** Cache writes wait for eviction. */
+import t from 'tap';
+import { evictionLine, evictionWarnings } from '../../../src/monitoring/eviction-status.js';
+import { reportedFields } from '../../../src/monitoring/overview-member.js';
+import { Pacer } from '../../../src/service/eviction/pacer.js';
+import { answerOf, HttpRig } from '../../gateway/http/rig.js';
+import { RespClient } from '../../support/resp-client.js';
+import { CacheCluster, MIB, named } from './cache-cluster.js';
+
+t.test("a writer that never pauses does not fill another node's disk", async (t) => {
+  const cache = await CacheCluster.start(['a', 'b'], 8 * MIB);
+  await cache.cluster.run(6000);
+  for (let i = 0; i < 80; i++) {
+    await cache.set(named('c:', 4, i * 4), 'v'.repeat(32_000), 'b');
+    await cache.set([`other${i}`]);
+  }
+  t.strictSame(cache.errors.slice(0, 1), []);
+  t.matchStrict(evictionLine(cache.status()), /at the disk limit, \d+ keys evicted/);
+  t.equal(reportedFields(cache.status()).evicting, true);
+});
+
+t.test('while another node is short, only writes that add to the cache wait, and not in vain', async (t) => {
+  const cache = await CacheCluster.start(['a', 'b'], 8 * MIB);
+  const { cluster } = cache;
+  const gateway = new HttpRig(cluster).gateway('b');
+  const redis = (text: string) => async () => {
+    const client = await RespClient.connect(cluster, 'b');
+    return () => client.pipeline(text.split('; ').map((command) => command.split(' ')));
+  };
+  const http =
+    (line: string, body = '') =>
+    async () =>
+    () =>
+      answerOf(gateway, line, { body });
+  const native = (run: (client: ReturnType<typeof cluster.client>) => Promise<unknown>) => async () => {
+    const client = cluster.client('b');
+    await cluster.until(client.get('warm'));
+    return () => run(client);
+  };
+  const step = (key: string) => JSON.stringify({ op: 'set', key, value: 'v' });
+  const waiting = {
+    'c:1': redis('SET c:1 v'),
+    'c:2': redis('HSET c:2 f v'),
+    'c:3': redis('MULTI; SET x v; SET c:3 v; EXEC'),
+    'c:4': redis("EVAL redis.call('set',KEYS[1],1) 1 c:4"),
+    'c:5': http('PUT /v1/kv/c:5', 'v'),
+    'c:6': http('POST /v1/kv/batch', step('c:6')),
+    'c:7': http('POST /v1/txn', `{"operations":[${step('c:7')}]}`),
+    'c:8': native((client) => client.set('c:8', 'v'.repeat(100_000))),
+    'c:9': native((client) => client.append('c:9', 'v')),
+  };
+  const others = {
+    redis: redis('GET c:0; DEL c:0; HDEL c:0 f; SET y v; SELECT 1; SET c:0 v'),
+    http: http('DELETE /v1/kv/c:a'),
+    native: native((client) => client.delete('c:b')),
+  };
+  const done: string[] = [];
+  const starts = [];
+  for (const [name, prepare] of Object.entries({ ...waiting, ...others })) {
+    const start = await prepare();
+    starts.push(() => start().finally(() => done.push(name)));
+  }
+  const space = cluster.machine('a').node!.space!;
+  const report = space.report.bind(space);
+  space.report = () => {};
+  report('disk', 'short');
+  await cluster.run(20);
+  const all = Promise.allSettled(starts.map((start) => start()));
+  await cluster.run(600);
+  t.strictSame(done.sort(), Object.keys(others).sort());
+  await cache.set(['z'], 'v', 'b');
+  t.matchStrict(cache.errors.pop(), /^-OOM .*eviction has not made room yet/);
+  report('disk', 'enough');
+  await cluster.until(all);
+  t.strictSame(await cache.missing(Object.keys(waiting)), []);
+
+  report('disk', 'short');
+  await cluster.run(20);
+  await cache.set(['c:late'], 'v', 'b');
+  t.matchStrict(cache.errors.pop(), /^-OOM .*delete keys/);
+  t.equal(cache.status().eviction!.slowsWrites, false);
+});
+
+t.test('a node asks for a slower pace only if that helps', async (t) => {
+  const cases = [
+    { name: 'keeps up', fills: [1.01], pace: 0 },
+    { name: 'a little behind', fills: [1.05], pace: 2 },
+    { name: 'far behind', fills: [1.2, 1.3], pace: 13 },
+    { name: 'gains ground on a lowered limit', fills: [4, 3.9], pace: 5 },
+    { name: 'regains lost ground', fills: [4, 3.9, 4.1, 4], pace: 13 },
+    { name: 'stalled', fills: Array<number>(8).fill(1.3), perTick: 0, pace: 0 },
+    { name: 'paused', fills: [1.3], isPaused: true, pace: 0 },
+    { name: 'no key left', fills: [1.3], isExhausted: true, pace: 0 },
+    { name: 'tombstones fill the memory', fills: [1], share: 0.85, tombstones: 1000, pace: 9 },
+    { name: 'something else does', fills: [1], share: 0.85, pace: 0 },
+  ];
+  for (const {
+    name,
+    fills,
+    pace,
+    perTick = 1024,
+    isPaused = false,
+    isExhausted,
+    share = 0,
+    tombstones = 0,
+  } of cases) {
+    let asked = -1;
+    const pacer = new Pacer({
+      clock: { monotonicMs: () => 0 },
+      space: { reportEviction: (notice: { pace: number }) => (asked = notice.pace) },
+      memory: { load: { share, budgetBytes: MIB } },
+      diskWatch: { status: () => undefined },
+      trees: { tombstonesIn: () => tombstones },
+      coordinator: { admission: { cache: { refresh: () => {} } } },
+    } as never);
+    if (isExhausted) pacer.onExhausted();
+    for (const [i, fill] of fills.entries()) pacer.onTick(i * 500, { fill, evicted: i * perTick, isPaused });
+    t.equal(asked, pace, name);
+  }
+});
+
+t.test('the warning names the cause', async (t) => {
+  for (const [resource, outlook, expected] of [
+    ['disk', 'working', /^writes outrun eviction at the disk limit(?!.*delete)/],
+    ['memory', 'exhausted', /^nothing is left to evict.*: delete keys that cannot be evicted/],
+    ['size', 'exhausted', /raise the size in cache-keys$/],
+    ['disk', 'none', /^eviction frees too little(?!.*delete)/],
+  ] as const)
+    t.matchStrict(evictionWarnings({ eviction: { state: 'behind', resource, outlook } })[0], expected);
+});
