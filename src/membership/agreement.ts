@@ -14,18 +14,20 @@
  * 3. Publish. It stores the chosen configuration and sends it to the members with CONFIG_PUSH. If another proposer's
  *    value was chosen, it applies its own changes again, on top of that value, in the next epoch.
  *
- * Invariant: at most one configuration is chosen for each epoch. It rests on two rules besides those of Paxos:
+ * Invariant: at most one configuration is chosen for each epoch. It rests on three rules besides those of Paxos:
  *
  * - An acceptor takes part only in the instance that follows its own configuration, so a vote in one instance never
  *   counts in another. An acceptor that is behind first adopts the base from the request. An acceptor that is ahead
  *   rejects the request, and the proposer fetches its configuration.
  * - Promises and accepted values are durable before the acceptor replies (`cluster-state.ts`).
+ * - An acceptor that may have lost durable data abstains until `vote-recovery.ts` has ended the instances in which it
+ *   may have voted. It still votes in a unanimous ballot, which includes any acceptor that remembers what it forgot.
  *
  * Concurrent operators, a partition or the loss of the bootstrap node therefore cannot fork the configuration, and
  * changes can proceed while a majority of the acceptors is reachable.
  *
  * Disaster recovery is the one exception to the invariant. A member is *lost* when an operator force-removes it, or
- * when a node with an empty disk replaces it. If lost members leave the acceptors without a majority, the survivors
+ * when a node with an empty disk replaces it. If lost or abstaining acceptors leave no majority, the survivors
  * decide unanimously ({@link Agreement.electorate}), after the proposer has checked that no remaining member has a
  * newer configuration. A decision that only the lost members had stored is lost with them. This trusts the operator:
  * force-removed members that are merely partitioned, and form a majority of the acceptors, can keep deciding on their own.
@@ -93,6 +95,9 @@ interface PendingChange {
   wasProposed: boolean;
 }
 
+/** A phase found no quorum, and at least one acceptor abstained. */
+class AbstentionError extends Error {}
+
 const RPC_TIMEOUT_MS = 2000;
 /** The longest random pause after the first failed attempt, or a round trip if that is more. It grows with each attempt, up to four times this. */
 const BACKOFF_MS = 60;
@@ -157,7 +162,7 @@ export class Agreement {
     assert(next.clusterId === base.clusterId, 'a proposal is for the cluster of its base configuration');
     let problem = 'concurrent changes keep taking precedence';
     try {
-      const chosen = await this.#runBallot(base, next, batch);
+      const chosen = await this.#decide(base, next, batch);
       // Compared by identity: this node's own value from an earlier ballot counts as foreign, and the changes run again.
       if (chosen === next) {
         for (const pending of this.#dequeue(batch)) pending.resolve(next);
@@ -219,6 +224,30 @@ export class Agreement {
     return batch;
   }
 
+  /** Runs a regular ballot and, if abstentions leave that without a quorum, a unanimous one. */
+  async #decide(
+    base: ClusterConfig,
+    next: ClusterConfig,
+    batch: readonly PendingChange[],
+  ): Promise<ClusterConfig> {
+    const { lost } = batch[0]!;
+    const electorate = this.electorate(base, lost);
+    const gone = [...lost, ...base.members.filter(({ leaving }) => leaving === 'dead')];
+    if (!electorate.isMajority) await this.#requireLatestBase(base, lost);
+    // The copies of a fork may date from different epochs, so a majority of them can be unaware of a chosen successor.
+    else if (isUnformedFork(base)) await this.#requireLatestBase(base, gone);
+    try {
+      return await this.#runBallot(base, next, batch, electorate);
+    } catch (error) {
+      if (!(error instanceof AbstentionError)) throw error;
+      await this.#requireLatestBase(base, gone).catch((cause) => {
+        crashOnAssertion(this.#options.clock, cause);
+        throw new Error(`${error.message}, so every member must respond or be removed: ${messageOf(cause)}`);
+      });
+      return this.#runBallot(base, next, batch, unanimous(electorate.names));
+    }
+  }
+
   /**
    * Runs one ballot of Paxos for the epoch after `base`. Rejects if either phase fails to reach a quorum.
    * @returns the chosen configuration: `next`, or a value that an acceptor had accepted in an earlier ballot.
@@ -227,19 +256,15 @@ export class Agreement {
     base: ClusterConfig,
     next: ClusterConfig,
     batch: readonly PendingChange[],
+    { names, needed, isMajority }: Electorate,
   ): Promise<ClusterConfig> {
-    const { lost } = batch[0]!;
-    const { names, needed, isMajority } = this.electorate(base, lost);
-    if (!isMajority) await this.#requireLatestBase(base, lost);
-    // The copies of a fork may date from different epochs, so a majority of them can be unaware of a chosen successor.
-    else if (isUnformedFork(base))
-      await this.#requireLatestBase(base, [...lost, ...base.members.filter((m) => m.leaving === 'dead')]);
     const ballot = { round: ++this.#round, by: this.#options.name };
-    const promises = await this.#askQuorum(names, CONFIG_PREPARE, { base, ballot }, needed);
+    const proposal = { base, ballot, ...(!isMajority && { isUnanimous: true }) };
+    const promises = await this.#askQuorum(names, CONFIG_PREPARE, proposal, needed);
     assert(promises.length >= needed, 'a proposer has a quorum of promises before it asks for acceptance');
     const config = highestAccepted(promises)?.config ?? next;
     if (config === next) for (const pending of batch) pending.wasProposed = true;
-    await this.#askQuorum(names, CONFIG_ACCEPT, { base, ballot, config }, needed);
+    await this.#askQuorum(names, CONFIG_ACCEPT, { ...proposal, config }, needed);
     await this.#publish(base, config);
     return config;
   }
@@ -257,7 +282,7 @@ export class Agreement {
     if (survivors.length >= needed)
       return { names: survivors.map(({ name }) => name), needed, isMajority: true };
     const fallback = survivors.length > 0 ? survivors : acceptorsByAge(base.members.filter(isSurvivor));
-    return { names: fallback.map(({ name }) => name), needed: fallback.length, isMajority: false };
+    return unanimous(fallback.map(({ name }) => name));
   }
 
   /**
@@ -281,6 +306,7 @@ export class Agreement {
     const { name: own, members } = this.#options;
     const agreed: AcceptorReply[] = [];
     let failed = 0;
+    let abstention: AbstentionError | undefined;
     return new Promise((resolve, reject) => {
       for (const name of names) {
         const call =
@@ -291,6 +317,8 @@ export class Agreement {
           (reply) => {
             this.#round = Math.max(this.#round, reply.promised?.round ?? 0);
             if (reply.agreed && agreed.push(reply) === needed) resolve(agreed);
+            if (reply.abstains === true)
+              abstention ??= new AbstentionError(`${name} may have lost its votes along with its data`);
             if (!reply.agreed) this.#onRejected(name, reply).then(countFailure, countFailure);
           },
           (error) => {
@@ -302,7 +330,7 @@ export class Agreement {
       const countFailure = (problem?: unknown): void => {
         failed++;
         const reason = typeof problem === 'string' ? problem : 'another change is in progress';
-        if (names.length - failed < needed) reject(new Error(reason));
+        if (names.length - failed < needed) reject(abstention ?? new Error(reason));
       };
     });
   }
@@ -321,8 +349,9 @@ export class Agreement {
   }
 
   /** CONFIG_PREPARE: the acceptor promises to reject lower ballots, and returns the value that it has accepted. */
-  onPrepare({ base, ballot }: RequestOf<typeof CONFIG_PREPARE>): Promise<AcceptorReply> {
-    return this.#asAcceptor(base, async () => {
+  onPrepare(request: RequestOf<typeof CONFIG_PREPARE>): Promise<AcceptorReply> {
+    const { ballot } = request;
+    return this.#asAcceptor(request, async () => {
       const { state } = this.#options;
       const { promised = NO_BALLOT, accepted } = state.vote ?? {};
       if (compareBallots(ballot, promised) <= 0) return { agreed: false, promised };
@@ -332,8 +361,9 @@ export class Agreement {
   }
 
   /** CONFIG_ACCEPT: the acceptor accepts the configuration, unless it has promised a higher ballot. */
-  onAccept({ base, ballot, config }: RequestOf<typeof CONFIG_ACCEPT>): Promise<AcceptorReply> {
-    return this.#asAcceptor(base, async () => {
+  onAccept(request: RequestOf<typeof CONFIG_ACCEPT>): Promise<AcceptorReply> {
+    const { base, ballot, config } = request;
+    return this.#asAcceptor(request, async () => {
       const { state } = this.#options;
       if (config?.epoch !== base.epoch + 1)
         throw definite('BAD_REQUEST', 'malformed CONFIG_ACCEPT: invalid configuration or epoch');
@@ -359,13 +389,17 @@ export class Agreement {
   }
 
   /** The checks that both acceptor requests share. Brings this node up to the request's base, then runs `vote`. */
-  #asAcceptor(base: ClusterConfig, vote: () => Promise<AcceptorReply>): Promise<AcceptorReply> {
+  #asAcceptor(
+    { base, isUnanimous }: RequestOf<typeof CONFIG_PREPARE>,
+    vote: () => Promise<AcceptorReply>,
+  ): Promise<AcceptorReply> {
     const { state } = this.#options;
     const result = this.#acceptorQueue.then(async () => {
       await state.adopt(base);
       if (state.config?.clusterId !== base.clusterId)
         throw definite('NOT_A_MEMBER', 'the proposal is for another cluster');
       if (!this.isInInstanceAfter(base)) return { agreed: false, isNewer: true }; // This acceptor is ahead.
+      if (state.abstains && isUnanimous !== true) return { agreed: false, abstains: true };
       return vote();
     });
     this.#acceptorQueue = result.catch(() => undefined);
@@ -396,6 +430,10 @@ export class Agreement {
       for (const { name } of config.members) push(name);
     }
   }
+}
+
+function unanimous(names: readonly string[]): Electorate {
+  return { names, needed: names.length, isMajority: false };
 }
 
 function isAmong(members: readonly Member[], { name, identity }: Member): boolean {

@@ -14,6 +14,7 @@ import {
   memberNamed,
   parseConfig,
 } from './config/cluster-config.js';
+import { acceptorsOf } from './config/config-acceptors.js';
 import { BASE_LEVEL, FEATURE_LEVEL_MAX, featureLevelOf, supportProblem } from './config/feature-level.js';
 import { isUnformedFork } from './config/fork.js';
 import {
@@ -37,6 +38,7 @@ export class ClusterState {
    */
   #newest: ClusterConfig | undefined;
   #vote: Vote | undefined;
+  #voteLosses: number;
   #guardedLevel: number;
   /** The highest guard submitted to storage. A later write of the identity must not lower it. */
   #newestGuard: number;
@@ -53,6 +55,7 @@ export class ClusterState {
     requireSupported(identity.name, this.#config);
     this.#newest = this.#config;
     this.#vote = s.parse(voteSchema, stored.vote);
+    this.#voteLosses = stored.mayLackVotes === true ? 1 : 0;
     this.#guardedLevel = readGuard(storage);
     this.#newestGuard = this.#guardedLevel;
   }
@@ -79,6 +82,28 @@ export class ClusterState {
   /** This node's acceptor state for the next epoch. A vote for an earlier epoch is obsolete. */
   get vote(): Vote | undefined {
     return this.#vote?.epoch === this.epoch + 1 ? this.#vote : undefined;
+  }
+
+  /** Grows with each loss that may have taken votes, and is 0 once the node has recovered (`vote-recovery.ts`). */
+  get voteLosses(): number {
+    return this.#voteLosses;
+  }
+
+  /** Whether this node votes only in unanimous ballots. With one or two acceptors, every ballot is unanimous anyway. */
+  get abstains(): boolean {
+    return this.#voteLosses > 0 && this.#config !== undefined && acceptorsOf(this.#config).length > 2;
+  }
+
+  /** Storage may have lost fsynced votes or configurations. This takes effect at once, and is durable when it resolves. */
+  onVotesLost(): Promise<void> {
+    this.#voteLosses++;
+    return this.#store();
+  }
+
+  /** Every instance in which this node may have forgotten a vote has ended. */
+  onVotesRecovered(): Promise<void> {
+    this.#voteLosses = 0;
+    return this.#store();
   }
 
   /** Records a promise or an accepted value. It is visible in {@link vote} at once, and durable when this resolves. */
@@ -150,7 +175,11 @@ export class ClusterState {
    */
   async #store(): Promise<void> {
     const level = Math.max(featureLevelOf(this.#newest), featureLevelOf(this.#vote?.accepted?.config));
-    const value = { config: this.#newest, vote: this.#vote };
+    const value = {
+      config: this.#newest,
+      vote: this.#vote,
+      ...(this.#voteLosses > 0 && { mayLackVotes: true }),
+    };
     await Promise.all([this.guard(level), writeState(this.#storage, 'cluster', value)]);
   }
 }

@@ -28,13 +28,20 @@ export const CONFIG_PUSH = peerRpc('CONFIG_PUSH', 0x41, {
 export const CONFIG_PULL = peerRpc('CONFIG_PULL', 0x42, { request: s.empty, reply: withConfig });
 
 const MALFORMED_PROPOSAL = 'malformed proposal: invalid base or ballot';
-const proposal = { base: configSchema, ballot: ballotSchema };
+const proposal = {
+  base: configSchema,
+  ballot: ballotSchema,
+  /** The proposer needs the vote of every acceptor that is not lost. */
+  isUnanimous: s.flag,
+};
 const acceptorReply = s.map({
   agreed: s.fallback(s.boolean, false),
   promised: s.lenient(ballotSchema),
   accepted: s.lenient(acceptedSchema),
   /** The acceptor has a newer configuration than the base. */
   isNewer: s.flag,
+  /** The acceptor may have lost votes, and takes part only in unanimous ballots. */
+  abstains: s.flag,
 });
 
 export type AcceptorReply = s.Infer<typeof acceptorReply>;

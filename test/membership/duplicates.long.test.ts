@@ -79,7 +79,9 @@ t.test('of two copies that start together, exactly one stays', async (t) => {
     const staying = copies.filter((copy) => removalOf(cluster, copy) === undefined);
     for (const peer of ['a', 'b'])
       t.equal(addressesAt(cluster, peer), `a:7400 b:7400 ${staying.join()}:7400`, `seed ${seed}: ${peer}`);
-    t.equal(epochAt(cluster), epoch + 1);
+    // A copy can take the other's log position for a rollback, and then needs an epoch to end its abstention.
+    const resumptions = cluster.log.filter((line) => line.includes('takes part in cluster changes again'));
+    t.equal(epochAt(cluster), epoch + 1 + resumptions.length);
   }
 });
 

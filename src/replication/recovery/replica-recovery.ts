@@ -69,6 +69,7 @@ export class ReplicaRecovery {
   #loadedFor: string | undefined;
   /** Counts losses during this run, so that a round can detect one that happened while it ran. */
   #losses = 0;
+  #isVoteLossUnstored = false;
   #isBusy = false;
   #isStopped = false;
   #round: Promise<void> = Promise.resolve();
@@ -85,7 +86,7 @@ export class ReplicaRecovery {
   /** Loads the recovery state. Must run before the node votes on anything. */
   onClusterChange(): void {
     const { clusterId, epoch } = this.#options.state.config!;
-    const { engine, name, storedLoss } = this.#options;
+    const { engine, name, storedLoss, isNew } = this.#options;
     // The cluster id changes when a bootstrap node that lost its data rejoins its original cluster.
     if (this.#loadedFor === clusterId) {
       const forgotten = this.#slots.takeExpected(epoch);
@@ -94,6 +95,8 @@ export class ReplicaRecovery {
     }
     this.#loadedFor = clusterId;
     const lost = storedLoss();
+    // Votes are fsynced, and damage that is confined to some slots has spared the node's metadata.
+    if (!isNew && lost?.loss === 'everything' && lost.slots.length === SLOT_COUNT) this.#onVotesLost();
     this.#slots.mayLackConfigs = lost !== undefined;
     const isReplacement = this.#slots.load(engine.getSync(UNSYNCED_KEY), name) === 'new here';
     if (lost !== undefined && !isReplacement) this.#slots.markLost(lost.loss, lost.slots);
@@ -125,6 +128,7 @@ export class ReplicaRecovery {
     const forgotten = ALL_SLOTS.filter(
       (slot) => mayHaveVoted(slot) && (isRolledBack || !isReplicaOf(placement, slot)),
     );
+    if (isRolledBack || forgotten.some(hasOwned)) this.#onVotesLost();
     if (forgotten.length > 0) this.#slots.expectLost(config.epoch, forgotten);
   }
 
@@ -141,7 +145,18 @@ export class ReplicaRecovery {
   #storeFirstGrant(config: ClusterConfig, hasOwned: (slot: Slot) => boolean): void {
     const { engine, name, isNew } = this.#options;
     if (memberNamed(config, name)!.mustSync === true || engine.getSync(UNSYNCED_KEY) !== undefined) return;
-    this.#slots.expectLost(config.epoch, isNew || config.epoch === 1 ? [] : ALL_SLOTS.filter(hasOwned));
+    const forgotten = isNew || config.epoch === 1 ? [] : ALL_SLOTS.filter(hasOwned);
+    if (forgotten.length > 0) this.#onVotesLost();
+    this.#slots.expectLost(config.epoch, forgotten);
+  }
+
+  /** Makes the configuration acceptor abstain. Call it before any write that replaces the evidence of the loss. */
+  #onVotesLost(): void {
+    this.#isVoteLossUnstored = false;
+    this.#options.state.onVotesLost().catch((error) => {
+      this.#isVoteLossUnstored = true;
+      this.#onError(error);
+    });
   }
 
   /** No configuration is missing once this node has reached the epoch with which each peer has greeted it. */
@@ -157,12 +172,15 @@ export class ReplicaRecovery {
 
   /** Storage was reopened at run time. @param lost the writes that it may have dropped. */
   onReopened(lost: LostSlots | undefined): void {
+    // A loss at run time takes no votes, because the node stores them again from memory.
+    if (this.#isVoteLossUnstored) this.#onVotesLost();
     if (lost === undefined) this.#slots.storeAgain();
     else this.#onLoss(lost.loss, lost.slots);
   }
 
   /** A peer remembers a later log position than this node has: the data directory was restored from an old copy. */
   onRollback(): void {
+    this.#onVotesLost();
     this.#slots.mayLackConfigs = true;
     this.#onLoss('everything');
   }
