@@ -5,6 +5,7 @@
 
 import { LevelUpgrade } from '../../membership/changes/level-upgrade.js';
 import { featureLevelOf, ORDERED_KEYS_LEVEL } from '../../membership/config/feature-level.js';
+import { VoteRecovery } from '../../membership/vote-recovery.js';
 import type { MemberReturn } from '../../replication/absence/member-return.js';
 import type { MinorityWrites } from '../../replication/absence/minority-writes.js';
 import { COPY } from '../../replication/anti-entropy/exchange.js';
@@ -200,6 +201,7 @@ export function createBackgroundTasks(
       antiEntropy,
       handlers,
       recovery,
+      new VoteRecovery({ ...parts, members: peers, clock, log }),
       rollbackDetection,
       confirmation,
       pageTasks,
