@@ -2,6 +2,7 @@
  * One node's durable copy of the cluster configuration, which only a higher epoch replaces. It is stored together with
  * the node's Paxos acceptor state for the next epoch (`agreement.ts`).
  */
+
 import { assert, definite } from '../base/errors.js';
 import type { Log } from '../ports/log.js';
 import { mapField } from '../wire/body.js';
@@ -15,7 +16,13 @@ import {
   parseConfig,
 } from './config/cluster-config.js';
 import { acceptorsOf } from './config/config-acceptors.js';
-import { BASE_LEVEL, FEATURE_LEVEL_MAX, featureLevelOf, supportProblem } from './config/feature-level.js';
+import {
+  ABSTENTION_LEVEL,
+  BASE_LEVEL,
+  FEATURE_LEVEL_MAX,
+  featureLevelOf,
+  supportProblem,
+} from './config/feature-level.js';
 import { isUnformedFork } from './config/fork.js';
 import {
   type Identity,
@@ -91,7 +98,8 @@ export class ClusterState {
 
   /** Whether this node votes only in unanimous ballots. With one or two acceptors, every ballot is unanimous anyway. */
   get abstains(): boolean {
-    return this.#voteLosses > 0 && this.#config !== undefined && acceptorsOf(this.#config).length > 2;
+    if (this.#voteLosses === 0 || featureLevelOf(this.#config) < ABSTENTION_LEVEL) return false;
+    return acceptorsOf(this.#config!).length > 2;
   }
 
   /** Storage may have lost fsynced votes or configurations. This takes effect at once, and is durable when it resolves. */
@@ -178,7 +186,7 @@ export class ClusterState {
     const value = {
       config: this.#newest,
       vote: this.#vote,
-      ...(this.#voteLosses > 0 && { mayLackVotes: true }),
+      ...(this.#voteLosses > 0 && level >= ABSTENTION_LEVEL && { mayLackVotes: true }),
     };
     await Promise.all([this.guard(level), writeState(this.#storage, 'cluster', value)]);
   }

@@ -60,6 +60,8 @@ export const ABSENCE_LEVEL = 9;
 export const CACHE_OPTIONS_LEVEL = 9;
 /** Heartbeats may carry the pace of cache writes. */
 export const CACHE_PACE_LEVEL = 9;
+/** An acceptor that lost data abstains. An older proposer could not fall back to a unanimous ballot. */
+export const ABSTENTION_LEVEL = 9;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = ABSENCE_LEVEL;
 /** The highest number that is valid as a level, in any version. */
