@@ -3,7 +3,7 @@ import type { Host } from '../harness/host.js';
 import type { Command, CommandOutput } from '../harness/suite.js';
 import { allSuite } from './all.js';
 import { backlogSuite } from './backlog/suite.js';
-import { cacheSuite } from './cache.js';
+import { cacheSuite } from './cache/suite.js';
 import { collectionsSuite } from './collections/suite.js';
 import { COMPARISONS, compare } from './compare/command.js';
 import { failoverSuite } from './failover/suite.js';
