@@ -12,6 +12,18 @@ const CACHE = resolve(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), '
 /** Returns the folder of the program, ready to run. The libraries are in its parent. */
 export async function install(t: Test, name: string, toolchain: Toolchain): Promise<string> {
   const libraries = join(CACHE, name);
+  await download(t, name, toolchain, libraries);
+  const folder = join(libraries, 'program');
+  await rm(folder, { recursive: true, force: true });
+  await cp(join(SOURCES, name), folder, { recursive: true });
+  if (toolchain.helper !== undefined)
+    await cp(join(SOURCES, toolchain.helper), join(folder, toolchain.helper));
+  await toolchain.compile?.(t, folder);
+  return folder;
+}
+
+async function download(t: Test, name: string, toolchain: Toolchain, libraries: string): Promise<void> {
+  if (toolchain.manifest === undefined) return;
   const manifest = await readFile(join(SOURCES, name, toolchain.manifest), 'utf8');
   // Written last, so that an interrupted installation is repeated.
   const marker = join(libraries, 'installed');
@@ -20,14 +32,7 @@ export async function install(t: Test, name: string, toolchain: Toolchain): Prom
     await rm(libraries, { recursive: true, force: true });
     await mkdir(libraries, { recursive: true });
     await writeFile(join(libraries, toolchain.manifest), manifest);
-    await toolchain.download(t, libraries);
+    await toolchain.download?.(t, libraries);
     await writeFile(marker, manifest);
   }
-  const folder = join(libraries, 'program');
-  await rm(folder, { recursive: true, force: true });
-  await cp(join(SOURCES, name), folder, { recursive: true });
-  if (toolchain.helper !== undefined)
-    await cp(join(SOURCES, toolchain.helper), join(folder, toolchain.helper));
-  await toolchain.compile?.(t, folder);
-  return folder;
 }

@@ -9,12 +9,12 @@ const SMALL_JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
 
 export interface Toolchain {
   readonly tools: readonly ToolName[];
-  /** The file that pins the versions. */
-  readonly manifest: string;
+  /** The file that pins the versions. Without one, the libraries are the system's. */
+  readonly manifest?: string;
   /** A source file that the language's applications share. */
   readonly helper?: string;
   /** Downloads the libraries of the manifest in `cwd`. The other steps run in a subfolder. */
-  download(t: Test, cwd: string): Promise<void>;
+  download?(t: Test, cwd: string): Promise<void>;
   compile?(t: Test, cwd: string): Promise<void>;
   start(t: Test, cwd: string, addresses: readonly string[]): Tool;
 }
@@ -58,6 +58,11 @@ export const NODE: Toolchain = {
   download: (t, cwd) =>
     succeeds(new Tool(t, 'npm', ['install', '--prefix', cwd, '--ignore-scripts', '--no-audit'], { cwd })),
   start: (t, cwd, addresses) => new Tool(t, 'node', ['main.js', ...addresses], { cwd }),
+};
+
+export const PHP: Toolchain = {
+  tools: ['php'],
+  start: (t, cwd, addresses) => new Tool(t, 'php', ['main.php', ...addresses], { cwd }),
 };
 
 export const GO: Toolchain = {

@@ -22,6 +22,7 @@ export type ToolName =
   | 'nginx'
   | 'node'
   | 'npm'
+  | 'php'
   | 'python3'
   | 'ruby'
   | 'sidekiq'
