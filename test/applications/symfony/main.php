@@ -68,10 +68,10 @@ function names(string $kind, int $count): array
     return array_map(fn ($i) => "$kind.$i", range(1, $count));
 }
 
-function save(RedisTagAwareAdapter $pool, array $keys, string $value, callable $tagOf): void
+function save(RedisTagAwareAdapter $pool, array $keys, string $value, string $tag): void
 {
-    foreach ($pool->getItems($keys) as $key => $item) {
-        $pool->saveDeferred($item->set($value)->tag($tagOf($key)));
+    foreach ($pool->getItems($keys) as $item) {
+        $pool->saveDeferred($item->set($value)->tag($tag));
     }
     equal($pool->commit(), true);
 }
@@ -85,26 +85,27 @@ function run(string $scope, int $database, string $prefix, array $addresses): vo
 {
     $clients = array_map(fn ($address) => RedisAdapter::createConnection("redis://$address/$database"), $addresses);
     [$one, $two] = array_map('openPool', $clients);
-    $products = names('product', PRODUCTS);
+    // Long names make their tag set larger than a page, because Quoral prefers large victims.
+    $products = names(str_repeat('product', 100), PRODUCTS);
     $pages = [];
 
     $isStored = check("$scope: stores tagged items", function () use ($clients, $database, $prefix, $one, $two, $products) {
         declareCache($clients[0], "$database:$prefix*");
-        save($one, $products, 'old', fn ($key) => "tag.$key");
+        save($one, $products, 'old', 'products');
         equal(hits($two, $products), PRODUCTS);
     });
     if (!$isStored) {
         return;
     }
 
-    // The products stay in use, so their tag sets become the oldest keys.
+    // The products stay in use, so their tag set becomes the oldest key.
     check("$scope: evicts unused items, and keeps those in use", function () use ($clients, $one, $two, $products, &$pages) {
         $capacity = (SIZE_MIB << 20) / PAGE_BYTES;
         $deadline = time() + 120;
         for ($step = 0; count($pages) - $clients[0]->dbSize() < 2 * $capacity; ++$step) {
             time() < $deadline || throw new Exception('too few items were evicted');
             $batch = names("page.$step", PAGES_PER_STEP);
-            save($one, $batch, str_repeat('p', PAGE_BYTES), fn () => 'pages');
+            save($one, $batch, str_repeat('p', PAGE_BYTES), 'pages');
             array_push($pages, ...$batch);
             equal(hits($two, $products), PRODUCTS);
             // Redis's LRU clock counts whole seconds, so an item must live for several.
@@ -114,7 +115,7 @@ function run(string $scope, int $database, string $prefix, array $addresses): vo
 
     check("$scope: serves no invalidated item", function () use ($one, $two, $products) {
         equal(hits($two, $products), PRODUCTS);
-        equal($one->invalidateTags(names('tag.product', PRODUCTS)), true);
+        equal($one->invalidateTags(['products']), true);
         equal(hits($two, $products), 0);
     });
 
@@ -127,7 +128,7 @@ function run(string $scope, int $database, string $prefix, array $addresses): vo
     check("$scope: computes, deletes and clears items", function () use ($one, $two, $products) {
         equal($one->get('price', fn () => 1), 1);
         equal($two->get('price', fn () => 2), 1);
-        save($one, $products, 'new', fn () => 'products');
+        save($one, $products, 'new', 'products');
         equal($two->deleteItem($products[0]), true);
         equal(hits($one, $products), PRODUCTS - 1);
         equal($two->clear(), true);
