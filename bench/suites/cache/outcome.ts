@@ -78,6 +78,28 @@ function figuresOf(outcome: Outcome) {
 
 type Figures = ReturnType<typeof figuresOf>;
 
+/** The totals of one run, which the result has at its top level for the first. */
+export function totalsOf({ samples, capacity, refused, failed, hotLost, otherLost }: Outcome) {
+  const { written, evicted, spared, examined, seconds, keys: kept } = samples.at(-1)!;
+  const peakMib = Math.round(
+    Math.max(...samples.flatMap(({ nodes }) => nodes.map((node) => node.memoryBytes))) / MIB,
+  );
+  return {
+    written,
+    capacity,
+    evicted,
+    spared,
+    examined,
+    refused,
+    failed,
+    peakMib,
+    seconds,
+    kept,
+    hotLost,
+    otherLost,
+  };
+}
+
 export function failuresOf(outcome: Outcome): string[] {
   const { refused, failed, firstError, hotLost, otherLost, wanted, capacity } = outcome;
   const { steady, rate, hitRate, redisHitRate } = figuresOf(outcome);
@@ -101,7 +123,8 @@ export function failuresOf(outcome: Outcome): string[] {
 
 function notesOf({ turnover, wanted, capacity, rate, hitRate }: Figures): string[] {
   return [
-    turnover < wanted.turnover && `--minutes ended the run before a turnover of ${wanted.turnover}`,
+    // The last sample may raise the capacity a little.
+    turnover < 0.95 * wanted.turnover && `--minutes ended the run before a turnover of ${wanted.turnover}`,
     hitRate !== null &&
       capacity / rate < LIFETIME_SECONDS_MIN &&
       "keys lived too briefly for Redis's LRU clock; use a larger cache to compare hit rates",
@@ -127,8 +150,7 @@ const ROWS: Record<string, (run: Figures) => string> = {
   evicted: (run) => grouped(run.last.evicted),
   spared: (run) => grouped(run.last.spared),
   examined: (run) => grouped(run.last.examined),
-  'peak memory, MiB': (run) =>
-    mib(Math.max(...run.samples.flatMap(({ nodes }) => nodes.map((node) => node.memoryBytes)))),
+  'peak memory, MiB': (run) => grouped(totalsOf(run).peakMib),
   'slowest pipeline, ms': (run) => grouped(Math.max(...run.samples.map(({ slowestMs }) => slowestMs))),
   'hit rate, %': (run) => shown(run.hitRate, tenths),
   'hit rate of Redis, %': (run) => shown(run.redisHitRate, tenths),

@@ -3,7 +3,7 @@ import { defineSuite } from '../../harness/suite.js';
 import { REDIS } from '../../servers/redis-group.js';
 import { programVersion } from '../../servers/server-process.js';
 import { OPTIONS, planOf } from './options.js';
-import { failuresOf, type Outcome, reportLines } from './outcome.js';
+import { failuresOf, type Outcome, reportLines, totalsOf } from './outcome.js';
 import { runLimit } from './run.js';
 
 export const cacheSuite = defineSuite({
@@ -25,7 +25,7 @@ For the disk limit, each node gets a small tmpfs, which needs permission to moun
     const runs: Outcome[] = [];
     for (const limit of values.limits)
       runs.push(await host.scoped(() => runLimit(planOf(limit, values), host)));
-    return { redisVersion, runs };
+    return { ...totalsOf(runs[0]!), redisVersion, runs };
   },
 
   isComplete: ({ runs }) => runs.every((run) => failuresOf(run).length === 0),
