@@ -35,6 +35,7 @@ const TABLE_BYTES_SHORT = 1024;
 export class DueQueue {
   /** From this much memory on, the tables stay small. */
   budgetBytes = Infinity;
+  #tableBytesMin = TABLE_BYTES_MIN;
   readonly #trees: SlotTrees;
   readonly #countIn: (slot: number) => number;
   readonly #earliestIn: (slot: number) => number;
@@ -52,6 +53,11 @@ export class DueQueue {
     this.#trees = trees;
     this.#countIn = countIn;
     this.#earliestIn = earliestIn;
+  }
+
+  /** Lowers the bound of the tables, so that those of a small store hold about this much together. Infinity restores it. */
+  fitInto(bytes: number): void {
+    this.#tableBytesMin = Math.max(TABLE_BYTES_SHORT, Math.min(TABLE_BYTES_MIN, bytes / SLOT_COUNT));
   }
 
   /** The memory that the tables hold, including the unused parts of their slabs. */
@@ -146,7 +152,7 @@ export class DueQueue {
 
   #bytesMax(slot: number): number {
     if (this.#isOverBudget) return TABLE_BYTES_SHORT;
-    return Math.max(TABLE_BYTES_MIN, TABLE_BYTES_PER_RECORD * this.#trees.recordsIn(slot));
+    return Math.max(this.#tableBytesMin, TABLE_BYTES_PER_RECORD * this.#trees.recordsIn(slot));
   }
 }
 

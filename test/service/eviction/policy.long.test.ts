@@ -120,3 +120,12 @@ t.test('near the memory limit, a long key with a TTL displaces several keys with
   const evicted = cache.total('evicted');
   t.ok(evicted > 60 && evicted < 120, `${evicted} evicted`);
 });
+
+t.test('the names of keys with a TTL take bounded memory, and the keys still expire', async (t) => {
+  const cache = await CacheCluster.start(['a']);
+  const keys = named('c:'.padEnd(1010, 'x'), 200);
+  await cache.send(keys.map((key) => ['SET', key, 'v', 'EX', '5']));
+  t.ok(cache.status().tombstones!.indexBytes < keys.length * 100);
+  await cache.cluster.run(9000);
+  t.equal(cache.status().tombstones!.expired, keys.length);
+});
