@@ -77,7 +77,7 @@ export interface MemoryMonitorOptions {
   readonly committer: Pick<GroupCommitter, 'committedSeq'>;
   readonly trees: Pick<SlotTrees, 'recordsIn' | 'tombstonesIn'>;
   readonly dueIndex: DueIndex;
-  readonly space: Pick<Space, 'levelOf' | 'report' | 'eviction'>;
+  readonly space: Pick<Space, 'levelOf' | 'report' | 'eviction' | 'eviction'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly log: Log;
 }
@@ -140,7 +140,13 @@ export class MemoryMonitor {
     const isOver = reaches(isShort ? 'resume' : 'short');
     // Garbage alone is no reason to refuse keys, unless there is no room left to wait for a collection.
     let level: SpaceLevel = isOver && (isShort || this.#hasCollected) ? 'short' : 'enough';
-    if (reaches('exhausted') || otherBytes + CACHE_BYTES_MIN >= this.#budgetBytes + RESERVE_BYTES)
+    // A full cache stays near the limit for good, so its garbage would fail some writes again and again.
+    const awaitsCollection =
+      reaches('exhausted') && level === 'enough' && space.eviction.outlook === 'working';
+    if (
+      (reaches('exhausted') && !awaitsCollection) ||
+      otherBytes + CACHE_BYTES_MIN >= this.#budgetBytes + RESERVE_BYTES
+    )
       level = 'exhausted';
     this.isAtLimit = level === 'exhausted' && (this.isAtLimit || this.#hasCollected);
     this.#isLow = reaches('low');
@@ -150,7 +156,7 @@ export class MemoryMonitor {
     this.load.budgetBytes = Math.min(this.#budgetBytes, heapBudgetBytes);
     space.report('memory', level);
     dueIndex.tombstones.budgetBytes = level === 'enough' ? this.#budgetBytes * TOMBSTONES_SHARE : 0;
-    const isDue = this.#hasGrown(otherBytes) || clock.monotonicMs() >= this.#collectAtMs;
+    const isDue = this.#hasGrown(otherBytes) || clock.monotonicMs() >= this.#collectAtMs || awaitsCollection;
     this.#hasCollected = hasFreedCache || (isOver && isDue);
     if (this.#hasCollected) this.#collecting = this.#collect();
   }

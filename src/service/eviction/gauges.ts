@@ -8,8 +8,11 @@ import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
 import type { Resource } from '../../storage/space.js';
 import type { Pressure, Reading } from './capacity.js';
 
-/** Shares of the memory budget. The room up to the shortage at 0.9 is for the tombstones and promises of evictions. */
-const MEMORY = { near: 0.65, over: 0.8, dataMin: 1 / 32 };
+/**
+ * Shares of the memory budget. The room up to the shortage at 0.9 is for the garbage, tombstones and promises of evictions. The pressure
+ * ends well below its start, because each garbage collection would otherwise lift the capacity.
+ */
+const MEMORY = { near: 0.65, nearEnds: 0.55, over: 0.8, dataMin: 1 / 32 };
 /** Garbage looks like use, so the lowest reading of this many ticks counts. */
 const MEMORY_TICKS = 4;
 /** Free space, in reserves. The status warns below 2. */
@@ -22,6 +25,11 @@ const INDEX_BYTES = 45;
 const HEAP_ENTRY_BYTES = 100;
 /** What a tombstone, promise or hint stores beside its key, at most. Too low a figure would make each eviction call for another. */
 const STUB_BYTES = 56;
+/**
+ * On a disk, values make room for these stubs, which would otherwise take the room that merges need. That pays only for values of several
+ * times a stub's size, and only a share of their bytes yields.
+ */
+const YIELDING = { stubsPerValue: 4, share: 1 / 3 };
 /** The mean key length covers about this many evictions. */
 const MEAN_KEYS = 10_000;
 
@@ -53,12 +61,18 @@ export interface Gauge extends Reading, Measure {
   readonly resource: Resource;
 }
 
+interface LiveData extends Footprint {
+  /** The disk space of the tombstones, promises and hints. */
+  readonly stubBytes: number;
+}
+
 export class Gauges {
   /** The mean length of the keys that are being evicted. */
   #keyBytes = 32;
   #keysSeen = 0;
   readonly #parts: GaugeParts;
   #memoryShares: number[] = [];
+  #isMemoryNear = false;
 
   constructor(parts: GaugeParts) {
     this.#parts = parts;
@@ -66,6 +80,8 @@ export class Gauges {
 
   onTick(): void {
     this.#memoryShares = [this.#parts.memory.load.share, ...this.#memoryShares].slice(0, MEMORY_TICKS);
+    this.#isMemoryNear =
+      Math.min(...this.#memoryShares) >= (this.#isMemoryNear ? MEMORY.nearEnds : MEMORY.near);
   }
 
   onEvicted(keyBytes: number): void {
@@ -88,7 +104,7 @@ export class Gauges {
       dueBytes + (holdsValues ? entries * HEAP_ENTRY_BYTES + bytes : entries * INDEX_BYTES);
     return {
       resource: 'memory',
-      pressure: this.#pressure('memory', share >= MEMORY.near, share >= MEMORY.over),
+      pressure: this.#pressure('memory', this.#isMemoryNear, share >= MEMORY.over),
       size: sizeOf(live),
       sizeMin: memory.load.budgetBytes * MEMORY.dataMin,
       needsCollection: !holdsValues,
@@ -96,17 +112,19 @@ export class Gauges {
     };
   }
 
-  #disk(live: Footprint): Gauge | undefined {
+  #disk(live: LiveData): Gauge | undefined {
     const { engine, diskWatch } = this.#parts;
     const disk = diskWatch.status();
     if (disk === undefined) return undefined;
     const { use } = engine;
     const reserves = (disk.freeBytes + diskWatch.garbageBytes) / disk.reserveBytes;
     const sizeOf = ({ keys, bytes }: Footprint) => (use === undefined ? keys : bytes);
+    const largeBytes = live.bytes - live.keys * YIELDING.stubsPerValue * (STUB_BYTES + 2 * this.#keyBytes);
+    const yieldedBytes = Math.min(live.stubBytes, Math.max(0, largeBytes) * YIELDING.share);
     return {
       resource: 'disk',
       pressure: this.#pressure('disk', reserves < DISK.near, reserves < DISK.over),
-      size: sizeOf(live),
+      size: sizeOf({ ...live, bytes: live.bytes + yieldedBytes }),
       sizeMin: use === undefined ? KEYS_MIN : disk.reserveBytes * DISK.dataMin,
       needsCollection: false,
       countsKeys: use === undefined,
@@ -120,7 +138,7 @@ export class Gauges {
   }
 
   /** What the engine holds, less everything that will go by itself. */
-  #liveData(): Footprint {
+  #liveData(): LiveData {
     const { engine, trees, promises, hints, pages, orderedKeys, dueIndex } = this.#parts;
     let [records, tombstones, unsweptBytes] = [0, 0, 0];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
@@ -138,6 +156,7 @@ export class Gauges {
       entries:
         records - tombstones + Math.max(0, (engine.indexedPages ?? 0) - unsweptBytes / TYPICAL_PAGE_BYTES),
       bytes: storedBytes - journalBytes - stubBytes - unsweptBytes,
+      stubBytes,
       dueBytes: dueIndex.expiring.liveBytes,
     };
   }

@@ -181,3 +181,20 @@ t.test('a cache that is full before a replica goes down evicts again after the e
   await cluster.run(30_000);
   t.ok(cache.total('evicted') > 0);
 });
+
+t.test('garbage neither fails the writes of a full cache nor lifts its capacity', async (t) => {
+  const cache = await CacheCluster.start(['a']);
+  const { memory } = cache.cluster.machine('a');
+  await cache.set(named('c:', 800));
+  await cache.useMemory(0.7);
+  memory.garbageBytes = 0.3 * MIB;
+  for (const key of named('d:', 20)) {
+    await cache.set([key]);
+    await cache.cluster.run(100);
+  }
+  t.strictSame([cache.errors, memory.garbageBytes], [[], 0]);
+  await cache.useMemory(0.6);
+  t.equal(cache.status().eviction!.state, 'evicting');
+  await cache.useMemory(0.5);
+  t.equal(cache.status().eviction!.state, 'idle');
+});
