@@ -319,7 +319,7 @@ export class Eviction {
   #count(victim: Victim, outcome: Outcome): void {
     this.#counters[outcome]++;
     if (outcome !== 'evicted') return;
-    this.#gauges.onEvicted(victim.key.length);
+    this.#gauges.onEvicted(victim.key.length, victim.bytes);
     this.#options.coordinator.events?.publish([[latin1(victim.key.key()), 'evicted']]);
   }
 }

@@ -26,8 +26,8 @@ const HEAP_ENTRY_BYTES = 100;
 /** What a tombstone, promise or hint stores beside its key, at most. Too low a figure would make each eviction call for another. */
 const STUB_BYTES = 56;
 /**
- * On a disk, values make room for these stubs, which would otherwise take the room that merges need. That pays only for values of several
- * times a stub's size, and only a share of their bytes yields.
+ * On a disk, values make room for these stubs, which would otherwise take the room that merges need. That pays only for victims of several
+ * times a stub's size, and only a share of the data yields.
  */
 const YIELDING = { stubsPerValue: 4, share: 1 / 3 };
 /** The mean key length covers about this many evictions. */
@@ -69,6 +69,8 @@ interface LiveData extends Footprint {
 export class Gauges {
   /** The mean length of the keys that are being evicted. */
   #keyBytes = 32;
+  /** Their mean size with their values. */
+  #victimBytes = 0;
   #keysSeen = 0;
   readonly #parts: GaugeParts;
   #memoryShares: number[] = [];
@@ -84,9 +86,10 @@ export class Gauges {
       Math.min(...this.#memoryShares) >= (this.#isMemoryNear ? MEMORY.nearEnds : MEMORY.near);
   }
 
-  onEvicted(keyBytes: number): void {
+  onEvicted(keyBytes: number, bytes: number): void {
     this.#keysSeen = Math.min(this.#keysSeen + 1, MEAN_KEYS);
     this.#keyBytes += (keyBytes - this.#keyBytes) / this.#keysSeen;
+    this.#victimBytes += (bytes - this.#victimBytes) / this.#keysSeen;
   }
 
   /** Omits a resource that eviction cannot free. */
@@ -119,8 +122,9 @@ export class Gauges {
     const { use } = engine;
     const reserves = (disk.freeBytes + diskWatch.garbageBytes) / disk.reserveBytes;
     const sizeOf = ({ keys, bytes }: Footprint) => (use === undefined ? keys : bytes);
-    const largeBytes = live.bytes - live.keys * YIELDING.stubsPerValue * (STUB_BYTES + 2 * this.#keyBytes);
-    const yieldedBytes = Math.min(live.stubBytes, Math.max(0, largeBytes) * YIELDING.share);
+    const stubsPerVictim = this.#victimBytes / (STUB_BYTES + 2 * this.#keyBytes);
+    const weight = Math.max(0, Math.min(1, stubsPerVictim / YIELDING.stubsPerValue - 1));
+    const yieldedBytes = Math.min(weight * live.stubBytes, live.bytes * YIELDING.share);
     return {
       resource: 'disk',
       pressure: this.#pressure('disk', reserves < DISK.near, reserves < DISK.over),
