@@ -15,6 +15,7 @@ import { CacheCluster, named } from './cache-cluster.js';
 const OLD = named('c:old', 40);
 /** Options of SET. Only the last kind of record needs an atomic delete. */
 const KINDS = [[], ['EX', '1000'], ['NX', 'EX', '1000'], ['NX']];
+const WITHOUT_TTL = OLD.filter((_, i) => !KINDS[i % KINDS.length]!.includes('EX'));
 const OUTSIDE = ['b', 'c', 'c;', 'd'];
 
 function replace<T, K extends keyof T>(t: Test, target: T, name: K, replacement: T[K]): void {
@@ -118,7 +119,7 @@ check(
 check(
   'a node that has not heard of `volatile` spares keys without a TTL',
   (t) => replace(t, CacheKeys.prototype, 'mayEvict', CacheKeys.prototype.has),
-  (t) => lostAfterUnheard(t, '0:c:*,volatile'),
+  async (t) => (await lostAfterUnheard(t, '0:c:*,volatile')).filter((key) => WITHOUT_TTL.includes(key)),
 );
 
 async function lostAfterUnheard(t: Test, patterns: string): Promise<string[]> {
