@@ -12,7 +12,7 @@ import type { Pressure, Reading } from './capacity.js';
  * Shares of the memory budget. The room up to the shortage at 0.9 is for the garbage, tombstones and promises of evictions. The pressure
  * ends well below its start, because each garbage collection would otherwise lift the capacity.
  */
-const MEMORY = { near: 0.65, nearEnds: 0.55, over: 0.8, dataMin: 1 / 32 };
+const MEMORY = { near: 0.65, nearEnds: 0.55, over: 0.85, dataMin: 1 / 32 };
 /** Garbage looks like use, so the lowest reading of this many ticks counts. */
 const MEMORY_TICKS = 4;
 /** Free space, in reserves. The status warns below 2. */
