@@ -1,22 +1,51 @@
 /** The deletion of chosen victims, on three nodes. */
 import t from 'tap';
+import { definite } from '../../../src/base/errors.js';
+import { pause } from '../../../src/ports/pause.js';
+import { Notifier } from '../../../src/replication/watch/notifier.js';
 import { EXPIRED_BIT } from '../../../src/version/version.js';
 import { formCluster, subscriber } from '../../gateway/redis/pubsub-rig.js';
+import { patch } from '../../simulation/planted/planted-bug.js';
 import { count, keysOf } from '../../simulation/scenario.js';
+import { BackupClient } from '../../support/backup-client.js';
 import { Cluster } from '../../support/cluster.js';
 import { chooseVictims } from '../../support/evictor.js';
 import { RespClient } from '../../support/resp-client.js';
+import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
 import { takeEvents } from '../events/rig.js';
+import { exchange, invalidation, tracking } from '../tracking/rig.js';
 
-const GRACE_MS = 15_000;
+const GRACE_MS = 5000;
 const KEYS = keysOf(12);
-const cluster = await formCluster({ options: { tombstoneGraceMs: GRACE_MS } });
+const cluster = await formCluster({
+  options: { tombstoneGraceMs: GRACE_MS, excuseAfterMs: 5000, excuseAboveBytes: 0 },
+});
 const redis = await RespClient.connect(cluster, 'a');
 
 const forAll = (command: string, rest = '') => redis.lines(...KEYS.map((key) => `${command} ${key}${rest}`));
 const stored = (nodes = cluster.names) => count(KEYS.flatMap((key) => cluster.storedValues(key, nodes)));
 const evict = async (node: string, keys = KEYS) =>
   count(await cluster.until(chooseVictims(cluster, node, keys)()));
+
+const collected = (keys: string[], nodes = cluster.names) =>
+  cluster.eventually(() => keys.every((key) => cluster.storedValues(key, nodes).join('') === ''));
+
+/** Lets the key grow old and evicts it. Notifications arrive only after the collection of its tombstone. */
+async function evictUnheard(key: string): Promise<void> {
+  const { onPoll } = Notifier.prototype;
+  const restore = patch(Notifier.prototype, {
+    async onPoll(...args) {
+      const reply = await onPoll.apply(this, args);
+      while (cluster.storedValues(key).includes('-')) await pause(cluster.clock, 50);
+      return reply;
+    },
+  });
+  await cluster.run(1.5 * GRACE_MS);
+  await evict('a', [key]);
+  await collected([key]);
+  await cluster.run(200);
+  restore();
+}
 
 t.test('an old value’s tombstone does not wait for the grace period', async (t) => {
   await forAll('SET', ' v');
@@ -62,6 +91,67 @@ t.test(
     t.strictSame(stored(), { '-': 36 });
   },
 );
+
+t.test('clients notice an eviction whose tombstone they never see', async (t) => {
+  await redis.lines('SET seen v', 'WATCH seen');
+  const watches = ['seen', 'see*'].map((target) => new WatchRecorder(sessionAt(cluster, 'b'), target));
+  const caches = [await tracking(cluster), await tracking(cluster, 'BCAST PREFIX seen')];
+  for (const cache of caches) await exchange(cluster, cache, 'GET seen');
+  for (const watch of watches) watch.take();
+  const backup = await new BackupClient(cluster, 'a').begin();
+  await evictUnheard('seen');
+  for (const watch of watches) t.strictSame(watch.take(), ['seen absent']);
+  for (const { replies } of caches) t.strictSame([...new Set(replies)], [invalidation('seen')]);
+  t.equal((await redis.lines('MULTI', 'SET seen w', 'EXEC'))[2], '*-1');
+  t.ok((await backup.read()).has('seen'), 'an earlier backup keeps the key');
+  await backup.call({ op: 'end' });
+  for (const { watch } of watches) watch.close();
+  for (const cache of caches) cache.close();
+});
+
+t.test('a broadcast reports the second eviction of a key that was written during a gap', async (t) => {
+  const cache = await tracking(cluster, 'BCAST PREFIX twice');
+  await redis.lines('SET twice v');
+  await evictUnheard('twice');
+  const restore = patch(Notifier.prototype, { onPoll: () => Promise.reject(definite('BUSY', 'a gap')) });
+  await cluster.run(1000);
+  await redis.lines('SET twice w');
+  await cluster.run(1000);
+  restore();
+  await cluster.run(2000);
+  await exchange(cluster, cache, 'GET twice');
+  await evictUnheard('twice');
+  t.strictSame([...new Set(cache.replies)], [invalidation('twice')]);
+  cache.close();
+});
+
+t.test('a transaction that releases a victim unchanged does not undo its eviction', async (t) => {
+  const endings = new Set<string>();
+  for (const near of ['b', 'c']) cluster.network.setDelay('a', near, [10, 10]);
+  for (let lagMs = 0; lagMs < 120; lagMs += 8) {
+    const key = `locked${lagMs}`;
+    await redis.lines(`SET ${key} v`, 'MULTI', `STRLEN ${key}`, 'INCR other');
+    const run = chooseVictims(cluster, 'b', [key]);
+    const evicting = pause(cluster.clock, lagMs).then(run);
+    await redis.lines('EXEC');
+    const [outcome] = await cluster.until(evicting);
+    endings.add(`${outcome === 'evicted' ? 'evicted' : 'not counted'} ${await redis.run('EXISTS', key)}`);
+  }
+  for (const near of ['b', 'c']) cluster.network.setDelay('a', near, undefined);
+  t.strictSame([...endings].sort(), ['evicted :0', 'not counted :1']);
+});
+
+t.test('an excused member does not bring back the keys that were evicted without it', async (t) => {
+  await forAll('SET', ' v');
+  await cluster.run(1.5 * GRACE_MS);
+  await cluster.stop('c');
+  await cluster.run(100);
+  t.strictSame(await evict('a'), { evicted: 12 });
+  await collected(KEYS, ['a', 'b']);
+  await cluster.until(cluster.start('c'));
+  await cluster.eventually(() => cluster.log.some((line) => line.includes('resync complete')));
+  t.strictSame(stored(), { '': 36 });
+});
 
 t.test('at feature level 8, an eviction is an atomic delete', async (t) => {
   const old = await Cluster.joined({ nodes: ['a', 'b'], options: { featureLevelMax: 8 } });
