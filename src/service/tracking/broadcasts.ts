@@ -145,8 +145,8 @@ export class Broadcasts implements CheckOwner<CheckedKey> {
   }
 
   onChecked(entry: CheckedKey, version: Version, isRenewed: boolean): void {
-    const isCollected = version.time === 0 && entry.version.time !== 0;
-    if (isCollected || isAbove(version, entry.version)) entry.version = version;
+    // A missing record never counts as reported: the key may have been written during a gap, and evicted and collected since.
+    if (version.time === 0 || isAbove(version, entry.version)) entry.version = version;
     else if (!isRenewed) return;
     this.#report(entry.key);
   }
