@@ -21,7 +21,7 @@ import { Candidates } from './candidates.js';
 import { Capacity } from './capacity.js';
 import { Deletes, type Outcome } from './deletes.js';
 import { type GaugeParts, Gauges, type Measure } from './gauges.js';
-import { type Excess, excessOf, highestFill, type Limit } from './limit.js';
+import { type Excess, excessOf, highestFill, type Limit, lowerTolerance, tolerateExcess } from './limit.js';
 import { Pacer } from './pacer.js';
 import { Recency, type UsedKey } from './recency.js';
 import { type Victim, Victims } from './victims.js';
@@ -105,13 +105,15 @@ export class Eviction {
     this.recency.onTick(nowMs);
     this.#gauges.onTick();
     this.#sizes.onTick();
+    const canEvict = nowMs >= cache.sinceMs + WARM_UP_MS && this.#canMeasure();
+    cache.limits.forEach(canEvict ? lowerTolerance : tolerateExcess);
     const { evicted } = this.#counters;
     this.#pacer.onTick(nowMs, {
       fill: highestFill(cache.limits),
       evicted,
       isPaused: this.#state === 'paused',
     });
-    if (nowMs < cache.sinceMs + WARM_UP_MS || !this.#canMeasure()) return;
+    if (!canEvict) return;
     this.#adjust(cache, nowMs);
     if (this.#state === 'idle') this.#mayWake = true;
     else this.#start();
@@ -146,7 +148,7 @@ export class Eviction {
       state,
       resource: this.#resource ?? '',
       sizes: this.#sizes.status(),
-      ...this.#pacer.status(),
+      ...this.#pacer.status(this.#resource),
       ...this.#counters,
     };
   }
@@ -177,7 +179,7 @@ export class Eviction {
     const options = this.#options;
     const limitOf = (resource: Limit['resource'], ranges: readonly KeyRange[], read: Limit['read']) => {
       const candidates = new Candidates(options, this.recency, keys, ranges, options.random.next());
-      return { resource, read, candidates, queue: [] };
+      return { resource, read, candidates, queue: [], tolerated: 1 };
     };
     const ofNode = (resource: Resource) =>
       limitOf(resource, keys.ranges, () => {
@@ -272,7 +274,8 @@ export class Eviction {
     const written = counters.evicted - before.evicted;
     if (written > 0) effort.cycles = effort.searches = 0;
     else if (counters.failed > before.failed) return false;
-    if (effort.cycles >= 2 && limit.queue.length === 0) this.#pacer.onExhausted();
+    if (effort.cycles >= 2 && limit.queue.length === 0) this.#pacer.onExhausted(limit.resource);
+    if (isExhausted(effort)) tolerateExcess(limit);
     if (excess.isLarge && written > 0) return true;
     const work = excess.isLarge ? {} : { read: counters.examined - before.examined, written };
     await this.#options.scheduler.turn('eviction', work);

@@ -6,6 +6,7 @@ import type { UsedKey } from './recency.js';
 
 /** With this much more than a limit, a node no longer gives way to requests. It warns if that lasts. */
 const BEHIND_SHARE = 0.02;
+const TOLERANCE_LEFT_PER_TICK = 0.99;
 
 export interface Fill {
   readonly size: number;
@@ -20,6 +21,8 @@ export interface Limit {
   readonly read: () => (Fill & Measure) | undefined;
   readonly candidates: Candidates;
   queue: UsedKey[];
+  /** The pace counts from this multiple of the limit. */
+  tolerated: number;
 }
 
 export interface Excess {
@@ -38,13 +41,27 @@ export function excessOf(limit: Limit): Excess | undefined {
   };
 }
 
-/** The highest ratio of data to a capacity, or to a size that it exceeds; 0 if there is none. */
+/** Exempts the present excess over a size from pacing, because slower writes would not help to evict it. */
+export function tolerateExcess(limit: Limit): void {
+  if (limit.resource === 'size') limit.tolerated = Math.max(1, ratioOf(limit));
+}
+
+/** Call it at each tick. The tolerance fades, or a writer that never pauses could keep the excess for good. */
+export function lowerTolerance(limit: Limit): void {
+  if (limit.tolerated > 1)
+    limit.tolerated = Math.max(1, Math.min(limit.tolerated * TOLERANCE_LEFT_PER_TICK, ratioOf(limit)));
+}
+
+/** The highest ratio of data to a capacity, or to a tolerated size that it exceeds; 0 if there is none. */
 export function highestFill(limits: readonly Limit[]): number {
-  const ratios = limits.map(({ resource, read }) => {
-    const fill = read();
-    return fill === undefined || (resource === 'size' && fill.size <= fill.limit)
-      ? 0
-      : fill.size / fill.limit;
+  const ratios = limits.map((limit) => {
+    const ratio = ratioOf(limit) / limit.tolerated;
+    return limit.resource === 'size' && ratio <= 1 ? 0 : ratio;
   });
   return Math.max(0, ...ratios);
+}
+
+function ratioOf({ read }: Limit): number {
+  const fill = read();
+  return fill === undefined ? 0 : fill.size / fill.limit;
 }

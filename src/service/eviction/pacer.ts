@@ -5,6 +5,7 @@ import { type EvictionOutlook, PACE, writesPerSecondAt } from '../../storage/evi
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
 import type { CacheKeys } from './cache-keys.js';
 import type { GaugeParts } from './gauges.js';
+import type { Limit } from './limit.js';
 
 type Span = readonly [free: number, slowest: number];
 
@@ -44,7 +45,8 @@ export class Pacer {
   /** The lowest fill to which eviction has come back since it fell behind. */
   #bestFill = Infinity;
   #progressAtMs = 0;
-  #exhaustedAtMs = -Infinity;
+  /** A pattern with nothing to evict says nothing about the room that the others can make on the node. */
+  readonly #exhaustedAtMs = { node: -Infinity, size: -Infinity };
 
   constructor(parts: PacerParts) {
     this.#parts = parts;
@@ -67,9 +69,9 @@ export class Pacer {
     );
   }
 
-  /** A search of the whole cache has yielded nothing. */
-  onExhausted(): void {
-    this.#exhaustedAtMs = this.#parts.clock.monotonicMs();
+  /** A search of all of a limit's keys has yielded nothing. */
+  onExhausted(resource: Limit['resource']): void {
+    this.#exhaustedAtMs[resource === 'size' ? 'size' : 'node'] = this.#parts.clock.monotonicMs();
   }
 
   onTick(nowMs: number, progress: Progress): void {
@@ -78,7 +80,7 @@ export class Pacer {
     const needsRoom = fill > FILL[0] || space.shortage !== undefined;
     if (!needsRoom || evicted > this.#last.evicted || fill < this.#last.fill) this.#progressAtMs = nowMs;
     if (isPaused) this.#outlook = 'none';
-    else if (fill > 1 && nowMs - this.#exhaustedAtMs < STALLED_MS) this.#outlook = 'exhausted';
+    else if (fill > 1 && nowMs - this.#exhaustedAtMs.node < STALLED_MS) this.#outlook = 'exhausted';
     else this.#outlook = nowMs - this.#progressAtMs < STALLED_MS ? 'working' : 'none';
     this.#tickPace = Math.max(this.#fillPace(progress), this.#memoryPace());
     this.#last = progress;
@@ -87,9 +89,12 @@ export class Pacer {
     coordinator.admission.cache.refresh();
   }
 
-  status(): { outlook: string; slowsWrites: boolean } {
-    const { outlook, pace } = this.#parts.space.eviction;
-    return { outlook, slowsWrites: pace !== PACE.free };
+  /** @param resource the limit that the status names. */
+  status(resource: Limit['resource'] | undefined): { outlook: string; slowsWrites: boolean } {
+    const { space, clock } = this.#parts;
+    const { outlook, pace } = space.eviction;
+    const isExhausted = resource === 'size' && clock.monotonicMs() - this.#exhaustedAtMs.size < STALLED_MS;
+    return { outlook: isExhausted ? 'exhausted' : outlook, slowsWrites: pace !== PACE.free };
   }
 
   #publish(): void {
