@@ -77,7 +77,7 @@ export interface MemoryMonitorOptions {
   readonly committer: Pick<GroupCommitter, 'committedSeq'>;
   readonly trees: Pick<SlotTrees, 'recordsIn' | 'tombstonesIn'>;
   readonly dueIndex: DueIndex;
-  readonly space: Pick<Space, 'levelOf' | 'report' | 'eviction' | 'eviction'>;
+  readonly space: Pick<Space, 'levelOf' | 'report' | 'eviction'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly log: Log;
 }

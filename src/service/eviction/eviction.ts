@@ -111,6 +111,7 @@ export class Eviction {
     this.#pacer.onTick(nowMs, {
       fill: highestFill(cache.limits),
       evicted,
+      reachableReserves: this.#gauges.reachableReserves(cache.capacities.disk.limit),
       isPaused: this.#state === 'paused',
     });
     if (!canEvict) return;

@@ -98,6 +98,16 @@ export class Gauges {
     return [this.#memory(live), this.#disk(live)].filter((gauge) => gauge !== undefined);
   }
 
+  /** The free space, in reserves, once merges, tombstone GC and eviction down to `capacity` have caught up. */
+  reachableReserves(capacity: number): number {
+    const { engine, diskWatch } = this.#parts;
+    const disk = diskWatch.status();
+    if (disk === undefined) return Infinity;
+    const staysBytes = Math.min(this.#liveData().bytes, capacity);
+    const goesBytes = engine.use === undefined ? 0 : engine.use.liveBytes - staysBytes;
+    return (disk.freeBytes + diskWatch.garbageBytes + goesBytes) / disk.reserveBytes;
+  }
+
   #memory(live: Footprint): Gauge | undefined {
     const { engine, memory } = this.#parts;
     const holdsValues = engine.heapBytes !== undefined;

@@ -18,6 +18,8 @@ const TOMBSTONE_USE: Span = [0.01, 0.08];
 const TOMBSTONE_BYTES = 350;
 /** Garbage looks like use, so the lowest reading of this many ticks counts. */
 const MEMORY_TICKS = 3;
+/** The best reachable free space of this many ticks counts. They outlast the warm-up, in which the data has no capacity. */
+const DISK_TICKS = 20;
 /** Without progress for this long, waiting does not help. */
 const STALLED_MS = 3000;
 /** Below this fill, a node will evict nothing soon, so its data is not what fills the disk. */
@@ -32,16 +34,19 @@ export interface Progress {
   readonly fill: number;
   /** The count so far. */
   readonly evicted: number;
+  /** The free disk space that a pause of all writes would lead to. */
+  readonly reachableReserves: number;
   readonly isPaused: boolean;
 }
 
 export class Pacer {
   readonly #parts: PacerParts;
   #outlook: EvictionOutlook = 'none';
-  #last: Progress = { fill: 0, evicted: 0, isPaused: false };
+  #last = { fill: 0, evicted: 0 };
   /** The pace that the fill and the memory called for at the last tick. */
   #tickPace = 0;
   #memoryShares: number[] = [];
+  #reachableReserves: number[] = [];
   /** The lowest fill to which eviction has come back since it fell behind. */
   #bestFill = Infinity;
   #progressAtMs = 0;
@@ -62,6 +67,7 @@ export class Pacer {
     this.#outlook = isDeclared ? 'working' : 'none';
     this.#tickPace = PACE.free;
     this.#bestFill = Infinity;
+    this.#reachableReserves = [];
     this.#progressAtMs = clock.monotonicMs();
     this.#publish();
     coordinator.admission.cache.follow(
@@ -83,6 +89,7 @@ export class Pacer {
     else if (fill > 1 && nowMs - this.#exhaustedAtMs.node < STALLED_MS) this.#outlook = 'exhausted';
     else this.#outlook = nowMs - this.#progressAtMs < STALLED_MS ? 'working' : 'none';
     this.#tickPace = Math.max(this.#fillPace(progress), this.#memoryPace());
+    this.#reachableReserves = [progress.reachableReserves, ...this.#reachableReserves].slice(0, DISK_TICKS);
     this.#last = progress;
     this.#publish();
     // A member may have gone down.
@@ -131,11 +138,14 @@ export class Pacer {
     return Math.min(pace, paceIn(TOMBSTONE_USE, (tombstones * TOMBSTONE_BYTES) / memory.load.budgetBytes));
   }
 
+  /** If other data keeps the disk low, the steps span only the room above the reserve that waiting can bring back. */
   #diskPace(): number {
     const disk = this.#parts.diskWatch.status();
     const { fill } = this.#last;
     if (disk === undefined || (fill > 0 && fill < FILL_MIN)) return PACE.free;
-    return paceIn(FREE_RESERVES, disk.freeBytes / disk.reserveBytes);
+    const reachable = Math.max(...this.#reachableReserves);
+    const scale = reachable > 1 ? Math.min(1, (reachable - 1) / (FREE_RESERVES[0] - 1)) : 1;
+    return paceIn(FREE_RESERVES, 1 + (disk.freeBytes / disk.reserveBytes - 1) / scale);
   }
 }
 
