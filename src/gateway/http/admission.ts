@@ -6,6 +6,7 @@ import type { Lane } from '../../scheduling/admission-line.js';
 
 /**
  * @param timeoutMs the request's own timeout, of which half may pass in line; 0 for none.
+ * @param overdue what becomes of the request after that half.
  * @returns the time that it waited.
  * @throws KvError `BUSY`
  */
@@ -14,6 +15,7 @@ export function waitForTurn(
   clock: Clock,
   request: HttpRequest,
   timeoutMs: number,
+  overdue: 'refuse' | 'start' = 'refuse',
 ): Promise<number> {
   const sinceMs = clock.monotonicMs();
   return new Promise((resolve, reject) => {
@@ -21,14 +23,19 @@ export function waitForTurn(
       lane.leave(onTurn);
       reject(overloadedError());
     };
-    const timer = timeoutMs > 0 ? clock.setTimer(timeoutMs / 2, giveUp) : undefined;
-    const onTurn = (): void => {
-      if (!lane.admits(onTurn)) return lane.join(onTurn);
-      if (timer !== undefined) clock.clearTimer(timer);
+    const start = (): void => {
+      lane.leave(onTurn);
       const waitedMs = Math.floor(clock.monotonicMs() - sinceMs);
       // After a stall, the turn may come before the timer.
       if (timeoutMs > 0 && waitedMs >= timeoutMs) giveUp();
       else resolve(waitedMs);
+    };
+    const timer =
+      timeoutMs > 0 ? clock.setTimer(timeoutMs / 2, overdue === 'start' ? start : giveUp) : undefined;
+    const onTurn = (): void => {
+      if (!lane.admits(onTurn)) return lane.join(onTurn);
+      if (timer !== undefined) clock.clearTimer(timer);
+      start();
     };
     lane.join(onTurn);
     request.client.onEnded(giveUp);

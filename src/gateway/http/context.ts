@@ -145,10 +145,12 @@ export class HttpContext {
     const weight = cache.weigh(stored, Number(this.header('content-length')) || 0);
     if (weight === 0) return undefined;
     if (cache.lane.admits()) return void cache.onStarted(weight);
-    return waitForTurn(cache.lane, this.host.clock, this.request, store.timeoutMs).then((waitedMs) => {
-      cache.onStarted(weight);
-      if (store.timeoutMs > 0) store.timeoutMs -= waitedMs;
-    });
+    return waitForTurn(cache.lane, this.host.clock, this.request, store.timeoutMs, 'start').then(
+      (waitedMs) => {
+        cache.onStarted(weight);
+        if (store.timeoutMs > 0) store.timeoutMs -= waitedMs;
+      },
+    );
   }
 
   /** @param name in lower case. */
