@@ -3,6 +3,7 @@ import t from 'tap';
 import { evictionLine, evictionWarnings } from '../../../src/monitoring/eviction-status.js';
 import { reportedFields } from '../../../src/monitoring/overview-member.js';
 import { Pacer } from '../../../src/service/eviction/pacer.js';
+import { PACE } from '../../../src/storage/eviction-notice.js';
 import { answerOf, HttpRig } from '../../gateway/http/rig.js';
 import { RespClient } from '../../support/resp-client.js';
 import { CacheCluster, MIB, named } from './cache-cluster.js';
@@ -81,6 +82,49 @@ t.test('while another node is short, only writes that add to the cache wait, and
   t.equal(cache.status().eviction!.slowsWrites, false);
 });
 
+t.test(
+  'a size slows no write during the warm-up, or with nothing to evict, but other limits do',
+  async (t) => {
+    const cache = await CacheCluster.start(['a'], 1024 * MIB);
+    const { cluster } = cache;
+    await cache.declare('0:b:*,volatile,size=64kb 0:c:*');
+    await cache.set(['b:tags'], 'v'.repeat(100_000));
+    await cluster.run(2000);
+    t.equal(cache.status().eviction!.slowsWrites, false);
+    await cluster.run(15_000);
+    t.hasStrict(cache.status().eviction, { state: 'behind', outlook: 'exhausted', slowsWrites: false });
+    cluster.machine('a').node!.space!.report('disk', 'short');
+    t.equal(cache.status().eviction!.slowsWrites, true);
+  },
+);
+
+t.test('a disk that other data keeps nearly full does not slow the cache for good', async (t) => {
+  const cache = await CacheCluster.start(['a'], 2 * MIB);
+  const { cluster } = cache;
+  const value = 'v'.repeat(16_000);
+  await cache.declare('');
+  await cache.set(named('c:', 20), value);
+  const reserves = ({ disk } = cache.status()) => disk!.freeBytes / disk!.reserveBytes;
+  for (let i = 0; reserves() > 1.3; i++) await cache.set([`d:${i}`], value);
+  await cache.declare('0:c:*');
+  await cluster.run(6000);
+  const startMs = cache.status().uptimeMs!;
+  for (const key of named('c:new', 30)) await cache.set([key]);
+  const virtualMs = cache.status().uptimeMs! - startMs;
+  t.ok(virtualMs < 500, `${virtualMs} ms`);
+  t.strictSame([cache.errors, cache.status().disk!.state], [[], 'low']);
+});
+
+t.test('a paced HTTP write starts when half of its timeout has passed', async (t) => {
+  const { cluster } = await CacheCluster.start(['a'], 8 * MIB);
+  const gateway = new HttpRig(cluster).gateway('a');
+  const space = cluster.machine('a').node!.space!;
+  space.reportEviction({ outlook: 'working', pace: PACE.stopped });
+  space.reportEviction = () => {};
+  const { status } = await cluster.until(answerOf(gateway, 'PUT /v1/kv/c:1?timeout=200ms', { body: 'v' }));
+  t.equal(status, 204);
+});
+
 t.test('a node asks for a slower pace only if that helps', async (t) => {
   const cases = [
     { name: 'keeps up', fills: [1.01], pace: 0 },
@@ -113,8 +157,9 @@ t.test('a node asks for a slower pace only if that helps', async (t) => {
       trees: { tombstonesIn: () => tombstones },
       coordinator: { admission: { cache: { refresh: () => {} } } },
     } as never);
-    if (isExhausted) pacer.onExhausted();
-    for (const [i, fill] of fills.entries()) pacer.onTick(i * 500, { fill, evicted: i * perTick, isPaused });
+    if (isExhausted) pacer.onExhausted('disk');
+    for (const [i, fill] of fills.entries())
+      pacer.onTick(i * 500, { fill, evicted: i * perTick, reachableReserves: 3, isPaused });
     t.equal(asked, pace, name);
   }
 });
