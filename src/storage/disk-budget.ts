@@ -36,9 +36,11 @@ export function isLow(freeBytes: number, reserve: number): boolean {
   return freeBytes < reserve * LOW;
 }
 
-export function roomOf(freeBytes: number, reserve: number): DiskRoom {
+/** @param hasCache a low disk then slows cache writes, so merges must not wait for more garbage. */
+export function roomOf(freeBytes: number, reserve: number, hasCache: boolean): DiskRoom {
+  const wantedBytes = reserve * (hasCache && isLow(freeBytes, reserve) ? LOW : RESUME);
   const mergeBytes = Math.min(reserve * MERGE, MERGE_BYTES_MAX);
-  return { freeBytes, wantedBytes: reserve * RESUME, mergeBytes, fileBytes: reserve * FILE };
+  return { freeBytes, wantedBytes, mergeBytes, fileBytes: reserve * FILE };
 }
 
 /**

@@ -100,7 +100,7 @@ export class DiskWatch {
     if (level === 'exhausted') this.#setAside(disk, 0);
     else if (level === 'enough' && !committer.isFailed)
       this.#setAside(disk, Math.max(this.#ballastBytes ?? 0, ballastOf(measured, this.#reserve)));
-    engine.onRoom?.(roomOf(measured.freeBytes, this.#reserve));
+    engine.onRoom?.(roomOf(measured.freeBytes, this.#reserve, space.eviction.outlook === 'working'));
     this.onMeasured();
   }
 

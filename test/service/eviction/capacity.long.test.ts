@@ -93,7 +93,7 @@ t.test('near the memory limit, each new key costs one old key, except while a re
   t.strictSame(await cache.missing(named('c:', 400, 700)), []);
 
   cluster.crash('c');
-  await cache.useMemory(0.85);
+  await cache.useMemory(0.851);
   const before = cache.total('evicted');
   await write(10);
   t.equal(cache.total('evicted'), before);

@@ -1,8 +1,10 @@
 /** Cache writes wait for eviction. */
+
 import t from 'tap';
 import { evictionLine, evictionWarnings } from '../../../src/monitoring/eviction-status.js';
 import { reportedFields } from '../../../src/monitoring/overview-member.js';
 import { Pacer } from '../../../src/service/eviction/pacer.js';
+import { roomOf } from '../../../src/storage/disk-budget.js';
 import { PACE } from '../../../src/storage/eviction-notice.js';
 import { answerOf, HttpRig } from '../../gateway/http/rig.js';
 import { RespClient } from '../../support/resp-client.js';
@@ -162,6 +164,15 @@ t.test('a node asks for a slower pace only if that helps', async (t) => {
       pacer.onTick(i * 500, { fill, evicted: i * perTick, reachableReserves: 3, isPaused });
     t.equal(asked, pace, name);
   }
+});
+
+t.test('merges want the free space below which cache writes are slowed', async (t) => {
+  for (const [freeBytes, hasCache, wantedBytes] of [
+    [150, true, 200],
+    [150, false, 125],
+    [250, true, 125],
+  ] as const)
+    t.equal(roomOf(freeBytes, 100, hasCache).wantedBytes, wantedBytes);
 });
 
 t.test('the warning names the cause', async (t) => {
