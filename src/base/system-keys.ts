@@ -18,10 +18,10 @@ export const SETTINGS_KEY = systemKey('settings');
 /** The record with all function libraries (`service/scripts/library-record.ts`). */
 export const FUNCTIONS_KEY = systemKey('functions');
 
-/** The marker of an unfinished restore (`service/restore/marker.ts`). */
+/** The marker of an unfinished restore (`service/backup/marker.ts`). */
 export const RESTORE_KEY = systemKey('restore');
 
-/** The prefix of the keys of transaction records (`transactions/transaction-record.ts`). */
+/** The prefix of the keys of transaction records (`transactions/protocol/transaction-record.ts`). */
 export const TRANSACTION_KEY_PREFIX = systemKey('txn:');
 
 /** All system keys with a fixed name, so that key counts can leave them out. */

@@ -2,10 +2,10 @@
 
 import type { WorkerMain } from '../ports/worker.js';
 import { LuaEngine, type LuaEnginePorts } from '../scripting/lua-engine.js';
-import { COLLECTION_LOADER } from '../service/collection-transaction.js';
-import { CONDITIONAL_LOADER } from '../service/conditional-transaction.js';
-import { OPERATION_LOADER } from '../service/long-writes.js';
+import { COLLECTION_LOADER } from '../service/programs/collection-transaction.js';
+import { CONDITIONAL_LOADER } from '../service/programs/conditional-transaction.js';
 import { programHost } from '../service/programs/host.js';
+import { OPERATION_LOADER } from '../service/programs/long-writes.js';
 import { workerLoader } from '../service/programs/worker-host.js';
 import { withLongReads } from '../service/reads/long-reads.js';
 import { runnerOfTasks } from '../transactions/long/worker-run.js';

@@ -9,7 +9,7 @@ import { setU32At } from '../base/bytes.js';
 import { KvError } from '../base/errors.js';
 import type { Random } from '../ports/random.js';
 import type { RemotePeer } from '../replication/peer.js';
-import type { Executor, RetryIdentity } from '../service/executor.js';
+import type { Executor, RetryIdentity } from '../service/execution/executor.js';
 import {
   type Batch,
   batchOf,
@@ -18,7 +18,7 @@ import {
   type Forwarder,
   forwardingTarget,
   retryBatch,
-} from '../service/forwarded-batch.js';
+} from '../service/execution/forwarded-batch.js';
 import type { Body } from '../wire/body.js';
 import type { RequestOf } from '../wire/peer-rpc.js';
 import { LEGACY_ID_BYTES } from './attempt-table.js';

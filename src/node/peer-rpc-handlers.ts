@@ -2,14 +2,14 @@
 
 import type { RedisHost } from '../gateway/redis/host.js';
 import type { PeerLink } from '../links/peer-link.js';
+import { clockAdvanceHandler } from '../service/backup/clock-advance.js';
 import type { Blocking } from '../service/blocking/blocking.js';
-import { clockAdvanceHandler } from '../service/cluster/clock-advance.js';
 import type { ClusterReads } from '../service/cluster/cluster-reads.js';
 import type { KeyCounts } from '../service/cluster/key-counts.js';
 import type { ReplicaScan } from '../service/cluster/replica-scan.js';
 import type { Eviction } from '../service/eviction/eviction.js';
+import type { Forwarding } from '../service/execution/forwarding.js';
 import type { Flushes } from '../service/flush/flushes.js';
-import type { Forwarding } from '../service/forwarding.js';
 import type { ClusterLoad } from '../service/load/cluster-load.js';
 import { pagePrefetchHandler } from '../service/reads/prefetch.js';
 import type { SharedScripts } from '../service/scripts/shared-scripts.js';

@@ -4,8 +4,8 @@ import type { Body } from '../wire/body.js';
 import type { CallerAccess } from './access/caller-access.js';
 import { READ } from './access/key-access.js';
 import * as permissions from './access/permission.js';
+import type { BackupSteps } from './backup/backups.js';
 import type { Administration } from './cluster/admin.js';
-import type { BackupSteps } from './cluster/backups.js';
 
 /** @param authorize throws if access is denied. An action that changes something has `fields` for the log. */
 export function checkedAdministration(

@@ -10,14 +10,14 @@ import { CallerAccess } from './access/caller-access.js';
 import * as permissions from './access/permission.js';
 import type { Caller } from './access/principal.js';
 import { UserAdmin } from './access/user-admin.js';
+import type { BackupSteps } from './backup/backups.js';
+import { RestoreSteps } from './backup/restore-steps.js';
 import { checkedAdministration, checkedBackups } from './checked-administration.js';
 import type { Administration } from './cluster/admin.js';
-import type { BackupSteps } from './cluster/backups.js';
 import type { Monitor } from './cluster/monitor.js';
 import type { ClusterLoad } from './load/cluster-load.js';
+import type { SlowEntry, SlowLog } from './load/slow-log.js';
 import { permissionOfTop, type TopRequest, topReport } from './load/top.js';
-import { RestoreSteps } from './restore/restore-steps.js';
-import type { SlowEntry, SlowLog } from './slow-log.js';
 import type { TransferBackend } from './transfers/transfer-steps.js';
 
 export interface ClusterBackend extends TransferBackend {

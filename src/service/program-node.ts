@@ -4,8 +4,8 @@ import type { Availability } from '../membership/availability.js';
 import type { WorkLimits } from '../scheduling/work-budget.js';
 import { type PlainError, plainError } from '../transactions/long/messages.js';
 import type { Authenticator } from './access/authenticator.js';
-import type { Collections } from './collections.js';
-import type { Executor } from './executor.js';
+import type { Collections } from './execution/collections.js';
+import type { Executor } from './execution/executor.js';
 import type { PubSub } from './pubsub/pubsub.js';
 import type { ChannelKind } from './pubsub/topics.js';
 

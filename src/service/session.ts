@@ -36,7 +36,6 @@ import { READ, WRITE } from './access/key-access.js';
 import { KeyChecks } from './access/key-checks.js';
 import * as permissions from './access/permission.js';
 import type { Caller } from './access/principal.js';
-import { putAtomically } from './atomic-put.js';
 import type { ReplyFormat } from './blocking/blocked-command.js';
 import type { Blocking } from './blocking/blocking.js';
 import type { Blocked } from './blocking/waiter.js';
@@ -44,10 +43,12 @@ import { WaiterGate } from './blocking/waiter-gate.js';
 import type { ClusterReads } from './cluster/cluster-reads.js';
 import type { DatabaseKeyCounts, KeyCount, KeyCounts } from './cluster/key-counts.js';
 import { type ClusterBackend, ClusterSession } from './cluster-session.js';
-import type { Executed, Execution, RetryIdentity } from './executor.js';
+import { putAtomically } from './execution/atomic-put.js';
+import type { Executed, Execution, RetryIdentity } from './execution/executor.js';
+import type { Forwarding } from './execution/forwarding.js';
+import type { WriteOrder } from './execution/write-order.js';
 import { FaultBoundary } from './fault-boundary.js';
 import type { Flushes, FlushRequest } from './flush/flushes.js';
-import type { Forwarding } from './forwarding.js';
 import {
   type ListPage,
   type ListPagesRequest,
@@ -78,7 +79,6 @@ import {
 import { TransferSteps } from './transfers/transfer-steps.js';
 import type { Watch, WatchOptions, WatchSink, WatchTarget } from './watch/events.js';
 import type { Watches } from './watch/watches.js';
-import type { WriteOrder } from './write-order.js';
 
 export type { Responder } from '../replication/peer.js';
 export { PromiseResponder };

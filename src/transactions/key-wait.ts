@@ -4,9 +4,9 @@ import type { Requester } from '../scheduling/memory/account.js';
 import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
-import { decodeIntent } from './intent.js';
+import { decodeIntent } from './protocol/intent.js';
+import type { Holder } from './protocol/steps.js';
 import type { Resolver } from './resolver.js';
-import type { Holder } from './steps.js';
 
 /** A blocked request takes a turn at its second intent, or its first on a contended key, and claims the key from its third on. */
 const TURN_AT_INTENT = 2;

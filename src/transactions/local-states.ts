@@ -3,8 +3,8 @@ import { latin1Bytes } from '../base/bytes.js';
 import { ABSENT, type FoundKey, foundByRead } from '../ops/key-view.js';
 import { COLD, COMMITTED, QUEUED, type RecordStore } from '../storage/record-store.js';
 import { NO_VERSION } from '../version/version.js';
-import type { Registers } from './registers.js';
-import type { RememberedStates } from './remembered-states.js';
+import type { Registers } from './protocol/registers.js';
+import type { RememberedStates } from './protocol/remembered-states.js';
 
 export type LocalRecords = Pick<RecordStore, 'find' | 'findForRead' | 'bytes' | 'start' | 'length'>;
 

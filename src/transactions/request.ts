@@ -2,7 +2,7 @@
 
 import { assert } from '../base/errors.js';
 import type { Watch } from '../ops/sequence.js';
-import type { TransactionId } from './intent.js';
+import type { TransactionId } from './protocol/intent.js';
 import type { TransactionView } from './view.js';
 
 export interface TransactionRequest<R> {

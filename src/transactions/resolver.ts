@@ -7,12 +7,12 @@ import { copyOfRange, latin1, latin1Bytes } from '../base/bytes.js';
 import { allOf, PARALLEL } from '../base/key-window.js';
 import { RecencyMap } from '../base/recency-map.js';
 import { provisionalBytes } from '../ops/key-view.js';
-import type { CommittedWrites } from './committed-writes.js';
 import type { Running } from './contention/running.js';
-import { ID_BYTES, type TransactionId } from './intent.js';
 import { heldBytesOf } from './pages/sizes.js';
-import { type Holder, holderOf, SLOW_BYTES, type Steps } from './steps.js';
-import { isRecordKey, type Writes } from './transaction-record.js';
+import type { CommittedWrites } from './protocol/committed-writes.js';
+import { ID_BYTES, type TransactionId } from './protocol/intent.js';
+import { type Holder, holderOf, SLOW_BYTES, type Steps } from './protocol/steps.js';
+import { isRecordKey, type Writes } from './protocol/transaction-record.js';
 import { ValueWindow } from './value-window.js';
 
 /** An outcome is kept until it has been unused for this long. */

@@ -11,7 +11,7 @@ import type { AtomicOperation } from '../replication/atomic/operation.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { Body } from '../wire/body.js';
 import { type OpenRequest, REFUSALS_MAX, RequestIssuer, stampAbove } from '../wire/request-issuer.js';
-import type { Registers, StepOptions, Update } from './registers.js';
+import type { Registers, StepOptions, Update } from './protocol/registers.js';
 
 export interface SettledUpdatesParts {
   readonly clock: Clock;

@@ -15,9 +15,9 @@ import type { Deadline } from './deadline.js';
 import { hasExpired } from './expiry.js';
 import { LimitError, SMALL_LIMITS } from './limits.js';
 import { heldBytesOf } from './pages/sizes.js';
-import type { Registers, StepOptions } from './registers.js';
+import type { Registers, StepOptions } from './protocol/registers.js';
+import { type Holder, holderOf } from './protocol/steps.js';
 import type { Resolver } from './resolver.js';
-import { type Holder, holderOf } from './steps.js';
 
 export interface SnapshotParts {
   readonly clock: Clock;

@@ -1,8 +1,8 @@
 /** Bounds the large values in one attempt's concurrent steps. Each is copied several times, and for every replica. */
 import { latin1Bytes } from '../base/bytes.js';
 import { Semaphore } from '../base/semaphore.js';
-import type { Registers } from './registers.js';
-import { SLOW_BYTES } from './steps.js';
+import type { Registers } from './protocol/registers.js';
+import { SLOW_BYTES } from './protocol/steps.js';
 
 export class ValueWindow {
   readonly #registers: Pick<Registers, 'storedBytesOf'>;

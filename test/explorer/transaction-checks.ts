@@ -2,7 +2,7 @@
 import { latin1 } from '../../src/base/bytes.js';
 import { messageOf } from '../../src/base/errors.js';
 import { keyOfEngineKey, slotRange } from '../../src/storage/keyspace.js';
-import { isRecordKey } from '../../src/transactions/transaction-record.js';
+import { isRecordKey } from '../../src/transactions/protocol/transaction-record.js';
 import { isProvisional } from '../../src/version/record.js';
 import { findScanProblems } from '../simulation/checkers/scans.js';
 import { historiesByKey } from '../simulation/checkers/transactions.js';

@@ -3,7 +3,7 @@ import t from 'tap';
 import { CLIENT_LEASE_MS, HOLD_MS_MAX, VIEW_LEASE_MS } from '../../src/replication/backup/limits.js';
 import { BACKUP_HOLD } from '../../src/replication/backup/rpcs.js';
 import { BackupViews } from '../../src/replication/backup/views.js';
-import { Backups } from '../../src/service/cluster/backups.js';
+import { Backups } from '../../src/service/backup/backups.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { BackupClient } from '../support/backup-client.js';
 import { Cluster } from '../support/cluster.js';

@@ -1,7 +1,7 @@
 /** How long each cluster-wide read takes, in virtual time, if a member has just frozen and still counts as live. */
 import t from 'tap';
 import { BACKUP_RESUME } from '../../src/replication/backup/rpcs.js';
-import { Backups } from '../../src/service/cluster/backups.js';
+import { Backups } from '../../src/service/backup/backups.js';
 import { SCAN } from '../../src/wire/message-type.js';
 import { HttpRig } from '../gateway/http/rig.js';
 import { numberedKeys } from '../replication/listing/rig.js';

@@ -5,7 +5,7 @@ import { PAGES_LEVEL } from '../../src/membership/config/feature-level.js';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
 import { pause } from '../../src/ports/pause.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
-import { Executor } from '../../src/service/executor.js';
+import { Executor } from '../../src/service/execution/executor.js';
 import { connected } from '../client/on-cluster.js';
 import { ROUND_TRIP_MS, requestRig, times } from './request-rig.js';
 

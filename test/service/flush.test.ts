@@ -11,7 +11,7 @@ import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
 import { FLUSH_FENCE } from '../../src/service/flush/rpcs.js';
 import { LeafStore } from '../../src/storage/ordered/leaf-store.js';
 import { Space } from '../../src/storage/space.js';
-import { Steps } from '../../src/transactions/steps.js';
+import { Steps } from '../../src/transactions/protocol/steps.js';
 import { listerOn, numberedKeys } from '../replication/listing/rig.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';

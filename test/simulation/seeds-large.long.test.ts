@@ -3,7 +3,7 @@ import t from 'tap';
 import { ReplyStreams } from '../../src/service/reads/reply-streams.js';
 import { LargeAttempt } from '../../src/transactions/large/large-attempt.js';
 import { LongQueue } from '../../src/transactions/long/queue.js';
-import { RecordTrees } from '../../src/transactions/record/record-trees.js';
+import { RecordTrees } from '../../src/transactions/protocol/record-trees.js';
 import { coveringSeeds } from '../support/covering-seeds.js';
 import { fixedSeeds } from '../support/seeds.js';
 import type { GivenOptions } from './options.js';

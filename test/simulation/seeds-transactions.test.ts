@@ -1,6 +1,6 @@
 /** Runs of the simulator with transactions: with the seeds of `transactions.txt` in the long form, and without faults. */
 import t from 'tap';
-import { Steps } from '../../src/transactions/steps.js';
+import { Steps } from '../../src/transactions/protocol/steps.js';
 import { IS_LONG, inLong } from '../support/long.js';
 import { sampledSeeds } from '../support/seeds.js';
 import type { GivenOptions } from './options.js';

@@ -11,7 +11,7 @@ import { latin1 } from '../../src/base/bytes.js';
 import * as library from '../../src/client/index.js';
 import { ManyValues } from '../../src/gateway/redis/execution/many-values.js';
 import { Coordinator } from '../../src/replication/coordinator.js';
-import { Steps } from '../../src/transactions/steps.js';
+import { Steps } from '../../src/transactions/protocol/steps.js';
 import { until } from '../process/program.js';
 import { transactionBug } from '../simulation/planted/explored-transaction-bugs.js';
 import { patch, undoAll } from '../simulation/planted/planted-bug.js';

@@ -5,10 +5,10 @@ import { LARGE_TRANSACTIONS_LEVEL } from '../../src/membership/config/feature-le
 import type { NodeOptions } from '../../src/node/options.js';
 import { pause } from '../../src/ports/pause.js';
 import { type TransactionLimitOptions, transactionLimits } from '../../src/transactions/limits.js';
+import { Steps } from '../../src/transactions/protocol/steps.js';
 import type { TransactionRequest } from '../../src/transactions/request.js';
 import { Resolver } from '../../src/transactions/resolver.js';
 import { Snapshot } from '../../src/transactions/snapshot.js';
-import { Steps } from '../../src/transactions/steps.js';
 import type { TransactionView } from '../../src/transactions/view.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';

@@ -1,6 +1,6 @@
 /** Keys that expire while a transaction, a snapshot or an MGET is in flight. */
 import t, { type Test } from 'tap';
-import { runConditional } from '../../src/service/conditional-transaction.js';
+import { runConditional } from '../../src/service/programs/conditional-transaction.js';
 import { recordMark } from '../../src/version/record.js';
 import { show } from '../clients/resp-reply.js';
 import { Interleaving } from '../simulation/planted/interleaving.js';

@@ -8,12 +8,12 @@ import { Leaf } from '../../src/collections/tree/leaf.js';
 import { encodeRoot } from '../../src/collections/tree/root.js';
 import { foundByRead, type KeyState, provisionalBytes } from '../../src/ops/key-view.js';
 import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
-import { decodeIntent, encodeIntent, ID_BYTES } from '../../src/transactions/intent.js';
+import { decodeIntent, encodeIntent, ID_BYTES } from '../../src/transactions/protocol/intent.js';
 import {
   decodeTransactionRecord,
   encodeTransactionRecord,
   type Writes,
-} from '../../src/transactions/transaction-record.js';
+} from '../../src/transactions/protocol/transaction-record.js';
 import {
   copyClientHeader,
   encodeRecord,

@@ -1,8 +1,8 @@
 /** Transactions between distant nodes: their round trips, and forwarding under contention and failures. */
 import t from 'tap';
 import { FORWARDED_TRANSACTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
-import { runConditional } from '../../src/service/conditional-transaction.js';
-import { Steps } from '../../src/transactions/steps.js';
+import { runConditional } from '../../src/service/programs/conditional-transaction.js';
+import { Steps } from '../../src/transactions/protocol/steps.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
 import { sampleOf } from '../support/long.js';

@@ -1,6 +1,6 @@
 /** A conflict that makes a run void, because a key with an intent has no prediction. */
 import type { Test } from 'tap';
-import { Steps } from '../../src/transactions/steps.js';
+import { Steps } from '../../src/transactions/protocol/steps.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { text } from './rig.js';
 

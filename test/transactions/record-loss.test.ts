@@ -1,6 +1,6 @@
 /** The documented exceptions for a transaction whose record loses a majority of its replicas, while its keys do not. */
 import t from 'tap';
-import { Steps } from '../../src/transactions/steps.js';
+import { Steps } from '../../src/transactions/protocol/steps.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
 import { leaveCommitted, provisionalOn, transact } from './readers/rig.js';

@@ -1,7 +1,7 @@
 /** The bounds on the states that a node remembers for predictions. */
 import t from 'tap';
 import { ABSENT } from '../../src/ops/key-view.js';
-import { RememberedStates } from '../../src/transactions/remembered-states.js';
+import { RememberedStates } from '../../src/transactions/protocol/remembered-states.js';
 import { bytes, text } from './rig.js';
 
 const MIB = 1024 * 1024;

@@ -3,7 +3,7 @@ import t, { type Test } from 'tap';
 import { TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
 import { LuaEngine } from '../../src/scripting/lua-engine.js';
 import { SMALL_LIMITS } from '../../src/transactions/limits.js';
-import { Steps } from '../../src/transactions/steps.js';
+import { Steps } from '../../src/transactions/protocol/steps.js';
 import { CREDENTIALS, PASSWORD } from '../gateway/redis/secured-rig.js';
 import { Cluster } from '../support/cluster.js';
 import { longTest } from '../support/long-test.js';

@@ -7,8 +7,8 @@
 import { jsonBytes } from '../../base/text-bytes.js';
 import { type Entry, pairOf, type VersionPair } from '../../ops/keys.js';
 import type { Operation } from '../../ops/table.js';
-import type { ConditionalTransaction, KeyCondition } from '../../service/conditional-transaction.js';
-import { inStep, type KeyOperation, requireStepCount } from '../../service/transaction-steps.js';
+import type { ConditionalTransaction, KeyCondition } from '../../service/programs/conditional-transaction.js';
+import { inStep, type KeyOperation, requireStepCount } from '../../service/programs/transaction-steps.js';
 import { parseVersionText, versionText } from '../../version/version-text.js';
 import type { Body } from '../../wire/body.js';
 import type { GatewayHost } from '../host.js';

@@ -7,17 +7,17 @@ import { requireArity } from '../../ops/collections/operations.js';
 import { expiryField } from '../../ops/fields.js';
 import { permissionOfCommand } from '../../service/access/permission.js';
 import type { Blocked } from '../../service/blocking/waiter.js';
+import type { CommandOperation } from '../../service/execution/collections.js';
 import {
   COLLECTION_PROGRAM,
   type CollectionTransaction,
   collectionTransaction,
-} from '../../service/collection-transaction.js';
-import type { CommandOperation } from '../../service/collections.js';
+} from '../../service/programs/collection-transaction.js';
 import { programOf } from '../../service/programs/encoding.js';
+import { authorizeStep } from '../../service/programs/transaction-steps.js';
 import type { ReplyStream } from '../../service/reads/reply-stream.js';
 import type { ReadResult, ReplyStreams } from '../../service/reads/reply-streams.js';
 import type { ServiceSession } from '../../service/session.js';
-import { authorizeStep } from '../../service/transaction-steps.js';
 import type { Body } from '../../wire/body.js';
 import { type ReplyOf, type RequestOf, readStep } from '../../wire/requests/client-rpc.js';
 import { type COMMAND_CALL, COMMAND_OPERATION, type COMMAND_RPC } from '../../wire/requests/commands.js';

@@ -5,9 +5,9 @@
 import { REPLY_TOO_LARGE } from '../../ops/collections/reply.js';
 import type { Operation } from '../../ops/table.js';
 import type { GiveUp } from '../../scheduling/work-budget.js';
-import { executeAsTransaction, hasGivenUp, isTooLong } from '../../service/long-writes.js';
+import { executeAsTransaction, hasGivenUp, isTooLong } from '../../service/programs/long-writes.js';
+import { authorizeStep, type KeyOperation } from '../../service/programs/transaction-steps.js';
 import type { ServiceSession } from '../../service/session.js';
-import { authorizeStep, type KeyOperation } from '../../service/transaction-steps.js';
 import type { Body } from '../../wire/body.js';
 
 const FEW_ARGUMENTS_MAX = 16;

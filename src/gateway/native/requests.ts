@@ -3,9 +3,9 @@
 import { copyBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { type OperationName, unknownOperation } from '../../ops/table.js';
+import { isPartCursor } from '../../service/backup/backup-trees.js';
 import type { ClientClaims } from '../../service/client-claims.js';
-import { isPartCursor } from '../../service/cluster/backup-trees.js';
-import { type RetryIdentity, replyOf } from '../../service/executor.js';
+import { type RetryIdentity, replyOf } from '../../service/execution/executor.js';
 import type { RequestTrace } from '../../service/load/request-trace.js';
 import { isCursor } from '../../service/scan/cursor.js';
 import type { ServiceSession } from '../../service/session.js';

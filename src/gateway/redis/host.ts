@@ -2,7 +2,7 @@
 
 import type { MultiKeyMode, PipelineMode } from '../../options/redis-modes.js';
 import type { Random } from '../../ports/random.js';
-import type { CommonMaster } from '../../service/cluster/common-master.js';
+import type { CommonMaster } from '../../service/routing/common-master.js';
 import type { GatewayHost } from '../host.js';
 import type { Clients } from './clients/clients.js';
 import type { ClusterClients } from './clients/cluster-clients.js';

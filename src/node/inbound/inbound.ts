@@ -14,7 +14,7 @@ import { StallGuard } from '../../gateway/stall-guard.js';
 import type { Connection, ConnectionHandler } from '../../ports/network.js';
 import { pause } from '../../ports/pause.js';
 import { randomId } from '../../ports/random-id.js';
-import { CommonMaster } from '../../service/cluster/common-master.js';
+import { CommonMaster } from '../../service/routing/common-master.js';
 import type { Service } from '../../service/service.js';
 import type { Flusher } from '../../wire/outbox.js';
 import type { RunningPorts } from '../node-parts.js';

@@ -1,6 +1,6 @@
 /**
  * The entries of the operation table for collections: two that run a command on one key, and one that stores a whole
- * collection. Gateways get them from `service/collections.ts`, and never take them from a client as they are.
+ * collection. Gateways get them from `service/execution/collections.ts`, and never take them from a client as they are.
  */
 
 import { latin1 } from '../../base/bytes.js';

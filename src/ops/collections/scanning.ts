@@ -3,7 +3,7 @@
  * any edits, and any node can continue it.
  *
  * A numeric cursor starts from the beginning, and returns everything at once unless the collection is very large. The Redis
- * gateway translates the textual cursors of such a scan to numbers and back (`service/scan-handles.ts`).
+ * gateway translates the textual cursors of such a scan to numbers and back (`service/execution/scan-handles.ts`).
  */
 import { definite } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';

@@ -10,7 +10,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { Credentials } from '../../ports/credentials.js';
 import type { Crypto } from '../../ports/crypto.js';
 import type { Log } from '../../ports/log.js';
-import type { Executor } from '../executor.js';
+import type { Executor } from '../execution/executor.js';
 import { DenialLog, hostOf } from './denial-log.js';
 import { Grants } from './grants.js';
 import { GuessLimit } from './guess-limit.js';

@@ -2,7 +2,7 @@
 import { definite } from '../../base/errors.js';
 import { USERS_KEY } from '../../base/system-keys.js';
 import { SYSTEM_KEYSPACE_LEVEL } from '../../membership/config/feature-level.js';
-import type { Executor } from '../executor.js';
+import type { Executor } from '../execution/executor.js';
 import { type RecordType, SystemRecord } from '../system/system-record.js';
 import { decodeUsers, encodeUsers, type Users } from './user.js';
 

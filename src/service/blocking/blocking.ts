@@ -6,7 +6,7 @@ import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { within } from '../../ports/pause.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import type { RpcHandler } from '../../wire/peer-rpc.js';
-import type { Collections } from '../collections.js';
+import type { Collections } from '../execution/collections.js';
 import { type BarrierParts, Barriers } from './barriers.js';
 import { type BlockedCaller, BlockedCommand } from './blocked-command.js';
 import { type BlockRequest, Invocations, type SharedInvocation } from './invocations.js';

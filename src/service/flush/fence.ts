@@ -4,7 +4,7 @@ import type { Timer } from '../../ports/clock.js';
 import { FENCE_LEASE_MS, type FlushScope } from '../../replication/coordinator/flush-fences.js';
 import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import { slotOf } from '../../ring/slot.js';
-import { isObservable } from '../cluster/clock-advance.js';
+import { isObservable } from '../backup/clock-advance.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
 import { Hold } from './hold.js';
 import { Coverage, lackOfQuorum, neededOf, type QuorumRounds, Retry } from './quorum-rounds.js';

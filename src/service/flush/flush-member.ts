@@ -12,7 +12,7 @@ import { encodeRecord, sealRecord } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { requireEpoch } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import { requireDurablyPast, requireObserved } from '../cluster/clock-advance.js';
+import { requireDurablyPast, requireObserved } from '../backup/clock-advance.js';
 import type { ClusterParts } from '../cluster/parts.js';
 import { type FenceStep, FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from './rpcs.js';
 

@@ -7,13 +7,13 @@ import { Histogram } from '../../base/histogram.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import { ORIGINS, type Origin, type RequestKind } from '../../base/origin.js';
 import type { Clock } from '../../ports/clock.js';
-import { RuntimeConfig } from '../runtime-config.js';
-import { SLOW_KEY_BYTES_MAX, SlowLog } from '../slow-log.js';
 import { LoadHistory } from './load-history.js';
 import type { ClientLabel } from './load-table.js';
 import type { RequestTrace } from './request-trace.js';
+import { RuntimeConfig } from './runtime-config.js';
 import { Sampler } from './sampler.js';
 import { groupOf, type Sender } from './sender.js';
+import { SLOW_KEY_BYTES_MAX, SlowLog } from './slow-log.js';
 
 /** The requests of one kind since the node started. The arrays are indexed by origin. */
 export class RequestTotals {

@@ -9,7 +9,7 @@ import type { ProgramLoader } from '../../transactions/long/worker-run.js';
 import { CallerAccess } from '../access/caller-access.js';
 import { Grants } from '../access/grants.js';
 import { KeyChecks } from '../access/key-checks.js';
-import { Collections } from '../collections.js';
+import { Collections } from '../execution/collections.js';
 import type { NodeServices, NodeSettings, ServiceReply } from '../program-node.js';
 import { type PubSub, requirePublishable } from '../pubsub/pubsub.js';
 import type { WorkerInput } from './encoding.js';

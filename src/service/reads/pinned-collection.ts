@@ -17,7 +17,7 @@ import type { Parts } from '../../replication/replica/local-parts.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
-import type { NewPages } from '../../transactions/transaction-record.js';
+import type { NewPages } from '../../transactions/protocol/transaction-record.js';
 
 export interface PinnedContext extends Parts<'pages'> {
   readonly coordinator: Coordinator;

@@ -8,7 +8,7 @@ import { keyPosition, slotAt, slotPosition } from '../../ring/scan-position.js';
 import type { Lister, Listing, ListingQuery } from '../../transactions/listings/listing.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import type { KeyCounts } from '../cluster/key-counts.js';
-import type { Executor } from '../executor.js';
+import type { Executor } from '../execution/executor.js';
 import { keysOf, type Page, type PageSource, type ScanOptions, scanPages } from './pages.js';
 
 const PAGE_KEYS = 1000;

@@ -9,8 +9,8 @@ import { isPaged } from '../../collections/collection.js';
 import type { ScanPage, ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import { flatten, sentBytesOf, type WholeValueParts } from '../execution/whole-values.js';
 import { shouldReadAgain } from '../reads/rereads.js';
-import { flatten, sentBytesOf, type WholeValueParts } from '../whole-values.js';
 
 export class PageValues {
   readonly #parts: WholeValueParts;

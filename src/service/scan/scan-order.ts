@@ -14,7 +14,7 @@ import { exceedsDefaultQuorum } from '../../replication/ranges/by-slot/scan-quor
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { engineKey } from '../../storage/keyspace.js';
 import type { ClusterReads } from '../cluster/cluster-reads.js';
-import type { Executor } from '../executor.js';
+import type { Executor } from '../execution/executor.js';
 import { rangeOf } from '../listing/request.js';
 import { pageOf } from '../listing/session-listing.js';
 import { decodeCursor, encodeCursor, type ScanProgress } from './cursor.js';

@@ -5,7 +5,7 @@
 import { equalBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
-import type { Executor } from '../executor.js';
+import type { Executor } from '../execution/executor.js';
 import type { RecordSync } from '../system/record-sync.js';
 import { SystemRecord } from '../system/system-record.js';
 import { type FunctionLibrary, LIBRARIES, LibrarySet } from './library-record.js';

@@ -8,7 +8,7 @@ import type { Parts } from '../../replication/replica/local-parts.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
 import { keyOfEngineKey, SLOT_BYTES } from '../../storage/keyspace.js';
-import { decodeIntent } from '../../transactions/intent.js';
+import { decodeIntent } from '../../transactions/protocol/intent.js';
 import {
   isProvisional,
   isRecordShape,

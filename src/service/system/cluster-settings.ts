@@ -4,7 +4,7 @@ import { SETTINGS_KEY } from '../../base/system-keys.js';
 import { SETTINGS_LEVEL } from '../../membership/config/feature-level.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
-import type { Executor } from '../executor.js';
+import type { Executor } from '../execution/executor.js';
 import type { RecordSync } from './record-sync.js';
 import { type RecordType, SystemRecord } from './system-record.js';
 

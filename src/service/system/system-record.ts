@@ -9,7 +9,7 @@ import { majority } from '../../membership/config/cluster-config.js';
 import { type Condition, pairOf } from '../../ops/keys.js';
 import { slotOf } from '../../ring/slot.js';
 import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
-import type { Executor } from '../executor.js';
+import type { Executor } from '../execution/executor.js';
 
 const ATTEMPTS_MAX = 32;
 const EXECUTION = { origin: FROM_NODE, timeoutMs: 0 };

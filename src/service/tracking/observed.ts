@@ -9,7 +9,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import type { Program, TransactionOutcome, TransactionRequest } from '../../transactions/request.js';
 import { recordKeptVersion, recordVersion } from '../../version/record.js';
 import { NO_VERSION, type Version } from '../../version/version.js';
-import type { Executed, Execution } from '../executor.js';
+import type { Executed, Execution } from '../execution/executor.js';
 import type { OwnWrite } from './parts.js';
 import { contentsOf, type Seen } from './seen.js';
 

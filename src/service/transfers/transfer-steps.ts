@@ -26,9 +26,9 @@ import { PARTS_RPC, type RestorePosition } from '../../wire/requests/parts.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { READ, WRITE } from '../access/key-access.js';
 import * as permissions from '../access/permission.js';
-import type { Executed } from '../executor.js';
+import { type RestoreBackend, RestoreSteps } from '../backup/restore-steps.js';
+import type { Executed } from '../execution/executor.js';
 import { PinnedCollection } from '../reads/pinned-collection.js';
-import { type RestoreBackend, RestoreSteps } from '../restore/restore-steps.js';
 import type { Transfer, TransferTable } from './transfer-table.js';
 import { Upload } from './upload.js';
 

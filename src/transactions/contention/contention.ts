@@ -7,7 +7,7 @@ import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { TransactionId } from '../intent.js';
+import type { TransactionId } from '../protocol/intent.js';
 import { Claims, RENEW_MS } from './claims.js';
 import { HolderWaits, type HolderWaitsOptions } from './holder-waits.js';
 import { Members, type MembersOptions } from './members.js';

@@ -10,8 +10,8 @@ import type { Clock } from '../../ports/clock.js';
 import { pause, within } from '../../ports/pause.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
-import type { TransactionId } from '../intent.js';
-import type { Holder } from '../steps.js';
+import type { TransactionId } from '../protocol/intent.js';
+import type { Holder } from '../protocol/steps.js';
 import { type Members, POLL_MS } from './members.js';
 import type { CONTEND } from './rpcs.js';
 

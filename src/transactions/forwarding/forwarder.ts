@@ -15,9 +15,9 @@ import type { Contention } from '../contention/contention.js';
 import { POLL_MS } from '../contention/members.js';
 import type { Job } from '../job.js';
 import { PROGRAM_BYTES_MAX } from '../program.js';
+import type { Steps } from '../protocol/steps.js';
 import type { Program } from '../request.js';
 import { NOTHING_WRITTEN, type Run, WATCH_CHANGED } from '../running/run.js';
-import type { Steps } from '../steps.js';
 import type { Inquiries, SentRequest } from './inquiries.js';
 import { FORWARD, OFFER } from './rpcs.js';
 

@@ -3,8 +3,8 @@ import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
 import { FORWARDED_TRANSACTIONS_LEVEL, INQUIRIES_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
-import { ID_BYTES } from '../intent.js';
 import { PROGRAM_BYTES_MAX } from '../program.js';
+import { ID_BYTES } from '../protocol/intent.js';
 
 const bounded = s.where(s.bytes, ({ length }) => length <= PROGRAM_BYTES_MAX);
 const watch = s.map({ if: s.tuple(s.count, s.count), absentSince: s.optional(s.number) });

@@ -6,7 +6,7 @@ import { keyNumber } from '../../ring/key-ref.js';
 import { RENEW_MS } from '../contention/claims.js';
 import type { Contention } from '../contention/contention.js';
 import { KEY_NUMBER_BYTES } from '../contention/large-claims.js';
-import type { Registers } from '../registers.js';
+import type { Registers } from '../protocol/registers.js';
 
 export class Claimant {
   readonly #contention: Contention;

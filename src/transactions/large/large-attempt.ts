@@ -1,9 +1,9 @@
 /** The rounds of a large transaction's attempt. `src/docs/large-transactions.md` explains each rule. */
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import type { Holder } from '../protocol/steps.js';
 import { WATCH_CHANGED } from '../running/run.js';
 import { Attempt, type AttemptParts, type Decision } from '../sharing/attempt.js';
 import type { Batch } from '../sharing/batch.js';
-import type { Holder } from '../steps.js';
 import { Claimant } from './claimant.js';
 import { type LargeLockParts, LargeLocks } from './large-locks.js';
 import { LargeSeries } from './large-series.js';

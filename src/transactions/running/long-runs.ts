@@ -16,7 +16,7 @@ import { writtenState } from '../long/lent-values.js';
 import { errorOf, plainState, type Questions, type RunReport, type RunTask } from '../long/messages.js';
 import type { LongJob, LongQueue } from '../long/queue.js';
 import { entryBytesOf } from '../pages/sizes.js';
-import type { Registers } from '../registers.js';
+import type { Registers } from '../protocol/registers.js';
 import type { WorkerProgram } from '../request.js';
 import { copyOf } from '../snapshot.js';
 import type { ViewStates } from '../view.js';

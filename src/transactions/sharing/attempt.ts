@@ -4,10 +4,10 @@
  */
 import { asKvError, definite, indefinite, type KvError } from '../../base/errors.js';
 import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
+import type { Holder, Steps } from '../protocol/steps.js';
+import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
 import { RunClock } from '../run-clock.js';
 import { WATCH_CHANGED } from '../running/run.js';
-import type { Holder, Steps } from '../steps.js';
-import { NO_WRITES, type Writes } from '../transaction-record.js';
 import type { Batch } from './batch.js';
 import { type LockParts, Locks } from './locks.js';
 import { ALONE, CONFLICT, type Setback, type Unknown } from './participant.js';

@@ -3,9 +3,9 @@ import type { TransactionCounters } from '../../base/counters.js';
 import { asKvError } from '../../base/errors.js';
 import { within } from '../../ports/pause.js';
 import { Precedence } from '../contention/precedence.js';
-import type { TransactionId } from '../intent.js';
-import type { Lanes } from '../lanes.js';
-import type { Holder } from '../steps.js';
+import type { TransactionId } from '../protocol/intent.js';
+import type { Lanes } from '../protocol/lanes.js';
+import type { Holder } from '../protocol/steps.js';
 import type { Attempt, AttemptParts } from './attempt.js';
 import type { Batch } from './batch.js';
 

@@ -3,8 +3,8 @@
 import type { KvError } from '../../base/errors.js';
 import type { Precedence } from '../contention/precedence.js';
 import type { Job } from '../job.js';
+import type { Holder } from '../protocol/steps.js';
 import type { Run } from '../running/run.js';
-import type { Holder } from '../steps.js';
 
 /** Another attempt holds this key. */
 export interface Blocker {

@@ -1,6 +1,6 @@
 /** What only plots do: they wait until a node reaches a state, and say that they have come to their point. */
 
-import { CHANGES } from '../../../src/service/forwarded-batch.js';
+import { CHANGES } from '../../../src/service/execution/forwarded-batch.js';
 import { FORWARD, OFFER } from '../../../src/transactions/forwarding/rpcs.js';
 import { isTombstone } from '../../../src/version/record.js';
 import { LENGTH_BYTES } from '../../../src/wire/frame.js';

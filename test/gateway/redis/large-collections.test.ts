@@ -2,8 +2,8 @@
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { PAGES_LEVEL } from '../../../src/membership/config/feature-level.js';
-import { Collections } from '../../../src/service/collections.js';
-import { ScanHandles } from '../../../src/service/scan-handles.js';
+import { Collections } from '../../../src/service/execution/collections.js';
+import { ScanHandles } from '../../../src/service/execution/scan-handles.js';
 import { Cluster } from '../../support/cluster.js';
 import { hostPrograms } from '../../support/programs.js';
 import { RespClient } from '../../support/resp-client.js';

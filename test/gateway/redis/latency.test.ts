@@ -1,7 +1,7 @@
 import t from 'tap';
 import { LatencyHistogram } from '../../../src/gateway/redis/statistics/latency-histogram.js';
 import { LatencyMonitor } from '../../../src/gateway/redis/statistics/latency-monitor.js';
-import { RuntimeConfig } from '../../../src/service/runtime-config.js';
+import { RuntimeConfig } from '../../../src/service/load/runtime-config.js';
 import { Rig } from './rig.js';
 
 t.test('a bucket covers durations above half its bound, up to the bound', async (t) => {

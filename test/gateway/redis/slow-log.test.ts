@@ -1,11 +1,11 @@
 import t from 'tap';
-import { RuntimeConfig } from '../../../src/service/runtime-config.js';
+import { RuntimeConfig } from '../../../src/service/load/runtime-config.js';
 import {
   PER_SECOND_MAX,
   SLOW_KEY_BYTES_MAX,
   type SlowCommand,
   SlowLog,
-} from '../../../src/service/slow-log.js';
+} from '../../../src/service/load/slow-log.js';
 import { Rig } from './rig.js';
 
 function slow(command: string, extra: Partial<SlowCommand> = {}): SlowCommand {

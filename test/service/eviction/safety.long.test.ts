@@ -6,7 +6,7 @@ import { Deletes } from '../../../src/service/eviction/deletes.js';
 import { Recency } from '../../../src/service/eviction/recency.js';
 import { ClusterSettings } from '../../../src/service/system/cluster-settings.js';
 import { RecordSync } from '../../../src/service/system/record-sync.js';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { subscriber } from '../../gateway/redis/pubsub-rig.js';
 import { RespClient } from '../../support/resp-client.js';
 import { takeEvents } from '../events/rig.js';

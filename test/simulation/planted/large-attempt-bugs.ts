@@ -6,7 +6,7 @@ import { DroppedState } from '../../../src/transactions/dropped-state.js';
 import { Claimant } from '../../../src/transactions/large/claimant.js';
 import { HeldValues } from '../../../src/transactions/large/held-values.js';
 import { LargeLocks } from '../../../src/transactions/large/large-locks.js';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { type Interleaving, interleaved } from './interleaving.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import { append, appendBoth, get, set } from './transaction-scripts.js';

@@ -11,7 +11,7 @@ import { Proposer } from '../../../src/replication/atomic/proposer.js';
 import { ReceiptTable } from '../../../src/replication/atomic/receipts/receipt-table.js';
 import { RESEND, UNKNOWN, WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
 import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.js';
-import { Executor } from '../../../src/service/executor.js';
+import { Executor } from '../../../src/service/execution/executor.js';
 import { type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.js';
 import { explored, type Finder } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';

@@ -3,13 +3,13 @@
 import { copyBytes } from '../../../src/base/bytes.js';
 import { encodeValue } from '../../../src/collections/collection.js';
 import { ABSENT } from '../../../src/ops/key-view.js';
-import { ID_BYTES } from '../../../src/transactions/intent.js';
-import { Lanes } from '../../../src/transactions/lanes.js';
-import type { Registers } from '../../../src/transactions/registers.js';
+import { ID_BYTES } from '../../../src/transactions/protocol/intent.js';
+import { Lanes } from '../../../src/transactions/protocol/lanes.js';
+import type { Registers } from '../../../src/transactions/protocol/registers.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
+import { isRecordKey, recordKeyOf } from '../../../src/transactions/protocol/transaction-record.js';
 import { Resolver } from '../../../src/transactions/resolver.js';
 import { Attempt } from '../../../src/transactions/sharing/attempt.js';
-import { Steps } from '../../../src/transactions/steps.js';
-import { isRecordKey, recordKeyOf } from '../../../src/transactions/transaction-record.js';
 import { simulated } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import { appendBoth, bug, commitWithoutRelease, get, SMALL_RUN } from './transaction-scripts.js';

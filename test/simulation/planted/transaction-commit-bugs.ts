@@ -1,10 +1,13 @@
 /** Rules by which the record of a transaction decides its outcome. */
 
 import { latin1 } from '../../../src/base/bytes.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
+import {
+  encodeTransactionRecord,
+  recordKeyOf,
+} from '../../../src/transactions/protocol/transaction-record.js';
 import { Resolver } from '../../../src/transactions/resolver.js';
 import { Attempt } from '../../../src/transactions/sharing/attempt.js';
-import { Steps } from '../../../src/transactions/steps.js';
-import { encodeTransactionRecord, recordKeyOf } from '../../../src/transactions/transaction-record.js';
 import type { Interleaving } from './interleaving.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import { appendBoth, bug, get } from './transaction-scripts.js';

@@ -3,10 +3,10 @@
 import { ABSENT, type KeyState } from '../../../src/ops/key-view.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import { Job } from '../../../src/transactions/job.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { Locks } from '../../../src/transactions/sharing/locks.js';
 import { SpeculativeSeries } from '../../../src/transactions/sharing/speculation.js';
 import { copyOf } from '../../../src/transactions/snapshot.js';
-import { Steps } from '../../../src/transactions/steps.js';
 import { NO_VERSION } from '../../../src/version/version.js';
 import type { Step } from '../transactions/port.js';
 import { simulated } from './finders.js';

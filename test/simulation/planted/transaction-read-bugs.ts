@@ -6,11 +6,11 @@ import { ManyValues } from '../../../src/gateway/redis/execution/many-values.js'
 import { LASTING_MARKS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { KeyView } from '../../../src/ops/key-view.js';
 import { BlockedRequests } from '../../../src/replication/coordinator/blocked-requests.js';
-import { BackupIntents } from '../../../src/service/cluster/backup-intents.js';
-import { decodeIntent } from '../../../src/transactions/intent.js';
-import { Registers } from '../../../src/transactions/registers.js';
+import { BackupIntents } from '../../../src/service/backup/backup-intents.js';
+import { decodeIntent } from '../../../src/transactions/protocol/intent.js';
+import { Registers } from '../../../src/transactions/protocol/registers.js';
+import { decodeTransactionRecord } from '../../../src/transactions/protocol/transaction-record.js';
 import { Snapshot } from '../../../src/transactions/snapshot.js';
-import { decodeTransactionRecord } from '../../../src/transactions/transaction-record.js';
 import { encodeRecord, recordValue } from '../../../src/version/record.js';
 import { decodeRecord } from '../../support/decoded-record.js';
 import type { Interleaving } from './interleaving.js';

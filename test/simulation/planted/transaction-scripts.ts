@@ -1,6 +1,6 @@
 /** What the planted bugs of transactions share. Each breaks a rule of `src/docs/transactions.md` in an interleaving that needs it. */
 
-import { Steps } from '../../../src/transactions/steps.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { markOf } from '../../support/appends.js';
 import type { GivenOptions } from '../options.js';
 import type { Step } from '../transactions/port.js';

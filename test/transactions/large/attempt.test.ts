@@ -8,7 +8,7 @@ import { LargeClaims } from '../../../src/transactions/contention/large-claims.j
 import { Claimant } from '../../../src/transactions/large/claimant.js';
 import { LargeLocks } from '../../../src/transactions/large/large-locks.js';
 import { LargeSeries } from '../../../src/transactions/large/large-series.js';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import type { TransactionView } from '../../../src/transactions/view.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { longTest } from '../../support/long-test.js';

@@ -1,8 +1,8 @@
 /** What bounds the memory of a large transaction. */
 import t from 'tap';
 import { Space } from '../../../src/storage/space.js';
-import { Registers, type StepOptions } from '../../../src/transactions/registers.js';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Registers, type StepOptions } from '../../../src/transactions/protocol/registers.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';

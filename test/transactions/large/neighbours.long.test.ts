@@ -2,7 +2,7 @@
 import t from 'tap';
 import { definite } from '../../../src/base/errors.js';
 import { pause } from '../../../src/ports/pause.js';
-import { SLOW_BYTES, Steps } from '../../../src/transactions/steps.js';
+import { SLOW_BYTES, Steps } from '../../../src/transactions/protocol/steps.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { RespClient } from '../../support/resp-client.js';
 import { sessionOn } from '../rig.js';

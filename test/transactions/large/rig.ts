@@ -2,7 +2,7 @@
 import type { Test } from 'tap';
 import { LargeAttempt } from '../../../src/transactions/large/large-attempt.js';
 import { LargeSeries } from '../../../src/transactions/large/large-series.js';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import type { TransactionView } from '../../../src/transactions/view.js';
 import { patch, undoAll } from '../../simulation/planted/planted-bug.js';
 import { Cluster } from '../../support/cluster.js';

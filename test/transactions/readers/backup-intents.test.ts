@@ -9,9 +9,9 @@ import type { ScanRangeResult } from '../../../src/replication/replica/scan-rang
 import { RoundTrips } from '../../../src/replication/round-trips.js';
 import { Stragglers } from '../../../src/replication/stragglers.js';
 import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { BackupIntents } from '../../../src/service/cluster/backup-intents.js';
-import { encodeIntent, ID_BYTES } from '../../../src/transactions/intent.js';
-import { encodeTransactionRecord } from '../../../src/transactions/transaction-record.js';
+import { BackupIntents } from '../../../src/service/backup/backup-intents.js';
+import { encodeIntent, ID_BYTES } from '../../../src/transactions/protocol/intent.js';
+import { encodeTransactionRecord } from '../../../src/transactions/protocol/transaction-record.js';
 import { encodeRecord, headerOf } from '../../../src/version/record.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 

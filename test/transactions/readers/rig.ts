@@ -1,7 +1,7 @@
 /** Leaves transactions unfinished on a virtual cluster, and inspects what the replicas have stored. */
 import { latin1, toBytes } from '../../../src/base/bytes.js';
 import { ABSENT } from '../../../src/ops/key-view.js';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { isProvisional } from '../../../src/version/record.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import type { Cluster } from '../../support/cluster.js';

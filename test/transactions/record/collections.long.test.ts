@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { pause } from '../../../src/ports/pause.js';
 import { LeasedTree } from '../../../src/replication/transfers/leased-tree.js';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { numbers } from '../pages/rig.js';

@@ -1,7 +1,7 @@
 /** A transaction with a paged record is atomic, whenever its coordinator dies or a backup is cut, and leaves no pages behind. */
 import t from 'tap';
 import { LeasedTree } from '../../../src/replication/transfers/leased-tree.js';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { BackupClient } from '../../support/backup-client.js';
 import {
   AFTER,

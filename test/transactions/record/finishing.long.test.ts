@@ -2,8 +2,8 @@
 import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
 import { definite } from '../../../src/base/errors.js';
-import { Registers } from '../../../src/transactions/registers.js';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Registers } from '../../../src/transactions/protocol/registers.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { leaveCommitted, leavePending, numbered, provisionalOn } from '../readers/rig.js';
 import { formed, SMALL_KEYS_MAX } from '../waiters/rig.js';

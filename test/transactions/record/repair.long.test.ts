@@ -1,6 +1,6 @@
 /** The tree of a committed record follows its key through slot moves, lost disks and missed writes, and survives a flush. */
 import t from 'tap';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { AFTER, problemsAtRest, recordRig, stall } from './rig.js';
 
 type Rig = Awaited<ReturnType<typeof recordRig>>;

@@ -7,10 +7,10 @@ import { sectionOfRun } from '../../../src/collections/flat.js';
 import { encodePart, PART_HEADER_BYTES } from '../../../src/collections/parts.js';
 import { type NamedPage, type PageSource, PagesMissing } from '../../../src/collections/tree/page-source.js';
 import { pageName } from '../../../src/collections/tree/refs.js';
-import { sortInSlices } from '../../../src/transactions/record/sliced-sort.js';
-import { TreeReader } from '../../../src/transactions/record/tree-reader.js';
-import { writeTree } from '../../../src/transactions/record/tree-writer.js';
-import type { Writes, WrittenState } from '../../../src/transactions/transaction-record.js';
+import { sortInSlices } from '../../../src/transactions/protocol/sliced-sort.js';
+import type { Writes, WrittenState } from '../../../src/transactions/protocol/transaction-record.js';
+import { TreeReader } from '../../../src/transactions/protocol/tree-reader.js';
+import { writeTree } from '../../../src/transactions/protocol/tree-writer.js';
 import { fc } from '../../support/fast-check.js';
 
 const PAGE_BYTES = 32;

@@ -2,8 +2,8 @@
 import t, { type Test } from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
 import { pause } from '../../../src/ports/pause.js';
-import { Registers } from '../../../src/transactions/registers.js';
-import { Steps } from '../../../src/transactions/steps.js';
+import { Registers } from '../../../src/transactions/protocol/registers.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import type { Cluster } from '../../support/cluster.js';
 import { inLong, sampleOf } from '../../support/long.js';

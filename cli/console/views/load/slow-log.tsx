@@ -1,6 +1,6 @@
 /** The serving node's slow log. */
 import { storedKey } from '../../../../src/base/databases.js';
-import { SLOW_KEY_BYTES_MAX } from '../../../../src/service/slow-log.js';
+import { SLOW_KEY_BYTES_MAX } from '../../../../src/service/load/slow-log.js';
 import { LiveReport } from '../../live/live-report.js';
 import { useIdentity } from '../../session/session.js';
 import { BytesText } from '../../ui/bytes-text.js';

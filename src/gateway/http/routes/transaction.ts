@@ -4,7 +4,7 @@ import { REQUEST_TIMEOUT_MS_MAX, VALUE_BYTES_MAX } from '../../../base/limits.js
 import { encodedBytesMax } from '../../../ops/sequence.js';
 import { accessOf, GROWING_OPERATIONS } from '../../../ops/table.js';
 import type { HttpResponse } from '../../../ports/http.js';
-import { runConditional } from '../../../service/conditional-transaction.js';
+import { runConditional } from '../../../service/programs/conditional-transaction.js';
 import type { HttpContext } from '../context.js';
 import { listPieces } from '../json-pieces.js';
 import { streamedResponse, streamOf } from '../json-stream.js';

@@ -7,7 +7,7 @@
  */
 import { NO_REACH } from '../../../membership/reach.js';
 import { splitAddress } from '../../../ports/network.js';
-import type { ClientRouting, RoutedNode } from '../../../service/cluster/client-routing.js';
+import type { ClientRouting, RoutedNode } from '../../../service/routing/client-routing.js';
 import type { Client } from './client.js';
 
 /** node-redis reacts only to the first event, and most other clients only to the second. */

@@ -7,7 +7,7 @@ import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
 import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { isScan, isTextualCursor } from '../../../ops/collections/scanning.js';
 import { keyAccessOfCommand, SEVERAL_KEYS_ACCESS } from '../../../service/access/key-access.js';
-import { collectionTransaction } from '../../../service/collection-transaction.js';
+import { collectionTransaction } from '../../../service/programs/collection-transaction.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { CommandFlag } from '../catalog/command.js';
 import type { Command, CommandContext } from '../execution/command-context.js';

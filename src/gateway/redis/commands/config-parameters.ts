@@ -9,7 +9,7 @@ import type { KvError } from '../../../base/errors.js';
 import type { LogLevel } from '../../../ports/log.js';
 import type { CallerAccess } from '../../../service/access/caller-access.js';
 import { canonicalFlags, flagsProblem, NOTIFY_SETTING } from '../../../service/events/flags.js';
-import type { RuntimeConfig } from '../../../service/runtime-config.js';
+import type { RuntimeConfig } from '../../../service/load/runtime-config.js';
 import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
 import { parseInteger } from '../arguments.js';
 import type { RedisHost } from '../host.js';

@@ -4,7 +4,7 @@ import { spendOnArguments } from '../../../ops/collections/operations.js';
 import type { Reply } from '../../../ops/collections/reply.js';
 import type { Workspace } from '../../../ops/collections/workspace.js';
 import { READ } from '../../../service/access/key-access.js';
-import { runInWorkspace } from '../../../service/collection-transaction.js';
+import { runInWorkspace } from '../../../service/programs/collection-transaction.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { destinationIndex, keyIndexes } from '../catalog/command.js';
 import type { Command } from '../execution/command-context.js';

@@ -1,8 +1,8 @@
 /** Runs HSCAN, SSCAN or ZSCAN for a client that uses numeric cursors, by exchanging them for textual ones. */
 import { latin1, latin1Bytes } from '../../../base/bytes.js';
 import { isTextualCursor } from '../../../ops/collections/scanning.js';
-import type { CommandOperation } from '../../../service/collections.js';
-import type { Handles } from '../../../service/scan-handles.js';
+import type { CommandOperation } from '../../../service/execution/collections.js';
+import type { Handles } from '../../../service/execution/scan-handles.js';
 import type { CommandContext } from '../execution/command-context.js';
 
 const HANDLE = /^[1-9]\d{0,13}$/;

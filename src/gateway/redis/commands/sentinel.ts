@@ -1,10 +1,10 @@
 /**
  * The commands with which Sentinel clients find a node. Every node is a sentinel. Its master is the target of
- * `service/cluster/client-routing.ts` or of `service/cluster/common-master.ts`.
+ * `service/routing/client-routing.ts` or of `service/routing/common-master.ts`.
  */
 import { NO_REACH } from '../../../membership/reach.js';
 import { splitAddress } from '../../../ports/network.js';
-import type { RoutedNode } from '../../../service/cluster/client-routing.js';
+import type { RoutedNode } from '../../../service/routing/client-routing.js';
 import { type ReplyValue, typedReply } from '../../../wire/resp/reply-value.js';
 import { needsCommonMaster } from '../clients/failover.js';
 import type { Command, CommandContext } from '../execution/command-context.js';

@@ -2,7 +2,7 @@
 
 import { userKey } from '../../../base/databases.js';
 import { DEFAULT_PRINCIPAL } from '../../../service/access/principal.js';
-import type { SlowEntry } from '../../../service/slow-log.js';
+import type { SlowEntry } from '../../../service/load/slow-log.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt } from '../arguments.js';

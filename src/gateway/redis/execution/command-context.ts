@@ -10,7 +10,7 @@ import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.js';
 import type { LogFields } from '../../../ports/log.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
-import type { CommandOperation } from '../../../service/collections.js';
+import type { CommandOperation } from '../../../service/execution/collections.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';

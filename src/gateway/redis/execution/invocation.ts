@@ -6,7 +6,7 @@ import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { LogFields } from '../../../ports/log.js';
 import type { KeyRef } from '../../../ring/key-ref.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
-import type { CommandOperation } from '../../../service/collections.js';
+import type { CommandOperation } from '../../../service/execution/collections.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { ReplyStream } from '../../../service/reads/reply-stream.js';
 import type { ReadResult } from '../../../service/reads/reply-streams.js';

@@ -6,7 +6,7 @@
 import { assert, definite, type ErrorCode } from '../../../base/errors.js';
 import type { SequenceArgs, Watch } from '../../../ops/sequence.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { Executed } from '../../../service/executor.js';
+import type { Executed } from '../../../service/execution/executor.js';
 import type { ServiceSession } from '../../../service/session.js';
 import type { Version } from '../../../version/version.js';
 import type { Body } from '../../../wire/body.js';

@@ -2,7 +2,7 @@
 import { KvError } from '../../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../../base/key-window.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { Executed } from '../../../service/executor.js';
+import type { Executed } from '../../../service/execution/executor.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { Reply } from '../replies.js';
 

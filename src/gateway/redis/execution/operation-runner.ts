@@ -2,7 +2,7 @@
 
 import { assert, isHeldError } from '../../../base/errors.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { Executed } from '../../../service/executor.js';
+import type { Executed } from '../../../service/execution/executor.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { TransactionRequest } from '../../../transactions/request.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';

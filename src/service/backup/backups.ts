@@ -1,0 +1,302 @@
+/**
+ * The backups that this node initiates for clients. Each takes a cut, and then scans the members' views page by page,
+ * under the slot owners of the cut.
+ */
+
+import { compareBytes } from '../../base/bytes.js';
+import { asKvError, definite } from '../../base/errors.js';
+import { Collection } from '../../collections/collection.js';
+import { COLLECTIONS_LEVEL, PAGES_LEVEL } from '../../membership/config/feature-level.js';
+import { randomId } from '../../ports/random-id.js';
+import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.js';
+import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limits.js';
+import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE } from '../../replication/backup/rpcs.js';
+import type { Placement } from '../../replication/peer.js';
+import { scanPage } from '../../replication/ranges/by-slot/scan-page.js';
+import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.js';
+import type { RangeMember } from '../../replication/ranges/run-quorum.js';
+import { SLOT_COUNT } from '../../ring/slot.js';
+import type { Payer } from '../../scheduling/memory/account.js';
+import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
+import { TreeReader } from '../../transactions/protocol/tree-reader.js';
+import { isPlainRecord, packRecords } from '../../wire/backup-records.js';
+import type { Body } from '../../wire/body.js';
+import { callLocally, type PeerRpc } from '../../wire/peer-rpc.js';
+import type { BACKUP_RPC } from '../../wire/requests/backup.js';
+import type { StepReply } from '../../wire/requests/client-rpc.js';
+import { type ClusterReads, notAMember } from '../cluster/cluster-reads.js';
+import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
+import { BackupIntents, type CutViews } from './backup-intents.js';
+import { BackupTrees, isPartCursor, pinnedInCut, type RecordsPage, scanPositionOf } from './backup-trees.js';
+
+const PAGE_RECORDS = 1024;
+const CALL_TIMEOUT_MS = 2000;
+const NO_PREFIX = new Uint8Array(0);
+const WITHOUT_VIEW = {
+  isSelf: false,
+  isLive: false,
+  isSuspect: false,
+  roundTripMs: 0,
+  latencyMs: 0,
+  replyTimes: { isStalled: false },
+};
+
+interface Backup {
+  readonly id: string;
+  readonly cut: Cut;
+  readonly views: CutViews;
+  readonly intents: BackupIntents;
+  readonly trees: BackupTrees;
+  /** Whether the client's file can hold collections and keys of databases other than 0. */
+  readonly anyType: boolean;
+  /** The members that still have a view. */
+  readonly members: Map<string, RangeMember>;
+  /** The position in the views of the latest page requested. */
+  cursor: Uint8Array;
+  hasServedAll: boolean;
+  requestedAtMs: number;
+  renewedAtMs: number;
+}
+
+/** The steps of BACKUP. Each resolves with its reply, and may throw KvError. */
+export type BackupSteps = Pick<Backups, 'begin' | 'page' | 'keep' | 'end'>;
+
+export class Backups implements BackupMembers {
+  readonly #parts: ClusterParts;
+  readonly #ports: ClusterPorts;
+  readonly #reads: ClusterReads;
+  readonly #running = new Map<string, Backup>();
+
+  constructor(parts: ClusterParts, ports: ClusterPorts, reads: ClusterReads) {
+    this.#parts = parts;
+    this.#ports = ports;
+    this.#reads = reads;
+  }
+
+  /** @param takes whether the client can store collections and keys of databases other than 0, and the parts of collections. */
+  async begin(takes: {
+    readonly anyType: boolean;
+    readonly parts: boolean;
+  }): Promise<StepReply<typeof BACKUP_RPC, 'begin'>> {
+    const { state, coordinator, clock } = this.#parts;
+    const { placement } = coordinator;
+    if (state.config === undefined || placement.epoch === 0) throw notAMember();
+    const { clusterId } = state.config;
+    const id = randomId(this.#ports.random);
+    const cut = await new CutAttempt(id, placement, this, clock, coordinator).run();
+    const anyType = takes.anyType && coordinator.placement.featureLevel >= COLLECTIONS_LEVEL;
+    const parts = anyType && takes.parts && coordinator.placement.featureLevel >= PAGES_LEVEL;
+    const members: Map<string, RangeMember> = new Map(
+      cut.names.map((name) => [name, this.#scanMember(name, () => members.has(name))] as const),
+    );
+    const nowMs = clock.monotonicMs();
+    const times = { requestedAtMs: nowMs, renewedAtMs: nowMs };
+    const cursor = new Uint8Array(SLOT_BYTES);
+    const views: CutViews = {
+      placement: placementOfViews(placement, members),
+      ask: async ({ name }, range) => {
+        const peer = this.#reads.peer(name);
+        // A member that has left the cluster since is looked up as this node.
+        if (peer.name !== name) throw definite('CONNECT_FAILED', 'it is no longer a member');
+        return this.#watch(members, name, this.#reads.fetchRange(peer, { ...range, backup: id }));
+      },
+    };
+    const intents = new BackupIntents(views, this.#ports.hasher, coordinator.stragglers, (key, root) => {
+      const tree = pinnedInCut(this.#parts, views.placement, key, Collection.decode(root));
+      return new TreeReader((read) => tree.evaluate(read), coordinator.pages.pageBytes);
+    });
+    const newPagesOf = (key: Uint8Array) => intents.newPagesOf(key);
+    this.#running.set(id, {
+      id,
+      cut,
+      anyType,
+      members,
+      views,
+      intents,
+      trees: new BackupTrees({
+        context: this.#parts,
+        placement: views.placement,
+        takesParts: parts,
+        newPagesOf,
+      }),
+      cursor,
+      hasServedAll: false,
+      ...times,
+    });
+    const { takenAtMs, versionTime, pauseMs } = cut;
+    this.#ports.log.info('backup started', {
+      backup: id,
+      views: cut.names.join(','),
+      pauseMs: Math.ceil(pauseMs),
+    });
+    return {
+      backup: id,
+      clusterId,
+      takenAtMs,
+      versionTime,
+      pauseMs,
+      ...(anyType && { anyType }),
+      ...(parts && { parts }),
+    };
+  }
+
+  async page(
+    id: string,
+    payer: Payer,
+    cursor: Uint8Array = new Uint8Array(SLOT_BYTES),
+  ): Promise<StepReply<typeof BACKUP_RPC, 'page'>> {
+    const backup = this.#use(id);
+    const [isPart, position] = [isPartCursor(cursor), scanPositionOf(cursor)];
+    const isValid = isPart ? backup.trees.hasPart(cursor) : slotOfEngineKey(cursor) < SLOT_COUNT;
+    if (!isValid || compareBytes(position, backup.cursor) < 0)
+      throw definite('BAD_REQUEST', 'invalid cursor: only the latest page of a backup can be repeated');
+    backup.cursor = position;
+    const page = await (isPart ? this.#part(backup, cursor, payer) : this.#scan(backup, cursor, payer));
+    backup.hasServedAll ||= page.cursor === undefined;
+    return {
+      records: packRecords(page.records),
+      count: page.records.length,
+      cursor: page.cursor ?? null,
+      progress: page.cursor === undefined ? 1 : slotOfEngineKey(scanPositionOf(page.cursor)) / SLOT_COUNT,
+    };
+  }
+
+  async #part({ trees }: Backup, cursor: Uint8Array, payer: Payer): Promise<RecordsPage> {
+    const page = await trees.partAt(cursor, payer);
+    await this.#parts.scheduler.turn('backup', { bytes: page.records[0]!.value.length });
+    return page;
+  }
+
+  async #scan(backup: Backup, cursor: Uint8Array, payer: Payer): Promise<RecordsPage> {
+    const request = {
+      cursor,
+      prefix: NO_PREFIX,
+      limit: PAGE_RECORDS,
+      finishesSlot: true,
+      values: true,
+      r: 0,
+    };
+    const page = await scanPage(request, {
+      clock: this.#parts.clock,
+      ...backup.views,
+      // A view never changes, so its run stays true whatever happens to the member.
+      generationOf: () => 0,
+      recordsPerSlot: this.#reads.recordsPerSlot(cursor),
+      isPinned: true,
+      resolveIntent: (key, intent) => backup.intents.resolve(key, intent),
+    });
+    if (!backup.anyType && !page.entries.every(isPlainRecord))
+      throw definite(
+        'BAD_REQUEST',
+        'this kvcli is too old to back up hashes, sets, sorted sets, lists and databases other than 0; upgrade kvcli',
+      );
+    // An attempt that the client gave up on must not replace the collection whose parts it is reading.
+    if (compareBytes(cursor, backup.cursor) < 0)
+      throw definite('BUSY', 'a later page of this backup has already been requested');
+    return backup.trees.recordsOf(page, payer);
+  }
+
+  /** Keeps a backup alive while its client requests no pages. */
+  async keep(id: string): Promise<Body> {
+    this.#use(id);
+    return {};
+  }
+
+  async end(id: string, isComplete: boolean): Promise<Body> {
+    const backup = this.#use(id);
+    if (isComplete && !backup.hasServedAll)
+      throw definite('BAD_REQUEST', 'the backup is not complete: request its remaining pages');
+    this.#running.delete(id);
+    this.#ports.log.info(isComplete ? 'backup completed' : 'backup abandoned', { backup: id });
+    const body = { backup: id, ...(isComplete ? { takenAtMs: backup.cut.takenAtMs } : {}) };
+    // Members without a view are told too, because each reports the time of the last backup.
+    const told = (this.#parts.state.config?.members ?? [])
+      .filter(({ name }) => backup.members.has(name) || this.problemOf(name) === undefined)
+      .map(({ name }) => this.#reads.peer(name));
+    await this.#parts.coordinator.stragglers.askAll(told, ({ name }) =>
+      this.call(name, BACKUP_RELEASE, body, CALL_TIMEOUT_MS).catch(() => {}),
+    );
+    return {};
+  }
+
+  onTick(nowMs: number): void {
+    for (const backup of this.#running.values()) {
+      const { id, members, cursor } = backup;
+      if (nowMs - backup.requestedAtMs >= CLIENT_LEASE_MS) void this.end(id, false);
+      else if (nowMs - backup.renewedAtMs >= VIEW_RENEWAL_MS) {
+        backup.renewedAtMs = nowMs;
+        for (const name of members.keys())
+          this.#watch(
+            members,
+            name,
+            this.call(name, BACKUP_KEEP, { backup: id, cursor }, VIEW_RENEWAL_MS),
+          ).catch(() => {});
+      }
+    }
+  }
+
+  problemOf(name: string): string | undefined {
+    const { self, peers } = this.#parts;
+    const link = peers.get(name);
+    if ((name === self.name ? self : link)?.isLive !== true) return 'is down, or its storage has failed';
+    return link?.supports(BACKUP_HOLD) === false ? 'runs a release without backups' : undefined;
+  }
+
+  call<Q, R>(name: string, rpc: PeerRpc<Q, R>, request: NoInfer<Q>, timeoutMs: number): Promise<R> {
+    const { self, peers, backupViews } = this.#parts;
+    return name === self.name
+      ? callLocally(backupViews.handlers, name, rpc, request)
+      : peers.call(name, rpc, request, timeoutMs);
+  }
+
+  #use(id: string): Backup {
+    const backup = this.#running.get(id);
+    if (backup === undefined)
+      throw definite(
+        'BAD_REQUEST',
+        'this node no longer has the backup: it has restarted, or the backup was idle for a minute; start a new one',
+      );
+    backup.requestedAtMs = this.#parts.clock.monotonicMs();
+    return backup;
+  }
+
+  /** Stops asking a member once it replies that it has no view. */
+  #watch<T>(members: Backup['members'], name: string, call: Promise<T>): Promise<T> {
+    return call.catch((error: unknown) => {
+      if (asKvError(error).code === 'BAD_REQUEST') members.delete(name);
+      throw error;
+    });
+  }
+
+  /** Looks the member up on each use, because its link is replaced when its address changes. */
+  #scanMember(name: string, hasView: () => boolean): RangeMember {
+    const isLive = () => hasView() && this.problemOf(name) === undefined;
+    const peer = () => this.#reads.peer(name);
+    return {
+      name,
+      isSelf: name === this.#parts.self.name,
+      roundTripMs: peer().roundTripMs,
+      get isLive() {
+        return isLive();
+      },
+      get isSuspect() {
+        return peer().isSuspect;
+      },
+      get latencyMs() {
+        return peer().latencyMs;
+      },
+      get replyTimes() {
+        return peer().replyTimes;
+      },
+    };
+  }
+}
+
+/** The owners at the cut. R is a majority, whatever the cluster's default is. */
+function placementOfViews(placement: Placement, views: ReadonlyMap<string, RangeMember>): ScanPlacement {
+  const memberOf = (name: string): RangeMember => views.get(name) ?? { name, ...WITHOUT_VIEW };
+  const owners = Array.from({ length: SLOT_COUNT }, (_, slot) =>
+    placement.owners(slot).map(({ name }) => memberOf(name)),
+  );
+  return { readQuorum: 0, writeQuorum: placement.writeQuorum, owners: (slot) => owners[slot]! };
+}

@@ -1,0 +1,95 @@
+/** Builds the operations on collections for all gateways, with this node's size limit and only at their feature level. */
+
+import { FLAT_COLLECTION_BYTES_MAX_DEFAULT, VALUE_BYTES_MAX } from '../../base/limits.js';
+import { parseCollection } from '../../collections/parse.js';
+import { VALUE_TYPES } from '../../collections/types.js';
+import { type Availability, requireFeature } from '../../membership/availability.js';
+import { COLLECTIONS_LEVEL, PAGES_LEVEL, STREAMS_LEVEL } from '../../membership/config/feature-level.js';
+import type { CollectionCommand } from '../../ops/collections/command.js';
+import { requireArity } from '../../ops/collections/operations.js';
+import { type RunSettings, requireWholeSize } from '../../ops/collections/workspace.js';
+import type { SetArgs } from '../../ops/keys.js';
+import type { Operation } from '../../ops/table.js';
+import type { Random } from '../../ports/random.js';
+import { type Handles, ScanHandles } from './scan-handles.js';
+
+export type CommandOperation = Extract<Operation, { readonly op: 'readCollection' | 'changeCollection' }>;
+
+export interface CollectionsOptions {
+  readonly bytesMax: number;
+  readonly random: Random;
+  readonly placement: () => Availability;
+  readonly scanHandles?: Handles;
+}
+
+export class Collections {
+  readonly scanHandles: Handles;
+  readonly #options: CollectionsOptions;
+
+  constructor(options: CollectionsOptions) {
+    this.scanHandles = options.scanHandles ?? new ScanHandles(options.random);
+    this.#options = options;
+  }
+
+  /** Until the cluster has pages, a limit that no record could hold gives way to the default of older nodes. */
+  get bytesMax(): number {
+    const { bytesMax } = this.#options;
+    const isUsable = bytesMax <= VALUE_BYTES_MAX || this.mayPage;
+    return isUsable ? bytesMax : FLAT_COLLECTION_BYTES_MAX_DEFAULT;
+  }
+
+  /** Whether the cluster's feature level allows collections. */
+  get isEnabled(): boolean {
+    return this.#options.placement().featureLevel >= COLLECTIONS_LEVEL;
+  }
+
+  get mayPage(): boolean {
+    return this.#options.placement().featureLevel >= PAGES_LEVEL;
+  }
+
+  /** For one run of a command. @throws KvError if it writes, and older nodes may still be members. */
+  settingsFor({
+    access,
+    group,
+  }: Pick<CollectionCommand, 'access'> & { readonly group: string }): RunSettings {
+    if (access !== 'read') this.#requireLevel(group);
+    return { bytesMax: this.bytesMax, seed: this.#options.random.u32() };
+  }
+
+  /**
+   * @param command one whose only key is its first argument.
+   * @param args those after the key. They must not change afterwards.
+   * @param pieceBytes given if the caller can stream a long reply.
+   * @throws KvError
+   */
+  commandOperation(
+    command: CollectionCommand,
+    args: readonly Uint8Array[],
+    protocol: 2 | 3,
+    pieceBytes?: number,
+  ): CommandOperation {
+    requireArity(command, 1 + args.length);
+    const op = command.access === 'read' ? 'readCollection' : 'changeCollection';
+    const operation = { op, command: command.name, args, protocol, ...this.settingsFor(command) } as const;
+    const mayBeLong = command.access === 'read' && command.isFast !== true;
+    return mayBeLong && pieceBytes !== undefined ? { ...operation, pieceBytes } : operation;
+  }
+
+  /** Stores a whole collection that a client has encoded. @throws KvError if it is malformed or too large. */
+  setOperation(args: SetArgs): Extract<Operation, { readonly op: 'setCollection' }> {
+    requireWholeSize(args.value.length, this.bytesMax);
+    this.requireStorable(args.value);
+    return { ...args, op: 'setCollection' };
+  }
+
+  /** @throws KvError if the encoding is malformed, or older nodes may still be members. */
+  requireStorable(encoded: Uint8Array): void {
+    this.#requireLevel(VALUE_TYPES[encoded[0] ?? 0]);
+    parseCollection(encoded);
+  }
+
+  #requireLevel(kind: string | undefined): void {
+    if (kind === 'stream') requireFeature('streams', STREAMS_LEVEL, this.#options.placement());
+    requireFeature('hashes, sets, sorted sets and lists', COLLECTIONS_LEVEL, this.#options.placement());
+  }
+}

@@ -1,0 +1,370 @@
+/**
+ * Executes the operations of `ops/table.ts` through this node's coordinator: reads on the result of a quorum read,
+ * writes as atomic operations.
+ */
+
+import { copyBytes, latin1 } from '../../base/bytes.js';
+import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import type { Origin } from '../../base/origin.js';
+import { PagesMissing } from '../../collections/tree/page-source.js';
+import { LARGE_TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import { evaluate } from '../../ops/evaluate.js';
+import { type KeyEvent, onKey } from '../../ops/key-events.js';
+import type { FoundKey, KeyState } from '../../ops/key-view.js';
+import type { Operation, ResultOf } from '../../ops/table.js';
+import type { ClusterClock } from '../../ports/clock.js';
+import type { Log } from '../../ports/log.js';
+import { type AtomicOperation, GAVE_UP } from '../../replication/atomic/operation.js';
+import type { RequestMeter } from '../../replication/coordinator/request-meter.js';
+import type { Coordinator } from '../../replication/coordinator.js';
+import type { LegacyId } from '../../replication/legacy-hooks.js';
+import { bytesOfPages } from '../../replication/pages/batches.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
+import { isPatient, type Payer, type Requester } from '../../scheduling/memory/account.js';
+import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { GiveUp } from '../../scheduling/work-budget.js';
+import type { Version } from '../../version/version.js';
+import { type Body, decodeBody, encodeBody } from '../../wire/body.js';
+import { clockField, type RequestId } from '../../wire/request-id.js';
+import type { LongReads } from '../reads/long-reads.js';
+import { Reads } from '../reads/reads.js';
+import type { ReplyStreams } from '../reads/reply-streams.js';
+import { OrderedWrite, type WriteOrder } from './write-order.js';
+
+export interface Executed<Result = Body> {
+  readonly result: Result;
+  /** The version of the key's record afterwards. */
+  readonly version: Version;
+  /** The next operation on the key can take the fast path. */
+  readonly isFast?: boolean;
+}
+
+/** Makes a write safe to retry. */
+export interface RetryIdentity {
+  readonly request?: RequestId;
+  readonly legacyId?: LegacyId;
+  /** A larger result is not kept, so a retry cannot learn it. */
+  readonly answerBytesMax: number;
+  /** The client chose this node for being near, and can go to the first replica instead. Never set on a retry. */
+  readonly mayRedirect?: boolean;
+}
+
+/** Without an account, the node itself pays for the memory. */
+export interface Execution extends Partial<Payer> {
+  readonly origin: Origin;
+  /** 0 for the default. */
+  readonly timeoutMs: number;
+  /** The version must be that of exactly this write, so no later operation shares its record. */
+  readonly wantsVersion?: boolean | undefined;
+  /** See {@link AtomicOperation.timeMax}. Such a write must not be forwarded. */
+  readonly timeMax?: number;
+  readonly identity?: RetryIdentity | undefined;
+  readonly order?: WriteOrder | undefined;
+  /** A long write fails with {@link GAVE_UP}. Ignored below the feature level of large transactions. */
+  readonly givesUp?: GiveUp | undefined;
+  /** For a write that waits on behalf of a client, but reserves nothing from its account. */
+  readonly requester?: Requester;
+  /** Called once the write has committed, unless another node or an earlier attempt has run it. */
+  readonly onApplied?: ((hasChanged: boolean) => void) | undefined;
+}
+
+/** Takes over a write on a contended key before it has had any effect. Undefined leaves it with this node. */
+export type Reroute = (key: Uint8Array) => Promise<Executed> | undefined;
+
+/** The attempt did not run, because the key's record cannot show whether another attempt with its request id did. */
+class RequestRefused extends KvError {
+  constructor() {
+    super('QUORUM_CONTESTED', 'the key has no receipt for this request', { definite: true });
+  }
+}
+
+/** The attempt did not run, because the key is contended and its writes should meet at the first replica. */
+export class RequestRedirected extends KvError {
+  constructor() {
+    super('QUORUM_CONTESTED', 'the key is contended; use its first replica', { definite: true });
+  }
+}
+
+export class Executor {
+  readonly clock: ClusterClock;
+  readonly coordinator: Coordinator;
+  readonly reads: Reads;
+  readonly #hasher: KeyHasher;
+  readonly #log: Log | undefined;
+  readonly #key = new KeyRef();
+
+  constructor(
+    clock: ClusterClock,
+    hasher: KeyHasher,
+    coordinator: Coordinator,
+    log?: Log,
+    streams?: ReplyStreams,
+    longReads?: LongReads,
+  ) {
+    this.#log = log;
+    this.clock = clock;
+    this.coordinator = coordinator;
+    this.#hasher = hasher;
+    this.reads = new Reads(
+      clock,
+      coordinator,
+      (key, { r, timeoutMs }, responder) => coordinator.get(this.keyRef(key), r, timeoutMs, responder, 0),
+      streams,
+      longReads,
+    );
+  }
+
+  /** The key with its hash. Valid until the next call. */
+  keyRef(key: Uint8Array): KeyRef {
+    this.#hasher.hash(key);
+    this.#key.set(key, 0, key.length, this.#hasher.hi, this.#hasher.lo);
+    return this.#key;
+  }
+
+  /** @param r 0 for the default. */
+  read<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    r: number,
+    {
+      origin,
+      timeoutMs,
+      isPatient,
+      account = this.coordinator.memory.nodeAccount,
+      replyIndex = 0,
+    }: Execution,
+  ): Promise<Executed<ResultOf<O>>> {
+    return this.reads.read(key, operation, { origin, account, replyIndex, isPatient, r, timeoutMs });
+  }
+
+  /** A write whose result finds no memory has had no effect, and runs again once there is some. */
+  write<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    execution: Execution,
+    reroute?: Reroute,
+  ): Promise<Executed<ResultOf<O>>> {
+    const { account, replyIndex = 0, timeoutMs, identity, order } = execution;
+    // A wait would falsify the age in a legacy id, and a retry's failure would be stored in its receipt.
+    const mustNotWait = identity?.legacyId !== undefined || identity?.request?.isRetry === true;
+    const isSmall = hasSmallResult(operation);
+    if (account === undefined || mustNotWait || (isSmall && order?.isIdle !== false))
+      return this.#write(key, operation, execution, reroute);
+    const copy = copyBytes(key);
+    const memory = new ResultMemory({ account, replyIndex }, { isWrite: true, timeoutMs });
+    if (order === undefined)
+      return memory.run(() => this.#write(copy, operation, execution, reroute, memory));
+    const place = new OrderedWrite(order, copy, !isSmall);
+    const deadlineMs = this.clock.monotonicMs() + (timeoutMs || REQUEST_TIMEOUT_MS_MAX);
+    const start = (): Promise<Executed> =>
+      this.#write<Operation>(copy, operation, execution, reroute, memory, { place, startLater });
+    const startLater = () => memory.waitBehind(place.wait(), deadlineMs).then(start);
+    const written = memory.run(() => (place.isBlocked ? startLater() : start()));
+    const end = () => place.end();
+    written.then(end, end);
+    return written as Promise<Executed<ResultOf<O>>>;
+  }
+
+  #write<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    execution: Execution,
+    reroute: Reroute | undefined,
+    memory?: ResultMemory,
+    ordering?: Ordering,
+  ): Promise<Executed<ResultOf<O>>> {
+    return new Promise<Executed>((resolve, reject) => {
+      const step = new AtomicStep(operation, execution, {
+        meter: this.coordinator.meter,
+        log: this.#log,
+        notify: this.coordinator.events && this.#notifierOf(latin1(key)),
+        reroute,
+        memory,
+        ordering,
+        resolve,
+        reject,
+      });
+      if (this.coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL)
+        step.givesUp = execution.givesUp;
+      this.coordinator.executeAtomic(this.keyRef(key), step, (memory ?? execution).timeoutMs);
+    }) as Promise<Executed<ResultOf<O>>>;
+  }
+
+  #notifierOf(key: string): StepCallbacks['notify'] {
+    return (events) => this.coordinator.events?.publish(onKey(key, events));
+  }
+
+  /** The `clock` field of a reply; empty while the node accepts no request ids. */
+  clockField(): Body {
+    const reading = this.coordinator.stampClock();
+    return reading === undefined ? {} : { clock: clockField(reading) };
+  }
+
+  /** The reply to a CHANGE or CHANGES that was refused or redirected. Rethrows any other error. */
+  refusalOf(error: unknown): Body {
+    if (error instanceof RequestRedirected) return { redirected: true };
+    if (!(error instanceof RequestRefused)) throw error;
+    return { refused: true, ...this.clockField() };
+  }
+}
+
+/** The reply to a CHANGE or CHANGES that has taken effect. */
+export function replyOf({ result, version, isFast }: Executed, identity: RetryIdentity | undefined): Body {
+  const pair = [version.time, version.node];
+  return isFast === true && identity?.request !== undefined
+    ? { version: pair, fast: true, ...result }
+    : { version: pair, ...result };
+}
+
+/** Only saves the most frequent writes the cost of a reservation. */
+function hasSmallResult({ op, get }: Operation): boolean {
+  return op === 'increment' || (get !== true && (op === 'set' || op === 'delete' || op === 'expire'));
+}
+
+interface Ordering {
+  readonly place: OrderedWrite;
+  readonly startLater: () => Promise<Executed>;
+}
+
+/** No client sees this error. */
+const BLOCKED = definite('BUSY', 'an earlier write to the key is waiting for memory');
+
+/** An operation that may give up does so instead of loading more pages within its timeout. */
+const MISSED_BYTES_MAX: Readonly<Record<GiveUp, number>> = { early: 8 * 1024 * 1024, late: 32 * 1024 * 1024 };
+/** On a busy node, loading more than this can take longer than a client bears silence, or than the whole timeout. */
+const MUCH_BYTES = 512 * 1024;
+
+interface StepCallbacks {
+  readonly meter: RequestMeter;
+  readonly log: Log | undefined;
+  readonly notify: ((events: readonly KeyEvent[]) => void) | undefined;
+  readonly reroute: Reroute | undefined;
+  readonly memory: ResultMemory | undefined;
+  readonly ordering: Ordering | undefined;
+  readonly resolve: (executed: Executed | Promise<Executed>) => void;
+  readonly reject: (error: KvError) => void;
+}
+
+/** One write as the proposer sees it. */
+class AtomicStep implements AtomicOperation {
+  readonly isPaced = true;
+  givesUp: GiveUp | undefined;
+  readonly wantsVersion: boolean;
+  readonly request: RequestId | undefined;
+  readonly legacyId: LegacyId | undefined;
+  readonly #operation: Operation;
+  readonly #execution: Execution;
+  #callbacks: StepCallbacks;
+  readonly #startMs: number;
+  #result: Body | undefined;
+  #events: readonly KeyEvent[] | undefined;
+  #hasChanged: boolean | undefined;
+  #missedBytes = 0;
+  #isLoadingMuch = false;
+
+  constructor(operation: Operation, execution: Execution, callbacks: StepCallbacks) {
+    this.wantsVersion = execution.wantsVersion === true;
+    this.request = execution.identity?.request;
+    this.legacyId = execution.identity?.legacyId;
+    this.#operation = operation;
+    this.#execution = execution;
+    this.#callbacks = callbacks;
+    this.#startMs = callbacks.meter.nowMs();
+  }
+
+  get timeMax(): number | undefined {
+    return this.#execution.timeMax;
+  }
+
+  get requester(): Requester {
+    return this.#execution.requester ?? this.#execution;
+  }
+
+  apply(found: FoundKey, nowMs: number): KeyState | undefined {
+    const { memory, ordering, notify } = this.#callbacks;
+    try {
+      if (ordering?.place.isBlocked) throw BLOCKED;
+      ordering?.place.leaveLine();
+      const { next, result, events } = evaluate(this.#operation, found, nowMs, memory, notify !== undefined);
+      this.#events = events;
+      this.#result = result;
+      this.#hasChanged = next !== undefined;
+      return next;
+    } catch (error) {
+      if (error === BLOCKED || memory?.mayRetry(error)) ordering?.place.joinLine();
+      if (error instanceof PagesMissing) this.#onMissing(error);
+      if (error instanceof KvError || error instanceof PagesMissing) throw error;
+      // An operation is pure, so its bug has changed nothing, and the rest of the batch can go on.
+      const fields = { op: this.#operation.op, error: messageOf(error), stack: stackOf(error) };
+      this.#callbacks.log?.error('an operation failed with an internal error', fields);
+      throw definite('INTERNAL', fields.error, error);
+    }
+  }
+
+  /** Each load repeats the run, so the second half of a timeout gets less far than the first. @throws {@link GAVE_UP} */
+  #onMissing({ refs }: PagesMissing): void {
+    if (this.givesUp === undefined) return;
+    this.#missedBytes += bytesOfPages(refs);
+    const isSlow = this.#callbacks.meter.nowMs() - this.#startMs > this.#execution.timeoutMs / 2;
+    if (this.#missedBytes > MISSED_BYTES_MAX[isSlow ? 'early' : this.givesUp]) throw GAVE_UP;
+    if (this.#missedBytes > MUCH_BYTES && !this.#isLoadingMuch && isPatient(this.requester))
+      this.#onLoadingMuch();
+  }
+
+  /** Its client gets notices until the end. A retry on another node would only compete for the key, and load the same pages. */
+  #onLoadingMuch(): void {
+    this.#isLoadingMuch = true;
+    const endWait = this.requester.account?.presence.beginWait(() => {});
+    const { resolve, reject } = this.#callbacks;
+    const ended = new Promise<Executed>((resolve, reject) => {
+      this.#callbacks = { ...this.#callbacks, resolve, reject };
+    });
+    ended.finally(endWait).then(resolve, reject);
+  }
+
+  replyBytes(): Uint8Array | undefined {
+    const bytes = encodeBody(this.#result);
+    return bytes.length <= this.#execution.identity!.answerBytesMax ? bytes : undefined;
+  }
+
+  reroute(key: Uint8Array): boolean {
+    const forwarded = this.#callbacks.reroute?.(key);
+    if (forwarded !== undefined) this.#callbacks.resolve(forwarded);
+    return forwarded !== undefined;
+  }
+
+  onDone(version: Version, isFast: boolean): void {
+    this.#count();
+    if (this.#events !== undefined) this.#callbacks.notify!(this.#events);
+    if (this.#hasChanged !== undefined) this.#execution.onApplied?.(this.#hasChanged);
+    this.#callbacks.resolve({ result: this.#result!, version, isFast });
+  }
+
+  onDuplicate(answer: Uint8Array, version: Version): void {
+    this.#events = undefined;
+    this.#result = decodeBody(answer) ?? {};
+    this.#hasChanged = undefined;
+    this.onDone(version, false);
+  }
+
+  /** Not counted: the sender starts over, or reports the error itself. */
+  onRefused(): void {
+    this.#callbacks.reject(new RequestRefused());
+  }
+
+  onError(code: ErrorCode, message: string, isDefinite: boolean): void {
+    if (message === BLOCKED.message) return this.#callbacks.resolve(this.#callbacks.ordering!.startLater());
+    // A retry that times out has left no receipt.
+    if (this.#isLoadingMuch && code === 'QUORUM_TIMEOUT' && isDefinite && this.request?.isRetry !== true)
+      return this.#callbacks.reject(GAVE_UP);
+    const error = new KvError(code, message, { definite: isDefinite });
+    if (message !== GAVE_UP.message) this.#count(error);
+    this.#callbacks.reject(error);
+  }
+
+  #count(error?: KvError): void {
+    this.#callbacks.meter.onAtomic(this.#execution.origin, this.#startMs, error);
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * A transaction as data: conditions and operations on any keys, which the native protocol and HTTP both offer. The operations
+ * run in order if all conditions hold. If one of them fails, nothing is written.
+ */
+
+import { equalBytes } from '../../base/bytes.js';
+import type { FoundKey } from '../../ops/key-view.js';
+import { type Condition, holds, isCondition } from '../../ops/keys.js';
+import { parseOperation } from '../../ops/table.js';
+import type { TransactionView } from '../../transactions/view.js';
+import type { Body } from '../../wire/body.js';
+import * as s from '../../wire/schema.js';
+import type { ServiceSession } from '../session.js';
+import { COLLECTION_PROGRAM, loadCollectionTransaction } from './collection-transaction.js';
+import { type ProgramKind, programOf } from './encoding.js';
+import { loaderOf, malformedProgram } from './host.js';
+import {
+  authorizeCondition,
+  authorizeStep,
+  inStep,
+  isRead,
+  keysOf,
+  StepRunner,
+  type TransactionStep,
+} from './transaction-steps.js';
+
+export interface KeyCondition {
+  readonly key: Uint8Array;
+  /** Bytes require exactly this value. */
+  readonly expected: Condition | Uint8Array;
+}
+
+export interface ConditionalTransaction {
+  readonly conditions: readonly KeyCondition[];
+  readonly operations: readonly TransactionStep[];
+  /** Its client has claimed the keys (`client-claims.ts`). */
+  readonly hasClaim?: boolean | undefined;
+}
+
+/**
+ * The result of each operation, or the index of the first condition that does not hold. The result of a `get` has the value's
+ * `version`, unless this transaction wrote the value: versions are assigned after the commit. An operation whose `replyCrc`
+ * does not match fails like a condition, and is counted after the conditions.
+ */
+export type ConditionalOutcome = { readonly results: readonly Body[] } | { readonly failed: number };
+
+const expectation = s.matching(
+  (wire): wire is KeyCondition['expected'] => wire instanceof Uint8Array || isCondition(wire),
+);
+/** Without a key, `operation` is the input of a `collection` program. */
+const PROGRAM_STEP = s.map({
+  key: s.optional(s.bytes),
+  operation: s.opaqueMap,
+  quiet: s.flag,
+  replyCrc: s.optional(s.count),
+});
+const PROGRAM_INPUT = s.map({
+  conditions: s.array(s.map({ key: s.bytes, expected: expectation })),
+  operations: s.array(PROGRAM_STEP),
+});
+
+const CONDITIONAL_PROGRAM: ProgramKind<s.Infer<typeof PROGRAM_INPUT>, ConditionalOutcome> = {
+  name: 'conditional',
+  input: PROGRAM_INPUT,
+  result: s.convert(
+    s.map({ results: s.optional(s.array(s.opaqueMap)), failed: s.optional(s.count) }),
+    ({ results, failed }): ConditionalOutcome | undefined =>
+      failed === undefined ? results && { results } : { failed },
+    (outcome) => outcome,
+  ),
+};
+
+export const CONDITIONAL_LOADER = loaderOf(CONDITIONAL_PROGRAM, ({ conditions, operations: steps }) => {
+  const operations = steps.map(loadStep);
+  return (view) => evaluate(view, { conditions, operations });
+});
+
+/** @param timeoutMs 0 for the default. @throws KvError */
+export async function runConditional(
+  session: ServiceSession,
+  transaction: ConditionalTransaction,
+  timeoutMs: number,
+): Promise<ConditionalOutcome> {
+  const { conditions, operations } = transaction;
+  for (const [i, { key }] of conditions.entries())
+    inStep('conditions', i, () => authorizeCondition(session, key));
+  for (const [i, step] of operations.entries()) inStep('operations', i, () => authorizeStep(session, step));
+  const outcome = await session.transact({
+    keys: [...conditions.map(({ key }) => key), ...operations.flatMap(keysOf)],
+    isReadOnly: operations.every(isRead),
+    returnsVersions: operations.some((step) => 'key' in step && step.operation.op === 'get'),
+    hasClaim: transaction.hasClaim,
+    timeoutMs,
+    program: programOf(session, CONDITIONAL_PROGRAM, () => ({
+      conditions: conditions.map(({ key, expected }) => ({ key, expected })),
+      operations: operations.map(encodeStep),
+    })),
+    run: (view) => evaluate(view, transaction),
+  });
+  if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');
+  return outcome.result;
+}
+
+function encodeStep(step: TransactionStep): s.Infer<typeof PROGRAM_STEP> {
+  const fields = { quiet: step.isQuiet || undefined, replyCrc: step.replyCrc };
+  return 'key' in step
+    ? { key: step.key, operation: step.operation, ...fields }
+    : { operation: step.command.input, ...fields };
+}
+
+function loadStep({
+  key,
+  operation,
+  quiet: isQuiet,
+  replyCrc,
+}: s.Infer<typeof PROGRAM_STEP>): TransactionStep {
+  // The sender has turned every TTL into an expiry, so parsing needs no time.
+  if (key !== undefined) return { key, operation: parseOperation(operation, 0), isQuiet, replyCrc };
+  const input = s.parse(COLLECTION_PROGRAM.input, operation);
+  if (input === undefined) throw malformedProgram();
+  return { command: loadCollectionTransaction(input), isQuiet, replyCrc };
+}
+
+function evaluate(view: TransactionView, transaction: ConditionalTransaction): ConditionalOutcome {
+  const failed = transaction.conditions.findIndex(({ key, expected }) => !isMet(expected, view.read(key)));
+  if (failed >= 0) return { failed };
+  const runner = new StepRunner(view);
+  const savepoint = view.savepoint();
+  const differing = transaction.operations.findIndex(
+    (step, i) => !inStep('operations', i, () => runner.run(step)),
+  );
+  if (differing < 0) return { results: runner.finish() };
+  view.rollBack(savepoint);
+  return { failed: transaction.conditions.length + differing };
+}
+
+function isMet(expected: KeyCondition['expected'], found: FoundKey): boolean {
+  if (!(expected instanceof Uint8Array)) return holds(expected, found);
+  return found.value instanceof Uint8Array && equalBytes(found.value, expected);
+}

@@ -1,0 +1,88 @@
+/**
+ * A write to one key that is too long for an atomic operation runs again as a transaction, which may lock the key, run on the worker and
+ * become large (`src/docs/large-transactions.md`).
+ */
+import { copyBytes } from '../../base/bytes.js';
+import { KvError } from '../../base/errors.js';
+import { UNKNOWN_VERSION } from '../../ops/key-view.js';
+import { type Operation, parseOperation } from '../../ops/table.js';
+import { hasGivenUp } from '../../replication/atomic/operation.js';
+import { LimitError } from '../../transactions/limits.js';
+import { resultOf } from '../../transactions/request.js';
+import type { Body } from '../../wire/body.js';
+import * as s from '../../wire/schema.js';
+import type { Executed } from '../execution/executor.js';
+import type { ServiceSession } from '../session.js';
+import { programOf } from './encoding.js';
+import { loaderOf } from './host.js';
+
+export { hasGivenUp };
+
+const OPERATION_PROGRAM = {
+  name: 'operation',
+  input: s.map({ key: s.bytes, operation: s.opaqueMap }),
+  result: s.opaqueMap,
+};
+
+export const OPERATION_LOADER = loaderOf(OPERATION_PROGRAM, ({ key, operation }) => {
+  // The sender has turned every TTL into an expiry, so parsing needs no time.
+  const parsed = parseOperation(operation, 0);
+  return (view): Body => view.execute(key, parsed);
+});
+
+/** Whether a transaction may succeed where an atomic operation has failed. No transaction lifts the limit on a collection's size. */
+export function isTooLong(error: unknown): error is KvError {
+  if (!(error instanceof KvError && error.definite && error.code === 'TOO_LARGE')) return false;
+  return !error.message.includes('--max-collection-size');
+}
+
+/**
+ * Executes a write whose caller needs neither its version nor its order among other writes in flight.
+ * @param given it is copied.
+ */
+export function executeAnyLength(
+  store: ServiceSession,
+  given: Uint8Array,
+  operation: Operation,
+): Promise<Executed> {
+  const { replyIndex } = store;
+  const key = copyBytes(given);
+  return store.execute(key, operation, { givesUp: 'early' }).catch((error: unknown) => {
+    if (!isTooLong(error)) throw error;
+    store.replyIndex = replyIndex;
+    return executeAsTransaction(store, { key, operation, isLong: hasGivenUp(error) });
+  });
+}
+
+interface LongWrite {
+  /** It must not change. */
+  readonly key: Uint8Array;
+  readonly operation: Operation;
+  /** It starts on the worker. */
+  readonly isLong: boolean;
+  /** By default, the session's. */
+  readonly timeoutMs?: number;
+}
+
+/** The caller has authorized the write. @throws KvError */
+export async function executeAsTransaction(
+  store: ServiceSession,
+  { key, operation, isLong, timeoutMs = store.timeoutMs }: LongWrite,
+): Promise<Executed> {
+  const { replyIndex } = store;
+  try {
+    const outcome = await store.transact({
+      keys: [key],
+      program: programOf(store, OPERATION_PROGRAM, () => ({ key, operation })),
+      isLong,
+      timeoutMs,
+      run: (view) => view.execute(key, operation),
+    });
+    return { result: resultOf(outcome), version: UNKNOWN_VERSION };
+  } catch (error) {
+    // An atomic operation has no limit on the bytes that it writes.
+    if (!(isLong && error instanceof LimitError)) throw error;
+    store.replyIndex = replyIndex;
+    return store.execute(key, operation, { timeoutMs });
+  }
+}

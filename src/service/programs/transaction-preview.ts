@@ -1,0 +1,53 @@
+/**
+ * Runs steps on a snapshot and discards their writes, so that a client's transaction can use a collection without fetching
+ * it. The node keeps no state: the client sends the writes again at its commit, with the snapshot's versions as conditions.
+ */
+
+import { distinctKeys } from '../../base/bytes.js';
+import { KvError } from '../../base/errors.js';
+import { encodedBytesMax } from '../../ops/sequence.js';
+import type { TransactionView } from '../../transactions/view.js';
+import type { Preview } from '../../wire/requests/transact.js';
+import type { ServiceSession } from '../session.js';
+import {
+  authorizeCondition,
+  authorizeStep,
+  keysOf,
+  StepRunner,
+  type TransactionStep,
+} from './transaction-steps.js';
+
+/** It needs the access that its commit will need. @param timeoutMs 0 for the default. @throws KvError */
+export async function runPreview(
+  session: ServiceSession,
+  steps: readonly TransactionStep[],
+  timeoutMs: number,
+): Promise<Preview> {
+  const keys = distinctKeys(steps.flatMap(keysOf));
+  for (const step of steps) authorizeStep(session, step);
+  for (const key of keys) authorizeCondition(session, key);
+  const run = (view: TransactionView) => view.dryRun(() => evaluate(view, keys, steps));
+  const outcome = await session.transact({ keys, isReadOnly: true, returnsVersions: true, timeoutMs, run });
+  if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');
+  return outcome.result;
+}
+
+function evaluate(
+  view: TransactionView,
+  keys: readonly Uint8Array[],
+  steps: readonly TransactionStep[],
+): Preview {
+  const versions = keys.map((key) => {
+    const { value, version } = view.read(key);
+    return value === undefined ? null : { ...version };
+  });
+  const runner = new StepRunner(view, encodedBytesMax(versions));
+  try {
+    for (const step of steps) runner.run(step);
+  } catch (error) {
+    if (!(error instanceof KvError) || view.hasExceededLimit) throw error;
+    // The failure depends on the data, so the client validates it like a result.
+    return { versions, results: runner.finish(), error: [error.code, error.message] };
+  }
+  return { versions, results: runner.finish() };
+}
