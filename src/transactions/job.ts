@@ -1,6 +1,8 @@
-/** One transaction across all its attempts: its keys, which can grow. */
+/** One transaction across all its runs and attempts. Only its own methods change its state, which `job-state.ts` describes. */
 
 import { latin1, latin1Bytes } from '../base/bytes.js';
+import { assert } from '../base/errors.js';
+import { LARGE_TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { Requester } from '../scheduling/memory/account.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
@@ -8,25 +10,25 @@ import type { TransactionClient } from './contention/wait-graph.js';
 import type { Deadline } from './deadline.js';
 import { type JobKeys, NamedKeys } from './job-keys.js';
 import { JobListings } from './job-listings.js';
+import type { AttemptKind, JobChange, JobState, Room } from './job-state.js';
 import type { SizeLimits, TransactionLimits } from './limits.js';
 import type { Lister } from './listings/listing.js';
 import type { InputSize, Program, Sender, TransactionRequest } from './request.js';
-import type { Run } from './running/run.js';
+import { isRun, type RunEnd } from './running/run-end.js';
 import { Runner, type RunnerParts } from './running/runner.js';
 import type { ViewAccess, ViewStates } from './view.js';
-import type { Yielding } from './yielding.js';
+import { type Waiters, Yielding } from './yielding.js';
 
 const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
 const NO_INPUT: InputSize = { bytes: 0, heldBytes: 0 };
 
-/** A chain of wrong predictions finds one key per run, whereas void runs can double their keys. */
+/** After this many, a job stops predicting. A chain of wrong predictions finds one key per run, whereas void runs can double their keys. */
 const MISPREDICTIONS_MAX = 3;
+/** Each script counts as this many steps in advance. A trial run of many would hold the event loop in vain. */
+const SCRIPT_STEPS = 4000;
 
 export interface JobParts extends RunnerParts {
-  /** Those of a small transaction. */
-  readonly limits: SizeLimits;
-  /** The limits that the request would have as a large transaction. Undefined if it must stay small. */
-  ceilingOf(request: TransactionRequest<unknown>): SizeLimits | undefined;
+  readonly limits: TransactionLimits;
 }
 
 export interface JobCaller {
@@ -38,10 +40,9 @@ export interface JobCaller {
   readonly memory?: ResultMemory | undefined;
 }
 
-export class Job<R> {
+export class Job<R> implements JobState {
   /** Its place in the order of arrival on this node. */
   readonly number: number;
-  keys: JobKeys = new Map<string, Uint8Array>();
   readonly watched: ReadonlyMap<string, Watch>;
   readonly isReadOnly: boolean;
   readonly returnsVersions: boolean;
@@ -51,8 +52,8 @@ export class Job<R> {
   readonly deadline: Deadline;
   /** The caller's timeout for a transaction that is a single step; 0 for the default. */
   readonly timeoutMs: number;
-  /** No client has chosen a timeout. */
-  readonly isPatient: boolean;
+  readonly hasDefaultTimeout: boolean;
+  readonly hasProgram: boolean;
   readonly inputSize: InputSize;
   readonly memory: ResultMemory | undefined;
   readonly sender: Sender | undefined;
@@ -60,36 +61,26 @@ export class Job<R> {
   readonly client: TransactionClient | undefined;
   readonly script: string | undefined;
   readonly runner: Runner<R>;
-  /** Undefined if the transaction must run on this node. */
-  program: Program<R> | undefined;
-  /**
-   * - `assumed`: no lock has been refused for lack of space.
-   * - `refused`: one has. A trial run on a snapshot shows whether the result needs room.
-   * - `unneeded`: it needed none. Locks now pass on full replicas, and each run's result is checked instead.
-   */
-  room: 'assumed' | 'refused' | 'unneeded' = 'assumed';
-  /** Set if the cluster had blocked clients when it arrived. */
-  yielding: Yielding | undefined;
-  conflicts = 0;
-  /** Its series whose predictions the locks did not confirm. */
-  mispredictions = 0;
-  /** It shares no attempt. */
-  isAlone = false;
-  /** It has been admitted as the node's large transaction. It is alone, and its deadline follows its progress. */
-  isLarge = false;
-  limits: SizeLimits;
-  declaredCount: number;
-  /** Of a large job: each resolves when an attempt has released its keys, or has given up. */
-  readonly cleanUps: Promise<unknown>[] = [];
-  /** The same for its last attempt as a small job. */
-  smallCleanUp: Promise<unknown> | undefined;
-  /** Until then its last attempt may still be running it, even if it has left. */
-  lastDecision: Promise<unknown> | undefined;
-  /** Set once a run has asked for a listing. */
-  listings: JobListings | undefined;
   readonly #lister: JobCaller['lister'];
   readonly #parts: JobParts;
-  #ceiling: SizeLimits | undefined;
+  readonly #staysSmall: boolean;
+  readonly #cleanUps: Promise<unknown>[] = [];
+  #smallCleanUp: Promise<unknown> | undefined;
+  #lastDecision: Promise<unknown> | undefined;
+  #attemptKind: AttemptKind = 'shared';
+  #room: Room = 'assumed';
+  #runsOnWorker: boolean;
+  #keys: JobKeys;
+  #declaredCount: number;
+  /** Undefined if the transaction must run on this node. */
+  #programToForward: Program<R> | undefined;
+  #yielding: Yielding | undefined;
+  /** Set once a run has asked for a listing. */
+  #listings: JobListings | undefined;
+  #conflicts = 0;
+  #failures = 0;
+  #pageLosses = 0;
+  #mispredictions = 0;
   #hasDroppedKeys = false;
 
   constructor(
@@ -103,110 +94,235 @@ export class Job<R> {
     this.sender = request.sender;
     this.client = client;
     this.script = request.script?.functionName ?? request.script?.sha;
-    this.program = request.sender === undefined ? request.program : undefined;
+    this.hasProgram = request.program !== undefined;
+    this.#programToForward = request.sender === undefined ? request.program : undefined;
     this.memory = memory;
     this.#lister = lister;
     this.#parts = parts;
-    this.limits = parts.limits;
     this.runner = new Runner(this, request, access, parts);
     this.deadline = deadline;
     this.timeoutMs = request.timeoutMs ?? 0;
-    this.isPatient = isPatient(request, memory);
+    this.hasDefaultTimeout = hasDefaultTimeout(request, memory);
     this.inputSize = request.inputSize ?? NO_INPUT;
-    this.#ceiling = parts.ceilingOf(request);
+    this.#staysSmall =
+      this.isForwarded || request.staysSmall === true || this.featureLevel < LARGE_TRANSACTIONS_LEVEL;
+    const scripts = this.hasProgram ? (this.inputSize.scripts ?? 0) : 0;
+    this.#runsOnWorker = request.isLong === true || scripts * SCRIPT_STEPS > parts.work.limits.loopSteps;
     this.watched = request.watched ?? NOTHING_WATCHED;
     this.isReadOnly = request.isReadOnly === true;
     this.returnsVersions = request.returnsVersions === true;
     this.hasClaim = request.hasClaim === true;
     this.settles = request.settles === true;
     this.isSplittableDelete = request.isSplittableDelete === true;
-    if (request.keyNames !== undefined) this.keys = new NamedKeys(request.keyNames);
-    for (const key of request.keys) this.keys.set(latin1(key), key);
-    this.declaredCount = this.keys.size;
+    this.#keys = request.keyNames === undefined ? new Map() : new NamedKeys(request.keyNames);
+    for (const key of request.keys) this.#keys.set(latin1(key), key);
+    this.#declaredCount = this.#keys.size;
     // A snapshot checks its watches afterwards, and needs no values of those keys.
     if (!this.isReadOnly) this.#declareWatched();
   }
 
-  /** Its function runs on the worker. It shares no attempt, and locks even a single key. */
-  get isLong(): boolean {
-    return this.runner.isLong;
+  get attemptKind(): AttemptKind {
+    return this.#attemptKind;
+  }
+
+  get room(): Room {
+    return this.#room;
+  }
+
+  get runsOnWorker(): boolean {
+    return this.#runsOnWorker;
+  }
+
+  /** The declared ones come first. */
+  get keys(): Omit<JobKeys, 'set' | 'delete'> {
+    return this.#keys;
+  }
+
+  get declaredCount(): number {
+    return this.#declaredCount;
+  }
+
+  get limits(): SizeLimits {
+    return this.#attemptKind === 'large' ? this.largeLimits : this.#parts.limits.small;
+  }
+
+  get largeLimits(): SizeLimits {
+    return this.#parts.limits.large;
+  }
+
+  get featureLevel(): number {
+    return this.#parts.registers.featureLevel;
+  }
+
+  get conflicts(): number {
+    return this.#conflicts;
+  }
+
+  get failures(): number {
+    return this.#failures;
+  }
+
+  get pageLoads(): number {
+    return this.runner.pages.loads;
+  }
+
+  get pageLosses(): number {
+    return this.#pageLosses;
+  }
+
+  get wasLastRunPostponed(): boolean {
+    return this.runner.wasPostponed;
+  }
+
+  /** Set if the cluster had blocked clients when it arrived. */
+  get yielding(): Yielding | undefined {
+    return this.#yielding;
+  }
+
+  /** Of a large job: each resolves when an attempt has released its keys, or has given up. */
+  get cleanUps(): readonly Promise<unknown>[] {
+    return this.#cleanUps;
+  }
+
+  /** The same for its last attempt as a small job. */
+  get smallCleanUp(): Promise<unknown> | undefined {
+    return this.#smallCleanUp;
+  }
+
+  /** Until then its last attempt may still be running it, even if it has left. */
+  get lastDecision(): Promise<unknown> | undefined {
+    return this.#lastDecision;
+  }
+
+  get isForwarded(): boolean {
+    return this.sender !== undefined;
   }
 
   get requester(): Requester {
     return this.sender === undefined ? (this.memory?.requester ?? {}) : { isForwarded: true };
   }
 
-  /** Call it only if the job has a key. */
   get firstKey(): [name: string, key: Uint8Array] {
-    return this.keys[Symbol.iterator]().next().value;
+    assert(this.#keys.size > 0, 'the job has a key');
+    return this.#keys[Symbol.iterator]().next().value;
   }
 
   get hasUndeclaredKeys(): boolean {
-    return this.keys.size > this.declaredCount;
+    return this.#keys.size > this.#declaredCount;
   }
 
   get listedBytes(): number {
-    return this.listings?.bytes ?? 0;
+    return this.#listings?.bytes ?? 0;
   }
 
-  listingSource(): JobListings {
-    this.listings ??= new JobListings(this, this.#lister!(), this.#parts.random);
-    return this.listings;
-  }
-
-  /** Not after a restart, because it would predict the same root, whose pages are gone. */
   get mayPredict(): boolean {
-    // A listing is corrected only by the keys that the job has when the run begins.
-    if (this.listings !== undefined) return false;
-    return this.mispredictions < MISPREDICTIONS_MAX && this.runner.restarts === 0 && !this.#hasDroppedKeys;
+    // A job with listings may not, because only the keys that it has when a run begins correct them.
+    if (this.#listings !== undefined) return false;
+    // Nor may one that has lost pages, because it would predict the same root.
+    return this.#pageLosses === 0 && this.#mispredictions < MISPREDICTIONS_MAX && !this.#hasDroppedKeys;
   }
 
-  /**
-   * Call it at a limit, to which the needless keys of a wrong prediction may have led.
-   * @returns whether the job starts again with its declared keys, and without predictions.
-   */
-  dropPredictedKeys(): boolean {
-    if (this.mispredictions === 0 || !this.hasUndeclaredKeys || this.#hasDroppedKeys) return false;
-    this.dropUndeclaredKeys();
-    this.#hasDroppedKeys = true;
-    return true;
-  }
-
-  dropUndeclaredKeys(): void {
-    let index = 0;
-    for (const name of this.keys.keys()) if (index++ >= this.declaredCount) this.keys.delete(name);
+  get mayHaveNeedlessKeys(): boolean {
+    return this.#mispredictions > 0 && this.hasUndeclaredKeys && !this.#hasDroppedKeys;
   }
 
   get mayBecomeLarge(): boolean {
-    return this.#ceiling !== undefined;
+    return !this.#staysSmall && this.#attemptKind !== 'large';
   }
 
-  /** Whether reaching this limit only makes the job large. Locks would not help a reader to hold more values. */
-  mayExceed(limit: keyof SizeLimits): boolean {
-    if (this.isReadOnly && limit === 'copiedBytesMax') return false;
-    if (limit === 'heldBytesMax') return this.mayBecomeLarge && this.runner.hasProgram;
-    return this.#ceiling !== undefined && this.#ceiling[limit] > this.limits[limit];
+  get mayBeForwarded(): boolean {
+    return this.#programToForward !== undefined && this.#attemptKind === 'shared';
   }
 
-  /** It starts again, with the keys that it has found. */
-  becomeLarge({ large, stallMs, totalMs }: TransactionLimits): void {
-    this.isLarge = this.isAlone = true;
-    this.limits = large;
-    if (!(this.keys instanceof NamedKeys)) this.keys = new NamedKeys(this.keys.keys());
-    this.#ceiling = undefined;
-    this.conflicts = this.mispredictions = 0;
+  /** A forwarded job leaves for its sender's worker. */
+  get mayLeaveEventLoop(): boolean {
+    return this.hasProgram || this.isForwarded;
+  }
+
+  listingSource(): JobListings {
+    this.#listings ??= new JobListings(this, this.#lister!(), this.#parts.random);
+    return this.#listings;
+  }
+
+  yieldTo(waiters: Waiters): void {
+    assert(this.#yielding === undefined, 'a job yields once for each key');
+    this.#yielding = new Yielding(waiters, this.deadline);
+  }
+
+  takeProgramToForward(): Program<R> {
+    const program = this.#programToForward;
+    assert(program !== undefined, 'a job is forwarded at most once');
+    this.#programToForward = undefined;
+    return program;
+  }
+
+  moveToWorker(): void {
+    assert(this.mayLeaveEventLoop, 'only a program can leave the event loop');
+    this.#runsOnWorker = true;
+  }
+
+  startOver(change: JobChange | undefined): void {
+    this.#failures = 0;
+    if (change === 'run alone') this.#stopSharing();
+    else if (change === 'drop predicted keys') {
+      assert(this.mayHaveNeedlessKeys, 'a job drops keys once, after a wrong prediction');
+      this.#dropUndeclaredKeys();
+      this.#hasDroppedKeys = true;
+    } else if (change === 'try without room') {
+      assert(this.#room === 'assumed', 'a job tries once to do without room');
+      this.#room = 'refused';
+      this.#stopSharing();
+    }
+  }
+
+  /** Its locks pass on full replicas from now on. */
+  waiveRoom(): void {
+    assert(this.#room === 'refused', 'only a refused job locks on full replicas');
+    this.#room = 'unneeded';
+  }
+
+  /** Forgets the keys and listings that its runs have found. */
+  forgetDiscoveries(): void {
+    this.#dropUndeclaredKeys();
+    this.#listings?.clear();
+  }
+
+  /** It starts over, with the keys that it has found. */
+  becomeLarge(): void {
+    assert(this.mayBecomeLarge, 'a job becomes large once, and only if it may');
+    const { stallMs, totalMs } = this.#parts.limits;
+    this.#attemptKind = 'large';
+    if (!(this.#keys instanceof NamedKeys)) this.#keys = new NamedKeys(this.#keys.keys());
+    this.#conflicts = this.#failures = this.#mispredictions = 0;
     this.#hasDroppedKeys = false;
     if (this.isReadOnly) this.#declareWatched();
     this.memory?.leaveBudget(this.inputSize.heldBytes);
     const overdue = `the transaction had no effect, because it took over ${totalMs / 1000} s; split it, or raise kvd --max-transaction-time`;
-    if (this.isPatient) this.deadline.followProgress(stallMs, totalMs, overdue);
+    if (this.hasDefaultTimeout) this.deadline.followProgress(stallMs, totalMs, overdue);
   }
 
   /** It takes part in an attempt. */
   onAttempt(decided: Promise<unknown>, released: Promise<unknown>): void {
-    this.lastDecision = decided;
-    if (this.isLarge) this.cleanUps.push(released);
-    else this.smallCleanUp = released;
+    this.#lastDecision = decided;
+    if (this.#attemptKind === 'large') this.#cleanUps.push(released);
+    else this.#smallCleanUp = released;
+  }
+
+  onConflict(): void {
+    this.#conflicts++;
+  }
+
+  onFailedAttempt(): void {
+    this.#failures++;
+  }
+
+  onPagesLost(): void {
+    this.#pageLosses++;
+  }
+
+  /** The locks have not confirmed the predictions of one of its runs. */
+  onMisprediction(): void {
+    this.#mispredictions++;
   }
 
   /** Whether one of these states differs from its watch. */
@@ -219,24 +335,39 @@ export class Job<R> {
   }
 
   /** See {@link Yielding.rejects}. */
-  mustYield({ taken, writes }: Run<unknown>, stateOf: ViewStates['get']): boolean {
-    return this.yielding?.rejects(taken ?? writes.keys(), stateOf) === true;
+  mustYield(end: RunEnd, stateOf: ViewStates['get']): boolean {
+    if (this.#yielding === undefined || !isRun(end)) return false;
+    return this.#yielding.rejects(end.kind === 'finished' ? (end.taken ?? end.writes.keys()) : [], stateOf);
+  }
+
+  addKey(name: string, key: Uint8Array): void {
+    this.#keys.set(name, key);
   }
 
   addKeys(names: Iterable<string>): void {
-    for (const name of names) if (!this.keys.has(name)) this.keys.set(name, latin1Bytes(name));
+    for (const name of names) if (!this.#keys.has(name)) this.#keys.set(name, latin1Bytes(name));
+  }
+
+  #stopSharing(): void {
+    if (this.#attemptKind === 'shared') this.#attemptKind = 'own';
+  }
+
+  #dropUndeclaredKeys(): void {
+    let index = 0;
+    for (const name of this.#keys.keys()) if (index++ >= this.#declaredCount) this.#keys.delete(name);
+    assert(this.#keys.size === this.#declaredCount, 'a job keeps its declared keys');
   }
 
   #declareWatched(): void {
     if (this.watched.size === 0) return;
-    this.dropUndeclaredKeys();
+    this.#dropUndeclaredKeys();
     this.addKeys(this.watched.keys());
-    this.declaredCount = this.keys.size;
+    this.#declaredCount = this.#keys.size;
   }
 }
 
 /** Whether no client has chosen the request's timeout. */
-export function isPatient(
+export function hasDefaultTimeout(
   { timeoutMs }: TransactionRequest<unknown>,
   memory: ResultMemory | undefined,
 ): boolean {

@@ -1,6 +1,6 @@
-/** Runs a transaction that needs locks: forwards it, or enters it in one attempt after another until a run counts. */
+/** Runs a transaction that needs locks: forwards it, or enters it in one attempt after another for as long as `next-run.ts` says so. */
 
-import { definite, type KvError } from '../base/errors.js';
+import { assert, definite, type KvError } from '../base/errors.js';
 import { PARALLEL } from '../base/key-window.js';
 import type { Random } from '../ports/random.js';
 import type { RemotePeer } from '../replication/peer.js';
@@ -8,13 +8,13 @@ import { Precedence } from './contention/precedence.js';
 import type { Forwarder } from './forwarding/forwarder.js';
 import type { Job } from './job.js';
 import { LargeAttempt, type LargeAttemptParts } from './large/large-attempt.js';
-import { LimitError } from './limits.js';
+import { type JobStep, nextRun } from './next-run.js';
 import type { Resolver } from './resolver.js';
-import { type Run, WATCH_CHANGED } from './running/run.js';
+import { type Blocker, type Interrupted, overLimit, type Run, WATCH_CHANGED } from './running/run-end.js';
 import { Attempt } from './sharing/attempt.js';
 import { BatchRunner, type BatchRunnerParts } from './sharing/batch-runner.js';
 import { Batches } from './sharing/batches.js';
-import { type AttemptResult, type Blocker, Participant } from './sharing/participant.js';
+import { type AttemptResult, Participant } from './sharing/participant.js';
 
 export interface WriterParts extends LargeAttemptParts, BatchRunnerParts {
   readonly random: Random;
@@ -28,8 +28,6 @@ const BACKOFF_AFTER = 4;
 const FULL_BACKOFF_AFTER = 6;
 const BACKOFF_MS_MAX = 64;
 const BACKOFF_ROUND_TRIPS = 4;
-/** Failed attempts that are repeated. */
-const FAILURES_MAX = 2;
 
 export class Writer {
   readonly #parts: WriterParts;
@@ -41,7 +39,8 @@ export class Writer {
     this.#parts = parts;
     this.#runner = new BatchRunner(
       parts,
-      (batch, owner) => new (batch.first.job.isLarge ? LargeAttempt : Attempt)(batch, owner, parts),
+      (batch, owner) =>
+        new (batch.first.job.attemptKind === 'large' ? LargeAttempt : Attempt)(batch, owner, parts),
     );
     this.#batches = new Batches({
       clock,
@@ -58,74 +57,66 @@ export class Writer {
 
   /** Whether a transaction on one key should join the attempts on that key, instead of waiting for a gap between them. */
   attracts(job: Job<unknown>): boolean {
-    if (job.isAlone) return false;
+    if (job.attemptKind !== 'shared') return false;
     const [name, key] = job.firstKey;
     if (this.#batches.latestOn(name)?.needsLocks) return true;
     const { contention, forwarder } = this.#parts;
     return contention.hasContendedKeys && forwarder.targetOf(job, [contention.hashOf(key)]) !== undefined;
   }
 
-  /**
-   * @returns undefined if the transaction was postponed, or must now run alone.
-   * @throws KvError, which is definite unless the commit may have happened.
-   */
-  async run<R>(job: Job<R>): Promise<Run<R> | undefined> {
-    if (job.keys.size > job.limits.keysMax) throw new LimitError('keysMax', job.limits);
+  /** @returns the first step that leads to no further attempt. */
+  async run(job: Job<unknown>): Promise<JobStep> {
+    assert(job.room !== 'refused', 'a refused job makes its trial before it locks again');
+    if (job.keys.size > job.limits.keysMax) return jobStepAfter(job, overLimit('keysMax'));
     const claimant = new Precedence(this.#parts.contention, job.deadline);
     const { jobs } = this.#parts.contention.waits.graph;
     jobs.add(job);
     try {
       return await this.#repeat(job, claimant);
+    } catch (error) {
+      return jobStepAfter(job, { kind: 'interrupted', error });
     } finally {
       jobs.delete(job);
       claimant.end();
     }
   }
 
-  async #repeat<R>(job: Job<R>, claimant: Precedence): Promise<Run<R> | undefined> {
+  async #repeat(job: Job<unknown>, claimant: Precedence): Promise<JobStep> {
     const { contention, forwarder } = this.#parts;
-    // The sender may reach replicas that this node does not.
-    let failuresLeft = job.sender === undefined ? FAILURES_MAX : 0;
     let blockers: readonly Blocker[] | undefined;
     for (;;) {
-      if (!job.isLarge && !contention.claims.large.isEmpty) await this.#passLargeClaims(job, claimant);
+      if (job.attemptKind !== 'large' && !contention.claims.large.isEmpty)
+        await this.#passLargeClaims(job, claimant);
       // A large attempt has a claim of its own, and takes no turn.
-      const hashes = job.isLarge ? [] : Array.from(job.keys.values(), contention.hashOf);
+      const hashes = job.attemptKind === 'large' ? [] : Array.from(job.keys.values(), contention.hashOf);
       const target = forwarder.targetOf(job, hashes);
       // A claim outlasts only the plain writes that were already in flight. It must not hold back others during a wait.
       if (target !== undefined || blockers?.length !== 0) claimant.end();
       else claimant.stopRenewing();
       const forwarded = target && (await this.#forward(job, hashes, target));
-      if (forwarded !== undefined) return forwarded;
+      if (forwarded !== undefined) return jobStepAfter(job, forwarded);
       if (blockers !== undefined) await this.#waitFor(blockers, job);
       job.deadline.check();
       const participant = new Participant(
         job,
         hashes,
-        job.conflicts >= CLAIM_AFTER && !job.isLarge ? claimant : undefined,
+        job.conflicts >= CLAIM_AFTER && job.attemptKind !== 'large' ? claimant : undefined,
         this.#parts.clock.monotonicMs(),
       );
       this.#batches.add(participant);
-      const result = (await participant.result) as AttemptResult<R>;
+      const result = await participant.result;
       this.#count(result);
-      if (result.kind === 'done') {
-        this.#parts.speculator.onDone(participant);
-        return result.run;
-      }
-      if (result.kind === 'alone') job.isAlone = true;
-      if (result.kind === 'alone' || result.kind === 'postponed') return undefined;
-      if (result.kind === 'unknown') throw result.error;
-      if (result.kind === 'failed' && (!isTransient(result.error) || failuresLeft-- === 0))
-        throw result.error.definite
-          ? result.error
-          : definite(result.error.code, result.error.message, result.error);
+      if (result.kind === 'done') this.#parts.speculator.onDone(participant);
+      if (result.kind === 'failed') job.onFailedAttempt();
+      const step = nextRun(job, 'between attempts', result.kind === 'done' ? result.run : result);
+      if (step.kind !== 'new attempt' && step.kind !== 'wait for holders') return step;
       job.deadline.onRetry();
-      blockers = result.kind === 'conflict' ? result.blockers : undefined;
+      blockers = step.kind === 'wait for holders' ? step.blockers : undefined;
       if (blockers !== undefined) this.#onConflict(participant, blockers);
     }
   }
 
-  /** The arbiter runs no large transaction, and may have used up the time before it returns one. */
+  /** A job that returns late gets its time again, because the arbiter runs no large transaction. */
   async #forward<R>(job: Job<R>, hashes: readonly number[], target: RemotePeer): Promise<Run<R> | undefined> {
     const { remainingMs } = job.deadline;
     // Meanwhile the target reports it as waiting or running.
@@ -133,7 +124,7 @@ export class Writer {
     jobs.delete(job);
     const run = await this.#parts.forwarder.run(job, hashes, target);
     jobs.add(job);
-    if (job.isPatient && job.mayBecomeLarge && job.deadline.remainingMs < remainingMs / 2)
+    if (job.hasDefaultTimeout && job.mayBecomeLarge && job.deadline.remainingMs < remainingMs / 2)
       job.deadline.restart();
     return run;
   }
@@ -159,7 +150,7 @@ export class Writer {
   #onConflict({ job, hashes }: Participant, blockers: readonly Blocker[]): void {
     const { contention, counters } = this.#parts;
     counters.conflicts++;
-    job.conflicts++;
+    job.onConflict();
     const foreign = blockers.filter(({ holder }) => holder.coordinator !== contention.members.ownName);
     const contended = foreign.map(({ key }) => contention.hashOf(key));
     if (contended.length === 0) return;
@@ -186,7 +177,11 @@ export class Writer {
   }
 }
 
-/** Whether another attempt may succeed, as after the failure of one replica in the middle of a step. */
-function isTransient({ definite, code }: KvError): boolean {
-  return !definite || code === 'QUORUM_CONTESTED';
+function jobStepAfter(job: Job<unknown>, reason: Run | Interrupted): JobStep {
+  const step = nextRun(job, 'between attempts', reason);
+  assert(
+    step.kind !== 'new attempt' && step.kind !== 'wait for holders',
+    'only a setback repeats an attempt',
+  );
+  return step;
 }

@@ -20,7 +20,7 @@ export interface TransactionClient {
 }
 
 export interface WaitingJob {
-  readonly keys: JobKeys;
+  readonly keys: Pick<JobKeys, 'size' | 'has' | 'keys'>;
   readonly client: TransactionClient | undefined;
   readonly script: string | undefined;
 }

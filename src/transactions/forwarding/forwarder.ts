@@ -17,7 +17,7 @@ import type { Job } from '../job.js';
 import { PROGRAM_BYTES_MAX } from '../program.js';
 import type { Steps } from '../protocol/steps.js';
 import type { Program } from '../request.js';
-import { NOTHING_WRITTEN, type Run, WATCH_CHANGED } from '../running/run.js';
+import { NOTHING_WRITTEN, type Run, WATCH_CHANGED } from '../running/run-end.js';
 import type { Inquiries, SentRequest } from './inquiries.js';
 import { FORWARD, OFFER } from './rpcs.js';
 
@@ -63,7 +63,7 @@ export class Forwarder {
   /** The member that should run the transaction; undefined for this node. */
   targetOf(job: Job<unknown>, hashes: readonly number[]): RemotePeer | undefined {
     const { contention } = this.#parts;
-    if (job.program === undefined || job.isAlone || !contention.isContended(hashes)) return undefined;
+    if (!job.mayBeForwarded || !contention.isContended(hashes)) return undefined;
     const { arbiter } = contention.members;
     return arbiter?.supports(FORWARD) ? arbiter : undefined;
   }
@@ -74,8 +74,7 @@ export class Forwarder {
    * @throws KvError, which is definite unless the commit may have happened.
    */
   async run<R>(job: Job<R>, hashes: readonly number[], target: RemotePeer): Promise<Run<R> | undefined> {
-    const program = job.program!;
-    job.program = undefined;
+    const program = job.takeProgramToForward();
     job.deadline.check();
     const call: Call = { job, offer: undefined };
     const opening = this.#parts.inquiries.open(target);
@@ -182,6 +181,7 @@ export class Forwarder {
 
 function runOf<R>(program: Program<R>, result: Uint8Array): Run<R> {
   return {
+    kind: 'finished',
     writes: NOTHING_WRITTEN,
     outcome: () => ({ isCommitted: true, result: program.decodeResult(result) }),
   };

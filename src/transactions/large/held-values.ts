@@ -23,7 +23,7 @@ export class HeldValues {
   /** Only the worker can wait for a value, so a job without a program holds them all. */
   get freeBytes(): number {
     const { job, lockedBytes } = this.#participant;
-    return (job.runner.hasProgram ? job.limits.heldBytesMax : job.limits.copiedBytesMax) - lockedBytes;
+    return (job.hasProgram ? job.limits.heldBytesMax : job.limits.copiedBytesMax) - lockedBytes;
   }
 
   /** Versions never repeat, so a key with the same one has also had the same value whenever a run has read it again. */
@@ -42,12 +42,12 @@ export class HeldValues {
    */
   hold(name: string, found: FoundKey, before: FoundKey | undefined, isSame: boolean): FoundKey {
     const participant = this.#participant;
-    const { limits, memory, runner } = participant.job;
+    const { limits, memory } = participant.job;
     if (isSame && before instanceof DroppedState) return before;
     const isHeld = isSame && before !== undefined;
     participant.lockedBytes -= heldBytesOf(before?.value);
     if (!isHeld && this.#drops(name, found)) {
-      runner.isLong = true;
+      participant.job.moveToWorker();
       return new DroppedState(found);
     }
     participant.lockedBytes += heldBytesOf(found.value);
@@ -61,8 +61,8 @@ export class HeldValues {
 
   /** A value is not worth another read if the most keys that a transaction may have would fit with one each. */
   #drops(name: string, { value }: FoundKey): boolean {
-    const { limits, runner, watched } = this.#participant.job;
+    const { limits, hasProgram, watched } = this.#participant.job;
     const bytesMin = Math.max(this.freeBytes, limits.heldBytesMax / limits.keysMax);
-    return runner.hasProgram && heldBytesOf(value) > bytesMin && !isPaged(value) && !watched.has(name);
+    return hasProgram && heldBytesOf(value) > bytesMin && !isPaged(value) && !watched.has(name);
   }
 }

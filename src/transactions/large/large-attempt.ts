@@ -1,7 +1,7 @@
 /** The rounds of a large transaction's attempt. `src/docs/large-transactions.md` explains each rule. */
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Holder } from '../protocol/steps.js';
-import { WATCH_CHANGED } from '../running/run.js';
+import { WATCH_CHANGED } from '../running/run-end.js';
 import { Attempt, type AttemptParts, type Decision } from '../sharing/attempt.js';
 import type { Batch } from '../sharing/batch.js';
 import { Claimant } from './claimant.js';
@@ -45,7 +45,7 @@ export class LargeAttempt extends Attempt {
       // An expiry that fires a watch must be committed.
       if (hasFired && locks.expired.size === 0) participant.leave({ kind: 'done', run: WATCH_CHANGED });
       if (participant.hasLeft) break;
-      if (locks.hasMispredicted) job.mispredictions++;
+      if (locks.hasMispredicted) job.onMisprediction();
       locks.hasMispredicted = false;
       // The serialization point, if the last run saw these states and validation succeeds.
       const expiryMs = this.expiryMs();
@@ -64,8 +64,8 @@ export class LargeAttempt extends Attempt {
         await series.run(participant, this.#parts.clock);
         continue;
       }
-      // Such a failure tells nothing of the states, and has no effect.
-      if (run.exceeded !== undefined) participant.leave({ kind: 'done', run });
+      // A run over a limit skips validation, because it tells nothing of the states, and has no effect.
+      if (run.kind === 'over limit') participant.leave({ kind: 'done', run });
       else if (await this.confirm(series)) return series;
       participant.unbind();
     }
@@ -74,7 +74,7 @@ export class LargeAttempt extends Attempt {
 
   /** A commit that times out is aborted. */
   protected override get commitTimeoutMs(): number {
-    return this.batch.first.job.isPatient ? REQUEST_TIMEOUT_MS_MAX : 0;
+    return this.batch.first.job.hasDefaultTimeout ? REQUEST_TIMEOUT_MS_MAX : 0;
   }
 
   /** On full replicas, the written keys get their locks only once the writes are known, and need no room. @throws KvError */

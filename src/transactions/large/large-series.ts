@@ -4,10 +4,9 @@ import type { FoundKey } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
-import { LimitError } from '../limits.js';
 import { type LocalStates, UNKNOWN } from '../local-states.js';
 import { heldBytesOf } from '../pages/sizes.js';
-import { failedRun, type Run } from '../running/run.js';
+import { type LacksKeys, overLimit, type Run } from '../running/run-end.js';
 import type { Participant } from '../sharing/participant.js';
 import { bytesOf, Series } from '../sharing/series.js';
 import { BLOCKING_READS_MAX, mayPredict } from '../sharing/speculation.js';
@@ -22,7 +21,7 @@ const GUESSES_PER_KEY = 32;
 export class LargeSeries extends Series {
   declare readonly locks: LargeLocks;
   readonly #local: LocalStates;
-  #run: Run<unknown> | undefined;
+  #run: Run | LacksKeys | undefined;
   #predictedBytes = 0;
   #guesses = 0;
   #blockingReadsLeft = BLOCKING_READS_MAX;
@@ -44,15 +43,14 @@ export class LargeSeries extends Series {
     let bytes = 0;
     for await (const slice of slicesOf(run.writes, clock))
       for (const [name, state] of slice) bytes += bytesOf(name, state);
-    const counted =
-      bytes > limits.writtenBytesMax ? failedRun(new LimitError('writtenBytesMax', limits)) : run;
+    const counted = bytes > limits.writtenBytesMax ? overLimit('writtenBytesMax') : run;
     for await (const slice of slicesOf(counted.writes, clock))
       for (const [name, state] of slice) {
         this.writes.set(name, state);
         this.locks.window.expect(name, heldBytesOf(state.value));
       }
-    this.isVoid = run.isVoid === true;
-    if (!this.isVoid) this.runs.set(participant, counted);
+    this.isVoid = run.kind === 'lacks keys';
+    if (!this.isVoid && counted.kind !== 'lacks keys') this.runs.set(participant, counted);
   }
 
   override statesFor(job: Job<unknown>): ViewStates {
@@ -74,20 +72,20 @@ export class LargeSeries extends Series {
     };
   }
 
-  protected override onEnd(_participant: Participant, run: Run<unknown>): void {
+  protected override add(_participant: Participant, run: Run | LacksKeys): void {
     this.#run = run;
   }
 
   /** A cold or remote key is guessed to be absent. The next round reads all of them together. */
-  #predict(name: string, { keys, limits }: Job<unknown>): FoundKey | undefined {
-    if (keys.size >= limits.keysMax) return undefined;
+  #predict(name: string, job: Job<unknown>): FoundKey | undefined {
+    if (job.keys.size >= job.limits.keysMax) return undefined;
     const key = latin1Bytes(name);
     const found = this.#local.peek(key, this.#mayBlock);
     if (found === undefined || (found === UNKNOWN && this.#guesses++ >= this.#guessesMax)) return undefined;
     this.#predictedBytes += heldBytesOf(found.value);
     if (this.#predictedBytes > Math.max(0, this.locks.values.freeBytes)) return undefined;
     const state = hasExpired(found, this.nowMs) ? EXPIRED : found.value === undefined ? found : copyOf(found);
-    keys.set(name, key);
+    job.addKey(name, key);
     this.locks.predicted.set(name, state);
     return state;
   }

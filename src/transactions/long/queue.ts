@@ -5,6 +5,7 @@ import type { Worker } from '../../ports/worker.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
 import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { Deadline } from '../deadline.js';
+import type { AttemptKind } from '../job-state.js';
 import { killedError } from './allowance.js';
 import { PAGE_CACHE_BYTES } from './blocking-pages.js';
 import { STATE_CACHE_BYTES } from './blocking-states.js';
@@ -17,7 +18,8 @@ export interface LongJob {
   readonly functionName?: string | undefined;
   readonly owner: {
     readonly deadline: Deadline;
-    readonly isLarge: boolean;
+    /** Absent for a read. */
+    readonly attemptKind?: AttemptKind;
     readonly memory: ResultMemory | undefined;
   };
   /** Only the queue sets it. All further runs fail with it. */
@@ -69,7 +71,7 @@ export class LongQueue {
     });
     if (this.#entries.push(entry) === 1) void this.#serve();
     // An admitted transaction has begun, and ends even if its client leaves.
-    else if (!job.owner.isLarge) entry.endWait = memory?.presence.beginWait(interrupt);
+    else if (job.owner.attemptKind !== 'large') entry.endWait = memory?.presence.beginWait(interrupt);
     const cancel = deadline.whenPassed(() => interrupt(deadline.error));
     try {
       return await report;
@@ -149,6 +151,7 @@ export class LongQueue {
     for (const {
       job: { owner },
     } of this.#entries)
-      if (owner === running || owner.isLarge || running.isLarge) owner.deadline.onProgress();
+      if (owner === running || owner.attemptKind === 'large' || running.attemptKind === 'large')
+        owner.deadline.onProgress();
   }
 }

@@ -20,7 +20,8 @@ import type { Registers } from '../protocol/registers.js';
 import type { WorkerProgram } from '../request.js';
 import { copyOf } from '../snapshot.js';
 import type { ViewStates } from '../view.js';
-import { failedRun, type Run, type RunInput, type RunOwner } from './run.js';
+import type { RunInput, RunOwner } from './run.js';
+import { failedRun, type LacksKeys, lacksListings, NOTHING_WRITTEN, type Run } from './run-end.js';
 
 export interface LongRunParts {
   readonly queue: LongQueue;
@@ -69,7 +70,7 @@ export class LongRuns<R> implements LongJob {
   }
 
   /** Adds the keys that the run has missed or guessed. @throws KvError, definite. */
-  async run(input: RunInput, mayPeek: boolean): Promise<Run<R>> {
+  async run(input: RunInput, mayPeek: boolean): Promise<Run<R> | LacksKeys> {
     const { queue, random, pages, work, counters } = this.#parts;
     const { keys, isReadOnly, limits } = this.owner;
     const { blocks, blockStates, reloadSteps } = await this.#blocksOf(input.states);
@@ -189,20 +190,25 @@ export class LongRuns<R> implements LongJob {
     buffers,
     result,
     events,
-  }: RunReport): Promise<Run<R>> {
+  }: RunReport): Promise<Run<R> | LacksKeys> {
     if (error === undefined) this.#parts.queue.onProgress();
     if (missing !== undefined) {
       await this.#forEach(missing, (name) => this.owner.addKeys([name]));
-      return { ...failedRun(undefined), isVoid: true };
+      return { kind: 'lacks keys', writes: NOTHING_WRITTEN };
     }
     if (this.stoppedBy !== undefined) throw this.stoppedBy;
-    if (wanted !== undefined) return { ...failedRun(undefined), wanted };
+    if (wanted !== undefined) return lacksListings(wanted);
     this.end();
     if (error !== undefined) return failedRun(errorOf(error, this.owner.limits));
     const writes = new Map<string, FoundKey>();
     const lent = [...(this.#program.lent ?? []), ...(buffers ?? [])];
     await this.#forEach(written, (write) => writes.set(write[0], writtenState(write, lent)));
-    return { writes, events, outcome: () => ({ isCommitted: true, result: this.#program.resultOf(result) }) };
+    return {
+      kind: 'finished',
+      writes,
+      events,
+      outcome: () => ({ isCommitted: true, result: this.#program.resultOf(result) }),
+    };
   }
 
   #forEach<T>(items: Iterable<T>, visit: (item: T) => void): Promise<void> {

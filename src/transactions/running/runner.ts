@@ -1,10 +1,14 @@
-/** Runs one transaction's function: on the event loop within the work budget, or on the worker once it has proved long. */
-import { definite, requireKvError } from '../../base/errors.js';
+/**
+ * Runs one transaction's function, on the event loop within the work budget or on the worker, and reports why the run has ended.
+ * It never repeats a run.
+ */
+import { assert, definite, requireKvError } from '../../base/errors.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { PagesGone } from '../../replication/pages/page-scope.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
+import { hasRepeatedTooOften } from '../next-run.js';
 import { RunPages } from '../pages/run-pages.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { TransactionRequest } from '../request.js';
@@ -12,10 +16,18 @@ import { RunClock } from '../run-clock.js';
 import { TransactionView, type ViewAccess } from '../view.js';
 import { WaitedWrites } from '../yielding.js';
 import { type LongRunParts, LongRuns } from './long-runs.js';
-import { failedRun, type Run, type RunInput, type RunOwner } from './run.js';
+import type { RunInput, RunOwner } from './run.js';
+import {
+  failedRun,
+  LACKS_PAGES,
+  lacksListings,
+  NEEDS_WORKER,
+  type PagesLost,
+  READY,
+  type Run,
+  type RunEnd,
+} from './run-end.js';
 
-/** How often a transaction starts over because the pages of a root that it had read were gone. */
-const RESTARTS_MAX = 4;
 /** Enough for one path in a large tree. */
 const PREFETCH_LOADS_MAX = 4;
 
@@ -23,11 +35,6 @@ const PREFETCH_LOADS_MAX = 4;
 const POOR_SHARE = 1 / 4;
 /** After this many poor runs in a row, a long run peeks at the keys that it lacks. */
 const PEEK_AFTER = 2;
-/** After this many poor runs in a row, or this many loads, repeating the run costs more than the worker, which waits instead. */
-const REPEATS_MAX = 32;
-
-/** The time that even a short script takes. A trial run of many would hold the event loop in vain. */
-const SCRIPT_STEPS = 4000;
 
 export interface RunnerParts extends LongRunParts {
   readonly roundTrips: RoundTrips;
@@ -35,14 +42,6 @@ export interface RunnerParts extends LongRunParts {
 
 export class Runner<R> {
   readonly pages: RunPages;
-  /** A run has needed more steps than the event loop allows, so all further ones go to the worker. */
-  isLong: boolean;
-  /** Its last run took the work of a whole event-loop turn. */
-  isHeavy = false;
-  /** Its last run was void for lack of pages. Call {@link loadPages}, and repeat it on the same states. */
-  lacksPages = false;
-  /** How often the pages of a root that it had read were gone. */
-  restarts = 0;
   readonly #job: RunOwner;
   readonly #request: TransactionRequest<R>;
   readonly #access: ViewAccess;
@@ -51,13 +50,12 @@ export class Runner<R> {
   readonly #parts: RunnerParts;
   #long: LongRuns<R> | undefined;
   #poorRuns = 0;
-  #isPostponed = false;
+  #wasPostponed = false;
+  #tookWholeTurn = false;
   #ticket = new Ticket('transaction');
 
   constructor(job: RunOwner, request: TransactionRequest<R>, access: ViewAccess, parts: RunnerParts) {
     this.pages = new RunPages(parts.pages);
-    const scripts = request.program === undefined ? 0 : (request.inputSize?.scripts ?? 0);
-    this.isLong = request.isLong === true || scripts * SCRIPT_STEPS > parts.work.limits.loopSteps;
     this.#job = job;
     this.#request = request;
     this.#access = access;
@@ -66,54 +64,60 @@ export class Runner<R> {
     this.#parts = parts;
   }
 
-  /** Whether this node's worker can run it. */
-  get hasProgram(): boolean {
-    return this.#request.program !== undefined;
+  /** Whether the work budget has postponed the last run. */
+  get wasPostponed(): boolean {
+    return this.#wasPostponed;
   }
 
-  /** Never throws. @returns undefined if the run is void. Then call {@link beforeRerun}, and include any new keys. */
-  run(states: ReadonlyMap<string, FoundKey>, wallMs: number): Run<R> | undefined {
+  /** Whether the last run took the work of a whole event-loop turn. */
+  get tookWholeTurn(): boolean {
+    return this.#tookWholeTurn;
+  }
+
+  /** Runs the function on the event loop, and adds the keys that it lacked to the job. Never throws. */
+  runAt(input: RunInput): RunEnd {
+    const job = this.#job;
+    if (job.mayLeaveEventLoop && hasRepeatedTooOften(this.pages.loads, this.#poorRuns)) job.moveToWorker();
+    this.#wasPostponed = false;
+    const end = job.runsOnWorker ? NEEDS_WORKER : this.#runOnEventLoop(input);
+    if (end.kind === 'needs worker') this.pages.release();
+    // The next run queues like a new request, because this one has made progress.
+    if (end.kind === 'lacks keys' || end.kind === 'lacks listings') this.#ticket = new Ticket('transaction');
+    return end;
+  }
+
+  /** {@link runAt} outside an attempt. */
+  runUnlocked(states: ReadonlyMap<string, FoundKey>, wallMs: number): RunEnd {
     const keyCount = this.#job.keys.size;
-    const run = this.runAt(this.#inputOf(states, wallMs));
-    if (!this.lacksPages) this.pages.release();
-    if (this.#job.keys.size > keyCount || this.lacksPages) this.#clock.keep();
-    return typeof run === 'string' || run.isVoid === true ? undefined : run;
+    const end = this.runAt(this.#inputOf(states, wallMs));
+    if (end.kind !== 'lacks pages') this.pages.release();
+    if (this.#job.keys.size > keyCount || end.kind === 'lacks pages') this.#clock.keep();
+    return end;
   }
 
-  /** {@link run} for states that stay valid while it loads pages or waits for the worker. @throws KvError, definite. */
-  async runOnSnapshot(states: ReadonlyMap<string, FoundKey>, wallMs: number): Promise<Run<R> | undefined> {
-    try {
-      let run: Run<R> | undefined;
-      do run = this.run(states, wallMs);
-      while (this.lacksPages && (await this.loadPages()));
-      if (!this.isLong) return run;
-      run = await this.runLong(this.#inputOf(states, wallMs));
-      if (run?.isVoid !== true) return run;
-      this.#clock.keep();
-      return undefined;
-    } finally {
-      this.pages.release();
-    }
-  }
-
-  /**
-   * Runs the function on the worker. The states must not change meanwhile.
-   * @returns undefined if pages are gone, so that the keys must be read again.
-   * @throws KvError, definite.
-   */
-  async runLong(input: RunInput): Promise<Run<R> | undefined> {
+  /** The states must not change meanwhile. @throws KvError, definite. */
+  async runOnWorker(input: RunInput): Promise<RunEnd> {
     const { program } = this.#request;
-    if (program === undefined) throw definite('TOO_LARGE', 'only its sender may run a long transaction');
+    assert(
+      program !== undefined && this.#job.runsOnWorker,
+      'the worker runs only programs that have moved there',
+    );
     this.#long ??= new LongRuns(this.#job, program.forWorker(), this.#parts);
     const keyCount = this.#job.keys.size;
     try {
-      const run = await this.#long.run(input, this.#poorRuns >= PEEK_AFTER);
-      this.#onEnd(run.isVoid === true || this.#job.keys.size > keyCount, keyCount);
-      return run;
+      const end = await this.#long.run(input, this.#poorRuns >= PEEK_AFTER);
+      this.#onEnd(end.kind === 'lacks keys' || this.#job.keys.size > keyCount, keyCount);
+      return end;
     } catch (error) {
-      if (this.#mayRestart(error)) return undefined;
-      throw error;
+      return this.#requirePagesLost(error);
     }
+  }
+
+  /** {@link runOnWorker} outside an attempt. */
+  async runUnlockedOnWorker(states: ReadonlyMap<string, FoundKey>, wallMs: number): Promise<RunEnd> {
+    const end = await this.runOnWorker(this.#inputOf(states, wallMs));
+    if (end.kind === 'lacks keys') this.#clock.keep();
+    return end;
   }
 
   /** The transaction has ended. */
@@ -121,46 +125,9 @@ export class Runner<R> {
     this.#long?.end();
   }
 
-  /**
-   * Never throws. After a pause or a postponement, call {@link beforeRerun}; a brief pause lasts until an event-loop turn has room.
-   * After `long`, call {@link runLong}.
-   */
-  runAt(input: RunInput): Run<R> | 'lacks pages' | 'brief pause' | 'postponed' | 'long' {
-    if (this.#mayLeave && Math.max(this.#poorRuns, this.pages.loads) >= REPEATS_MAX) this.isLong = true;
-    if (this.isLong) return this.#leave();
-    const keyCount = this.#job.keys.size;
-    const { view, run } = this.#evaluate(this.#ticket, input);
-    const wanted = view.wantedListings;
-    if (wanted !== undefined) {
-      this.lacksPages = this.#isPostponed = false;
-      this.#ticket = new Ticket('transaction');
-      return { ...failedRun(undefined), wanted };
-    }
-    // Each byte will cost about a step, so loading more would be in vain.
-    if (run === TOO_LONG || (this.#mayLeave && this.pages.lackedBytes > this.#work.limits.loopSteps)) {
-      this.isLong = true;
-      this.#job.addKeys(view.missing);
-      return this.#leave();
-    }
-    this.isHeavy = this.#ticket.steps > this.#work.limits.turnSteps;
-    this.lacksPages = view.lacksPages;
-    this.#isPostponed = run === undefined && !this.lacksPages;
-    // Made-up results may have caused whatever else has happened to the run.
-    if (this.lacksPages) return 'lacks pages';
-    const { limitError } = view;
-    if (limitError !== undefined) return failedRun(limitError);
-    this.#job.addKeys(view.missing);
-    if (run === undefined) return this.#ticket.state === 'short' ? 'brief pause' : 'postponed';
-    this.#onEnd(view.isVoid, keyCount);
-    if (!view.isVoid) return run;
-    // A run that finds new keys has made progress, so the next one waits for its turn like a new request.
-    this.#ticket = new Ticket('transaction');
-    return { ...run, writes: view.writes, isVoid: true };
-  }
-
-  /** @throws KvError if the time is up. */
-  async beforeRerun(): Promise<void> {
-    if (!this.#isPostponed) return this.#job.deadline.check();
+  /** @throws KvError if the time is up, or the client has left. */
+  async waitForBudget(): Promise<typeof READY> {
+    assert(this.#wasPostponed, 'only a postponed run waits for the work budget');
     const turn = new Promise<void>((resolve) => this.#work.wait(this.#ticket, resolve));
     const { deadline, memory } = this.#job;
     const leftMs = deadline.remainingMs;
@@ -169,25 +136,23 @@ export class Runner<R> {
       throw definite('BUSY', 'this node is busy with other long requests; try again after a pause');
     });
     const dropped = memory?.presence.problemAfter(leftMs - deadline.remainingMs);
-    if (dropped === undefined) return;
+    if (dropped === undefined) return READY;
     this.#work.cancel(this.#ticket);
     throw dropped;
   }
 
-  /** @returns false if the pages are gone, so that the keys must be read again. @throws KvError, definite. */
-  async loadPages(): Promise<boolean> {
-    this.lacksPages = false;
+  /** Loads the pages that the last run lacked. @throws KvError, definite. */
+  async loadPages(): Promise<typeof READY | PagesLost> {
     try {
       this.#job.deadline.check();
-      // In the same event-loop turn the next run would be postponed, and would lose these pages each time.
-      if (this.isHeavy)
+      // Such a job waits for a new event-loop turn. In this one its next run would be postponed, and would lose these pages each time.
+      if (this.#tookWholeTurn)
         await new Promise<void>((resolve) => this.#work.wait(new Ticket('transaction'), resolve));
       await this.#job.deadline.wait(this.pages.load());
       this.#job.deadline.onProgress();
-      return true;
+      return READY;
     } catch (error) {
-      if (this.#mayRestart(error)) return false;
-      throw error;
+      return this.#requirePagesLost(error);
     }
   }
 
@@ -207,15 +172,28 @@ export class Runner<R> {
     }
   }
 
-  /** A forwarded transaction leaves for its sender. */
-  get #mayLeave(): boolean {
-    return this.hasProgram || this.#request.sender !== undefined;
-  }
-
-  #leave(): 'long' {
-    this.lacksPages = this.#isPostponed = false;
-    this.pages.release();
-    return 'long';
+  #runOnEventLoop(input: RunInput): RunEnd {
+    const job = this.#job;
+    const { loopSteps, turnSteps } = this.#work.limits;
+    const keyCount = job.keys.size;
+    const { view, run } = this.#evaluate(this.#ticket, input);
+    const { wantedListings, limitError } = view;
+    if (wantedListings !== undefined) return lacksListings(wantedListings);
+    // Lacked bytes count as steps, because each will cost about one.
+    if (run === TOO_LONG || (job.mayLeaveEventLoop && this.pages.lackedBytes > loopSteps)) {
+      job.moveToWorker();
+      job.addKeys(view.missing);
+      return NEEDS_WORKER;
+    }
+    this.#tookWholeTurn = this.#ticket.steps > turnSteps;
+    // A missing page outranks the reasons below, because made-up results may have caused them.
+    if (view.lacksPages) return LACKS_PAGES;
+    this.#wasPostponed = run === POSTPONED;
+    if (limitError !== undefined) return failedRun(limitError);
+    job.addKeys(view.missing);
+    if (run === POSTPONED) return { kind: 'postponed', isBrief: this.#ticket.state === 'short' };
+    this.#onEnd(view.isVoid, keyCount);
+    return view.isVoid ? { kind: 'lacks keys', writes: view.writes } : run;
   }
 
   #onEnd(isVoid: boolean, keyCountBefore: number): void {
@@ -223,15 +201,16 @@ export class Runner<R> {
     this.#poorRuns = isPoor ? this.#poorRuns + 1 : 0;
   }
 
-  #mayRestart(error: unknown): boolean {
-    return error instanceof PagesGone && this.restarts++ < RESTARTS_MAX;
+  #requirePagesLost(error: unknown): PagesLost {
+    if (!(error instanceof PagesGone)) throw error;
+    this.#job.onPagesLost();
+    return { kind: 'pages lost', error };
   }
 
-  /** There is no run if it was postponed. */
   #evaluate(
     ticket: Ticket,
     { states, nowMs, stateBytes, valueBytes }: RunInput,
-  ): { view: TransactionView; run: Run<R> | typeof TOO_LONG | undefined } {
+  ): { view: TransactionView; run: Run<R> | typeof TOO_LONG | typeof POSTPONED } {
     this.pages.onRun();
     const onKept = (bytes: number) => this.#job.memory?.cover(stateBytes + this.#job.listedBytes + bytes);
     const view = new TransactionView({
@@ -246,15 +225,17 @@ export class Runner<R> {
       enabledEvents: this.#parts.enabledEvents(),
       waited: this.#job.yielding && new WaitedWrites(this.#job.yielding.waiters),
     });
-    let run: Run<R> | typeof TOO_LONG | undefined;
+    let run: Run<R> | typeof TOO_LONG | typeof POSTPONED;
     try {
       const evaluate = () => this.#request.run(view);
-      const result = this.#mayLeave
+      const result = this.#job.mayLeaveEventLoop
         ? this.#work.attemptIfShort(ticket, evaluate, 'early', valueBytes)
         : this.#work.attempt(ticket, evaluate);
       if (result === TOO_LONG) run = TOO_LONG;
-      else if (result !== POSTPONED)
+      else if (result === POSTPONED) run = POSTPONED;
+      else
         run = {
+          kind: 'finished',
           writes: view.writes,
           events: view.events,
           taken: view.waited?.taken,

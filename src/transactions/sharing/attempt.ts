@@ -7,10 +7,9 @@ import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Holder, Steps } from '../protocol/steps.js';
 import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
 import { RunClock } from '../run-clock.js';
-import { WATCH_CHANGED } from '../running/run.js';
+import { ALONE, CONFLICT, type Setback, type Unknown, WATCH_CHANGED } from '../running/run-end.js';
 import type { Batch } from './batch.js';
 import { type LockParts, Locks } from './locks.js';
-import { ALONE, CONFLICT, type Setback, type Unknown } from './participant.js';
 import { Series } from './series.js';
 import { SpeculativeSeries, type Speculator } from './speculation.js';
 
@@ -93,7 +92,7 @@ export class Attempt {
       locks.endExemptions();
       for (const participant of batch.participants()) {
         participant.unbind();
-        if (batch.isShared && participant.job.runner.isHeavy) participant.leave(ALONE);
+        if (batch.isShared && participant.job.runner.tookWholeTurn) participant.leave(ALONE);
       }
     }
   }
@@ -130,7 +129,7 @@ export class Attempt {
     const offers: Promise<void>[] = [];
     for (const [participant, run] of runs) {
       const { sender } = participant.job;
-      if (sender === undefined || run.writes.size === 0) continue;
+      if (sender === undefined || run.kind !== 'finished' || run.writes.size === 0) continue;
       this.#hasOffered = true;
       offers.push(
         sender.offer(this.owner.id, this.round, run.outcome()).then((isAccepted) => {
@@ -157,7 +156,7 @@ export class Attempt {
     } catch (error) {
       const cause = asKvError(error);
       if (!cause.definite) return this.settle(series, cause);
-      // The size of the shared record may be the cause.
+      // Each participant tries alone, because the size of the shared record may be the cause.
       return this.batch.isShared ? ALONE : { kind: 'failed', error: cause };
     }
   }
@@ -205,7 +204,7 @@ export class Attempt {
     if (series.isIntact && this.#mayObserve()) this.locks.expectedWrites = series.writes;
   }
 
-  /** After a conflict, the keys would probably change again, and only locks hold other transactions back. */
+  /** No key is observed after a conflict. The keys would probably change again, and only locks hold other transactions back. */
   #mayObserve(): boolean {
     return (
       this.steps.registers.featureLevel >= UNLOCKED_READS_LEVEL &&

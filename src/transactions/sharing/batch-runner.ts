@@ -64,7 +64,7 @@ export class BatchRunner {
 
   async #attempt(batch: Batch, id: TransactionId): Promise<void> {
     const { clock, contention, counters, lanes, roundTrips } = this.#parts;
-    const { isLarge } = batch.first.job;
+    const { attemptKind } = batch.first.job;
     const attempt = this.#attemptOf(batch, { id, coordinator: contention.members.ownName });
     counters.attempts++;
     const participants = batch.participants();
@@ -81,7 +81,7 @@ export class BatchRunner {
     attempt.announce(decision);
     void cleanUp.then(() => this.cleanUps.delete(cleanUp));
     // A large attempt ends at once, except that each waiting node would move its large values a second time.
-    if (isLarge) await attempt.locks.slowReleases;
-    if (isLarge || !(await cleanUp)) contention.running.addReleasing(id, released);
+    if (attemptKind === 'large') await attempt.locks.slowReleases;
+    if (attemptKind === 'large' || !(await cleanUp)) contention.running.addReleasing(id, released);
   }
 }

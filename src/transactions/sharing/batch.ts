@@ -42,7 +42,7 @@ export class Batch {
   }
 
   hasRoomFor(job: Job<unknown>): boolean {
-    if (job.isAlone || this.first.job.isAlone) return false;
+    if (job.attemptKind !== 'shared' || this.first.job.attemptKind !== 'shared') return false;
     return this.#participants.length < PARTICIPANTS_MAX && this.keys.size + job.keys.size <= KEYS_MAX;
   }
 
@@ -51,7 +51,7 @@ export class Batch {
     this.#participants.push(participant);
     this.sources.add(sender?.name);
     if (deadline.atMs > this.deadline.atMs) this.deadline = deadline;
-    if (!participant.job.isLarge) for (const [name, key] of keys) this.keys.set(name, key);
+    if (participant.job.attemptKind !== 'large') for (const [name, key] of keys) this.keys.set(name, key);
   }
 
   /** Adds the followers that need no further lock. */

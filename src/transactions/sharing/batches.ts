@@ -3,8 +3,9 @@
  * batch. One that needs a key of a running batch follows it, and is grouped again when that batch ends.
  */
 import type { Clock } from '../../ports/clock.js';
+import { DEFERRED } from '../running/run-end.js';
 import { Batch } from './batch.js';
-import { DEFERRED, isPresent, type Participant } from './participant.js';
+import { isPresent, type Participant } from './participant.js';
 
 /** A transaction on two busy keys could follow their batches in alternation. After this many, it queues for a turn. */
 const WAITS_MAX = 2;
@@ -36,7 +37,7 @@ export class Batches {
 
   add(participant: Participant): void {
     const { job } = participant;
-    if (job.isLarge) return void this.#options.run(new Batch(participant));
+    if (job.attemptKind === 'large') return void this.#options.run(new Batch(participant));
     let running: Batch | undefined;
     let forming: Batch | undefined;
     for (const name of job.keys.keys()) {
@@ -47,7 +48,7 @@ export class Batches {
       else forming = batch;
     }
     if (running !== undefined && participant.waits < WAITS_MAX) return follow(running, participant);
-    if (job.isAlone) return void this.#open(participant);
+    if (job.attemptKind !== 'shared') return void this.#open(participant);
     if (forming?.hasRoomFor(job) === false) return follow(forming, participant);
     if (forming !== undefined && forming !== this.#common) return this.#join(forming, participant);
     if (running !== undefined || this.#options.mayWait(participant.hashes)) this.#open(participant);

@@ -13,13 +13,15 @@ import type { RoundTrips } from '../../replication/round-trips.js';
 import type { Contention } from '../contention/contention.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
+import { mayExceed } from '../job-state.js';
 import { LimitError } from '../limits.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { Holder, Observation, Steps } from '../protocol/steps.js';
 import type { Writes } from '../protocol/transaction-record.js';
+import { ALONE, type Blocker, CONFLICT, DEFERRED, type Setback } from '../running/run-end.js';
 import { ValueWindow } from '../value-window.js';
 import type { Batch } from './batch.js';
-import { ALONE, type Blocker, CONFLICT, DEFERRED, type Participant, type Setback } from './participant.js';
+import type { Participant } from './participant.js';
 
 export interface LockParts {
   readonly clock: Clock;
@@ -224,7 +226,7 @@ export class Locks {
     // A straggler's lock comes after the serialization point.
     if (this.#lost.has(name)) return;
     const bytes = heldBytesOf(previous.value);
-    const limit = payer.job.mayExceed('heldBytesMax') ? 'heldBytesMax' : 'copiedBytesMax';
+    const limit = mayExceed(payer.job, 'heldBytesMax') ? 'heldBytesMax' : 'copiedBytesMax';
     if (this.#bytes + bytes > payer.job.limits[limit]) {
       const error = new LimitError(limit, payer.job.limits);
       return this.#lose(name, this.batch.isShared ? ALONE : { kind: 'failed', error });

@@ -1,40 +1,10 @@
 /** One transaction's part in one attempt, from its wait for a batch to its result. */
 
-import type { KvError } from '../../base/errors.js';
 import type { Precedence } from '../contention/precedence.js';
 import type { Job } from '../job.js';
-import type { Holder } from '../protocol/steps.js';
-import type { Run } from '../running/run.js';
-
-/** Another attempt holds this key. */
-export interface Blocker {
-  readonly key: Uint8Array;
-  readonly holder: Holder;
-}
-
-/**
- * Why a transaction had no effect in an attempt.
- * - `conflict`: another attempt or a plain write was in the way.
- * - `deferred`: it does not fit behind the earlier participants, and goes first next time.
- * - `alone`: it would hold up the others, and gets attempts of its own.
- * - `postponed`: it must wait for the work budget.
- */
-export type Setback =
-  | { readonly kind: 'conflict'; readonly blockers: readonly Blocker[] }
-  | { readonly kind: 'deferred' | 'alone' | 'postponed' }
-  | { readonly kind: 'failed'; readonly error: KvError };
-
-/** The transaction may have committed, and must not be repeated. */
-export interface Unknown {
-  readonly kind: 'unknown';
-  readonly error: KvError;
-}
+import type { Run, Setback, Unknown } from '../running/run-end.js';
 
 export type AttemptResult<R> = { readonly kind: 'done'; readonly run: Run<R> } | Setback | Unknown;
-
-export const CONFLICT: Setback = { kind: 'conflict', blockers: [] };
-export const DEFERRED: Setback = { kind: 'deferred' };
-export const ALONE: Setback = { kind: 'alone' };
 
 export class Participant {
   readonly job: Job<unknown>;

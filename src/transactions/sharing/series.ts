@@ -4,17 +4,26 @@ import { asKvError } from '../../base/errors.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import type { Job } from '../job.js';
-import { LimitError, type SizeLimits } from '../limits.js';
+import { nextRun, type WaitingStep } from '../next-run.js';
 import { heldBytesOf } from '../pages/sizes.js';
-import { failedRun, type Run, type RunInput, WATCH_CHANGED } from '../running/run.js';
+import type { RunInput } from '../running/run.js';
+import {
+  ALONE,
+  DEFERRED,
+  type LacksKeys,
+  OVERTAKES_WAITERS,
+  overLimit,
+  READY,
+  type Run,
+  type RunEnd,
+  WATCH_CHANGED,
+} from '../running/run-end.js';
 import type { ViewStates, ViewWrites } from '../view.js';
 import type { Locks } from './locks.js';
-import { ALONE, CONFLICT, DEFERRED, isPresent, type Participant } from './participant.js';
+import { isPresent, type Participant } from './participant.js';
 
 /** Once this many participants have had to load pages, the others load theirs together. */
 const PREFETCH_AFTER = 2;
-/** A transaction that needs more loads would hold up the others. */
-const SHARED_LOADS_MAX = 16;
 
 export class Series {
   /** In order. They count only together. */
@@ -34,7 +43,7 @@ export class Series {
     this.locks = locks;
     this.nowMs = nowMs;
     this.#mayDiscover = mayDiscover;
-    // Unless the expiries are committed, a node with a slower clock finds the values again.
+    // Expiries are committed too, or a node with a slower clock would find the values again.
     this.#append(locks.expired);
   }
 
@@ -54,11 +63,12 @@ export class Series {
     for (const [i, participant] of participants.entries()) {
       const { job } = participant;
       const { loads } = job.runner.pages;
-      while (!participant.hasLeft && !this.#tryRun(participant)) {
-        await this.#proceed(participant).catch((error) =>
-          participant.leave({ kind: 'failed', error: asKvError(error) }),
+      let step = this.#advance(participant, READY);
+      while (step !== undefined) {
+        const end = await this.#wait(participant, step).catch(
+          (error) => void participant.leave({ kind: 'failed', error: asKvError(error) }),
         );
-        if (job.isLong) break;
+        step = end && this.#advance(participant, end);
       }
       job.runner.pages.release();
       if (job.runner.pages.loads > loads && ++coldRuns === PREFETCH_AFTER)
@@ -93,25 +103,33 @@ export class Series {
     return { states: this.statesFor(job), nowMs: this.nowMs, stateBytes: lockedBytes };
   }
 
-  /** Does what a run that could not complete at once is waiting for. */
-  #proceed(participant: Participant): Promise<void> {
+  /** Takes the participant's next steps. @returns the first that must wait, or undefined once its part in the series is over. */
+  #advance(participant: Participant, end: RunEnd): WaitingStep | undefined {
+    if (participant.hasLeft) return undefined;
     const { job } = participant;
-    if (job.isLong) return this.#runLong(participant);
-    return job.runner.lacksPages ? this.#loadPages(participant) : job.runner.beforeRerun();
+    const place = this.locks.batch.isShared ? 'in shared attempt' : 'in own attempt';
+    // A large job has yielded before its attempt.
+    const yields = job.attemptKind !== 'large' && job.mustYield(end, (name) => this.statesFor(job).get(name));
+    const step = nextRun(job, place, yields ? OVERTAKES_WAITERS : end);
+    if (step.kind === 'run') return this.#run(participant);
+    if (step.kind === 'leave') participant.leave(step.setback);
+    else if (step.kind === 'validate' || step.kind === 'acquire new keys') this.add(participant, step.run);
+    else return step;
+    return undefined;
   }
 
-  async #runLong(participant: Participant): Promise<void> {
-    if (this.locks.batch.isShared) return participant.leave(ALONE);
-    const run = await participant.job.runner.runLong(this.#inputOf(participant));
-    if (run === undefined) participant.leave(CONFLICT);
-    else if (!participant.hasLeft) this.onEnd(participant, run);
+  #run(participant: Participant): WaitingStep | undefined {
+    const { job } = participant;
+    if (this.hasWatchChanged(job)) this.runs.set(participant, WATCH_CHANGED);
+    else if (this.lacksVersions(job)) participant.leave(DEFERRED);
+    else return this.#advance(participant, job.runner.runAt(this.#inputOf(participant)));
+    return undefined;
   }
 
-  async #loadPages(participant: Participant): Promise<void> {
-    const { job } = participant;
-    if (this.locks.batch.isShared && job.runner.pages.loads >= SHARED_LOADS_MAX) participant.leave(ALONE);
-    // An intent keeps its pages, so a plain write has probably replaced it.
-    else if (!(await job.runner.loadPages())) participant.leave(CONFLICT);
+  #wait(participant: Participant, { kind }: WaitingStep): Promise<RunEnd> {
+    const { runner } = participant.job;
+    if (kind === 'run on worker') return runner.runOnWorker(this.#inputOf(participant));
+    return kind === 'load pages' ? runner.loadPages() : runner.waitForBudget();
   }
 
   #prefetch(participants: readonly Participant[]): Promise<unknown> {
@@ -120,72 +138,43 @@ export class Series {
     );
   }
 
-  /** @returns false if the run must wait for pages, for the worker, or for the next event-loop turn. */
-  #tryRun(participant: Participant): boolean {
-    const { job } = participant;
-    if (this.hasWatchChanged(job)) this.runs.set(participant, WATCH_CHANGED);
-    else if (this.lacksVersions(job)) participant.leave(DEFERRED);
-    else {
-      const run = job.runner.runAt(this.#inputOf(participant));
-      if (run === 'brief pause' || run === 'lacks pages' || run === 'long') return false;
-      if (run !== 'postponed') this.onEnd(participant, run);
-      // A large attempt would lose too much if it released its keys.
-      else if (job.isLarge) return false;
-      else participant.leave({ kind: 'postponed' });
-    }
-    return true;
+  /** Adds the run, if it fits behind the earlier ones. The attempt then validates the series, or acquires its new keys and repeats it. */
+  protected add(participant: Participant, run: Run | LacksKeys): void {
+    if (run.kind === 'lacks keys') this.#addVoid(participant, run);
+    else this.#addRun(participant, run);
   }
 
-  protected onEnd(participant: Participant, run: Run<unknown>): void {
-    const { job } = participant;
-    if (run.isVoid) this.#onVoid(participant, run);
-    else if (job.mustYield(run, (name) => this.statesFor(job).get(name)))
-      participant.leave({ kind: 'postponed' });
-    else this.#onRun(participant, run);
-  }
-
-  #onVoid(participant: Participant, { writes }: Run<unknown>): void {
-    const { keys, limits } = participant.job;
-    if (keys.size >= limits.keysMax && this.#outgrows(participant, 'keysMax')) return;
+  #addVoid(participant: Participant, { writes }: LacksKeys): void {
     if (this.#mayDiscover) {
       this.isVoid = true;
-      // The next participant may name its keys after a counter that this one has incremented.
+      // Its writes stay visible, because the next participant may name its keys after a counter that this one has incremented.
       this.#append(writes);
     } else {
-      // The later ones may miss keys only because of the first.
+      // Only the first must run alone, because the later ones may miss keys on its account.
       participant.leave(this.#hasEvicted ? DEFERRED : ALONE);
       this.#hasEvicted = true;
     }
   }
 
-  #onRun(participant: Participant, run: Run<unknown>): void {
-    if (run.exceeded !== undefined && this.#outgrows(participant, run.exceeded)) return;
+  #addRun(participant: Participant, run: Run): void {
     let bytes = 0;
     for (const [name, state] of run.writes) bytes += bytesOf(name, state);
-    const { keys, isAlone, limits } = participant.job;
+    const { keys, attemptKind, limits } = participant.job;
     const { writtenBytesMax } = limits;
-    // The size of a paged collection includes the new pages of earlier participants.
+    // It tries again at the front, because the size of a paged collection includes the new pages of earlier participants.
     if (
       bytes > writtenBytesMax &&
       [...run.writes.keys()].some((name) => isPaged(this.writes.get(name)?.value))
     )
       participant.leave(DEFERRED);
-    // On its own, a transaction on one key needs no record.
-    else if (bytes > writtenBytesMax && keys.size === 1 && !isAlone) participant.leave(ALONE);
-    else if (bytes > writtenBytesMax)
-      this.#onRun(participant, failedRun(new LimitError('writtenBytesMax', limits)));
+    // A job on one key runs alone, because it then needs no record.
+    else if (bytes > writtenBytesMax && keys.size === 1 && attemptKind === 'shared') participant.leave(ALONE);
+    else if (bytes > writtenBytesMax) this.#advance(participant, overLimit('writtenBytesMax'));
     else if (this.#bytesWith(run.writes) > writtenBytesMax) participant.leave(DEFERRED);
     else {
       this.runs.set(participant, run);
       this.#append(run.writes);
     }
-  }
-
-  /** Whether the participant leaves in order to become large. No client sees its error, so it needs no validation. */
-  #outgrows(participant: Participant, limit: keyof SizeLimits): boolean {
-    const { job } = participant;
-    if (job.mayExceed(limit)) participant.leave({ kind: 'failed', error: new LimitError(limit, job.limits) });
-    return participant.hasLeft;
   }
 
   #bytesWith(writes: ViewWrites): number {

@@ -66,9 +66,9 @@ export function mayPredict(job: Job<unknown>): boolean {
 function mayRunFirst(job: Job<unknown>): boolean {
   return (
     mayPredict(job) &&
-    !job.isLarge &&
+    job.attemptKind !== 'large' &&
     job.watched.size === 0 &&
-    !job.runner.isHeavy &&
+    !job.runner.tookWholeTurn &&
     job.runner.pages.loads === 0
   );
 }
@@ -120,7 +120,7 @@ export class SpeculativeSeries extends Series {
         const key = latin1Bytes(name);
         const state = this.#predict(name, key, () => writtenCount + guessesLeft-- > 0);
         if (state === undefined) return undefined;
-        keys.set(name, key);
+        job.addKey(name, key);
         this.#jobs.add(job);
         return state;
       },
@@ -144,7 +144,7 @@ export class SpeculativeSeries extends Series {
   end(): void {
     const { batch, states } = this.locks;
     this.#speculator.bytesLeft += this.#predictedBytes;
-    if (!this.#areLocked(this.#predicted)) for (const job of this.#jobs) job.mispredictions++;
+    if (!this.#areLocked(this.#predicted)) for (const job of this.#jobs) job.onMisprediction();
     if (this.#predicted.size > 0 || batch.participants().some(({ job }) => job.hasUndeclaredKeys))
       this.#speculator.local.learn(states);
   }

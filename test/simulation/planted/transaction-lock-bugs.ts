@@ -22,7 +22,7 @@ const { acquire, expire, validate } = Locks.prototype;
 function writesAhead({ batch }: Locks): Set<string> {
   const states = { size: 0, get: () => ({ ...ABSENT, version: NO_VERSION }) };
   const runs = batch.participants().map(({ job }) => job.runner.runAt({ states, nowMs: 0, stateBytes: 0 }));
-  return new Set(runs.flatMap((run) => (typeof run === 'string' ? [] : [...run.writes.keys()])));
+  return new Set(runs.flatMap((run) => ('writes' in run ? [...run.writes.keys()] : [])));
 }
 
 /** Validates only the keys that `isValidated` chooses. */

@@ -1,0 +1,251 @@
+/** Takes a job from its arrival to its reply: chooses the cheapest way to run it, and takes the steps that `next-run.ts` decides. */
+
+import { latin1Bytes } from '../base/bytes.js';
+import { assert, definite, KvError } from '../base/errors.js';
+import { allOf } from '../base/key-window.js';
+import { CLAIMED_KEYS_MAX } from '../base/limits.js';
+import { TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
+import type { FoundKey } from '../ops/key-view.js';
+import { isUnchanged } from '../ops/sequence.js';
+import type { Coordinator } from '../replication/coordinator.js';
+import type { Admission } from './admission.js';
+import type { Job } from './job.js';
+import { mayExceed } from './job-state.js';
+import type { TransactionLimits } from './limits.js';
+import type { ListingQuery } from './listings/listing.js';
+import { type JobStep, type LastStep, mustLockSingleKey, nextRun, RUN, type StartOver } from './next-run.js';
+import { heldBytesOf } from './pages/sizes.js';
+import { type Finished, OVERTAKES_WAITERS, type RunEnd, WATCH_CHANGED } from './running/run-end.js';
+import type { SettledUpdates } from './settled-updates.js';
+import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
+import type { Writer } from './writer.js';
+
+export interface JobLoopParts extends SnapshotParts {
+  readonly coordinator: Pick<Coordinator, 'placement'>;
+  readonly limits: TransactionLimits;
+  readonly settled: SettledUpdates;
+  readonly writer: Writer;
+  readonly admission: Admission;
+}
+
+const NEEDS_LEVEL = `a transaction that writes several keys needs cluster feature level ${TRANSACTIONS_LEVEL}; kvcli status shows which nodes hold it back`;
+
+export class JobLoop {
+  readonly #parts: JobLoopParts;
+
+  constructor(parts: JobLoopParts) {
+    this.#parts = parts;
+  }
+
+  /** @returns the run that counts. @throws KvError */
+  async run<R>(job: Job<R>): Promise<Finished<R>> {
+    let step = nextRun(job, 'at start', { kind: 'arrived' });
+    if (step.kind === 'run') step = await this.#repeat(job);
+    if (step.kind === 'become large') step = await this.#parts.admission.run(job, () => this.#repeat(job));
+    if (step.kind === 'fail') throw step.error;
+    assert(step.kind === 'reply', 'a large job replies or fails');
+    return step.run as Finished<R>;
+  }
+
+  get #isEnabled(): boolean {
+    return this.#parts.coordinator.placement.featureLevel >= TRANSACTIONS_LEVEL;
+  }
+
+  async #repeat(job: Job<unknown>): Promise<LastStep> {
+    // These yield to blocked clients in advance: a reader's run shows nothing, and a large attempt is too costly to repeat.
+    const yieldsFirst = job.isReadOnly || job.attemptKind === 'large';
+    const served = yieldsFirst && job.yielding?.waitFor(job.keys.keys(), job.isReadOnly ? 'read' : 'write');
+    if (served) await served;
+    let step: JobStep = RUN;
+    for (;;) {
+      try {
+        if (step.kind === 'run') step = await this.#runOnce(job);
+        else if (step.kind === 'start over') step = await this.#startOver(job, step);
+        else if (step.kind === 'load listings')
+          step = await definitely(this.#loadListings(job, step.queries));
+        else return step;
+      } catch (error) {
+        step = nextRun(job, 'at start', { kind: 'interrupted', error });
+      }
+    }
+  }
+
+  async #startOver(job: Job<unknown>, { change, waitsForBudget }: StartOver): Promise<JobStep> {
+    job.startOver(change);
+    if (job.yielding !== undefined) await job.yielding.wait();
+    if (waitsForBudget) await job.runner.waitForBudget();
+    else job.deadline.check();
+    return RUN;
+  }
+
+  /** The job holds no key meanwhile. Unless its client has chosen a timeout, only the limit on a large transaction's time applies. */
+  async #loadListings(job: Job<unknown>, wanted: readonly ListingQuery[]): Promise<JobStep> {
+    // It runs alone, because in a shared attempt it could use the keys of others, which would not correct its listings.
+    job.startOver('run alone');
+    const { deadline } = job;
+    const listings = job.listingSource();
+    const checkTime = (): void => {
+      if (deadline.remainingMs <= 0 || deadline.elapsedMs > this.#parts.limits.totalMs) throw deadline.error;
+    };
+    const resume = job.hasDefaultTimeout ? deadline.suspend() : undefined;
+    // It waits for the release of its own intents, which would each cost a read, and would count as keys.
+    const released = Promise.allSettled([job.smallCleanUp, ...job.cleanUps]);
+    await deadline.wait(released.then(() => listings.load(wanted, checkTime))).finally(resume);
+    return nextRun(job, 'at start', { kind: 'listed', keyCount: listings.keyCount });
+  }
+
+  #runOnce(job: Job<unknown>): Promise<JobStep> {
+    // A forwarded job always locks, because only an attempt makes the offer that its sender relies on.
+    if (job.isForwarded) return this.#parts.writer.run(job);
+    if (job.attemptKind === 'large' && job.keys.size > 0) return this.#write(job);
+    if (job.isReadOnly || job.keys.size === 0) return definitely(this.#read(job));
+    if (job.keys.size === 1) return this.#updateOneKey(job);
+    // A node that is no member goes ahead. It has no feature level, and its first step reports the real cause.
+    if (this.#isEnabled || this.#parts.coordinator.placement.epoch === 0) return this.#write(job);
+    throw definite('BAD_REQUEST', NEEDS_LEVEL);
+  }
+
+  /** On full replicas a job locks only after a trial run, because the lock of an absent key leaves a tombstone. */
+  async #write(job: Job<unknown>): Promise<JobStep> {
+    // A large attempt makes the trial itself, with far less memory than a snapshot.
+    if (job.room === 'refused' && job.attemptKind === 'large') job.waiveRoom();
+    if (job.room === 'refused') {
+      const trial = await definitely(this.#read(job));
+      if (trial.kind !== 'reply' || trial.run.writes.size === 0) return trial;
+      job.waiveRoom();
+    }
+    return await this.#parts.writer.run(job);
+  }
+
+  /** The watches are checked after the reads, so they held at the snapshot's instant too. */
+  async #read(job: Job<unknown>): Promise<JobStep> {
+    const { registers } = this.#parts;
+    const names = [...job.keys.keys()];
+    const snapshot = await this.#snapshotOf(job);
+    if (snapshot === undefined) return nextRun(job, 'at start', { kind: 'keys keep changing' });
+    const { states, wallMs } = snapshot;
+    const startMs = this.#parts.clock.monotonicMs();
+    const areUnchanged = await allOf([...job.watched], ([name, watch]) =>
+      readWatched(registers, latin1Bytes(name), watch, { ...job.requester, waitsForIntents: true }, (found) =>
+        isUnchanged(found, watch),
+      ),
+    );
+    this.#excuseWait(job, startMs);
+    if (areUnchanged.includes(false)) return { kind: 'reply', run: WATCH_CHANGED };
+    const byName = new Map(names.map((name, i) => [name, states[i]!]));
+    const step = await this.#runOnSnapshot(job, byName, wallMs);
+    if (step.kind !== 'reply') return step;
+    if (job.room === 'refused') registers.requireRoom(byName, step.run.writes);
+    else assert(step.run.writes.size === 0, 'only a trial run writes on a snapshot');
+    return step;
+  }
+
+  async #runOnSnapshot(
+    job: Job<unknown>,
+    states: ReadonlyMap<string, FoundKey>,
+    wallMs: number,
+  ): Promise<JobStep> {
+    const { runner } = job;
+    try {
+      let end = runner.runUnlocked(states, wallMs);
+      for (;;) {
+        const step = nextRun(job, 'on snapshot', end);
+        if (step.kind === 'run') end = runner.runUnlocked(states, wallMs);
+        else if (step.kind === 'load pages') end = await runner.loadPages();
+        else if (step.kind === 'run on worker') end = await runner.runUnlockedOnWorker(states, wallMs);
+        else return step;
+      }
+    } finally {
+      runner.pages.release();
+    }
+  }
+
+  /** Waits for the holders of any keys. @returns undefined if the keys keep changing, and the job may lock them as a large one. */
+  async #snapshotOf(job: Job<unknown>): Promise<TimedStates | undefined> {
+    const keys = [...job.keys.values()];
+    const timed = (states: FoundKey[]): TimedStates => ({ states, wallMs: this.#parts.clock.wallMs() });
+    if (keys.length === 0) return timed([]);
+    if (keys.length === 1) {
+      const copy = (found: FoundKey): TimedStates => {
+        job.memory?.cover(heldBytesOf(found.value));
+        return timed([copyOf(found)]);
+      };
+      const options = {
+        waitsForIntents: true,
+        timeoutMs: job.timeoutMs,
+        account: job.memory?.reads,
+        isPatient: job.memory?.isPatient,
+      };
+      const startMs = this.#parts.clock.monotonicMs();
+      const states = await this.#parts.registers.read(keys[0]!, copy, options);
+      this.#excuseWait(job, startMs);
+      return states;
+    }
+    const mayLock = mayExceed(job, 'keysMax') && keys.length <= this.#parts.limits.large.keysMax;
+    const keysMax = Math.min(CLAIMED_KEYS_MAX, mayLock ? job.limits.keysMax : Infinity);
+    const snapshot = new Snapshot(this.#parts, keys, job.deadline, job.memory);
+    // The snapshot may give up where it cannot hold writers back: on so many keys, or beside older members.
+    const states = await snapshot.atOneInstant(keys.length > keysMax || !this.#isEnabled);
+    if (states === undefined && mayLock) return undefined;
+    return states ?? snapshot.together(undefined);
+  }
+
+  /** The job's deadline starts afresh after a long single-key step, which has waited for a holder under a deadline of its own. */
+  #excuseWait(job: Job<unknown>, sinceMs: number): void {
+    const hasWaitedLong = this.#parts.clock.monotonicMs() - sinceMs >= this.#parts.contention.waits.longMs;
+    if (hasWaitedLong && job.memory?.isPatient === true) job.deadline.restart();
+  }
+
+  /** Runs the function within one atomic operation, which waits for any holder of the key. */
+  async #updateOneKey(job: Job<unknown>): Promise<JobStep> {
+    const { registers } = this.#parts;
+    const { claims } = this.#parts.contention;
+    const [name, key] = job.firstKey;
+    const startMs = this.#parts.clock.monotonicMs();
+    const { account, isPatient } = job.requester;
+    if (!claims.isEmpty && !job.hasClaim) {
+      const ref = registers.keyRef(key);
+      if (claims.holdsWrite(ref, key.length))
+        await claims.released(ref, key.length, job.timeoutMs, job.requester);
+      this.#excuseWait(job, startMs);
+    }
+    if (mustLockSingleKey(job) || this.#parts.writer.attracts(job)) return this.#write(job);
+    const watch = job.watched.get(name);
+    const updating = (job.settles ? this.#parts.settled : registers).update<RunEnd>(
+      key,
+      (found, nowMs) => {
+        if (watch !== undefined && !isUnchanged(found, watch)) return { result: WATCH_CHANGED };
+        const end = job.runner.runUnlocked(new Map([[name, found]]), nowMs);
+        if (job.mustYield(end, () => found)) return { result: OVERTAKES_WAITERS };
+        return { next: end.kind === 'finished' ? end.writes.get(name) : undefined, result: end };
+      },
+      {
+        waitsForIntents: true,
+        timeoutMs: job.timeoutMs,
+        wantsFoundVersion: job.returnsVersions,
+        account,
+        isPatient,
+      },
+    );
+    try {
+      let end = await updating;
+      this.#excuseWait(job, startMs);
+      for (;;) {
+        const step = nextRun(job, 'after atomic operation', end);
+        if (step.kind !== 'load pages') return step;
+        end = await job.runner.loadPages();
+      }
+    } finally {
+      job.runner.pages.release();
+    }
+  }
+}
+
+/** Makes a reader's error definite. It changes nothing, even if one of its steps may have rewritten a key or resolved an intent. */
+export async function definitely<T>(reading: Promise<T>): Promise<T> {
+  try {
+    return await reading;
+  } catch (error) {
+    throw error instanceof KvError && !error.definite ? definite(error.code, error.message, error) : error;
+  }
+}
