@@ -11,6 +11,9 @@
  *        ├─ in shared attempt    locks, together with other jobs  sharing/series.ts
  *        └─ in own attempt       locks                            sharing/series.ts
  *
+ * An attempt's locks and its commit report their setbacks between attempts. So a job that meets a held key arrives there with a
+ * `conflict` (`sharing/locks.ts`), although a large attempt first waits for the key (`large/large-locks.ts`).
+ *
  * A {@link JobStep} leads back to the start. `src/docs/large-transactions.md` has a picture.
  */
 import { assert, definite, KvError, unreachable } from '../base/errors.js';
@@ -73,7 +76,7 @@ type AttemptStep =
   | { readonly kind: 'acquire new keys'; readonly run: LacksKeys }
   | { readonly kind: 'leave'; readonly setback: Setback };
 
-/** Both lead to another attempt. */
+/** Both lead to another attempt. The job holds no lock while it waits for the holders. */
 type WriterStep =
   | { readonly kind: 'new attempt' }
   | { readonly kind: 'wait for holders'; readonly blockers: readonly Blocker[] };
@@ -233,6 +236,7 @@ function betweenAttempts(job: JobState, end: Reasons['between attempts']): JobSt
     case 'lacks listings':
       return afterRun(job, end);
     case 'over limit':
+      // Needless keys count only against the limit on keys.
       return end.limit === 'keysMax'
         ? afterWriteError(job, new LimitError(end.limit, job.limits))
         : afterRun(job, end);
