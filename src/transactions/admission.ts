@@ -3,7 +3,7 @@
  * that waits holds no lock and no reservation, and the admitted one never waits for the memory budget, so they cannot deadlock.
  */
 import type { TransactionCounters } from '../base/counters.js';
-import { definite } from '../base/errors.js';
+import { assert, definite } from '../base/errors.js';
 import type { Job } from './job.js';
 import { LimitError } from './limits.js';
 
@@ -13,6 +13,7 @@ export class Admission {
   readonly #counters: TransactionCounters;
   /** The admitted transaction, and those that wait. */
   #count = 0;
+  #admitted: Job<unknown> | undefined;
   /** Resolves when all of them have left. */
   #allLeft: Promise<unknown> = Promise.resolve();
 
@@ -37,6 +38,8 @@ export class Admission {
     const endWait = job.memory?.presence.beginWait(() => {});
     try {
       if (ahead !== undefined) await this.#wait(job, ahead);
+      assert(this.#admitted === undefined, 'a node runs one large transaction at a time');
+      this.#admitted = job;
       this.#counters.large++;
       job.becomeLarge();
       await this.#awaitRelease(job);
@@ -44,6 +47,7 @@ export class Admission {
     } finally {
       endWait?.();
       void Promise.allSettled(job.cleanUps).then(() => {
+        if (this.#admitted === job) this.#admitted = undefined;
         this.#count--;
         leave();
       });

@@ -1,5 +1,5 @@
 /** The time that a transaction, or a request that waits for one, has left. */
-import { definite, type KvError } from '../base/errors.js';
+import { assert, definite, type KvError } from '../base/errors.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import { pause } from '../ports/pause.js';
 import type { RoundTrips } from '../replication/round-trips.js';
@@ -38,6 +38,7 @@ export class Deadline {
 
   /** From now on it passes after `stallMs` without progress, or after `totalMs` with that message. */
   followProgress(stallMs: number, totalMs: number, message: string): void {
+    assert(this.#total === undefined, 'the total time is never extended');
     this.#spanMs = stallMs;
     this.#total = { endMs: this.#clock.monotonicMs() + totalMs, message };
     this.#steps = this.#bestSteps = this.#fruitlessTries = 0;
@@ -74,6 +75,7 @@ export class Deadline {
     if (this.#total === undefined) this.#spanMs = Math.max(this.#spanMs, this.#roundTrips.requestTimeoutMs);
     this.#suspensions++;
     return () => {
+      assert(this.#suspensions > 0, 'a suspension ends once');
       this.#suspensions--;
       this.restart();
     };

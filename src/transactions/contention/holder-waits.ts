@@ -3,7 +3,7 @@
  * the request's deadline. If it lasts, it becomes *long*: it ends when its client leaves, and has no deadline unless the client set
  * one or too many requests wait. The holder's own deadline bounds it then.
  */
-import { heldError, stoppingError } from '../../base/errors.js';
+import { assert, heldError, stoppingError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import { isPatient, type Requester } from '../../scheduling/memory/account.js';
@@ -154,6 +154,7 @@ export class HolderWaits {
 
   #charge(bytes: number): void {
     this.#chargedBytes += bytes;
+    assert(this.#chargedBytes >= 0, 'a wait returns its memory once');
     this.#options.memory.addBlocked(bytes);
   }
 }

@@ -5,6 +5,7 @@
  * A *brief* turn is for a single read or atomic operation. It goes ahead of waiting transactions, and shares its key with
  * other brief turns.
  */
+import { assert } from '../../base/errors.js';
 
 export class Turn {
   readonly hashes: ReadonlySet<number>;
@@ -27,6 +28,7 @@ export class Turn {
   }
 
   grant(): void {
+    assert(this.state === 'waiting', 'a turn is granted once, before its release');
     this.state = 'granted';
     this.#resolve();
   }
@@ -70,10 +72,19 @@ export class TurnTable {
   /** Ends a turn, whether or not it was granted. */
   release(turn: Turn): void {
     if (turn.state === 'released') return;
+    const wasGranted = turn.state === 'granted';
     turn.state = 'released';
     const next = new Set<Turn>();
     for (const hash of turn.hashes) {
       const { full, brief } = this.#lines.get(hash)!;
+      assert(
+        turn.isBrief ? brief.has(turn) : full.includes(turn),
+        'a turn is in the line of each of its keys',
+      );
+      assert(
+        !wasGranted || (turn.isBrief ? full[0]?.state !== 'granted' : full[0] === turn),
+        'a full turn shares its keys with no other turn',
+      );
       if (turn.isBrief) brief.delete(turn);
       else {
         full.splice(full.indexOf(turn), 1);

@@ -1,4 +1,6 @@
 /** Takes turns from this node's table or from the cluster's arbiter, and serves as the arbiter for other members. */
+
+import { assert } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { within } from '../../ports/pause.js';
 import type { RemotePeer } from '../../replication/peer.js';
@@ -47,6 +49,7 @@ export class Turns {
         release();
         throw error;
       });
+    assert(turn.state === 'granted', 'the caller goes ahead only in its turn');
     return { hasWaited: turn.hasWaited, release };
   }
 

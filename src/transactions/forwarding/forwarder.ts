@@ -4,7 +4,7 @@
  */
 import { latin1Bytes } from '../../base/bytes.js';
 import type { TransactionCounters } from '../../base/counters.js';
-import { indefinite } from '../../base/errors.js';
+import { assert, indefinite } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import { within } from '../../ports/pause.js';
@@ -149,6 +149,7 @@ export class Forwarder {
       returnsVersions: job.returnsVersions,
       timeoutMs: Math.max(1, Math.ceil(job.deadline.remainingMs)),
     };
+    assert(!this.#calls.has(request.call), 'an offer belongs to one call');
     counters.forwarded++;
     this.#calls.set(request.call, call);
     this.#bytesInFlight += bytes;

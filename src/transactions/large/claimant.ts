@@ -1,5 +1,6 @@
 /** The claim of one large attempt: sends its keys to all members, and renews its lease until the attempt is decided. */
 import { viewOf, writeU64 } from '../../base/bytes.js';
+import { assert } from '../../base/errors.js';
 import type { Timer } from '../../ports/clock.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import { keyNumber } from '../../ring/key-ref.js';
@@ -30,6 +31,7 @@ export class Claimant {
 
   /** Resolves when the members that answer hold back other writes to these keys. Never rejects. */
   add(keys: readonly Uint8Array[]): Promise<unknown> {
+    assert(!this.#hasEnded, 'a decided attempt claims no keys');
     const part = new Uint8Array(keys.length * KEY_NUMBER_BYTES);
     const view = viewOf(part);
     for (const [i, key] of keys.entries()) {

@@ -1,4 +1,6 @@
 /** The rounds of a large transaction's attempt. `src/docs/large-transactions.md` explains each rule. */
+
+import { assert } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Holder } from '../protocol/steps.js';
 import { WATCH_CHANGED } from '../running/run-end.js';
@@ -81,6 +83,10 @@ export class LargeAttempt extends Attempt {
   async #acquireFor(series: LargeSeries | undefined): Promise<void> {
     const { locks } = this;
     const participant = this.batch.first;
+    assert(
+      !this.batch.isShared && !participant.job.isForwarded,
+      'a large attempt serves one job of this node',
+    );
     if (participant.job.room === 'unneeded') {
       await locks.acquire();
       if (series === undefined || series.isVoid || locks.hasChanged || participant.hasLeft) return;

@@ -3,7 +3,7 @@
  * so the attempt waits for a held key, and locks a key again that fails validation.
  */
 import { equalBytes, latin1Bytes } from '../../base/bytes.js';
-import { asKvError, definite, type KvError } from '../../base/errors.js';
+import { asKvError, assert, definite, type KvError } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
@@ -122,6 +122,7 @@ export class LargeLocks extends Locks {
     for await (const slice of slicesOf(this.states, this.#parts.clock))
       for (const [name, state] of slice) {
         if (!hasExpired(state, nowMs)) continue;
+        assert(this.#touched.has(name), 'a key that expires is locked');
         this.states.set(name, EXPIRED);
         this.expired.set(name, EXPIRED);
         this.hasChanged = true;
@@ -130,9 +131,12 @@ export class LargeLocks extends Locks {
 
   /** After a failure, call {@link acquire}, and validate all keys again. @throws KvError */
   override async validate(): Promise<boolean> {
+    assert(this.#invalid.size === 0, 'a key that has failed validation is locked before the next one');
+    assert(this.predicted.size === 0, 'every prediction is checked before validation');
     const { steps } = this;
     await this.#forEach(this.states.keys(), async (name) => {
       const [key, first, options] = [latin1Bytes(name), this.#observationOf(name), this.#readOn(name)];
+      assert(first !== undefined || this.#touched.has(name), 'a key is observed or locked');
       const isValid = first
         ? steps.isUnchanged(key, first, options)
         : steps.isLocked(key, this.owner.id, options, true);
@@ -190,6 +194,10 @@ export class LargeLocks extends Locks {
 
   async #claim(): Promise<void> {
     const { keys, deadline } = this.#job;
+    assert(
+      this.#participant.hasLeft || this.#claimedCount <= keys.size,
+      'a job drops no key during its attempt',
+    );
     if (this.#claimedCount === keys.size) return;
     let position = 0;
     for await (const slice of slicesOf(keys.keys(), this.#parts.clock)) {

@@ -1,5 +1,6 @@
 /** One run of a large transaction: on the states that its attempt has acquired, and on predictions for all other keys. */
 import { latin1Bytes } from '../../base/bytes.js';
+import { assert } from '../../base/errors.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
@@ -72,7 +73,9 @@ export class LargeSeries extends Series {
     };
   }
 
-  protected override add(_participant: Participant, run: Run | LacksKeys): void {
+  protected override add({ job }: Participant, run: Run | LacksKeys): void {
+    assert(this.#run === undefined, 'a large series has one run');
+    assert(run.kind !== 'finished' || !job.isReadOnly || run.writes.size === 0, 'a reader writes nothing');
     this.#run = run;
   }
 

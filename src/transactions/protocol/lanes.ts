@@ -4,6 +4,7 @@
  * path, and takes the Begin out of the client's wait.
  */
 import { copyBytes, latin1, setU32At, u32At, viewOf, writeU64 } from '../../base/bytes.js';
+import { assert } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
@@ -50,6 +51,7 @@ export class Lanes {
   /** An id that no attempt has used, and whose Begin was acknowledged. @throws KvError */
   async take(options: StepOptions): Promise<TransactionId> {
     const id = this.#spare.pop()?.id ?? (await this.begin(this.#newLane(), options));
+    assert(this.isReserved(id), 'an id serves one attempt');
     this.#reserved.delete(latin1(id));
     return id;
   }
@@ -59,6 +61,7 @@ export class Lanes {
    * @param hasPages such a lane is not reused, because further uploads would keep its pages from being freed.
    */
   free(last: TransactionId, hasPages = false): void {
+    assert(!this.isReserved(last), 'only a taken lane is freed');
     if (hasPages || this.#isClosed || u32At(last, LANE_BYTES) === SEQUENCE_MAX) return this.#delete(last);
     const id = copyBytes(last);
     setU32At(id, LANE_BYTES, u32At(last, LANE_BYTES) + 1);
@@ -71,6 +74,7 @@ export class Lanes {
 
   /** @throws KvError */
   async begin(id: TransactionId, options: StepOptions): Promise<TransactionId> {
+    assert(!this.isReserved(id), 'a Begin is never repeated');
     this.#reserved.add(latin1(id));
     try {
       await this.#options.steps.begin(id, options);

@@ -2,7 +2,7 @@
  * One attempt to commit a batch of transactions under one id, whose record is pending: lock, run, validate, commit, clean
  * up. `src/docs/transactions.md` explains each rule.
  */
-import { asKvError, definite, indefinite, type KvError } from '../../base/errors.js';
+import { asKvError, assert, definite, indefinite, type KvError } from '../../base/errors.js';
 import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Holder, Steps } from '../protocol/steps.js';
 import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
@@ -52,6 +52,7 @@ export class Attempt {
 
   /** Runs all steps up to the commit. Never throws. Call {@link cleanUp} and {@link announce} afterwards. */
   async decide(): Promise<Decision> {
+    assert(this.round === 0, 'an attempt is decided once');
     let series: Series | undefined;
     try {
       const { speculator } = this.#parts;
@@ -66,6 +67,11 @@ export class Attempt {
       this.#speculation?.end();
     }
     if (series === undefined) return CONFLICT;
+    assert(series.isIntact, 'no run of a committed series is void, or has lost its participant');
+    assert(
+      this.batch.participants().every((each) => series.runs.has(each)),
+      'every remaining participant has a run',
+    );
     if (series.writes.size === 0) return { kind: 'committed', series };
     const decision = await this.commit(series);
     if (decision.kind === 'committed') this.#committed = series.writes;
@@ -87,7 +93,11 @@ export class Attempt {
       const series = await this.runSeries();
       if (batch.participants().length === 0) return undefined;
       const isCovered = !series.lacksLocks && locks.mayWrite(series.writes);
-      if (series.isIntact && isCovered && (await this.confirm(series))) return series;
+      if (series.isIntact && isCovered) {
+        for (const name of series.writes.keys())
+          assert(locks.states.has(name), 'validation covers every written key');
+        if (await this.confirm(series)) return series;
+      }
       this.#runClock.keep();
       locks.endExemptions();
       for (const participant of batch.participants()) {
@@ -117,8 +127,9 @@ export class Attempt {
     const { locks } = this;
     for (const [participant, { writes }] of series.runs) {
       participant.bind();
-      // Such a transaction is alone.
-      if (participant.job.room === 'unneeded') this.steps.registers.requireRoom(locks.states, writes);
+      if (participant.job.room !== 'unneeded') continue;
+      assert(!this.batch.isShared, 'a job that locks on full replicas is alone');
+      this.steps.registers.requireRoom(locks.states, writes);
     }
     const [isValid] = await Promise.all([locks.validate(), this.offer(series)]);
     return isValid && series.isIntact;
@@ -130,6 +141,7 @@ export class Attempt {
     for (const [participant, run] of runs) {
       const { sender } = participant.job;
       if (sender === undefined || run.kind !== 'finished' || run.writes.size === 0) continue;
+      assert(this.round > 0, 'an offer names a round that a record can store');
       this.#hasOffered = true;
       offers.push(
         sender.offer(this.owner.id, this.round, run.outcome()).then((isAccepted) => {

@@ -1,4 +1,6 @@
 /** The transactions that share one attempt, and those that wait for its end. */
+
+import { assert } from '../../base/errors.js';
 import type { Deadline } from '../deadline.js';
 import type { Job } from '../job.js';
 import { isPresent, type Participant } from './participant.js';
@@ -48,6 +50,10 @@ export class Batch {
 
   add(participant: Participant): void {
     const { keys, deadline, sender } = participant.job;
+    assert(
+      this.#participants.length === 0 || this.hasRoomFor(participant.job),
+      'a batch takes only jobs that fit and may share',
+    );
     this.#participants.push(participant);
     this.sources.add(sender?.name);
     if (deadline.atMs > this.deadline.atMs) this.deadline = deadline;

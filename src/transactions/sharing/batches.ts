@@ -2,6 +2,8 @@
  * Groups the transactions that wait on this node. Those that arrive in one event-loop turn and meet no obstacle form one
  * batch. One that needs a key of a running batch follows it, and is grouped again when that batch ends.
  */
+
+import { assert } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import { DEFERRED } from '../running/run-end.js';
 import { Batch } from './batch.js';
@@ -36,6 +38,7 @@ export class Batches {
   }
 
   add(participant: Participant): void {
+    assert(!participant.hasLeft, 'a participant that has its result enters no batch');
     const { job } = participant;
     if (job.attemptKind === 'large') return void this.#options.run(new Batch(participant));
     let running: Batch | undefined;
@@ -64,6 +67,7 @@ export class Batches {
   }
 
   #join(batch: Batch, participant: Participant): void {
+    assert(!batch.hasStarted, 'a batch gains no keys after it has asked for its turn');
     batch.add(participant);
     this.#index(batch, participant);
   }
@@ -73,9 +77,11 @@ export class Batches {
   }
 
   async #run(batch: Batch): Promise<void> {
+    assert(!batch.hasStarted, 'a batch makes one attempt');
     batch.hasStarted = true;
     if (this.#common === batch) this.#common = undefined;
     await this.#options.run(batch);
+    assert(batch.participants().length === 0, 'every participant has its result when its batch ends');
     for (const name of batch.keys.keys()) if (this.#byKey.get(name) === batch) this.#byKey.delete(name);
     // The oldest goes first, so one that was deferred cannot starve.
     for (const follower of batch.followers.filter(isPresent).sort((a, b) => a.job.number - b.job.number)) {

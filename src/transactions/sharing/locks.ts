@@ -4,7 +4,7 @@
  */
 
 import { latin1Bytes } from '../../base/bytes.js';
-import { asKvError } from '../../base/errors.js';
+import { asKvError, assert } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
@@ -64,6 +64,7 @@ export class Locks {
   /** The participants that need a lost key, and so get no further locks. */
   readonly #stopped = new Set<Participant>();
   #bytes = 0;
+  #isReleased = false;
 
   constructor(batch: Batch, owner: Holder, parts: LockParts) {
     this.batch = batch;
@@ -107,6 +108,7 @@ export class Locks {
     this.skipped.clear();
     this.expectedWrites = this.mayBeAbsent = undefined;
     for (const [name, { state, payer }] of this.#observed) {
+      assert(!this.#touched.has(name), 'an observed key holds no intent of this attempt');
       const bytes = heldBytesOf(state.value);
       payer.lockedBytes -= bytes;
       this.#bytes -= bytes;
@@ -136,6 +138,7 @@ export class Locks {
     await this.#forEach(names, async (name) => {
       const options = this.batch.deadline.step();
       const first = this.#observed.get(name);
+      assert((first === undefined) === this.#touched.has(name), 'a key is either observed or locked');
       if (first !== undefined) {
         if (!(await this.steps.isUnchanged(latin1Bytes(name), first, options))) this.#forget(name);
       } else if (!(await this.steps.isLocked(this.#touched.get(name)!, this.owner.id, options, true)))
@@ -147,6 +150,8 @@ export class Locks {
 
   /** @returns whether every release was acknowledged. */
   async release(writes: Writes): Promise<boolean> {
+    assert(!this.#isReleased, 'an attempt releases its keys once');
+    this.#isReleased = true;
     const release = (name: string) =>
       this.steps.release(this.#touched.get(name) ?? latin1Bytes(name), this.owner.id, writes);
     const { errors } = await this.#inWindow([...this.#touched.keys()], release);
@@ -210,6 +215,8 @@ export class Locks {
   async #lock(name: string, key: Uint8Array, payer: Participant): Promise<void> {
     // The attempt may have ended during a straggler's read.
     if (this.#lost.has(name)) return;
+    assert(!this.#isReleased, 'no lock follows the releases');
+    assert(!this.#touched.has(name), 'a small attempt never repeats a lock that may have taken effect');
     const { large } = this.#parts.contention.claims;
     if (!large.isEmpty && large.endOf(this.steps.registers.keyRef(key)) !== undefined)
       return this.#lose(name, CONFLICT);
@@ -225,6 +232,7 @@ export class Locks {
   #keep(name: string, previous: FoundKey, payer: Participant): void {
     // A straggler's lock comes after the serialization point.
     if (this.#lost.has(name)) return;
+    assert(!this.states.has(name), 'a key keeps the state that the runs have seen');
     const bytes = heldBytesOf(previous.value);
     const limit = mayExceed(payer.job, 'heldBytesMax') ? 'heldBytesMax' : 'copiedBytesMax';
     if (this.#bytes + bytes > payer.job.limits[limit]) {

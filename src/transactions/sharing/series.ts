@@ -1,6 +1,6 @@
 /** Runs an attempt's participants one after another on its locked states. Each sees the writes of those before it. */
 import { latin1Bytes } from '../../base/bytes.js';
-import { asKvError } from '../../base/errors.js';
+import { asKvError, assert } from '../../base/errors.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import type { Job } from '../job.js';
@@ -120,6 +120,7 @@ export class Series {
 
   #run(participant: Participant): WaitingStep | undefined {
     const { job } = participant;
+    assert(!this.runs.has(participant), 'a participant counts once in a series');
     if (this.hasWatchChanged(job)) this.runs.set(participant, WATCH_CHANGED);
     else if (this.lacksVersions(job)) participant.leave(DEFERRED);
     else return this.#advance(participant, job.runner.runAt(this.#inputOf(participant)));

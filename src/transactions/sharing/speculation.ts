@@ -3,6 +3,7 @@
  * locks then find the same states.
  */
 import { latin1Bytes } from '../../base/bytes.js';
+import { assert } from '../../base/errors.js';
 import { RecencyMap } from '../../base/recency-map.js';
 import { isCollection, recordBytesOf } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
@@ -144,6 +145,7 @@ export class SpeculativeSeries extends Series {
   end(): void {
     const { batch, states } = this.locks;
     this.#speculator.bytesLeft += this.#predictedBytes;
+    assert(this.#speculator.bytesLeft <= BYTES_MAX, 'a series returns its memory once');
     if (!this.#areLocked(this.#predicted)) for (const job of this.#jobs) job.onMisprediction();
     if (this.#predicted.size > 0 || batch.participants().some(({ job }) => job.hasUndeclaredKeys))
       this.#speculator.local.learn(states);
@@ -156,6 +158,7 @@ export class SpeculativeSeries extends Series {
 
   /** @param mayGuess asked if this node knows nothing of the key. */
   #predict(name: string, key: Uint8Array, mayGuess = () => true): FoundKey | undefined {
+    assert(!this.#predicted.has(name), 'all runs of a series see the same prediction');
     const found = this.#speculator.local.peek(key, this.#mayBlock);
     const bytes = entryBytesOf(name, found?.value);
     if (found === undefined || bytes > this.#speculator.bytesLeft || (found === UNKNOWN && !mayGuess())) {
