@@ -15,7 +15,7 @@ import type { TransactionLimits } from './limits.js';
 import type { ListingQuery } from './listings/listing.js';
 import { type JobStep, type LastStep, mustLockSingleKey, nextRun, RUN, type StartOver } from './next-run.js';
 import { heldBytesOf } from './pages/sizes.js';
-import { type Finished, OVERTAKES_WAITERS, type RunEnd, WATCH_CHANGED } from './running/run-end.js';
+import { type Finished, OVERTAKES_WAITERS, type RunEnd, WATCH_CHANGED } from './run-end.js';
 import type { SettledUpdates } from './settled-updates.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
 import type { Writer } from './writer.js';

@@ -14,7 +14,7 @@ import type { AttemptKind, JobChange, JobState, Room } from './job-state.js';
 import type { SizeLimits, TransactionLimits } from './limits.js';
 import type { Lister } from './listings/listing.js';
 import type { InputSize, Program, Sender, TransactionRequest } from './request.js';
-import { isRun, type RunEnd } from './running/run-end.js';
+import { isRun, type RunEnd } from './run-end.js';
 import { Runner, type RunnerParts } from './running/runner.js';
 import type { ViewAccess, ViewStates } from './view.js';
 import { type Waiters, Yielding } from './yielding.js';

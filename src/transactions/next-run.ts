@@ -1,7 +1,7 @@
 /**
  * Decides what a transaction does next. A *job* is one transaction, a *run* is one call of its function, and an *attempt* locks keys,
  * runs one or more jobs, and commits. {@link nextRun} maps the job's state, its place and the reason why it has stopped
- * (`running/run-end.ts`) to a step. It is pure; the file that owns the place takes the step.
+ * (`run-end.ts`) to a step. It is pure; the file that owns the place takes the step.
  *
  *     place                      the job holds                    owner
  *     at start                   nothing                          job-loop.ts
@@ -35,7 +35,7 @@ import {
   type RunEnd,
   type Setback,
   type Unknown,
-} from './running/run-end.js';
+} from './run-end.js';
 
 /** Runs the function at once: on the states that the job holds, or else on new ones. */
 export const RUN = { kind: 'run' } as const;

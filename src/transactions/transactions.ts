@@ -45,7 +45,7 @@ import { RememberedStates } from './protocol/remembered-states.js';
 import { Steps } from './protocol/steps.js';
 import type { TransactionOutcome, TransactionRequest } from './request.js';
 import { Resolver } from './resolver.js';
-import type { Finished } from './running/run-end.js';
+import type { Finished } from './run-end.js';
 import { SettledUpdates } from './settled-updates.js';
 import { Speculator } from './sharing/speculation.js';
 import { Snapshot, type SnapshotParts } from './snapshot.js';

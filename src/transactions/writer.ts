@@ -10,7 +10,7 @@ import type { Job } from './job.js';
 import { LargeAttempt, type LargeAttemptParts } from './large/large-attempt.js';
 import { type JobStep, nextRun } from './next-run.js';
 import type { Resolver } from './resolver.js';
-import { type Blocker, type Interrupted, overLimit, type Run, WATCH_CHANGED } from './running/run-end.js';
+import { type Blocker, type Interrupted, overLimit, type Run, WATCH_CHANGED } from './run-end.js';
 import { Attempt } from './sharing/attempt.js';
 import { BatchRunner, type BatchRunnerParts } from './sharing/batch-runner.js';
 import { Batches } from './sharing/batches.js';

@@ -24,7 +24,7 @@ import {
   overLimit,
   READY,
   WATCH_CHANGED,
-} from '../../src/transactions/running/run-end.js';
+} from '../../src/transactions/run-end.js';
 
 const limitsOf = (most: number) => ({
   keysMax: most,

@@ -17,7 +17,7 @@ import type { Job } from '../job.js';
 import { PROGRAM_BYTES_MAX } from '../program.js';
 import type { Steps } from '../protocol/steps.js';
 import type { Program } from '../request.js';
-import { NOTHING_WRITTEN, type Run, WATCH_CHANGED } from '../running/run-end.js';
+import { NOTHING_WRITTEN, type Run, WATCH_CHANGED } from '../run-end.js';
 import type { Inquiries, SentRequest } from './inquiries.js';
 import { FORWARD, OFFER } from './rpcs.js';
 

@@ -3,7 +3,7 @@
 import { assert } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Holder } from '../protocol/steps.js';
-import { WATCH_CHANGED } from '../running/run-end.js';
+import { WATCH_CHANGED } from '../run-end.js';
 import { Attempt, type AttemptParts, type Decision } from '../sharing/attempt.js';
 import type { Batch } from '../sharing/batch.js';
 import { Claimant } from './claimant.js';

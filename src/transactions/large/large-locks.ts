@@ -15,7 +15,7 @@ import { heldBytesOf } from '../pages/sizes.js';
 import type { Holder, Observation } from '../protocol/steps.js';
 import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
 import type { Resolver } from '../resolver.js';
-import { CONFLICT } from '../running/run-end.js';
+import { CONFLICT } from '../run-end.js';
 import type { Batch } from '../sharing/batch.js';
 import { type LockParts, Locks } from '../sharing/locks.js';
 import type { Participant } from '../sharing/participant.js';

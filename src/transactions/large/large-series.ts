@@ -7,7 +7,7 @@ import { EXPIRED, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
 import { type LocalStates, UNKNOWN } from '../local-states.js';
 import { heldBytesOf } from '../pages/sizes.js';
-import { type LacksKeys, overLimit, type Run } from '../running/run-end.js';
+import { type LacksKeys, overLimit, type Run } from '../run-end.js';
 import type { Participant } from '../sharing/participant.js';
 import { bytesOf, Series } from '../sharing/series.js';
 import { BLOCKING_READS_MAX, mayPredict } from '../sharing/speculation.js';

@@ -18,10 +18,10 @@ import type { LongJob, LongQueue } from '../long/queue.js';
 import { entryBytesOf } from '../pages/sizes.js';
 import type { Registers } from '../protocol/registers.js';
 import type { WorkerProgram } from '../request.js';
+import { failedRun, type LacksKeys, lacksListings, NOTHING_WRITTEN, type Run } from '../run-end.js';
 import { copyOf } from '../snapshot.js';
 import type { ViewStates } from '../view.js';
 import type { RunInput, RunOwner } from './run.js';
-import { failedRun, type LacksKeys, lacksListings, NOTHING_WRITTEN, type Run } from './run-end.js';
 
 export interface LongRunParts {
   readonly queue: LongQueue;

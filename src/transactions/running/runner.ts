@@ -13,10 +13,6 @@ import { RunPages } from '../pages/run-pages.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { TransactionRequest } from '../request.js';
 import { RunClock } from '../run-clock.js';
-import { TransactionView, type ViewAccess } from '../view.js';
-import { WaitedWrites } from '../yielding.js';
-import { type LongRunParts, LongRuns } from './long-runs.js';
-import type { RunInput, RunOwner } from './run.js';
 import {
   failedRun,
   LACKS_PAGES,
@@ -26,7 +22,11 @@ import {
   READY,
   type Run,
   type RunEnd,
-} from './run-end.js';
+} from '../run-end.js';
+import { TransactionView, type ViewAccess } from '../view.js';
+import { WaitedWrites } from '../yielding.js';
+import { type LongRunParts, LongRuns } from './long-runs.js';
+import type { RunInput, RunOwner } from './run.js';
 
 /** Enough for one path in a large tree. */
 const PREFETCH_LOADS_MAX = 4;

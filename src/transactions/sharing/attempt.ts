@@ -7,7 +7,7 @@ import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Holder, Steps } from '../protocol/steps.js';
 import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
 import { RunClock } from '../run-clock.js';
-import { ALONE, CONFLICT, type Setback, type Unknown, WATCH_CHANGED } from '../running/run-end.js';
+import { ALONE, CONFLICT, type Setback, type Unknown, WATCH_CHANGED } from '../run-end.js';
 import type { Batch } from './batch.js';
 import { type LockParts, Locks } from './locks.js';
 import { Series } from './series.js';

@@ -5,7 +5,7 @@
 
 import { assert } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
-import { DEFERRED } from '../running/run-end.js';
+import { DEFERRED } from '../run-end.js';
 import { Batch } from './batch.js';
 import { isPresent, type Participant } from './participant.js';
 

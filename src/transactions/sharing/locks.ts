@@ -18,7 +18,7 @@ import { LimitError } from '../limits.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { Holder, Observation, Steps } from '../protocol/steps.js';
 import type { Writes } from '../protocol/transaction-record.js';
-import { ALONE, type Blocker, CONFLICT, DEFERRED, type Setback } from '../running/run-end.js';
+import { ALONE, type Blocker, CONFLICT, DEFERRED, type Setback } from '../run-end.js';
 import { ValueWindow } from '../value-window.js';
 import type { Batch } from './batch.js';
 import type { Participant } from './participant.js';

@@ -2,7 +2,7 @@
 
 import type { Precedence } from '../contention/precedence.js';
 import type { Job } from '../job.js';
-import type { Run, Setback, Unknown } from '../running/run-end.js';
+import type { Run, Setback, Unknown } from '../run-end.js';
 
 export type AttemptResult<R> = { readonly kind: 'done'; readonly run: Run<R> } | Setback | Unknown;
 

@@ -6,7 +6,6 @@ import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import type { Job } from '../job.js';
 import { nextRun, type WaitingStep } from '../next-run.js';
 import { heldBytesOf } from '../pages/sizes.js';
-import type { RunInput } from '../running/run.js';
 import {
   ALONE,
   DEFERRED,
@@ -17,7 +16,8 @@ import {
   type Run,
   type RunEnd,
   WATCH_CHANGED,
-} from '../running/run-end.js';
+} from '../run-end.js';
+import type { RunInput } from '../running/run.js';
 import type { ViewStates, ViewWrites } from '../view.js';
 import type { Locks } from './locks.js';
 import { isPresent, type Participant } from './participant.js';

@@ -2,7 +2,7 @@
 import { latin1 } from '../../../src/base/bytes.js';
 import { Forwarder } from '../../../src/transactions/forwarding/forwarder.js';
 import { type Holder, Steps } from '../../../src/transactions/protocol/steps.js';
-import { CONFLICT } from '../../../src/transactions/running/run-end.js';
+import { CONFLICT } from '../../../src/transactions/run-end.js';
 import { Attempt } from '../../../src/transactions/sharing/attempt.js';
 import { Locks } from '../../../src/transactions/sharing/locks.js';
 import { Series } from '../../../src/transactions/sharing/series.js';
