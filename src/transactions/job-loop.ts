@@ -15,7 +15,7 @@ import type { TransactionLimits } from './limits.js';
 import type { ListingQuery } from './listings/listing.js';
 import { type JobStep, type LastStep, mustLockSingleKey, nextRun, RUN, type StartOver } from './next-run.js';
 import { heldBytesOf } from './pages/sizes.js';
-import { type Finished, OVERTAKES_WAITERS, type RunEnd, WATCH_CHANGED } from './run-end.js';
+import { OVERTAKES_WAITERS, type RunEnd, WATCH_CHANGED } from './run-end.js';
 import type { SettledUpdates } from './settled-updates.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
 import type { Writer } from './writer.js';
@@ -37,14 +37,14 @@ export class JobLoop {
     this.#parts = parts;
   }
 
-  /** @returns the run that counts. @throws KvError */
-  async run<R>(job: Job<R>): Promise<Finished<R>> {
-    let step = nextRun(job, 'at start', { kind: 'arrived' });
-    if (step.kind === 'run') step = await this.#repeat(job);
-    if (step.kind === 'become large') step = await this.#parts.admission.run(job, () => this.#repeat(job));
-    if (step.kind === 'fail') throw step.error;
-    assert(step.kind === 'reply', 'a large job replies or fails');
-    return step.run as Finished<R>;
+  /** Runs a new job until it ends, or must become large. */
+  async runSmall(job: Job<unknown>): Promise<LastStep> {
+    return await this.#repeat(job);
+  }
+
+  /** Waits for the job's admission, and runs it until it ends. @throws KvError if it is not admitted. */
+  runLarge(job: Job<unknown>): Promise<LastStep> {
+    return this.#parts.admission.run(job, () => this.#repeat(job));
   }
 
   get #isEnabled(): boolean {

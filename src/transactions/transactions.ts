@@ -4,7 +4,7 @@
  */
 
 import { newCounters, TRANSACTION_COUNTERS } from '../base/counters.js';
-import { KEY_HELD, KvError } from '../base/errors.js';
+import { assert, KEY_HELD, KvError } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Origin } from '../base/origin.js';
 import type { FoundKey } from '../ops/key-view.js';
@@ -37,6 +37,7 @@ import type { LargeLockParts } from './large/large-locks.js';
 import type { TransactionLimits } from './limits.js';
 import { type LocalRecords, LocalStates } from './local-states.js';
 import { LongQueue } from './long/queue.js';
+import { nextRun } from './next-run.js';
 import type { ProgramHost } from './program.js';
 import { Lanes } from './protocol/lanes.js';
 import { RecordTrees } from './protocol/record-trees.js';
@@ -179,7 +180,12 @@ export class Transactions {
       job.yieldTo(this.waiters);
     let run: Finished<R>;
     try {
-      run = await this.#loop.run(job);
+      let step = nextRun(job, 'at start', { kind: 'arrived' });
+      if (step.kind === 'run') step = await this.#loop.runSmall(job);
+      if (step.kind === 'become large') step = await this.#loop.runLarge(job);
+      if (step.kind === 'fail') throw step.error;
+      assert(step.kind === 'reply', 'a large job replies or fails');
+      run = step.run as Finished<R>;
     } catch (error) {
       if (error instanceof KvError && caller.memory?.mayRetry(error) !== true)
         meter.onAtomic(origin, startMs, error);

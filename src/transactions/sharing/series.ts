@@ -64,12 +64,10 @@ export class Series {
       const { job } = participant;
       const { loads } = job.runner.pages;
       let step = this.#advance(participant, READY);
-      while (step !== undefined) {
-        const end = await this.#wait(participant, step).catch(
-          (error) => void participant.leave({ kind: 'failed', error: asKvError(error) }),
-        );
-        step = end && this.#advance(participant, end);
-      }
+      while (step !== undefined)
+        step = await this.#wait(participant, step)
+          .then((end) => this.#advance(participant, end))
+          .catch((error) => void participant.leave({ kind: 'failed', error: asKvError(error) }));
       job.runner.pages.release();
       if (job.runner.pages.loads > loads && ++coldRuns === PREFETCH_AFTER)
         await this.#prefetch(participants.slice(i + 1));
