@@ -107,7 +107,8 @@ export class Job<R> implements JobState {
     this.#staysSmall =
       this.isForwarded || request.staysSmall === true || this.featureLevel < LARGE_TRANSACTIONS_LEVEL;
     const scripts = this.hasProgram ? (this.inputSize.scripts ?? 0) : 0;
-    this.#runsOnWorker = request.isLong === true || scripts * SCRIPT_STEPS > parts.work.limits.loopSteps;
+    this.#runsOnWorker =
+      request.startsOnWorker === true || scripts * SCRIPT_STEPS > parts.work.limits.loopSteps;
     this.watched = request.watched ?? NOTHING_WATCHED;
     this.isReadOnly = request.isReadOnly === true;
     this.returnsVersions = request.returnsVersions === true;

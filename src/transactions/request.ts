@@ -32,7 +32,7 @@ export interface TransactionRequest<R> {
    */
   readonly isSplittableDelete?: boolean | undefined;
   /** It has proved long as an atomic operation, so it starts on the worker. It needs a program. */
-  readonly isLong?: boolean | undefined;
+  readonly startsOnWorker?: boolean | undefined;
   /** For a request that can be very long. */
   readonly inputSize?: InputSize | undefined;
   /** Lets the transaction be forwarded while nodes contend for its keys, and lets a long run leave the event loop. */

@@ -74,7 +74,7 @@ export async function executeAsTransaction(
     const outcome = await store.transact({
       keys: [key],
       program: programOf(store, OPERATION_PROGRAM, () => ({ key, operation })),
-      isLong,
+      startsOnWorker: isLong,
       timeoutMs,
       run: (view) => view.execute(key, operation),
     });

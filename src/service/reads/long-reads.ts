@@ -107,7 +107,7 @@ export class LongReads {
     const job = {
       user: '',
       isScript: false,
-      owner: { deadline, isLarge: false, memory },
+      owner: { deadline, memory },
       stoppedBy: undefined,
     };
     // The library extends its default timeout meanwhile.
