@@ -23,8 +23,8 @@ const MESSAGES = {
 type ScriptLimit = keyof typeof MESSAGES;
 
 /** Ends a run. It is a JavaScript exception and no Lua error, so no `pcall` or coroutine can catch it. */
-export class LimitError extends Error {
-  override readonly name = 'LimitError';
+export class ScriptLimitError extends Error {
+  override readonly name = 'ScriptLimitError';
   readonly limit: ScriptLimit;
 
   constructor(limit: ScriptLimit, cause?: unknown) {

@@ -12,7 +12,7 @@ import type { HostFunction, RunState } from './libraries/library.js';
 import { CallFailure } from './libraries/redis.js';
 import { pushCallback } from './libraries/registration.js';
 import { cString, errorReply, lineAt, popReply, pushArray } from './libraries/replies.js';
-import { LimitError } from './limits.js';
+import { ScriptLimitError } from './limits.js';
 import { Sandbox } from './sandbox.js';
 import {
   type CompileBudget,
@@ -106,7 +106,7 @@ export class ScriptRunner {
   }
 
   /** Rethrows an exception that is no limit. */
-  #limitOf(error: unknown): LimitError {
+  #limitOf(error: unknown): ScriptLimitError {
     const limit = this.#machine.limitOf(error);
     if (limit === undefined) throw error;
     return limit;
@@ -172,7 +172,7 @@ function bytesOf({ staticData, heap }: Image): number {
 }
 
 function unavailable(): never {
-  throw new LimitError('crash', 'a library has reached the full redis table while it was loading');
+  throw new ScriptLimitError('crash', 'a library has reached the full redis table while it was loading');
 }
 
 function runTopLevel(lua: LuaStack, code: Uint8Array): void {
@@ -187,8 +187,8 @@ function runTopLevel(lua: LuaStack, code: Uint8Array): void {
 /** Leaves the function's result, or that of {@link describeError}. @returns whether the function has returned. */
 function callProtected(lua: LuaStack, argumentCount: number): boolean {
   const status = lua.api.lua_pcall(lua.state, argumentCount, 1, ERROR_HANDLER);
-  if (status === STATUS.outOfMemory) throw new LimitError('memory');
-  if (status === STATUS.errorInHandler) throw new LimitError('stack');
+  if (status === STATUS.outOfMemory) throw new ScriptLimitError('memory');
+  if (status === STATUS.errorInHandler) throw new ScriptLimitError('stack');
   return status === STATUS.ok;
 }
 

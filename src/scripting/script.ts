@@ -60,7 +60,7 @@ export type ScriptValue =
   | { readonly type: 'map' | 'set'; readonly items: readonly ScriptValue[] };
 
 export interface StepMeter {
-  /** Counts work towards the run's limit. @throws LimitError */
+  /** Counts work towards the run's limit. @throws ScriptLimitError */
   charge(steps: number): void;
   /** Raises the run's limit to this many steps. */
   allow(stepsMax: number): void;
@@ -84,7 +84,7 @@ export interface RunRequest {
    * Executes a command for `redis.call` or `redis.pcall`, and returns the reply that a client of `protocol` would get: a failed
    * command returns an `error` value. `args` is not empty, and valid only during the call. The engine copies the reply at once.
    * An exception ends the script, whatever `pcall` surrounds the call, and `run` rethrows it, except that a
-   * `LimitError` gives the outcome `stopped`. It must not use the engine.
+   * `ScriptLimitError` gives the outcome `stopped`. It must not use the engine.
    */
   call(args: RequestArguments, protocol: 2 | 3, meter: StepMeter): ScriptValue;
 }

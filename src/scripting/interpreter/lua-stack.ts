@@ -4,7 +4,7 @@
  */
 import { copyOfRange, copyRange } from '../../base/bytes.js';
 import type { ByteSink } from '../../wire/resp/reply-writer.js';
-import { LimitError } from '../limits.js';
+import { ScriptLimitError } from '../limits.js';
 import { type CApi, DEBUG_RECORD, TYPE } from './c-api.js';
 import type { Machine } from './machine.js';
 
@@ -50,12 +50,12 @@ export class LuaStack {
     this.api.lua_settop(this.state, -count - 1);
   }
 
-  /** Makes room for more values. @throws LimitError */
+  /** Makes room for more values. @throws ScriptLimitError */
   reserve(count: number): void {
-    if (this.api.lua_checkstack(this.state, count) === 0) throw new LimitError('stack');
+    if (this.api.lua_checkstack(this.state, count) === 0) throw new ScriptLimitError('stack');
   }
 
-  /** Prepares to read or build a table that is nested `depth` deep. @throws LimitError */
+  /** Prepares to read or build a table that is nested `depth` deep. @throws ScriptLimitError */
   descend(depth: number): void {
     if (depth > FREE_DEPTH_MAX) this.machine.charge(DEEP_LEVEL_STEPS);
     this.reserve(LEVEL_SLOTS);
@@ -240,7 +240,7 @@ export class LuaStack {
   /** Raises the last value as a Lua error. */
   raiseValue(): never {
     this.api.lua_error(this.state);
-    throw new LimitError('crash', 'lua_error returned');
+    throw new ScriptLimitError('crash', 'lua_error returned');
   }
 
   /** Raises a message, preceded by the position of the calling Lua code. */
@@ -256,7 +256,7 @@ export class LuaStack {
   raiseArgumentError(index: number, problem: string): never {
     this.#write(this.#scratch, `${problem}\0`);
     this.api.luaL_argerror(this.state, index, this.#scratch);
-    throw new LimitError('crash', 'luaL_argerror returned');
+    throw new ScriptLimitError('crash', 'luaL_argerror returned');
   }
 
   /** The function `level` calls up the stack, if there is one. */

@@ -5,7 +5,7 @@
  * if the script was interrupted at an arbitrary instruction.
  */
 import { assert } from '../../base/errors.js';
-import { LimitError, SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from '../limits.js';
+import { SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX, ScriptLimitError } from '../limits.js';
 import { type CApi, cApiOf } from './c-api.js';
 import { addMetering, type MeterExports } from './metering.js';
 import { stringHashInsertions } from './string-hash.js';
@@ -111,14 +111,14 @@ export class Machine {
 
   /**
    * Counts work that the host is about to do for the script.
-   * @throws LimitError
+   * @throws ScriptLimitError
    */
   charge(steps: number): void {
     // An amount that was read from corrupted memory must not refund steps.
     if (steps > 0) this.#unpaidSteps += steps;
     if (this.#unpaidSteps < STEPS_PER_BATCH) return;
     const left = this.#exports.stepsLeft.value - Math.floor(this.#unpaidSteps);
-    if (left < 0) throw new LimitError('steps');
+    if (left < 0) throw new ScriptLimitError('steps');
     this.#exports.stepsLeft.value = left;
     this.#unpaidSteps = 0;
   }
@@ -128,10 +128,10 @@ export class Machine {
     this.charge(bytes / COPIED_BYTES_PER_STEP);
   }
 
-  /** @throws LimitError */
+  /** @throws ScriptLimitError */
   allocate(bytes: number): number {
     const pointer = bytes < SCRIPT_MEMORY_BYTES_MAX ? this.api.malloc(bytes) : 0;
-    if (pointer === 0) throw new LimitError('memory');
+    if (pointer === 0) throw new ScriptLimitError('memory');
     return pointer;
   }
 
@@ -172,13 +172,13 @@ export class Machine {
   }
 
   /** The limit that an exception out of the instance stands for; undefined if the exception is a bug of the host. */
-  limitOf(error: unknown): LimitError | undefined {
-    if (error instanceof LimitError) return error;
+  limitOf(error: unknown): ScriptLimitError | undefined {
+    if (error instanceof ScriptLimitError) return error;
     if (error instanceof RangeError && /call stack/.test(error.message))
-      return new LimitError('stack', error);
+      return new ScriptLimitError('stack', error);
     if (!(error instanceof wasm.RuntimeError)) return undefined;
-    if (this.#exports.callsLeft.value < 0) return new LimitError('stack', error);
-    return new LimitError(this.#exports.stepsLeft.value < 0 ? 'steps' : 'crash', error);
+    if (this.#exports.callsLeft.value < 0) return new ScriptLimitError('stack', error);
+    return new ScriptLimitError(this.#exports.stepsLeft.value < 0 ? 'steps' : 'crash', error);
   }
 
   #shrinkIfUnused(): void {
@@ -211,7 +211,7 @@ export class Machine {
     for (const { module, name } of wasm.Module.imports(this.#module)) {
       imports[module] ??= {};
       imports[module][name] = () => {
-        throw new LimitError('crash', `Lua called ${name}`);
+        throw new ScriptLimitError('crash', `Lua called ${name}`);
       };
     }
     imports.env = {
@@ -249,7 +249,7 @@ export class Machine {
   }
 
   #grow(neededBytes: number): 1 {
-    if (neededBytes > SCRIPT_MEMORY_BYTES_MAX) throw new LimitError('memory');
+    if (neededBytes > SCRIPT_MEMORY_BYTES_MAX) throw new ScriptLimitError('memory');
     // Pages cost nothing until they are written.
     this.#exports.memory.grow((SCRIPT_MEMORY_BYTES_MAX - this.bytes.length) / PAGE_BYTES);
     this.#viewMemory();

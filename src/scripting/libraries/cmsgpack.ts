@@ -4,7 +4,7 @@
  */
 import { TYPE } from '../interpreter/c-api.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
-import { LimitError } from '../limits.js';
+import { ScriptLimitError } from '../limits.js';
 import { Input } from './input.js';
 import type { HostFunction, Library } from './library.js';
 import { Output } from './output.js';
@@ -157,7 +157,7 @@ function pushTable(
   input: Input,
   { isMap, count, depth }: { isMap: boolean; count: number; depth: number },
 ): void {
-  if (depth > UNPACK_DEPTH_MAX) throw new LimitError('stack');
+  if (depth > UNPACK_DEPTH_MAX) throw new ScriptLimitError('stack');
   lua.descend(depth);
   lua.pushTable();
   for (let position = 1; position <= count; position++) {

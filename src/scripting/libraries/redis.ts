@@ -4,7 +4,7 @@ import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { RequestArguments } from '../../wire/resp/request-arguments.js';
 import { TYPE } from '../interpreter/c-api.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
-import { COMMAND_STEPS, LimitError } from '../limits.js';
+import { COMMAND_STEPS, ScriptLimitError } from '../limits.js';
 import type { ScriptValue } from '../script.js';
 import type { HostFunction, Library, RunState } from './library.js';
 import { formatGeneral, formattingSteps } from './numbers.js';
@@ -82,7 +82,7 @@ function callCommand(lua: LuaStack, run: RunState): ScriptValue {
   try {
     return run.request.call(args, run.protocol, lua.machine);
   } catch (cause) {
-    throw cause instanceof LimitError ? cause : new CallFailure(cause);
+    throw cause instanceof ScriptLimitError ? cause : new CallFailure(cause);
   }
 }
 

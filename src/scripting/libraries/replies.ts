@@ -2,7 +2,7 @@
 import { unreachable } from '../../base/errors.js';
 import { TYPE } from '../interpreter/c-api.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
-import { LimitError, REPLY_DEPTH_MAX } from '../limits.js';
+import { REPLY_DEPTH_MAX, ScriptLimitError } from '../limits.js';
 import type { ScriptValue } from '../script.js';
 import { toInt64 } from './numbers.js';
 
@@ -105,7 +105,7 @@ function replyOf(lua: LuaStack, protocol: 2 | 3, depth: number): ScriptValue {
       if (protocol === 3) return lua.boolean(-1);
       return lua.boolean(-1) ? 1 : null;
     case TYPE.table:
-      if (depth === REPLY_DEPTH_MAX) throw new LimitError('replyDepth');
+      if (depth === REPLY_DEPTH_MAX) throw new ScriptLimitError('replyDepth');
       lua.descend(depth);
       lua.machine.charge(TABLE_STEPS);
       return taggedOf(lua, protocol, depth + 1) ?? arrayOf(lua, protocol, depth + 1);

@@ -3,7 +3,7 @@
 import { KvError } from '../../../base/errors.js';
 import { currentMeter, spendOnCopy } from '../../../base/work-meter.js';
 import { waitArgumentOf } from '../../../collections/wait-argument.js';
-import { COMMAND_STEPS, LimitError, SCRIPT_MEMORY_BYTES_MAX } from '../../../scripting/limits.js';
+import { COMMAND_STEPS, SCRIPT_MEMORY_BYTES_MAX, ScriptLimitError } from '../../../scripting/limits.js';
 import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
@@ -99,6 +99,6 @@ export class ScriptCalls {
 
 /** A key that is named many times makes a reply far larger than the values on the view. */
 function beforeValues(bytes: number): void {
-  if (bytes > SCRIPT_MEMORY_BYTES_MAX) throw new LimitError('memory');
+  if (bytes > SCRIPT_MEMORY_BYTES_MAX) throw new ScriptLimitError('memory');
   spendOnCopy(bytes);
 }

@@ -4,7 +4,7 @@ import { fitsAllDatabases } from '../../../base/databases.js';
 import { definite } from '../../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import { encodedBytesMax } from '../../../ops/sequence.js';
-import { LimitError } from '../../../scripting/limits.js';
+import { ScriptLimitError } from '../../../scripting/limits.js';
 import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { ReplyError } from '../errors.js';
@@ -50,11 +50,11 @@ export function scriptRequest(
         value = discovery.onReply(args, calls.run(view, args, protocol, meter));
       } catch (error) {
         // Only a run that ends with a limit reports its steps.
-        throw view.hasExceededLimit ? new LimitError('steps', error) : error;
+        throw view.hasExceededLimit ? new ScriptLimitError('steps', error) : error;
       }
       // Neither run counts, so nobody sees this error.
       if (view.hasExceededLimit || discovery.fruitlessCalls > FRUITLESS_CALLS_MAX)
-        throw new LimitError('steps');
+        throw new ScriptLimitError('steps');
       meter.allow(lua.stepsMax);
       return value;
     };
