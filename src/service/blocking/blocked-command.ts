@@ -16,6 +16,7 @@ import type { CallerAccess } from '../access/caller-access.js';
 import type { Grants } from '../access/grants.js';
 import type { KeyAccess } from '../access/key-access.js';
 import { permissionOfCommand } from '../access/permission.js';
+import { writeBack } from '../execution/write-back.js';
 import type { WaiterGate } from './waiter-gate.js';
 
 export type ReplyFormat = Pick<CommandArgs, 'protocol' | 'replyBytesMax'>;
@@ -157,9 +158,7 @@ export class BlockedCommand {
     if (found === undefined || found === NIL_ARRAY) return supplies;
     const reply = encodeReply(found, settings.protocol, settings.replyBytesMax);
     view.keepResult(reply.length * (undo === undefined ? 1 : 2));
-    const changes = keys.changes();
-    for (const [key, state] of changes) view.write(latin1Bytes(key), state);
-    for (const [key, event] of keys.events(command.name, changes) ?? []) view.notify(latin1Bytes(key), event);
+    writeBack(view, { keys, changes: keys.changes(), commandName: command.name });
     const taken = undo && {
       key: this.#stored(undo.key),
       undo,

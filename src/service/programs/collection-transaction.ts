@@ -12,6 +12,7 @@ import type { TransactionView } from '../../transactions/view.js';
 import * as s from '../../wire/schema.js';
 import { accessByKeyOf, type KeyAccess, READ } from '../access/key-access.js';
 import { type Permission, permissionOfCommand } from '../access/permission.js';
+import { writeBack } from '../execution/write-back.js';
 import { RESP_VERSION } from './encoding.js';
 import { loaderOf, malformedProgram } from './host.js';
 
@@ -101,9 +102,7 @@ export function runInWorkspace(
     const changes = keys.changes();
     view.charge(reply.length);
     view.keepResult(reply.length);
-    for (const [name, state] of changes) view.write(latin1Bytes(name), state);
-    for (const [name, event] of keys.events(command.name, changes) ?? [])
-      view.notify(latin1Bytes(name), event);
+    writeBack(view, { keys, changes, commandName: command.name });
     return reply;
   });
 }
