@@ -13,20 +13,34 @@ import {
   FLAG_NO_DISK,
   FLAG_NO_MEMORY,
   FLAG_NOT_SERVING,
+  FLAG_UNANSWERED,
 } from '../wire/message-type.js';
+import type { Outbox } from '../wire/outbox.js';
+import { writePing } from '../wire/replica-messages.js';
 import type { LinkNode } from './link-context.js';
 
 const REACH_FLAGS = { [NO_REACH]: 0, [MAJORITY_REACH]: FLAG_MAJORITY_REACH, [FULL_REACH]: FLAG_FULL_REACH };
 const CLOCK_FLAGS = { right: FLAG_CLOCK_RIGHT, wrong: FLAG_CLOCK_WRONG, unknown: 0 };
 
-export function heartbeatFlags({ replica, offeredReach, clock }: LinkNode): number {
+/** Writes this node's PING, or its PONG for the PING with that `id`. */
+export function writeHeartbeat(
+  outbox: Outbox,
+  node: LinkNode,
+  { id = 0, isReply = false, isUnanswered = false },
+): void {
+  const flags = heartbeatFlags(node) | (isUnanswered ? FLAG_UNANSWERED : 0);
+  const time = node.hybridClock.current();
+  writePing(outbox, id, time, node.epoch(), node.clock.ownWallMs(), isReply, flags, evictionField(node));
+}
+
+function heartbeatFlags({ replica, offeredReach, clock }: LinkNode): number {
   const { shortage } = replica.space;
   const space = shortage === undefined ? 0 : shortage === 'disk' ? FLAG_NO_DISK : FLAG_NO_MEMORY;
   const serving = replica.isServing ? 0 : FLAG_NOT_SERVING;
   return serving | space | REACH_FLAGS[offeredReach()] | CLOCK_FLAGS[clock.verdict() ?? 'unknown'];
 }
 
-export function evictionField(node: LinkNode): number {
+function evictionField(node: LinkNode): number {
   const field = encodeNotice(node.replica.space.eviction);
   return field !== 0 && node.featureLevel() >= CACHE_PACE_LEVEL ? field : 0;
 }

@@ -56,9 +56,8 @@ import {
   readHashLoField,
   readHaveNodeField,
   readHaveTimeField,
-  writePing,
 } from '../wire/replica-messages.js';
-import { evictionField, heartbeatFlags } from './heartbeat-flags.js';
+import { writeHeartbeat } from './heartbeat-flags.js';
 import type { LinkContext, LinkNode } from './link-context.js';
 import type { PendingRpcs } from './pending-rpcs.js';
 import { type LinkClient, readReply } from './reply-frames.js';
@@ -244,24 +243,13 @@ function onReply(link: FrameLink, context: LinkNode, frame: Frame): void {
 function onPing<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): void {
   if (frame.bodyLength !== PING_BYTES && frame.bodyLength !== PING_BYTES + 1)
     return refuseMalformed(link, frame);
-  const { hybridClock, clock } = context;
-  hybridClock.observe(readClockField(frame));
+  context.hybridClock.observe(readClockField(frame));
   const epoch = readEpochField(frame);
   if (epoch !== context.epoch()) context.onPeerEpoch(link, epoch);
   if (frame.type === PONG) return link.onPong(frame);
   link.onPing(frame);
   if ((frame.flags & FLAG_UNANSWERED) !== 0) return;
-  const flags = heartbeatFlags(context);
-  writePing(
-    link.outbox,
-    frame.id,
-    hybridClock.current(),
-    context.epoch(),
-    clock.ownWallMs(),
-    true,
-    flags,
-    evictionField(context),
-  );
+  writeHeartbeat(link.outbox, context, { id: frame.id, isReply: true });
 }
 
 function onError(link: FrameLink, context: LinkNode, frame: Frame): void {

@@ -34,19 +34,14 @@ import type { Frame } from '../wire/frame.js';
 import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.js';
 import { FRAMES_AHEAD } from '../wire/frame-decoder.js';
 import { LINK_FIELDS, PEER_HELLO } from '../wire/handshake-messages.js';
-import { ERROR, FLAG_NOT_SERVING, FLAG_UNANSWERED, HELLO, PONG, WELCOME } from '../wire/message-type.js';
+import { ERROR, FLAG_NOT_SERVING, HELLO, PONG, WELCOME } from '../wire/message-type.js';
 import type { Outbox } from '../wire/outbox.js';
 import type { PeerRpc } from '../wire/peer-rpc.js';
-import {
-  readHashesAhead,
-  readPingEvictionField,
-  readPingWallField,
-  writePing,
-} from '../wire/replica-messages.js';
+import { readHashesAhead, readPingEvictionField, readPingWallField } from '../wire/replica-messages.js';
 import { parse } from '../wire/schema.js';
 import { DiallerLogin } from './dialler-login.js';
 import { COMPARES, READS_REPLACED } from './features.js';
-import { clockVerdictIn, evictionField, heartbeatFlags, reachIn, shortageIn } from './heartbeat-flags.js';
+import { clockVerdictIn, reachIn, shortageIn, writeHeartbeat } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import { dispatchPeerFrame } from './peer-frames.js';
 import { notConnected, PendingRpcs } from './pending-rpcs.js';
@@ -495,18 +490,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
       this.#roundTrip.onPing();
       this.#peerClock.onAsked(nowMs);
     }
-    const { hybridClock, clock } = this.#context;
-    const flags = heartbeatFlags(this.#context) | (expectsPong ? 0 : FLAG_UNANSWERED);
-    writePing(
-      this.outbox,
-      0,
-      hybridClock.current(),
-      this.#context.epoch(),
-      clock.ownWallMs(),
-      false,
-      flags,
-      evictionField(this.#context),
-    );
+    writeHeartbeat(this.outbox, this.#context, { isUnanswered: !expectsPong });
   }
 
   #onLivenessChanged(): void {
