@@ -142,6 +142,7 @@ export function composeService(context: ServiceContext) {
     hasher,
     roundTrips: coordinator.roundTrips,
     peers: background.watchLinks.peers,
+    links: () => parts.peers.links(),
   });
   transactions.waiters = blocking.barriers;
   const service = new Service({

@@ -12,8 +12,9 @@ const lineOf = (...words: Word[]) => monitorLine(1500, '[::1]:9', { database: 2,
 function withPeer() {
   const sent: string[] = [];
   const outbox = { pendingBytes: 0 };
-  const call = async (_rpc: unknown, { lines = 'interest' }) => sent.push(...lines.split('\n'));
-  const link = { isUp: true, outbox, call } as unknown as Link;
+  const call = async (_rpc: unknown, { wanted = false, lines = '' }) =>
+    sent.push(...(lines || `wanted: ${wanted}`).split('\n'));
+  const link = { isUp: true, generation: 1, supports: () => true, outbox, call } as unknown as Link;
   const ports = { clock: { wallMs: () => 0 } as never, log: {} as never, flusher: { beforeFlush() {} } };
   const feed = new CommandFeed({ ...ports, name: 'a', links: () => [link] });
   const announce = () =>
@@ -47,6 +48,23 @@ t.test('nothing is sent without a monitor, or after its link has gone down', asy
   announce();
   feed.onLinkDown(link);
   t.strictSame([sent, feed.isActive], [[], false]);
+});
+
+t.test('the end of the last monitor is announced again after a failure', async (t) => {
+  const { feed, link, sent, turn } = withPeer();
+  const { call } = link;
+  const reader = {
+    access: { commandProblem() {}, allKeysProblem() {}, topicProblem() {}, audit() {} },
+  } as never;
+  Object.assign(link, { isLive: true });
+  await feed.open(reader);
+  link.call = () => Promise.reject(new Error('refused'));
+  feed.close(reader);
+  await Promise.resolve();
+  link.call = call;
+  turn(0);
+  turn(0);
+  t.strictSame(sent, ['wanted: true', 'wanted: false']);
 });
 
 t.test('commands beyond the bounds of a turn or a link are skipped and counted', async (t) => {

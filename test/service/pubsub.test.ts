@@ -1,5 +1,6 @@
 /** The pub/sub service against a peer link that a test controls. */
 import t from 'tap';
+import { definite, indefinite } from '../../src/base/errors.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { WorkBudget } from '../../src/scheduling/work-budget.js';
 import { PubSub } from '../../src/service/pubsub/pubsub.js';
@@ -8,6 +9,7 @@ import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
 import type { Message } from '../../src/service/pubsub/topics.js';
 import type { Body } from '../../src/wire/body.js';
 import { Flusher } from '../../src/wire/outbox.js';
+import { parse } from '../../src/wire/schema.js';
 import { callOver, serveRpc } from '../support/peer-rpcs.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
@@ -21,6 +23,8 @@ function rig() {
     name: 'b',
     isUp: true,
     isLive: true,
+    generation: 1,
+    supports: () => true,
     isClosed: false,
     heardAtMs: 0,
     outbox: { pendingBytes: 0 },
@@ -56,6 +60,31 @@ t.test('without subscribers, nothing is sent to a peer', async (t) => {
   t.equal(await publish(), 0);
   t.strictSame(sent, []);
 });
+
+for (const [error, next, expected] of [
+  [definite('BUSY', 'refused'), [], ['b=1,c=1,a=0']],
+  [definite('BUSY', 'refused'), ['b'], ['c=1,a=0,b=0']],
+  [indefinite('TIMEOUT', 'late'), ['b'], ['b=0']],
+] as const)
+  t.test(
+    `after a removal ends with ${error.code} and ${next.length} more follow, the peer gets ${expected}`,
+    async (t) => {
+      const { pubsub, link, sent, clock } = rig();
+      const { call } = link;
+      const subscriber = { onMessage: () => true };
+      await Promise.all([pubsub.subscribe(subscriber, 'channel', ['a', 'b', 'c']), clock.settle()]);
+      link.call = () => Promise.reject(error);
+      await Promise.all([pubsub.unsubscribe(subscriber, 'channel', ['a']), clock.settle()]);
+      link.call = call;
+      await Promise.all([pubsub.unsubscribe(subscriber, 'channel', next), clock.settle()]);
+      pubsub.onTick();
+      const shown = (body: Body) =>
+        parse(INTEREST.request, body)!
+          .topics.map(({ name, count }) => `${name}=${count}`)
+          .join();
+      t.strictSame(sent.slice(1).map(shown), expected);
+    },
+  );
 
 t.test('messages for a congested link are dropped, with one warning', async (t) => {
   const { pubsub, link, sent, warnings, publish } = rig();

@@ -19,7 +19,7 @@ import { type Blocked, Waiter, type WaiterParts } from './waiter.js';
 export interface BlockingOptions
   extends Pick<ReturnsParts, 'clock' | 'log' | 'memory'>,
     Pick<BarrierParts, 'hasher' | 'roundTrips'>,
-    Pick<PeerInterestsParts, 'peers'>,
+    Pick<PeerInterestsParts, 'peers' | 'links'>,
     Pick<WaitedKeysParts, 'subscriptions'> {
   readonly transactions: Pick<Transactions, 'run'>;
   readonly collections: Collections;

@@ -1,16 +1,21 @@
 /** Tells the peers for which keys this node has waiters, and keeps what they tell. Both hold for one connection. */
 import { definite } from '../../base/errors.js';
+import { type AnnouncedLink, Announcements } from '../../links/announcements.js';
 import type { Clock } from '../../ports/clock.js';
 import type { WatchMember } from '../../replication/watch/channel.js';
 import { handle, type RequestOf } from '../../wire/peer-rpc.js';
 import { NO_INTEREST, TAGS_PER_MESSAGE, WAITED_KEYS } from './rpcs.js';
 import type { WaitedKeys } from './waited-keys.js';
 
+const TIMEOUT_MS = 3000;
+
+type Message = RequestOf<typeof WAITED_KEYS>;
+
 export interface PeerInterestsParts {
   readonly clock: Clock;
   /** The connected peers. A new connection is a new object. */
   readonly peers: () => readonly WatchMember[];
-  readonly placement: () => { readonly featureLevel: number };
+  readonly links: () => Iterable<AnnouncedLink>;
 }
 
 export class PeerInterests {
@@ -22,8 +27,14 @@ export class PeerInterests {
   readonly #parts: PeerInterestsParts;
   readonly #own: WaitedKeys;
   readonly #changed = new Set<number>();
-  /** The peers that were sent anything, and whether they need only the changes. */
-  readonly #isCurrent = new WeakMap<WatchMember, boolean>();
+  readonly #announcements = new Announcements<Message>({
+    rpc: WAITED_KEYS,
+    timeoutMs: TIMEOUT_MS,
+    whole: (missed, { isLive }) =>
+      isLive && (missed.length > 0 || this.#own.byTag.size > 0)
+        ? this.#messagesOf([...this.#own.byTag.keys()], true)
+        : undefined,
+  });
   #hasAnnounced = false;
 
   constructor(parts: PeerInterestsParts, own: WaitedKeys) {
@@ -47,30 +58,23 @@ export class PeerInterests {
   }
 
   #announce(): void {
-    const changed = [...this.#changed];
+    const changes = this.#messagesOf([...this.#changed], false);
     this.#changed.clear();
-    if (this.#parts.placement().featureLevel < WAITED_KEYS.level!) return;
-    for (const peer of this.#parts.peers()) {
-      const isCurrent = this.#isCurrent.get(peer);
-      if (isCurrent === true) this.#send(peer, changed, false);
-      else if (peer.isLive && (isCurrent === false || this.#own.byTag.size > 0))
-        this.#send(peer, [...this.#own.byTag.keys()], true);
-    }
+    for (const link of this.#parts.links()) void this.#announcements.inform(link, changes);
   }
 
-  #send(peer: WatchMember, tags: readonly number[], isAll: boolean): void {
-    this.#isCurrent.set(peer, true);
+  #messagesOf(tags: readonly number[], isAll: boolean): Message[] {
+    const messages: Message[] = [];
     for (let at = 0; at < tags.length || (isAll && at === 0); at += TAGS_PER_MESSAGE) {
       const keys = tags
         .slice(at, at + TAGS_PER_MESSAGE)
         .map((tag) => [tag, this.#own.announcedInterestIn(tag)] as const);
-      peer
-        .call(WAITED_KEYS, { isFirst: isAll && at === 0, keys })
-        .catch(() => this.#isCurrent.set(peer, false));
+      messages.push({ isFirst: isAll && at === 0, keys });
     }
+    return messages;
   }
 
-  #onWaitedKeys(name: string, { isFirst, keys }: RequestOf<typeof WAITED_KEYS>) {
+  #onWaitedKeys(name: string, { isFirst, keys }: Message) {
     const peer = this.#parts.peers().find((each) => each.name === name);
     if (peer === undefined) throw definite('BUSY', 'the link is not up yet');
     if (isFirst === true) this.#forget(peer);

@@ -6,10 +6,11 @@
  * They are also told of members that do not confirm the announcement.
  */
 import { definite, type KvError } from '../../base/errors.js';
+import { Announcements } from '../../links/announcements.js';
 import { handle } from '../../wire/peer-rpc.js';
 import { type MonitoredCommand, monitorLine, noticeLine } from '../../wire/resp/monitor-line.js';
 import type { CallerAccess } from '../access/caller-access.js';
-import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from '../pubsub/link.js';
+import { ACKNOWLEDGE_TIMEOUT_MS, informAll, type Link, type LinkPorts } from '../pubsub/link.js';
 import { feedProblem } from './access.js';
 import { MONITOR_INTEREST, MONITOR_LINES } from './rpcs.js';
 
@@ -54,6 +55,14 @@ export class CommandFeed {
   readonly #readers = new Set<FeedReader>();
   /** The peers with a monitor, and the number of skipped commands that each has yet to learn of. */
   readonly #peers = new Map<Link, number>();
+  readonly #announcements = new Announcements({
+    rpc: MONITOR_INTEREST,
+    timeoutMs: ACKNOWLEDGE_TIMEOUT_MS,
+    whole: (missed) => {
+      const wanted = this.#readers.size > 0;
+      return wanted || missed.length > 0 ? [{ wanted }] : [];
+    },
+  });
   #turn = newTurn();
   #probeAtMs = Number.POSITIVE_INFINITY;
 
@@ -76,7 +85,7 @@ export class CommandFeed {
     reader.access.audit('monitor');
     this.#readers.add(reader);
     this.#updateActive();
-    return this.#announce(this.#options.links()).then(() => {
+    return this.#announce().then(() => {
       this.#probeAtMs = 0;
     });
   }
@@ -84,7 +93,7 @@ export class CommandFeed {
   close(reader: FeedReader): void {
     if (!this.#readers.delete(reader) || this.#readers.size > 0) return;
     this.#updateActive();
-    void this.#announce(this.#options.links());
+    void this.#announce();
   }
 
   /** @param describe called at once, unless the command is skipped. Its result must hold no credentials. */
@@ -101,6 +110,7 @@ export class CommandFeed {
 
   /** Revocations and skipped commands must be reported on an idle cluster too. */
   onTick(): void {
+    for (const link of this.#options.links()) void this.#announcements.inform(link);
     if (!this.isActive) return;
     this.#reviewReaders();
     this.#flush();
@@ -108,7 +118,7 @@ export class CommandFeed {
   }
 
   onLinkUp(link: Link): void {
-    if (this.#readers.size > 0) void this.#announce([link]);
+    void this.#announcements.inform(link);
   }
 
   onLinkDown(link: Link): void {
@@ -130,17 +140,12 @@ export class CommandFeed {
     this.isActive = this.#readers.size + this.#peers.size > 0;
   }
 
-  /** A link that is down, or leads to an older release, rejects the call without sending it. */
-  #announce(links: Iterable<Link>): Promise<unknown> {
-    const request = { wanted: this.#readers.size > 0 };
-    return Promise.all(
-      Array.from(links, (link) => {
-        const done = link.call(MONITOR_INTEREST, request, ACKNOWLEDGE_TIMEOUT_MS).catch(() => {});
-        return isResponding(link, this.#options.clock) ? done : undefined;
-      }),
-    );
+  #announce(): Promise<unknown> {
+    const { links, clock } = this.#options;
+    return informAll(this.#announcements, links(), { clock, changes: [{ wanted: this.#readers.size > 0 }] });
   }
 
+  /** Tells the monitors which members send no commands, because they are down, silent or too old. */
   #probe(): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs < this.#probeAtMs) return;

@@ -1,19 +1,33 @@
-/**
- * Tells the peers how many subscribers this node has for each channel and pattern: everything when a link comes up, and
- * the changes once per turn. A peer forgets the counts when the link goes down, so nothing is ever retried.
- */
-import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from './link.js';
-import { INTEREST, type Interest } from './rpcs.js';
+/** Tells the peers how many subscribers this node has for each channel and pattern. The changes of one turn share a message. */
+import { asKvError } from '../../base/errors.js';
+import { Announcements } from '../../links/announcements.js';
+import type { RequestOf } from '../../wire/peer-rpc.js';
+import { ACKNOWLEDGE_TIMEOUT_MS, informAll, type Link, type LinkPorts } from './link.js';
+import { INTEREST } from './rpcs.js';
 import { byKind, TOPIC_KINDS, type TopicKind, type TopicTable } from './topics.js';
 
 /** With the longest names, a frame has about 4 MiB. */
 const TOPICS_PER_FRAME = 4096;
+
+/**
+ * These errors cause no resend: the frame is still on its way, or the connection is ending. The counts can be so large that each resend
+ * would time out too.
+ */
+const CODES_WITHOUT_RESEND = ['TIMEOUT', 'CONNECTION_LOST', 'CONNECT_FAILED', 'CLOSED'];
+
+type Counts = RequestOf<typeof INTEREST>;
 
 export class Announcer {
   readonly #local: TopicTable<{ readonly size: number }>;
   readonly #links: () => Iterable<Link>;
   readonly #ports: LinkPorts;
   readonly #changed = byKind(() => new Set<string>());
+  readonly #announcements = new Announcements<Counts>({
+    rpc: INTEREST,
+    timeoutMs: ACKNOWLEDGE_TIMEOUT_MS,
+    whole: (missed) => this.#allCounts(missed),
+    isFailure: (error) => !CODES_WITHOUT_RESEND.includes(asKvError(error).code),
+  });
   /** Defined while this turn has changes. */
   #acknowledged: Promise<unknown> | undefined;
 
@@ -34,38 +48,35 @@ export class Announcer {
 
   /** Resolves like {@link onChange}. */
   onLinkUp(link: Link): Promise<unknown> {
-    return this.#send(
-      [link],
-      this.#interestsIn((kind) => this.#local.of(kind).keys()),
-    );
+    return informAll(this.#announcements, [link], { clock: this.#ports.clock });
+  }
+
+  onTick(): void {
+    for (const link of this.#links()) void this.#announcements.inform(link);
   }
 
   #sendChanges(): Promise<unknown> {
-    const interests = this.#interestsIn((kind) => this.#changed[kind]);
+    const changes = this.#countsOf((kind) => this.#changed[kind]);
     for (const kind of TOPIC_KINDS) this.#changed[kind].clear();
     this.#acknowledged = undefined;
-    return this.#send(
-      [...this.#links()].filter(({ isUp }) => isUp),
-      interests,
-    );
+    return informAll(this.#announcements, this.#links(), { clock: this.#ports.clock, changes });
   }
 
-  #interestsIn(namesOf: (kind: TopicKind) => Iterable<string>): Interest[] {
-    return TOPIC_KINDS.flatMap((kind) =>
+  /** Includes the removed topics of the missed messages, because a peer drops a topic only for a count of 0. */
+  #allCounts(missed: readonly Counts[]): Counts[] {
+    const removed = byKind(() => new Set<string>());
+    for (const { kind, name } of missed.flatMap(({ topics }) => topics))
+      if (!this.#local.of(kind).has(name)) removed[kind].add(name);
+    return this.#countsOf((kind) => [...this.#local.of(kind).keys(), ...removed[kind]]);
+  }
+
+  #countsOf(namesOf: (kind: TopicKind) => Iterable<string>): Counts[] {
+    const topics = TOPIC_KINDS.flatMap((kind) =>
       Array.from(namesOf(kind), (name) => ({ kind, name, count: this.#local.of(kind).get(name)?.size ?? 0 })),
     );
-  }
-
-  /** A silent peer is sent the counts too, because its link may recover without reconnecting. */
-  #send(links: readonly Link[], interests: readonly Interest[]): Promise<unknown> {
-    const awaited: Promise<unknown>[] = [];
-    for (let at = 0; at < interests.length; at += TOPICS_PER_FRAME) {
-      const topics = interests.slice(at, at + TOPICS_PER_FRAME);
-      for (const link of links) {
-        const done = link.call(INTEREST, { topics }, ACKNOWLEDGE_TIMEOUT_MS).catch(() => undefined);
-        if (isResponding(link, this.#ports.clock)) awaited.push(done);
-      }
-    }
-    return Promise.all(awaited);
+    const frames: Counts[] = [];
+    for (let at = 0; at < topics.length; at += TOPICS_PER_FRAME)
+      frames.push({ topics: topics.slice(at, at + TOPICS_PER_FRAME) });
+    return frames;
   }
 }

@@ -1,17 +1,15 @@
 /** A peer link as pub/sub uses it. */
+import type { AnnouncedLink, Announcements } from '../../links/announcements.js';
 import { SILENCE_SUSPECT_MS } from '../../membership/heartbeat.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { Flusher } from '../../wire/outbox.js';
-import type { RpcPeer } from '../../wire/peer-rpc.js';
 
 /** A stalled peer delays a subscription or a publisher by this much, plus at most one heartbeat interval. */
 export const ACKNOWLEDGE_TIMEOUT_MS = 1000;
 
-export interface Link extends RpcPeer {
+export interface Link extends AnnouncedLink {
   readonly name: string;
-  readonly isUp: boolean;
-  readonly isLive: boolean;
   /** The member has been removed or has moved. A new link may have replaced this one. */
   readonly isClosed: boolean;
   readonly heardAtMs: number;
@@ -23,6 +21,20 @@ export interface LinkPorts {
   readonly clock: Clock;
   readonly log: Log;
   readonly flusher: Pick<Flusher, 'beforeFlush'>;
+}
+
+/** Informs every peer, but waits only for the responding ones. It never rejects. */
+export function informAll<Q>(
+  announcements: Announcements<Q>,
+  links: Iterable<Link>,
+  { clock, changes }: { readonly clock: Clock; readonly changes?: readonly Q[] },
+): Promise<unknown> {
+  return Promise.all(
+    Array.from(links, (link) => {
+      const ended = announcements.inform(link, changes);
+      return isResponding(link, clock) ? ended : undefined;
+    }),
+  );
 }
 
 /** Whether to wait for the peer and count its subscribers. A peer whose storage has failed is not live, but still serves them. */

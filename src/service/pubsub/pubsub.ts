@@ -1,7 +1,7 @@
 /**
  * Pub/sub across the cluster. Each node knows its own subscribers, and how many each connected peer has for each channel
  * and pattern (`announcer.ts`). The publisher's node sends a message directly to the peers with a match
- * (`remote-node.ts`), which deliver it and never pass it on. Nothing is stored or retried.
+ * (`remote-node.ts`), which deliver it and never pass it on. No message is stored or retried.
  *
  * Gateways check a caller's access to a channel before they call this class.
  */
@@ -199,6 +199,10 @@ export class PubSub {
       this.#deliveries.add(sizeOf(message), this.#deliver(message)),
     );
     return { receivers: await Promise.all(deliveries) };
+  }
+
+  onTick(): void {
+    this.#announcer.onTick();
   }
 
   onLinkUp(link: Link): void {

@@ -5,12 +5,13 @@
  * Only a node sets its own rank, and it sends each change to its peers. Nodes that reach each other therefore choose alike, without a vote.
  * A disagreement is harmless, because every fit node is a correct master. A node sends nothing until it has such a client, or a sentinel port.
  */
+import { type AnnouncedLink, Announcements } from '../../links/announcements.js';
 import { addressProblem } from '../../membership/config/cluster-config.js';
 import { SHARED_CLIENTS_LEVEL } from '../../membership/config/feature-level.js';
 import { HEARTBEAT_INTERVAL_MS, SILENCE_SUSPECT_MS } from '../../membership/heartbeat.js';
 import { NO_REACH } from '../../membership/reach.js';
 import type { Clock } from '../../ports/clock.js';
-import { handle, type PeerRpc, peerRpc, type RequestOf, type RpcPeer } from '../../wire/peer-rpc.js';
+import { handle, peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import type { ClientRouting, RoutedNode } from './client-routing.js';
 
@@ -27,13 +28,6 @@ const TIMEOUT_MS = 5000;
 /** How long a node without a master waits for its remaining links, one of which may lead to the master. */
 const LINKS_MS = 4 * HEARTBEAT_INTERVAL_MS;
 
-export interface SentinelPeer extends RpcPeer {
-  readonly isUp: boolean;
-  readonly isLive: boolean;
-  readonly generation: number;
-  supports(rpc: PeerRpc): boolean;
-}
-
 /** A state holds for one connection, because the peer may have restarted before the next. */
 type State = RequestOf<typeof SENTINEL_STATE> & { readonly generation: number };
 
@@ -41,20 +35,25 @@ export interface CommonMasterOptions {
   readonly clock: Clock;
   readonly routing: ClientRouting;
   /** Undefined for this node. */
-  readonly peer: (name: string) => SentinelPeer | undefined;
+  readonly peer: (name: string) => AnnouncedLink | undefined;
 }
 
 export class CommonMaster {
   readonly handlers = [
-    handle(SENTINEL_STATE, (state, peer: SentinelPeer) => {
+    handle(SENTINEL_STATE, (state, peer: AnnouncedLink) => {
       this.#received.set(peer, { ...state, generation: peer.generation });
       return {};
     }),
   ];
   onSwitch: (from: RoutedNode, to: RoutedNode) => void = () => {};
   readonly #options: CommonMasterOptions;
-  readonly #received = new WeakMap<SentinelPeer, State>();
-  readonly #sent = new WeakMap<SentinelPeer, State>();
+  readonly #received = new WeakMap<AnnouncedLink, State>();
+  readonly #announcements = new Announcements({
+    rpc: SENTINEL_STATE,
+    timeoutMs: TIMEOUT_MS,
+    version: () => this.#rank,
+    whole: () => [{ rank: this.#rank, address: this.#address }],
+  });
   #isUsed = false;
   #address: string | undefined;
   /** The lowest wins. Undefined while this node is not fit. */
@@ -115,13 +114,8 @@ export class CommonMaster {
   }
 
   /** Sends this node's state, unless the peer has it. Call it for a new link too, so that a restarted peer knows before its clients ask. */
-  inform(peer: SentinelPeer): void {
-    if (!this.#isUsed || !peer.isUp || !peer.supports(SENTINEL_STATE)) return;
-    const sent = this.#sent.get(peer);
-    if (sent?.generation === peer.generation && sent.rank === this.#rank) return;
-    const state = { rank: this.#rank, address: this.#address };
-    this.#sent.set(peer, { ...state, generation: peer.generation });
-    peer.call(SENTINEL_STATE, state, TIMEOUT_MS).catch(() => this.#sent.delete(peer));
+  inform(peer: AnnouncedLink): void {
+    if (this.#isUsed) void this.#announcements.inform(peer);
   }
 
   /** The time puts it behind the ranks that this node has not received, too. */

@@ -5,9 +5,10 @@
  * record exists from such a request or from its own replica, so a change spreads even if its writer dies or all nodes restart. The value
  * itself always comes from a majority read.
  */
+import { type AnnouncedLink, Announcements } from '../../links/announcements.js';
 import { SETTINGS_LEVEL } from '../../membership/config/feature-level.js';
-import { NO_VERSION, type Version } from '../../version/version.js';
-import { handle, peerRpc, type RpcPeer } from '../../wire/peer-rpc.js';
+import { NO_VERSION } from '../../version/version.js';
+import { handle, peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import type { SystemRecord } from './system-record.js';
 
@@ -21,27 +22,15 @@ export const RELOAD = peerRpc('RELOAD', 0xa0, {
 export const POLL_INTERVAL_MS = 5000;
 const RELOAD_TIMEOUT_MS = 2000;
 
-interface Link extends RpcPeer {
-  readonly isLive: boolean;
-  /** Changes with each connection. */
-  readonly generation: number;
-}
-
 export interface RecordSyncOptions {
-  readonly links: () => Iterable<Link>;
+  readonly links: () => Iterable<AnnouncedLink>;
   /** Whether this node's replica has a record of the key, committed or not. */
   readonly isStored: (key: Uint8Array) => boolean;
 }
 
-interface Announcement {
-  readonly version: Version;
-  readonly generation: number;
-  readonly ended: Promise<unknown>;
-}
-
 interface Followed {
   readonly record: SystemRecord<unknown>;
-  readonly announced: WeakMap<Link, Announcement>;
+  readonly announcements: Announcements<RequestOf<typeof RELOAD>>;
   pollAtMs: number;
 }
 
@@ -60,24 +49,21 @@ export class RecordSync {
   }
 
   follow(record: SystemRecord<unknown>): void {
-    this.#followed.set(record.type.name, { record, announced: new WeakMap(), pollAtMs: 0 });
+    const announcements = new Announcements({
+      rpc: RELOAD,
+      timeoutMs: RELOAD_TIMEOUT_MS,
+      version: () => record.version,
+      whole: () => [{ record: record.type.name }],
+    });
+    this.#followed.set(record.type.name, { record, announcements, pollAtMs: 0 });
   }
 
   /** Resolves when every live peer has this node's version of a followed record, or has failed to load it. It never rejects. */
   async announce({ type, version }: SystemRecord<unknown>): Promise<void> {
     if (version === NO_VERSION) return;
-    const { announced } = this.#followed.get(type.name)!;
+    const { announcements } = this.#followed.get(type.name)!;
     const links = [...this.#options.links()].filter(({ isLive }) => isLive);
-    for (const link of links) {
-      const { generation } = link;
-      const last = announced.get(link);
-      if (last?.version === version && last.generation === generation) continue;
-      const ended = link
-        .call(RELOAD, { record: type.name }, RELOAD_TIMEOUT_MS)
-        .catch(() => announced.delete(link));
-      announced.set(link, { version, generation, ended });
-    }
-    await Promise.all(links.map((link) => announced.get(link)?.ended));
+    await Promise.all(links.map((link) => announcements.inform(link)));
   }
 
   onTick(nowMs: number): void {
