@@ -25,7 +25,7 @@ import { transactCounted } from '../redis/execution/operation-runner.js';
 import { limitedReply, scriptRequest } from '../redis/execution/script-request.js';
 import type { RedisHost } from '../redis/host.js';
 import { bytesOfReply, errorReply } from '../redis/replies.js';
-import { NO_SCRIPT } from '../redis/scripts/scripts.js';
+import { MissingScript } from '../redis/scripts/scripts.js';
 
 type EvalRequest = RequestOf<typeof EVAL_RPC>;
 type EvalReply = ReplyOf<typeof EVAL_RPC>;
@@ -46,7 +46,7 @@ export async function evaluate(
     return await run(session, request);
   } catch (error) {
     if (!(error instanceof ReplyError || (error instanceof KvError && isStopped(error)))) throw error;
-    if (error.message === NO_SCRIPT) return { missing: true };
+    if (error instanceof MissingScript) return { missing: true };
     throw scriptError(bytesOfReply(errorReply(errorTextOf(error)), 3), true);
   }
 }

@@ -13,7 +13,7 @@ import type { Command, CommandContext, Session } from '../execution/command-cont
 import { type Prepared, preparing } from '../execution/preparation.js';
 import { type ScriptArguments, scriptRequest } from '../execution/script-request.js';
 import { OK, type Reply } from '../replies.js';
-import { NO_SCRIPT } from '../scripts/scripts.js';
+import { MissingScript } from '../scripts/scripts.js';
 import { containerCommand, helpCommand } from './container.js';
 
 const SCRIPT_INDEX = 1;
@@ -109,7 +109,7 @@ function prepareEval(
 ): Prepared | Promise<Prepared> {
   const { scripts } = session.host;
   // Redis reports this before an invalid number of keys.
-  if (isSha && args.length(SCRIPT_INDEX) !== SHA_LENGTH) throw new ReplyError(NO_SCRIPT);
+  if (isSha && args.length(SCRIPT_INDEX) !== SHA_LENGTH) throw new MissingScript();
   const parsed = parseArguments(args, isReadOnly);
   const script = isSha
     ? scripts.fromSha(shaAt(args, SCRIPT_INDEX))

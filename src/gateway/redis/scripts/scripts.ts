@@ -12,10 +12,15 @@ import { SharedScripts, type SharedScriptsOptions } from '../../../service/scrip
 import { ReplyError } from '../errors.js';
 import { LuaSteps } from './lua-steps.js';
 
-export const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const TOO_LARGE = `ERR the script is over the limit of ${SCRIPT_BYTES_MAX} bytes; pass its data as arguments`;
 /** The cost of preparing the interpreter for a compilation, and of keeping its result. */
 const COMPILE_STEPS = 10_000;
+
+export class MissingScript extends ReplyError {
+  constructor() {
+    super('NOSCRIPT No matching script. Please use EVAL.');
+  }
+}
 
 export class Scripts {
   readonly engine: LuaEngine;
@@ -52,7 +57,7 @@ export class Scripts {
     const cached = this.shared.cache.get(sha);
     if (cached !== undefined) return this.#compiled(cached);
     return this.shared.find(sha).then((found) => {
-      if (found === undefined) throw new ReplyError(NO_SCRIPT);
+      if (found === undefined) throw new MissingScript();
       return this.#compiled(found);
     });
   }
