@@ -2,6 +2,7 @@
  * A minimal Redis protocol client for one node, with one request in flight at a time. Push messages go to a callback as
  * they arrive and never count as replies.
  */
+import { REASONS, reasonOf } from '../../src/base/error-reasons.js';
 import { definite, indefinite, type KvError, messageOf } from '../../src/base/errors.js';
 import { formatCount } from '../../src/base/quantity.js';
 import type { Clock } from '../../src/ports/clock.js';
@@ -61,10 +62,16 @@ async function greet(connection: RedisConnection, { login, greeting, timeoutMs }
   if (reply.type === 'error') {
     const error = errorOfReply(reply.bytes);
     // The node closes the connection after this reply, so a further command would seem to be lost.
-    if (/requires (a )?TLS/.test(error.message)) throw definite('PROTOCOL', error.message);
+    if (isTlsRefusal(error)) throw definite('PROTOCOL', error.message);
     if (login !== undefined) throw error;
   }
   return login === undefined || greeting === undefined ? reply : connection.request(greeting, timeoutMs);
+}
+
+/** The Redis port sends these refusals as `ERR`, without their own codes. */
+function isTlsRefusal({ message }: KvError): boolean {
+  const reasons = ['tlsRequired', 'certificateRequired'] as const;
+  return reasons.some((reason) => reasonOf({ code: REASONS[reason].code, message }) === reason);
 }
 
 /** The error is definite, because only the greeting was sent. */

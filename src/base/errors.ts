@@ -2,6 +2,7 @@
  * The errors reported to clients, peers and operators. Each has a stable `code` and a `definite` flag, which separates
  * "did not happen" from "may have taken effect" (the distinction that Maelstrom makes).
  */
+import { REASONS, type Reason, reasonOf } from './error-reasons.js';
 
 /**
  * Stable error codes. A code is never renamed or reused.
@@ -89,6 +90,20 @@ export function definite(code: ErrorCode, message: string, cause?: unknown): KvE
   return new KvError(code, message, { definite: true, cause });
 }
 
+/** The definite error that has this reason. */
+export function errorFor<R extends Reason>(
+  reason: R,
+  ...parts: Parameters<(typeof REASONS)[R]['text']>
+): KvError {
+  const { code, text } = REASONS[reason];
+  return definite(code, (text as (...parts: unknown[]) => string)(...parts));
+}
+
+/** Whether a thrown value is an error with this reason, definite or not. */
+export function hasReason(error: unknown, reason: Reason): boolean {
+  return error instanceof KvError && reasonOf(error) === reason;
+}
+
 /** The error for requests that arrive during a graceful shutdown. */
 export function stoppingError(): KvError {
   return definite('BUSY', 'this node is stopping; try another node');
@@ -100,15 +115,15 @@ export function overloadedError(): KvError {
   return definite('BUSY', OVERLOADED);
 }
 
-export const KEY_HELD = 'timed out waiting for a transaction that has locked the key';
+export const KEY_HELD = REASONS.keyHeld.text();
 
 export function heldError(): KvError {
-  return definite('QUORUM_TIMEOUT', KEY_HELD);
+  return errorFor('keyHeld');
 }
 
-/** Whether the request failed only because a transaction still holds a key. Callbacks keep nothing but the code and the text. */
+/** Whether the request failed only because a transaction still holds a key. */
 export function isHeldError(error: unknown): boolean {
-  return error instanceof KvError && error.code === 'QUORUM_TIMEOUT' && error.message.endsWith(KEY_HELD);
+  return hasReason(error, 'keyHeld');
 }
 
 /** The text is Redis's. */

@@ -4,7 +4,7 @@
  * in the gateways.
  */
 
-import { definite } from '../base/errors.js';
+import { errorFor } from '../base/errors.js';
 import { spend } from '../base/work-meter.js';
 import { arrayField, type Body, stringField } from '../wire/body.js';
 import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.js';
@@ -91,7 +91,7 @@ export function parseOperation(body: Body, nowMs: number): Operation {
 }
 
 export function unknownOperation(body: Body): Error {
-  return definite('BAD_REQUEST', `unknown atomic operation ${JSON.stringify(stringField(body, 'op') ?? '')}`);
+  return errorFor('unknownOperation', stringField(body, 'op') ?? '');
 }
 
 /** @throws KvError if the key's value is invalid for the operation. */

@@ -1,8 +1,12 @@
+import { readFileSync } from 'node:fs';
 import t from 'tap';
+import { REASONS, type Reason, reasonOf } from '../../src/base/error-reasons.js';
+import { definite, type ErrorCode, errorFor, hasReason, KEY_HELD } from '../../src/base/errors.js';
 import { writeBody } from '../../src/wire/body.js';
 import { readError, readRefusal, writeError } from '../../src/wire/error-message.js';
 import { ERROR } from '../../src/wire/message-type.js';
 import { fc } from '../support/fast-check.js';
+import { projectRoot } from '../support/project-root.js';
 import { withFrame, written } from '../support/wire.js';
 
 t.test('an error round-trips', async () => {
@@ -56,4 +60,66 @@ t.test('a repeated refusal is decoded once, and the cache does not alias the soc
     );
   t.equal(read('a'), read('a'));
   t.strictSame(read('b'), { code: 'SYNCING', message: 'b', definite: true });
+});
+
+const PINNED = readFileSync(`${projectRoot()}/test/wire/fixtures/reasons.tsv`, 'utf8')
+  .trimEnd()
+  .split('\n')
+  .slice(1)
+  .map((line) => line.split('\t') as [reason: Reason, code: ErrorCode, text: string]);
+
+t.test('an error with a reason keeps its pinned code and text', async (t) => {
+  const errors = [
+    errorFor('keyHeld'),
+    errorFor('behindEarlierWrite'),
+    errorFor('gaveUp'),
+    errorFor('collectionTooLarge', 20, 10, false),
+    errorFor('collectionTooLarge', 20, 10, true),
+    errorFor('replyTooLarge', 10),
+    errorFor('stepLimit', 10, true),
+    errorFor('stepLimit', 10, false),
+    errorFor('scriptKilled'),
+    errorFor('invalidCursor'),
+    errorFor('groupExists'),
+    errorFor('unknownOperation', 'x'),
+    errorFor('tlsRequired'),
+    errorFor('certificateRequired', 'peers', 'none was presented'),
+    errorFor('replicaShortage', 'only 2 members would store data, too few for 3 replicas of each key'),
+    errorFor('lossRisk', 'RISK', 'ADVICE'),
+    errorFor('lossRiskAndShortage', 'RISK', 'SHORTAGE', 'ADVICE'),
+  ];
+  t.strictSame(
+    errors.map((error) => [reasonOf(error), error.code, error.message]),
+    PINNED,
+  );
+  t.strictSame([...new Set(PINNED.map(([reason]) => reason))], Object.keys(REASONS), 'all are pinned');
+});
+
+t.test('context keeps a reason, and similar wording gives none', async (t) => {
+  const cases: [ErrorCode, string, Reason | undefined][] = [
+    ['QUORUM_TIMEOUT', `cannot list past "k": ${KEY_HELD}`, 'keyHeld'],
+    ['BAD_REQUEST', 'invalid cursor [SSCAN "k" at a:7400]', 'invalidCursor'],
+    ['BAD_REQUEST', 'BUSYGROUP Consumer Group name already exists [XGROUP "k" at a:7400]', 'groupExists'],
+    ['TOO_LARGE', 'the request exceeds the work limit of 10 steps; split it', undefined],
+    ['QUORUM_UNAVAILABLE', 'no reply from n--accept-loss', undefined],
+  ];
+  for (const [code, message, reason] of cases) t.equal(reasonOf({ code, message }), reason, message);
+});
+
+t.test("a user's text gives no reason", async (t) => {
+  for (const [reason, code, text] of PINNED) {
+    const key = JSON.stringify(`: ${text}`);
+    const errors = [
+      definite(code, `timed out waiting for a quorum for ${key}`),
+      definite(code, `${key} is too long`),
+      definite('BAD_REQUEST', `Unsupported option ${text}`),
+      definite('SCRIPT_FAILED', text),
+      new Error(text),
+    ];
+    t.strictSame(
+      errors.filter((error) => hasReason(error, reason)),
+      [],
+      reason,
+    );
+  }
 });

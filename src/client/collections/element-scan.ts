@@ -1,6 +1,6 @@
 /** Iterates over a hash, set or sorted set with the textual cursor of HSCAN, SSCAN and ZSCAN, which any node can continue. */
 import type { BytesLike } from '../../base/bytes.js';
-import { definite, KvError } from '../../base/errors.js';
+import { definite, hasReason } from '../../base/errors.js';
 import type { Reply } from '../../wire/resp/reply-reader.js';
 import { checkNames } from '../options/option-names.js';
 import { integerOr, type ReadOptions } from '../options/options.js';
@@ -36,7 +36,7 @@ export async function* scanElements<T>(
   for (let cursor: BytesLike = FIRST_CURSOR; ; ) {
     // An older node knows only numeric cursors, and returns everything at once.
     const reply: Reply = await pageAt(cursor).catch((error: unknown) =>
-      isInvalidCursor(error) ? pageAt(LAST_CURSOR) : Promise.reject(error),
+      hasReason(error, 'invalidCursor') ? pageAt(LAST_CURSOR) : Promise.reject(error),
     );
     const [next, page] = 'items' in reply ? reply.items : [];
     if (next?.type !== 'string' || page?.type !== 'array')
@@ -58,9 +58,3 @@ export function inPairs<A, B>(first: Converter<A>, second: Converter<B>): PageCo
 
 /** ZSCAN sends a score as a string. */
 export const asScore: Converter<number> = (reply) => Number(asText(reply).replace('inf', 'Infinity'));
-
-function isInvalidCursor(error: unknown): boolean {
-  return (
-    error instanceof KvError && error.code === 'BAD_REQUEST' && error.message.startsWith('invalid cursor')
-  );
-}

@@ -111,7 +111,7 @@ export function createGroupCommand(
   group: BytesLike,
   options?: StreamGroupOptions,
 ): GivenCommand {
-  const existsError = flagOf(options?.ifAbsent, 'ifAbsent') ? 'BUSYGROUP' : undefined;
+  const existsError = flagOf(options?.ifAbsent, 'ifAbsent') ? 'groupExists' : undefined;
   return { ...groupCommand('CREATE', key, group, options?.after ?? '0', 'MKSTREAM'), existsError };
 }
 

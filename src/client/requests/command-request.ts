@@ -2,9 +2,11 @@
  * Builds the request for a command on collections. A write to one key is a CHANGE, whose request id makes it safe to
  * retry. Any other command is a COMMAND, or a BLOCK if it waits. Neither has an id.
  */
+
 import { type BytesLike, latin1, toBytes } from '../../base/bytes.js';
 import { userKey } from '../../base/databases.js';
-import { definite, KvError } from '../../base/errors.js';
+import type { Reason } from '../../base/error-reasons.js';
+import { definite, hasReason } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { keyIndexesIn } from '../../collections/key-positions.js';
 import type { Body } from '../../wire/body.js';
@@ -30,8 +32,8 @@ export interface GivenCommand {
   readonly args: readonly CommandArgument[];
   /** It names no element, so it is not sent, and its reply is {@link EMPTY_REPLY}. */
   readonly isEmpty?: boolean;
-  /** For `ifAbsent`: the Redis error code, such as `BUSYGROUP`, that counts as {@link EMPTY_REPLY}. */
-  readonly existsError?: string | undefined;
+  /** For `ifAbsent`: the error that counts as {@link EMPTY_REPLY}. */
+  readonly existsError?: Reason | undefined;
 }
 
 export interface Command {
@@ -41,7 +43,7 @@ export interface Command {
   readonly keys: readonly Uint8Array[];
   readonly isRead: boolean;
   readonly isEmpty: boolean;
-  readonly existsError?: string | undefined;
+  readonly existsError?: Reason | undefined;
   readonly options: ReadOptions;
   /** The field `ttl` or `expiry`. */
   readonly expiry: Body | undefined;
@@ -92,7 +94,7 @@ export function checkCommand(given: GivenCommand, options: object, ownOptions?: 
 }
 
 export function isExistsError({ existsError }: Command, error: unknown): boolean {
-  return existsError !== undefined && error instanceof KvError && error.message.startsWith(`${existsError} `);
+  return existsError !== undefined && hasReason(error, existsError);
 }
 
 /** Nodes know `XGROUP CREATE` as one command, `xgroup|create`, whose first argument is its key. */

@@ -1,6 +1,6 @@
 /** Builds the client library's errors. Each message names the operation, the key and, if there is one, the node. */
 import { showStoredKey } from '../../base/databases.js';
-import { definite, indefinite, KvError } from '../../base/errors.js';
+import { definite, hasReason, indefinite, KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
 import {
   BLOCK,
@@ -68,14 +68,15 @@ export function replyError(body: Body | undefined, request: Request, node: strin
 }
 
 /** What a node lacks, if its error shows that it is older than this library. */
-function missingFeature({ type, body }: Request, { code, message }: KvError): string | undefined {
+function missingFeature({ type, body }: Request, error: KvError): string | undefined {
+  const { code } = error;
   if (type === PARTS && code === 'UNKNOWN_TYPE') return 'large collections';
   if (type === BLOCK && code === 'UNKNOWN_TYPE') return 'commands that wait';
   if (type === LIST && code === 'UNKNOWN_TYPE') return 'ordered listings';
   if (type === TRANSACT && code === 'UNKNOWN_TYPE') return 'transactions';
   if (type === EVAL && code === 'UNKNOWN_TYPE') return 'scripts for this library';
   if (type === POST && code === 'UNKNOWN_TYPE') return 'pub/sub for this library';
-  const isUnknown = code === 'UNKNOWN_TYPE' || message.startsWith('unknown atomic operation');
+  const isUnknown = code === 'UNKNOWN_TYPE' || hasReason(error, 'unknownOperation');
   if (isUnknown && body?.op === 'setLeased') return 'leases, elections and self-renewing locks';
   const isOnCollection = body?.command !== undefined || body?.op === 'setCollection';
   return isUnknown && isOnCollection ? 'hashes, sets, sorted sets and lists' : undefined;

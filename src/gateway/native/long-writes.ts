@@ -2,7 +2,7 @@
  * A CHANGE with a command that is too long for an atomic operation. A transaction leaves no receipt, so the node cannot start one for a
  * request that its client may retry. It replies `tooLong`, and the client sends the write again, with `long` in place of an id.
  */
-import { REPLY_TOO_LARGE } from '../../ops/collections/reply.js';
+import { hasReason } from '../../base/errors.js';
 import type { Operation } from '../../ops/table.js';
 import type { GiveUp } from '../../scheduling/work-budget.js';
 import { executeAsTransaction, hasGivenUp, isTooLong } from '../../service/programs/long-writes.js';
@@ -20,7 +20,7 @@ export function whenToGiveUp({ isPatient }: ServiceSession, operation: Operation
 
 /** Whether no attempt of the failed write can take effect, and a transaction may succeed. Its reply must still fit in a frame. */
 export function needsTransaction(error: unknown, isRetry: boolean): boolean {
-  return isRetry ? hasGivenUp(error) : isTooLong(error) && !error.message.startsWith(REPLY_TOO_LARGE);
+  return isRetry ? hasGivenUp(error) : isTooLong(error) && !hasReason(error, 'replyTooLarge');
 }
 
 /** @returns the reply. @throws KvError */

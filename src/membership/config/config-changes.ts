@@ -4,7 +4,7 @@
  * A change that affects placement only records a target (`goal`, `leaving`, `replicasGoal`). `next-step.ts` then moves
  * the data, through the layouts that {@link nextLayout} computes.
  */
-import { definite } from '../../base/errors.js';
+import { definite, errorFor } from '../../base/errors.js';
 import { REPLICAS_MAX } from '../../base/limits.js';
 import { plural } from '../../base/quantity.js';
 import { type ClusterConfig, type Member, memberNamed } from './cluster-config.js';
@@ -108,12 +108,9 @@ export function replicaShortage(config: ClusterConfig, next: ClusterConfig): str
 
 /** @returns `next`. @throws KvError if it causes a {@link replicaShortage}. */
 export function requireReplicas(config: ClusterConfig, next: ClusterConfig): ClusterConfig {
-  const message = replicaShortage(config, next);
-  if (message === undefined) return next;
-  throw definite(
-    'BAD_REQUEST',
-    `${message}: add a node first, lower the replica count, or override with --force`,
-  );
+  const shortage = replicaShortage(config, next);
+  if (shortage === undefined) return next;
+  throw errorFor('replicaShortage', shortage);
 }
 
 /** @returns `next`. @throws KvError if no member would own data any more, which would lose all of it. */

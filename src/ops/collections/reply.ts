@@ -1,7 +1,7 @@
 /** The reply of a command on collections, and its encoding in RESP2 or RESP3. */
 
 import { copyOfRange } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
+import { errorFor } from '../../base/errors.js';
 import { holdScratch, isScratchCounted, releaseScratch } from '../../base/scratch-memory.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
@@ -14,8 +14,6 @@ export type Pair = readonly [Reply, Reply];
 
 /** For a command whose memory is not counted. It leaves room for the framing of a whole flat collection. */
 export const REPLY_BYTES_MAX = 32 * 1024 * 1024;
-/** How the error for a larger reply begins. */
-export const REPLY_TOO_LARGE = 'the reply exceeds';
 
 export const OK: Reply = (reply) => reply.status('OK');
 export const NIL_ARRAY: Reply = (reply) => reply.nilArray();
@@ -112,8 +110,7 @@ export function keyedReply(pairs: readonly Pair[]): Reply {
 }
 
 function requireRoom(bytes: number): void {
-  if (held.length + bytes > heldBytesMax)
-    throw definite('TOO_LARGE', `${REPLY_TOO_LARGE} ${heldBytesMax} bytes; ask for fewer elements`);
+  if (held.length + bytes > heldBytesMax) throw errorFor('replyTooLarge', heldBytesMax);
   for (; held.length + bytes > countedBytes + UNIT_BYTES; countedBytes += UNIT_BYTES)
     holdScratch(2 * UNIT_BYTES);
 }

@@ -5,7 +5,7 @@
  * A numeric cursor starts from the beginning, and returns everything at once unless the collection is very large. The Redis
  * gateway translates the textual cursors of such a scan to numbers and back (`service/execution/scan-handles.ts`).
  */
-import { definite } from '../../base/errors.js';
+import { definite, errorFor } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';
 import { FLAT_COLLECTION_BYTES_MAX_DEFAULT } from '../../base/limits.js';
 import { spend } from '../../base/work-meter.js';
@@ -76,7 +76,7 @@ function readPage<T extends NamedEditor>(
 function boundOf(cursor: string): string | undefined {
   if (isNumeric(cursor)) return undefined;
   const bound = Buffer.from(cursor.slice(1), 'base64url');
-  if (cursor !== TEXTUAL + bound.toString('base64url')) throw badArgument('invalid cursor');
+  if (cursor !== TEXTUAL + bound.toString('base64url')) throw errorFor('invalidCursor');
   return bound.toString('latin1');
 }
 

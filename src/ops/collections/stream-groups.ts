@@ -1,4 +1,5 @@
 /** The subcommands of XGROUP. */
+import { errorFor } from '../../base/errors.js';
 import type { StreamEditor } from '../../collections/stream/editor.js';
 import type { GroupEditor } from '../../collections/stream/group-editor.js';
 import { badArgument, integer, keyword } from './arguments.js';
@@ -27,8 +28,7 @@ export const STREAM_GROUP_COMMANDS = inGroup('stream', [
       const stream = mayCreate ? keys.open(key!, 'stream') : existingStream(keys, key!);
       if (options.length > 3) throw subcommandSyntaxError('XGROUP', 'create');
       const lastId = id === '$' ? stream.state.lastId : idArgument(id!);
-      if (stream.group(name!) !== undefined)
-        throw badArgument('BUSYGROUP Consumer Group name already exists');
+      if (stream.group(name!) !== undefined) throw errorFor('groupExists');
       stream.createGroup(name!, { lastId, entriesRead });
       return OK;
     },

@@ -1,6 +1,6 @@
 /** The keys of one run of a command. The command edits their collections, and the caller stores the changes if it succeeds. */
 
-import { definite, wrongType } from '../../base/errors.js';
+import { definite, errorFor, wrongType } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { SeededRandom } from '../../base/seeded-random.js';
 import {
@@ -166,9 +166,5 @@ export function requireWholeSize(bytes: number, bytesMax: number, isLowerBound =
 /** @throws KvError `TOO_LARGE` */
 export function requireCollectionSize(bytes: number, bytesMax: number, isLowerBound = false): void {
   if (bytes <= bytesMax) return;
-  const limit = `the limit is ${bytesMax} (kvd --max-collection-size)`;
-  throw definite(
-    'TOO_LARGE',
-    `the collection would have ${isLowerBound ? 'at least ' : ''}${bytes} bytes, and ${limit}; split it over several keys`,
-  );
+  throw errorFor('collectionTooLarge', bytes, bytesMax, isLowerBound);
 }

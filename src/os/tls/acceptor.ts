@@ -5,7 +5,7 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
-import { definite } from '../../base/errors.js';
+import { errorFor } from '../../base/errors.js';
 import type { Log } from '../../ports/log.js';
 import type { Refusals } from '../../ports/network.js';
 import { certificateProblem, reasonOf } from './failures.js';
@@ -20,8 +20,6 @@ const HANDSHAKE_BYTE = 22;
  * against the current authorities and the current time. Renegotiation could replace a verified certificate.
  */
 const SECURE_OPTIONS = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
-const TLS_REQUIRED =
-  'this node requires TLS: connect with TLS, as with --tls, quorals://, rediss:// or https://';
 
 export interface AcceptorOptions {
   /** The current certificates. A reload yields another object. */
@@ -114,7 +112,7 @@ export class TlsAcceptor {
     this.#forget(handshake);
     if (socket.destroyed) return;
     if (!this.#options.isOptional)
-      return onAccepted({ socket, isTls: false, refusal: definite('PROTOCOL', TLS_REQUIRED) });
+      return onAccepted({ socket, isTls: false, refusal: errorFor('tlsRequired') });
     this.plaintextConnections++;
     socket.once('close', () => this.plaintextConnections--);
     onAccepted({ socket, isTls: false });
@@ -170,8 +168,7 @@ function endpointsOf({ remoteAddress, remotePort, localAddress }: Socket): strin
 
 function refusalsOf(socket: TLSSocket, requiresCertificate: boolean): Refusals {
   const certificate = socket.getPeerX509Certificate();
-  const refuse = (who: string, problem: string) =>
-    definite('AUTH_REQUIRED', `this node requires a TLS certificate from ${who}, but ${problem}`);
+  const refuse = (who: string, problem: string) => errorFor('certificateRequired', who, problem);
   if (certificate !== undefined && socket.authorized) {
     // A certificate that was issued for a client alone does not make its holder a peer.
     if (allowsUsage(certificate, 'serverAuth')) return {};

@@ -3,7 +3,7 @@
  * outcome.
  */
 
-import { definite, type ErrorCode, KvError } from '../../base/errors.js';
+import { type ErrorCode, errorFor, hasReason, KvError } from '../../base/errors.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import type { Requester } from '../../scheduling/memory/account.js';
 import type { GiveUp } from '../../scheduling/work-budget.js';
@@ -71,9 +71,9 @@ export interface AtomicOperation {
 }
 
 /** No client sees this error. */
-export const GAVE_UP = definite('TOO_LARGE', 'the write is too long for an atomic operation');
+export const GAVE_UP = errorFor('gaveUp');
 
 /** A retry that gives up leaves a receipt, so no attempt with its request id has taken effect, or ever will. */
 export function hasGivenUp(error: unknown): boolean {
-  return error instanceof KvError && error.definite && error.message === GAVE_UP.message;
+  return error instanceof KvError && error.definite && hasReason(error, 'gaveUp');
 }

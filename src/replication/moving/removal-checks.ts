@@ -1,5 +1,5 @@
 /** Safety checks before dead members are force-removed: the remaining members must hold every acknowledged write. */
-import { definite, type KvError } from '../../base/errors.js';
+import { errorFor, type KvError } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { MOVE_PROGRESS } from '../../membership/rpcs.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
@@ -52,7 +52,7 @@ export async function requireVotes(
 
 /** @param shortage why the removal also needs `--force`, so that the operator learns of both flags at once. */
 function refusal(risk: string, advice: string, shortage: string | undefined): KvError {
-  const causes = shortage === undefined ? risk : `${risk}, and ${shortage}`;
-  const flags = shortage === undefined ? '--accept-loss' : '--accept-loss --force';
-  return definite('QUORUM_UNAVAILABLE', `${causes}: ${advice}, or override with ${flags}`);
+  return shortage === undefined
+    ? errorFor('lossRisk', risk, advice)
+    : errorFor('lossRiskAndShortage', risk, shortage, advice);
 }

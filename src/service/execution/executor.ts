@@ -4,7 +4,8 @@
  */
 
 import { copyBytes, latin1 } from '../../base/bytes.js';
-import { definite, type ErrorCode, KvError, messageOf, stackOf } from '../../base/errors.js';
+import { reasonOf } from '../../base/error-reasons.js';
+import { definite, type ErrorCode, errorFor, KvError, messageOf, stackOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Origin } from '../../base/origin.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
@@ -229,7 +230,7 @@ interface Ordering {
 }
 
 /** No client sees this error. */
-const BLOCKED = definite('BUSY', 'an earlier write to the key is waiting for memory');
+const BLOCKED = errorFor('behindEarlierWrite');
 
 /** An operation that may give up does so instead of loading more pages within its timeout. */
 const MISSED_BYTES_MAX: Readonly<Record<GiveUp, number>> = { early: 8 * 1024 * 1024, late: 32 * 1024 * 1024 };
@@ -355,12 +356,14 @@ class AtomicStep implements AtomicOperation {
   }
 
   onError(code: ErrorCode, message: string, isDefinite: boolean): void {
-    if (message === BLOCKED.message) return this.#callbacks.resolve(this.#callbacks.ordering!.startLater());
+    const reason = reasonOf({ code, message });
+    if (reason === 'behindEarlierWrite')
+      return this.#callbacks.resolve(this.#callbacks.ordering!.startLater());
     // A retry that times out has left no receipt.
     if (this.#isLoadingMuch && code === 'QUORUM_TIMEOUT' && isDefinite && this.request?.isRetry !== true)
       return this.#callbacks.reject(GAVE_UP);
     const error = new KvError(code, message, { definite: isDefinite });
-    if (message !== GAVE_UP.message) this.#count(error);
+    if (reason !== 'gaveUp') this.#count(error);
     this.#callbacks.reject(error);
   }
 

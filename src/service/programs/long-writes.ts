@@ -3,7 +3,7 @@
  * become large (`src/docs/large-transactions.md`).
  */
 import { copyBytes } from '../../base/bytes.js';
-import { KvError } from '../../base/errors.js';
+import { hasReason, KvError } from '../../base/errors.js';
 import { UNKNOWN_VERSION } from '../../ops/key-view.js';
 import { type Operation, parseOperation } from '../../ops/table.js';
 import { hasGivenUp } from '../../replication/atomic/operation.js';
@@ -33,7 +33,7 @@ export const OPERATION_LOADER = loaderOf(OPERATION_PROGRAM, ({ key, operation })
 /** Whether a transaction may succeed where an atomic operation has failed. No transaction lifts the limit on a collection's size. */
 export function isTooLong(error: unknown): error is KvError {
   if (!(error instanceof KvError && error.definite && error.code === 'TOO_LARGE')) return false;
-  return !error.message.includes('--max-collection-size');
+  return !hasReason(error, 'collectionTooLarge');
 }
 
 /**

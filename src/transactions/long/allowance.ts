@@ -2,7 +2,7 @@
  * The steps of a long run. They grow with the distinct data that it is given or reads, so that linear work of any size completes,
  * while a loop over the same data ends.
  */
-import { definite, type KvError } from '../../base/errors.js';
+import { errorFor, hasReason, type KvError } from '../../base/errors.js';
 import type { Allowance } from '../../base/work-meter.js';
 import { isCollection, type Value } from '../../collections/collection.js';
 import { stringEnd } from '../../collections/strings.js';
@@ -11,8 +11,6 @@ import { stringEnd } from '../../collections/strings.js';
 const ITEMS_PER_LIMIT = 25_000;
 /** The same for their bytes. By default each gets 32 steps, enough to decode and encode JSON. */
 const BYTES_PER_LIMIT = 6_250_000;
-const ADVICE = 'split its work, or raise --max-script-steps';
-const KILLED = 'Script killed by user with SCRIPT KILL...';
 
 export class GrowingAllowance implements Allowance {
   readonly kind = 'whole';
@@ -23,8 +21,7 @@ export class GrowingAllowance implements Allowance {
 
   constructor(steps: number, isScript: boolean) {
     this.stepsMax = this.#fixedSteps = steps;
-    const problem = isScript ? 'Script exceeded the limit' : 'the request exceeds the work limit';
-    this.error = definite('TOO_LARGE', `${problem} of ${steps} steps; ${ADVICE}`);
+    this.error = errorFor('stepLimit', steps, isScript);
   }
 
   /** @param input plain data. Its byte arrays count, and its numbers, which stand for the arguments of a packed list. */
@@ -56,10 +53,10 @@ export class GrowingAllowance implements Allowance {
 }
 
 export function killedError(): KvError {
-  return definite('BAD_REQUEST', KILLED);
+  return errorFor('scriptKilled');
 }
 
 /** Whether a long run was stopped at its step limit, or killed. */
-export function isStopped({ message }: KvError): boolean {
-  return message === KILLED || message.endsWith(ADVICE);
+export function isStopped(error: KvError): boolean {
+  return hasReason(error, 'stepLimit') || hasReason(error, 'scriptKilled');
 }

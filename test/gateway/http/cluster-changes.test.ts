@@ -1,5 +1,8 @@
 /** The cluster is changed over HTTP, on the virtual network: what is refused is refused as over frames. */
+
 import t from 'tap';
+import { responseError } from '../../../cli/console/api/api-error.js';
+import { isLossRefusal, needsForce } from '../../../cli/console/views/operations/review.js';
 import { HttpRig } from './rig.js';
 
 const ROUTE = 'POST /v1/cluster/changes';
@@ -86,6 +89,25 @@ t.test('an invalid cluster change is rejected with advice and has no effect', as
     t.matchStrict([status, json()], [400, expected], JSON.stringify(change));
   }
   t.equal((await rig.ask('GET /v1/cluster')).json().epoch, epoch);
+});
+
+t.test('the console recognizes the refusals that a flag overrides', async (t) => {
+  const rig = await HttpRig.formed();
+  const flagsFor = async (change: object) => {
+    const { status, json } = await ask(rig, change);
+    const error = responseError(status, JSON.stringify(json()));
+    return { acceptLoss: isLossRefusal(error), force: needsForce(error) };
+  };
+  t.strictSame(await flagsFor({ change: 'leave', name: 'c' }), { acceptLoss: false, force: true });
+  t.strictSame(await flagsFor({ change: 'leave', name: 'n--accept-loss--force' }), {
+    acceptLoss: false,
+    force: false,
+  });
+  for (const name of ['b', 'c']) rig.cluster.crash(name);
+  await rig.cluster.run(30_000);
+  const removal = { change: 'remove', names: ['b', 'c'] };
+  t.strictSame(await flagsFor(removal), { acceptLoss: true, force: true });
+  t.strictSame(await flagsFor({ ...removal, force: true }), { acceptLoss: true, force: false });
 });
 
 t.test('the last owner of the data cannot leave', async (t) => {

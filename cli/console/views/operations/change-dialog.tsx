@@ -2,7 +2,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Overview } from '../../../../src/base/overview.js';
 import type { ChangePlan } from '../../../../src/membership/changes/change-plan.js';
-import { sentenceOf } from '../../api/api-error.js';
 import { requestJson } from '../../api/client.js';
 import { useResource } from '../../api/use-resource.js';
 import { ConfirmDialog } from '../../ui/dialog.js';
@@ -11,7 +10,7 @@ import { ErrorNotice, Loading, Notice } from '../../ui/states.js';
 import { type Change, wordingOf } from './operation.js';
 import { OtherConsoles } from './other-consoles.js';
 import { PlanTable } from './plan-table.js';
-import { type ChangeApi, commitReviewed, isLossRefusal, review } from './review.js';
+import { type ChangeApi, commitReviewed, isLossRefusal, needsForce, review } from './review.js';
 
 const API: ChangeApi = {
   cluster: () => requestJson('v1/cluster'),
@@ -113,7 +112,7 @@ export function ChangeDialog({ change, overview, onCommitted, onClose }: ChangeD
       {reviewed !== undefined && <PlanTable plan={reviewed.plan} />}
       {reviewed === undefined && error === undefined && <Loading label="Making the plan" />}
       {error !== undefined && !isLossRefusal(error) && <ErrorNotice error={error} />}
-      {sentenceOf(error).includes('--force') && (
+      {needsForce(error) && (
         <p class="muted small">The console does not force a change. Use kvcli for that.</p>
       )}
       {isLossAccepted && (

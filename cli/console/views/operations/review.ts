@@ -1,6 +1,9 @@
 /** Plans a cluster change for the user to review, and commits it only if the cluster is still as it was reviewed. */
+
+import { reasonOf } from '../../../../src/base/error-reasons.js';
 import type { OverviewCluster } from '../../../../src/base/overview.js';
 import type { ChangePlan } from '../../../../src/membership/changes/change-plan.js';
+import { ApiError } from '../../api/api-error.js';
 import type { Change } from './operation.js';
 
 export interface ChangeApi {
@@ -52,5 +55,12 @@ function basisOf(
 
 /** Whether the node refused a removal only because writes could be lost. Other refusals have the same code, such as a lack of acceptors. */
 export function isLossRefusal(error: unknown): boolean {
-  return error instanceof Error && error.message.includes('--accept-loss');
+  const reason = error instanceof ApiError && reasonOf(error);
+  return reason === 'lossRisk' || reason === 'lossRiskAndShortage';
+}
+
+/** Whether the node refused a change that would leave fewer members than replicas. */
+export function needsForce(error: unknown): boolean {
+  const reason = error instanceof ApiError && reasonOf(error);
+  return reason === 'replicaShortage' || reason === 'lossRiskAndShortage';
 }
