@@ -46,11 +46,6 @@ export function errorCodeOf(text: string): string {
   return Buffer.from(code).toString();
 }
 
-/** Whether an error reply reports an indeterminate outcome. */
-export function isIndeterminate(text: string): boolean {
-  return text.endsWith(MAY_HAVE_HAPPENED);
-}
-
 /** The reply text for a thrown value. A bug is thrown again, for the connection's fault boundary. */
 export function errorTextOf(error: unknown): string {
   if (error instanceof ReplyError) return error.message;

@@ -235,3 +235,17 @@ t.test('QUORAL PIPELINE sets the mode of one connection until RESET', async (t) 
     ['-ERR syntax error', '-ERR syntax error', '"strict"', '+RESET', '"fenced"'],
   );
 });
+
+t.test('an error that quotes the wording of an unknown outcome aborts nothing', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const client = await RespClient.connect(cluster, 'a');
+  cluster.network.pieceBytesMax = 0;
+  // The commands on n keep those on k from sharing a batch.
+  const commands = ['INCR n', 'EXPIRE k 1 "x; it may have happened"', 'INCR n', 'SET k v'];
+  t.strictSame(await pipeline(cluster, client, commands), [
+    ':1',
+    '-ERR Unsupported option x; it may have happened',
+    ':2',
+    '+OK',
+  ]);
+});

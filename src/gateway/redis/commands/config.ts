@@ -8,7 +8,7 @@ import type { CallerAccess } from '../../../service/access/caller-access.js';
 import type { Settings } from '../../../service/system/cluster-settings.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { CommandFlag } from '../catalog/command.js';
-import { errorTextOf, SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { OK } from '../replies.js';
 import { PARAMETERS, type Parameter, parameterNamed } from './config-parameters.js';
@@ -108,7 +108,7 @@ function set(context: CommandContext, args: RequestArguments): void {
     accessProblem(session.store.access, present, settings);
   // This node's copy keeps a denied request out of the audit log. It may be outdated, so the update checks again.
   const denial = problemWith(host.service.settings);
-  if (denial !== undefined) return context.fail(errorTextOf(denial));
+  if (denial !== undefined) return context.failWith(denial);
   // Logged first, because a change may raise the log level.
   context.audit({ parameters: changes.map(({ parameter, value }) => `${parameter.name}=${latin1(value)}`) });
   const applyHere = () => {

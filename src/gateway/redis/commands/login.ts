@@ -6,7 +6,7 @@ import { DEFAULT_PRINCIPAL } from '../../../service/access/principal.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.js';
 import { CLIENT_NAME_ERROR, isFieldText } from '../clients/client-text.js';
-import { errorTextOf, SYNTAX_ERROR } from '../errors.js';
+import { SYNTAX_ERROR } from '../errors.js';
 import type { CommandContext } from '../execution/command-context.js';
 import { REDIS_VERSION, SERVER_NAME } from '../redis-version.js';
 import { OK } from '../replies.js';
@@ -46,7 +46,7 @@ function applyOptions(context: CommandContext, args: RequestArguments, from: num
         .logIn(userNameAt(args, i + 1), args.view(i + 2))
         .then(
           () => applyOptions(context, args, i + 3, protocol),
-          (error: unknown) => context.fail(errorTextOf(error)),
+          (error: unknown) => context.failWith(error),
         )
         .catch(session.faults.onFault);
     }

@@ -125,6 +125,11 @@ export interface CommandContext extends KeyActions {
   reply(write: Reply): void;
   /** Replies with the promise's result or error. */
   replyWith(pending: Promise<Reply>): void;
-  /** Replies with an error. `text` includes the code, as in `ERR syntax error`. */
-  fail(text: string): void;
+  /**
+   * Replies with an error. `text` includes the code, as in `ERR syntax error`.
+   * @param isDefinite true by default. False aborts the pipelined commands that must follow this one.
+   */
+  fail(text: string, isDefinite?: boolean): void;
+  /** Replies with a thrown error, which may be indeterminate. */
+  failWith(error: unknown): void;
 }

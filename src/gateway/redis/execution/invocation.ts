@@ -12,7 +12,7 @@ import type { ReplyStream } from '../../../service/reads/reply-stream.js';
 import type { ReadResult } from '../../../service/reads/reply-streams.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorTextOf, isIndeterminate, WRONG_TYPE } from '../errors.js';
+import { errorTextOf, WRONG_TYPE } from '../errors.js';
 import type { RedisHost } from '../host.js';
 import type { Reply } from '../replies.js';
 import type {
@@ -110,7 +110,7 @@ export class Invocation implements CommandContext {
       this.command.begin(this, args);
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
-      this.fail(errorTextOf(error));
+      this.failWith(error);
     }
     this.#runner = this.#usualRunner;
     this.#args = undefined;
@@ -191,7 +191,7 @@ export class Invocation implements CommandContext {
     pending
       .then(
         (write) => this.reply(write),
-        (error: unknown) => this.fail(errorTextOf(error)),
+        (error: unknown) => this.failWith(error),
       )
       .catch(this.session.faults.onFault);
   }
@@ -202,9 +202,13 @@ export class Invocation implements CommandContext {
     this.#exchange.endReply(write.hasFailed === true);
   }
 
-  fail(text: string): void {
-    if (isIndeterminate(text)) this.#exchange.onUnknownOutcome(() => this.#replyError(text));
-    else this.#replyError(text);
+  fail(text: string, isDefinite = true): void {
+    if (isDefinite) this.#replyError(text);
+    else this.#exchange.onUnknownOutcome(() => this.#replyError(text));
+  }
+
+  failWith(error: unknown): void {
+    this.fail(errorTextOf(error), !(error instanceof KvError) || error.definite);
   }
 
   #replyError(text: string): void {

@@ -6,7 +6,6 @@ import type { Executed } from '../../../service/execution/executor.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { TransactionRequest } from '../../../transactions/request.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorTextOf } from '../errors.js';
 import { OK, type Reply } from '../replies.js';
 import type { Counters } from '../statistics/statistics.js';
 import type { CommandContext, Session, ViewRequest } from './command-context.js';
@@ -70,7 +69,7 @@ export class OperationRunner implements Runner {
           countLookUp(this.counters, result);
           onResult(result);
         },
-        (error: unknown) => context.fail(errorTextOf(error)),
+        (error: unknown) => context.failWith(error),
       )
       .catch(this.#session.faults.onFault);
   }

@@ -34,5 +34,5 @@ export function preparing(step: Prepare): Required<Pick<Command, 'prepare' | 'be
 
 function failing(error: unknown): Prepared {
   const errorText = errorTextOf(error);
-  return Object.assign((context: CommandContext) => context.fail(errorText), { errorText });
+  return Object.assign((context: CommandContext) => context.failWith(error), { errorText });
 }

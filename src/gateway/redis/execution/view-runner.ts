@@ -6,7 +6,7 @@ import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorTextOf, ReplyError } from '../errors.js';
+import { ReplyError } from '../errors.js';
 import { OK, type Reply } from '../replies.js';
 import { BufferedExchange, type BufferedReply } from './buffered-exchange.js';
 import type { CommandContext, RunnableCommand, Session, ViewRequest } from './command-context.js';
@@ -137,7 +137,7 @@ class ViewRunner implements Runner {
       // A void run stops its scripts early. With their writes, the next ones find the keys that they will need.
       if (!this.#view.isVoid) this.#view.rollBack(savepoint);
       messages.rollBack(messageCount);
-      return context.fail(errorTextOf(error));
+      return context.failWith(error);
     } finally {
       this.#view.release(savepoint);
     }

@@ -93,6 +93,6 @@ export class DirectRunner extends OperationRunner implements Responder {
   }
 
   onError(_token: number, code: ErrorCode, message: string, definite: boolean): void {
-    this.#entry.invocation.fail(errorText(code, message, definite));
+    this.#entry.invocation.fail(errorText(code, message, definite), definite);
   }
 }

@@ -8,7 +8,6 @@
  */
 import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../../../base/limits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorTextOf } from '../errors.js';
 import { type BufferedReply, replyOfBuffered } from '../execution/buffered-exchange.js';
 import type { Session } from '../execution/command-context.js';
 import { PIPELINED_BYTES_MAX, runList } from '../execution/command-list.js';
@@ -101,7 +100,7 @@ export class ScriptBatches implements BatchRule {
       replies = await this.#transact(batch);
     } catch (error) {
       if (!isRefusal(this.#session, error)) {
-        for (const { entry } of batch) entry.invocation.fail(errorTextOf(error));
+        for (const { entry } of batch) entry.invocation.failWith(error);
         return;
       }
     }

@@ -4,7 +4,6 @@
  */
 import { requireKvError } from '../../../base/errors.js';
 import type { ReplyStream } from '../../../service/reads/reply-stream.js';
-import { errorTextOf } from '../errors.js';
 import type { Session } from '../execution/command-context.js';
 import type { PipelineEntry } from './pipeline-entry.js';
 
@@ -58,7 +57,7 @@ export class StreamedReply {
       }
     } catch (error) {
       const failure = requireKvError(error);
-      if (!hasBegun) return entry.invocation.fail(errorTextOf(failure));
+      if (!hasBegun) return entry.invocation.failWith(failure);
       if (!memory.account.isClosed) {
         // The protocol has no error within a reply.
         host.log.warn('disconnected a Redis client', { from: connection.remote, reason: failure.message });
