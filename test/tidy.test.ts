@@ -212,6 +212,28 @@ t.test('banned constructs are reported', async (t) => {
     );
 });
 
+t.test("decisions on an error's text are reported", async (t) => {
+  const bad = [
+    `error.message.includes('--force');`,
+    'message?.endsWith(ADVICE);',
+    `messageOf(error).startsWith('a');`,
+    '/a/.test(outcome.error.message);',
+    `error.message === 'a';`,
+    'text !== GAVE_UP.message;',
+    'switch (error.message) {}',
+  ];
+  for (const line of bad) {
+    const counts = ['src/wire/x.ts', 'cli/x.ts', 'test/x.ts'].map((path) => found(path, line).length);
+    t.strictSame(counts, [1, 1, 0], line);
+  }
+  const fine = [
+    `typeof body.message === 'string';`,
+    `message === undefined || message === '';`,
+    'kind === message.kind;',
+  ];
+  for (const line of fine) t.strictSame(found('src/wire/x.ts', line), [], line);
+});
+
 t.test('tests that are left out', async (t) => {
   const bad = [
     `t.skip('later', async () => {});`,

@@ -103,6 +103,36 @@ const HTML_SINKS: Banned = {
   message: '$1: the console renders everything as text',
 };
 
+const ERROR_TEXT = String.raw`(?:\b(?:message|errorText)\b|\b(?:messageOf|errorTextOf|sentenceOf)\([\w.#]+\)|\bString\(error\))`;
+const RECEIVER = String.raw`(?:[\w#?!]+\.)*`;
+
+/** Searches and comparisons of an error's text. They miss a text in a variable with another name. */
+const TEXT_DECISIONS: readonly Banned[] = [
+  String.raw`${ERROR_TEXT}[?!]?\.(?:includes|startsWith|endsWith|indexOf|match|search)\(`,
+  String.raw`(?:\.(?:test|exec|includes)|\bswitch )\(${RECEIVER}${ERROR_TEXT}\)`,
+  `${ERROR_TEXT}(?<!typeof ${RECEIVER}${ERROR_TEXT}) [=!]== (?!undefined|'')`,
+  `[=!]== ${RECEIVER}${ERROR_TEXT}(?![.?])`,
+].map((pattern) => ({
+  pattern: new RegExp(pattern, 'g'),
+  message: "a decision on an error's text: use its code, a class, or a reason of src/base/error-reasons.ts",
+}));
+
+const TEXT_READERS = new Set([
+  'src/base/error-reasons.ts',
+  // The text is from Node.js or OpenSSL.
+  'src/os/tls/failures.ts',
+  'src/scripting/interpreter/machine.ts',
+  // In Redis's protocol, the first word is the code.
+  'src/gateway/redis/errors.ts',
+  'cli/console/api/api-error.ts',
+  // They notice a repetition, whatever its wording.
+  'src/wire/error-message.ts',
+  'cli/backup/node-backup.ts',
+  // They choose only what to print.
+  'cli/dev/event-filter.ts',
+  'cli/output/access-advice.ts',
+]);
+
 /** What no file may hold. */
 const HABITS: readonly Banned[] = [
   { pattern: /^[ \t]*export\s+default\b/gm, message: 'a default export' },
@@ -141,6 +171,7 @@ export function checkFile(path: string, text: string): Finding[] {
   return [
     ...checkImports(source),
     ...checkBanned(source),
+    ...checkErrorTexts(source),
     ...search(source, source.bare, HABITS),
     ...search(source, source.raw, [{ pattern: UNFINISHED, message: 'unfinished: $1' }]),
     ...(path.endsWith('.test.ts') ? search(source, source.bare, LEFT_OUT) : []),
@@ -289,6 +320,11 @@ function checkBanned(source: SourceText): Finding[] {
   if (!path.startsWith('src/') || path.startsWith('src/os/')) return [];
   const rules = path.startsWith('src/server/') ? BANNED : [...BANNED, BANNED_PROCESS];
   return search(source, source.bare, rules);
+}
+
+function checkErrorTexts(source: SourceText): Finding[] {
+  const isChecked = /^(src|cli)\//.test(source.path) && !TEXT_READERS.has(source.path);
+  return isChecked ? search(source, source.bare, TEXT_DECISIONS) : [];
 }
 
 function checkAssertions(source: SourceText): Finding[] {
