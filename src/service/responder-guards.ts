@@ -6,6 +6,7 @@ import type { ErrorCode } from '../base/errors.js';
 import { FROM_NODE, type Operation, type Origin } from '../base/origin.js';
 import type { Responder } from '../replication/peer.js';
 import type { KeyRef } from '../ring/key-ref.js';
+import type { Requester } from '../scheduling/memory/account.js';
 import type { FaultBoundary } from './fault-boundary.js';
 
 export class ResponderGuards {
@@ -36,6 +37,11 @@ export class Guard implements Responder {
 
   constructor(pool: Guard[]) {
     this.#pool = pool;
+  }
+
+  /** A copy that stays valid after the guard has returned to its pool. */
+  requester(): Requester {
+    return { account: this.account, isPatient: this.isPatient };
   }
 
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void {

@@ -188,7 +188,10 @@ export class Service {
     return this.copiesPerWrite(session) >= majority(replicas);
   }
 
-  /** Runs `begin`, whose requests have already spent this much of their time waiting. */
+  /**
+   * Runs `begin`, whose requests have already spent this much of their time waiting. The wait counts only for the steps that start before
+   * `begin` returns. It is not part of a `CallContext`, because every later step and retry would then count it again.
+   */
   afterWait(waitedMs: number, begin: () => void): void {
     this.#backend.executor.coordinator.afterWait(waitedMs, begin);
   }

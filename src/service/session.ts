@@ -3,7 +3,7 @@
  * the caller's access first.
  *
  * `get` and `put` are the hot path: they respond through callbacks, and in database 0 allocate nothing. The other data methods return
- * promises.
+ * promises, and take the request's context (`call-context.ts`).
  */
 
 import { copyBytes, latin1, latin1Bytes } from '../base/bytes.js';
@@ -12,7 +12,6 @@ import { assert, type KvError } from '../base/errors.js';
 import { FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
 import { requireMembership } from '../membership/availability.js';
 import { LARGE_TRANSACTIONS_LEVEL, ORDERED_KEYS_LEVEL } from '../membership/config/feature-level.js';
-import type { CollectionCommand } from '../ops/collections/command.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
@@ -21,9 +20,8 @@ import type { Responder } from '../replication/peer.js';
 import { PromiseResponder } from '../replication/promise-responder.js';
 import type { ScanPage } from '../replication/ranges/by-slot/scan-page.js';
 import type { KeyRef } from '../ring/key-ref.js';
-import type { MemoryAccount, Payer, Requester } from '../scheduling/memory/account.js';
+import type { MemoryAccount } from '../scheduling/memory/account.js';
 import { ResultMemory } from '../scheduling/memory/result-memory.js';
-import type { GiveUp } from '../scheduling/work-budget.js';
 import type { Claims } from '../transactions/contention/claims.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
 import type { Transactions } from '../transactions/transactions.js';
@@ -36,15 +34,16 @@ import { READ, WRITE } from './access/key-access.js';
 import { KeyChecks } from './access/key-checks.js';
 import * as permissions from './access/permission.js';
 import type { Caller } from './access/principal.js';
-import type { ReplyFormat } from './blocking/blocked-command.js';
 import type { Blocking } from './blocking/blocking.js';
+import type { BlockRequest } from './blocking/invocations.js';
 import type { Blocked } from './blocking/waiter.js';
 import { WaiterGate } from './blocking/waiter-gate.js';
+import type { CallContext, CallResponder, ContextFields, ExecuteOptions } from './call-context.js';
 import type { ClusterReads } from './cluster/cluster-reads.js';
 import type { DatabaseKeyCounts, KeyCount, KeyCounts } from './cluster/key-counts.js';
 import { type ClusterBackend, ClusterSession } from './cluster-session.js';
 import { putAtomically } from './execution/atomic-put.js';
-import type { Executed, Execution, RetryIdentity } from './execution/executor.js';
+import type { Executed, Execution } from './execution/executor.js';
 import type { Forwarding } from './execution/forwarding.js';
 import type { WriteOrder } from './execution/write-order.js';
 import { FaultBoundary } from './fault-boundary.js';
@@ -100,18 +99,6 @@ export interface Backend extends ClusterBackend {
   readonly programNode: ProgramNode;
 }
 
-export interface ExecuteOptions {
-  /** Overrides the session's R for a read. */
-  readonly r?: number;
-  /** Overrides the session's timeout. */
-  readonly timeoutMs?: number;
-  /** The version must be that of exactly this write. Other writes that wait for the key then need a step of their own. */
-  readonly wantsVersion?: boolean;
-  readonly identity?: RetryIdentity | undefined;
-  /** The caller repeats a long write as a transaction (`long-writes.ts`). */
-  readonly givesUp?: GiveUp | undefined;
-}
-
 /** The version of a plain write, and whether the accepting replicas held a value before. */
 export interface Written extends Version {
   readonly existed: boolean;
@@ -130,17 +117,10 @@ export class ServiceSession extends ClusterSession {
   r = 0;
   w = 0;
   timeoutMs = 0;
-  /**
-   * The database of the keys that the methods take and that `scan` returns. In database 0 they are stored keys, which can
-   * name any database. Watched keys, hot keys and the slow log always have stored keys.
-   */
+  /** The selected database, which a context has by default. Watched keys, hot keys and the slow log always have stored keys. */
   database = 0;
   /** The account that the caller's requests reserve memory from. */
   account: MemoryAccount;
-  /** For a caller whose replies have an order: the place of the request that it makes next. */
-  replyIndex = 0;
-  /** Overrides the account's default for the request that the caller makes next. */
-  isPatient: boolean | undefined;
   /** For a caller that has several writes to a key in flight. */
   writeOrder: WriteOrder | undefined;
   /** For a caller that caches keys. Its reads and writes then use at least a majority. */
@@ -152,9 +132,6 @@ export class ServiceSession extends ClusterSession {
   readonly #checks: KeyChecks;
   /** The reply to a plain write has its version and whether the key existed, except in the Redis protocol. */
   readonly #wantsVersions: boolean;
-
-  readonly #lister = (): KeyLister =>
-    new KeyLister({ ...this.#backend, access: this.access, scan: (request) => this.scan(request, 0) });
 
   constructor(backend: Backend, caller: Caller, faults = new FaultBoundary(backend.log, caller.address)) {
     super(backend, caller);
@@ -190,13 +167,18 @@ export class ServiceSession extends ClusterSession {
     return this.timeoutMs || this.#coordinator.roundTrips.requestTimeoutMs;
   }
 
+  /** The context of a request that begins now. */
+  context({ database = this.database, replyIndex = 0, isPatient }: ContextFields = {}): CallContext {
+    return { database, account: this.account, replyIndex, isPatient };
+  }
+
   /** Reads a key's record. The key is copied. */
-  get(given: KeyRef, r: number, timeoutMs: number, unguarded: Responder, token: number): void {
+  get(given: KeyRef, r: number, timeoutMs: number, unguarded: CallResponder, token: number): void {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
     responder.account = unguarded.account ?? this.account;
-    responder.replyIndex = unguarded.replyIndex ?? this.replyIndex;
-    responder.isPatient = this.isPatient;
-    const key = this.#storedRef(given);
+    responder.replyIndex = unguarded.replyIndex ?? 0;
+    responder.isPatient = unguarded.isPatient;
+    const key = this.#storedRef(given, unguarded.database ?? this.database);
     const problem = this.#checks.problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
     if (problem !== undefined) return responder.onError(token, problem.code, problem.message, true);
     const quorum = this.observer === undefined ? r : this.#observe(responder, key, r, 'readQuorum');
@@ -227,13 +209,14 @@ export class ServiceSession extends ClusterSession {
     expiryMs: number,
     givenW: number,
     timeoutMs: number,
-    unguarded: Responder,
+    unguarded: CallResponder,
     token: number,
     timeMax = 0,
   ): void {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
     responder.account = this.account;
-    const key = this.#storedRef(given);
+    responder.isPatient = unguarded.isPatient;
+    const key = this.#storedRef(given, unguarded.database ?? this.database);
     const w = this.observer === undefined ? givenW : this.#observe(responder, key, givenW, 'writeQuorum');
     const permission = value === undefined ? permissions.DEL : permissions.SET;
     const problem = this.#checks.problemWith(permission, WRITE, key.bytes, key.start, key.length);
@@ -265,10 +248,11 @@ export class ServiceSession extends ClusterSession {
   ): void {
     const copy = value && copyBytes(value);
     const length = copy?.length ?? 0;
-    const requester = this.#requester();
+    const requester = responder.requester();
     const { clock } = this.#backend.executor;
     const sinceMs = clock.monotonicMs();
     const put = (): void => {
+      responder.isPatient = undefined;
       responder.heldMs = Math.round(clock.monotonicMs() - sinceMs);
       this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token, timeMax);
     };
@@ -279,10 +263,6 @@ export class ServiceSession extends ClusterSession {
     });
   }
 
-  #requester(): Requester {
-    return { account: this.account, isPatient: this.isPatient };
-  }
-
   #put(
     key: KeyRef,
     value: Uint8Array | undefined,
@@ -291,7 +271,7 @@ export class ServiceSession extends ClusterSession {
     expiryMs: number,
     w: number,
     timeoutMs: number,
-    responder: Responder,
+    responder: Guard,
     token: number,
     timeMax: number,
   ): void {
@@ -315,15 +295,20 @@ export class ServiceSession extends ClusterSession {
         token,
         timeMax,
       );
-    const execution = { requester: this.#requester(), origin: this.origin, timeoutMs, wantsVersion };
+    const execution = { requester: responder.requester(), origin: this.origin, timeoutMs, wantsVersion };
     const write = { key, value: value.subarray(start, start + length), expiryMs, execution };
     putAtomically(this.#backend.forwarding, this.#backend.executor.clock, write, responder, token);
   }
 
   /** {@link put} as a promise. */
-  write(key: Uint8Array, value: Uint8Array | undefined, expiryMs = 0): Promise<Written> {
+  write(
+    key: Uint8Array,
+    value: Uint8Array | undefined,
+    expiryMs = 0,
+    context = this.context(),
+  ): Promise<Written> {
     return new Promise((resolve, reject) => {
-      const responder = new PromiseResponder(this.origin, reject);
+      const responder = Object.assign(new PromiseResponder(this.origin, reject), context);
       responder.onWritten = (_token, time, node, existed) => resolve({ time, node, existed });
       this.put(
         this.#backend.executor.keyRef(key),
@@ -345,7 +330,7 @@ export class ServiceSession extends ClusterSession {
     operation: O,
     options: ExecuteOptions = {},
   ): Promise<Executed<ResultOf<O>>> {
-    const key = storedKey(this.database, given);
+    const key = storedKey(options.context?.database ?? this.database, given);
     const problem = this.#checks.operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
     if (this.observer !== undefined) return this.#executeObserved(key, operation, options);
@@ -364,7 +349,8 @@ export class ServiceSession extends ClusterSession {
     operation: O,
     options: Omit<ExecuteOptions, 'wantsVersion'> & Pick<Execution, 'wantsVersion' | 'onApplied'>,
   ): Promise<Executed<ResultOf<O>>> {
-    const { origin, account, replyIndex, isPatient, writeOrder: order } = this;
+    const { origin, writeOrder: order } = this;
+    const { account, replyIndex, isPatient } = options.context ?? this.context();
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity, givesUp } = options;
     const execution = {
       origin,
@@ -402,18 +388,14 @@ export class ServiceSession extends ClusterSession {
    * and the view checks each use of a key. The keys must not change afterwards.
    * @throws KvError, or what the function throws.
    */
-  transact<R>(request: TransactionRequest<R>): Promise<TransactionOutcome<R>> {
-    return this.#transact(request, this.database, this);
-  }
-
-  async #transact<R>(
+  async transact<R>(
     request: TransactionRequest<R>,
-    database: number,
-    payer: Payer,
+    context = this.context(),
   ): Promise<TransactionOutcome<R>> {
+    const { database } = context;
     const keys = request.keys.map((key) => storedKey(database, key));
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
-    const result = new ResultMemory(payer, { isWrite: request.isReadOnly !== true, timeoutMs });
+    const result = new ResultMemory(context, { isWrite: request.isReadOnly !== true, timeoutMs });
     const watched = Array.from(request.watched?.keys() ?? [], latin1Bytes);
     const check = (key: Uint8Array): void => {
       const mayWrite = this.access.mayAccess(WRITE, key);
@@ -432,7 +414,7 @@ export class ServiceSession extends ClusterSession {
         origin: this.origin,
         access: this.#checks,
         memory,
-        lister: this.#lister,
+        lister: () => this.#lister({ ...context, database: 0 }),
         client: this,
       };
       if (this.observer === undefined) return transactions.run(stored, caller);
@@ -440,24 +422,29 @@ export class ServiceSession extends ClusterSession {
     });
   }
 
+  #lister(context: CallContext): KeyLister {
+    const scan = (request: ScanRequest) => this.scan(request, context);
+    return new KeyLister({ ...this.#backend, access: this.access, scan });
+  }
+
   /**
    * Runs a blocking command as soon as its keys have something for it, or until the timeout among its arguments.
-   * @param args those after the name. They are copied.
+   * @param request its arguments are copied.
    * @returns undefined if the command never waits with these arguments. It has not run then.
    * @throws KvError if the arguments are invalid, access is denied, or the node takes no more waiters.
    */
-  block(command: CollectionCommand, args: readonly Uint8Array[], format: ReplyFormat): Blocked | undefined {
-    const { access, account, database, replyIndex } = this;
+  block(request: BlockRequest, context = this.context()): Blocked | undefined {
+    const { account, database } = context;
     return this.#backend.blocking.open(
       {
-        access,
+        access: this.access,
         account,
         database,
         gate: this.#gate,
         keyProblem: (needed, key) => this.#checks.keyProblem(needed, key, 0, key.length),
-        transact: (request) => this.#transact(request, database, { account, replyIndex, isPatient: true }),
+        transact: (attempt) => this.transact(attempt, { ...context, isPatient: true }),
       },
-      { ...format, command, args },
+      request,
     );
   }
 
@@ -468,11 +455,11 @@ export class ServiceSession extends ClusterSession {
    */
   async readTogether(
     given: readonly Uint8Array[],
-    seenMarks?: readonly (Version | undefined)[],
-    memory?: ResultMemory,
+    { seenMarks, memory }: { seenMarks?: readonly (Version | undefined)[]; memory?: ResultMemory } = {},
+    { database } = this.context(),
   ): Promise<FoundKey[]> {
     this.require(permissions.GET);
-    const keys = given.map((key) => storedKey(this.database, key));
+    const keys = given.map((key) => storedKey(database, key));
     for (const key of keys) this.#checks.requireKey(READ, key);
     const reading = this.#backend.transactions.readTogether(keys, seenMarks, this.timeoutMs, memory);
     if (this.observer !== undefined)
@@ -482,26 +469,26 @@ export class ServiceSession extends ClusterSession {
   }
 
   /** One page of the keys that the caller may read. With `inAnyDatabase` it has the stored keys of all databases. */
-  async scan(request: ScanRequest, selected = this.database): Promise<ScanPage> {
+  async scan(request: ScanRequest, context = this.context()): Promise<ScanPage> {
     this.require(permissions.SCAN);
-    const database = request.inAnyDatabase === true ? 0 : selected;
+    const database = request.inAnyDatabase === true ? 0 : context.database;
     const prefix = storedKey(database, request.prefix);
     this.requireDatabase(databaseOf(prefix));
     const scanPage = () => scanVisible({ ...request, prefix }, this.#backend, this.access);
-    const read = request.values ? () => this.#backend.pages.scan(this, scanPage) : scanPage;
-    const page = await repeatWhileHeld(this.#requester(), read);
+    const read = request.values ? () => this.#backend.pages.scan(context, scanPage) : scanPage;
+    const page = await repeatWhileHeld(context, read);
     return database === 0 ? page : withUserKeys(page);
   }
 
   /** The pages of {@link scan}, one after another. */
-  scanPages(options: ScanOptions): AsyncGenerator<Page, undefined> {
-    return scanPages(this, options);
+  scanPages(options: ScanOptions, context = this.context()): AsyncGenerator<Page, undefined> {
+    return scanPages({ scan: (request) => this.scan(request, context) }, options);
   }
 
   /** One page of a range, in key order. The caller must be allowed to read all of the range. */
-  async list(request: ListRequest): Promise<ListPage> {
+  async list(request: ListRequest, context = this.context()): Promise<ListPage> {
     this.require(permissions.SCAN);
-    return await repeatWhileHeld(this.#requester(), () => listPage(this, this.#backend, request));
+    return await repeatWhileHeld(context, () => listPage(this, this.#backend, { request, context }));
   }
 
   /** The pages of {@link list}, one after another. */
@@ -540,10 +527,10 @@ export class ServiceSession extends ClusterSession {
   }
 
   /** Counts all keys of the database, also those that the caller may not read. */
-  async countKeys(): Promise<KeyCount> {
+  async countKeys({ database } = this.context()): Promise<KeyCount> {
     this.require(permissions.COUNT_KEYS);
     requireMembership(this.#coordinator.placement);
-    return this.#backend.keyCounts.count(this.database);
+    return this.#backend.keyCounts.count(database);
   }
 
   async countDatabases(): Promise<DatabaseKeyCounts> {
@@ -567,17 +554,17 @@ export class ServiceSession extends ClusterSession {
   }
 
   /** Clients route by this, so it needs only a login. */
-  async owners(key: Uint8Array): Promise<ReplyOf<typeof OWNERS_RPC>> {
+  async owners(key: Uint8Array, { database } = this.context()): Promise<ReplyOf<typeof OWNERS_RPC>> {
     this.require();
-    const stored = storedKey(this.database, key);
+    const stored = storedKey(database, key);
     const problem = storedLengthProblem(databaseOf(stored), stored.length);
     if (problem !== undefined) throw problem;
     return this.#backend.clusterReads.owners(stored);
   }
 
   /** One step of a download or upload in parts, on a stored key. Resolves with the reply to PARTS. */
-  transfer(key: Uint8Array, body: Body): Promise<Body> {
-    return new TransferSteps(this.#backend, this).run(key, body);
+  transfer(key: Uint8Array, body: Body, context = this.context()): Promise<Body> {
+    return new TransferSteps(this.#backend, this, context).run(key, body);
   }
 
   /** For FLUSHALL and FLUSHDB, which the Redis gateway has authorized. */
@@ -587,7 +574,7 @@ export class ServiceSession extends ClusterSession {
     return this.#gate.isOpen ? run() : this.#backend.blocking.barriers.serveAllKeys().then(run);
   }
 
-  #storedRef(key: KeyRef): KeyRef {
-    return this.database === 0 ? key : this.#backend.executor.keyRef(storedKey(this.database, key.key()));
+  #storedRef(key: KeyRef, database: number): KeyRef {
+    return database === 0 ? key : this.#backend.executor.keyRef(storedKey(database, key.key()));
   }
 }

@@ -3,6 +3,7 @@
 import { jsonBytes } from '../../base/text-bytes.js';
 import { decodeValue, type Value } from '../../collections/collection.js';
 import type { AnyType, Entry, SliceArgs } from '../../ops/keys.js';
+import type { CallContext } from '../../service/call-context.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Version } from '../../version/version.js';
 import { versionText } from '../../version/version-text.js';
@@ -29,8 +30,9 @@ export async function findEntry(
   store: ServiceSession,
   key: Uint8Array,
   limit?: ContentsLimit,
+  context?: CallContext,
 ): Promise<VersionedEntry | undefined> {
-  const { result, version } = await store.execute(key, { ...GET_ANY, ...limit });
+  const { result, version } = await store.execute(key, { ...GET_ANY, ...limit }, { context });
   return result.entry === null
     ? undefined
     : { value: valueInEntry(result.entry), expiry: result.entry.expiry, version, size: result.size };
@@ -41,8 +43,9 @@ export async function readEntry(
   store: ServiceSession,
   key: Uint8Array,
   limit?: ContentsLimit,
+  context?: CallContext,
 ): Promise<VersionedEntry> {
-  const entry = await findEntry(store, key, limit);
+  const entry = await findEntry(store, key, limit, context);
   if (entry === undefined) throw new HttpError(404, 'KEY_ABSENT', 'key not found');
   return entry;
 }

@@ -29,6 +29,7 @@ export function getAnyType(
     );
   const first: Responder = {
     origin: responder.origin,
+    isPatient: responder.isPatient,
     onRead(_token, bytes, start, length) {
       if (length > 0 && holdsRoot(bytes, start))
         Promise.resolve().then(readWhole).catch(store.faults.onFault);

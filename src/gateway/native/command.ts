@@ -17,7 +17,6 @@ import { programOf } from '../../service/programs/encoding.js';
 import { authorizeStep } from '../../service/programs/transaction-steps.js';
 import type { ReplyStream } from '../../service/reads/reply-stream.js';
 import type { ReadResult, ReplyStreams } from '../../service/reads/reply-streams.js';
-import type { ServiceSession } from '../../service/session.js';
 import type { Body } from '../../wire/body.js';
 import { type ReplyOf, type RequestOf, readStep } from '../../wire/requests/client-rpc.js';
 import { type COMMAND_CALL, COMMAND_OPERATION, type COMMAND_RPC } from '../../wire/requests/commands.js';
@@ -25,6 +24,7 @@ import { INVALID_QUORUM } from '../../wire/requests/fields.js';
 import { INVALID_KEY } from '../../wire/requests/transact.js';
 import type { Infer } from '../../wire/schema.js';
 import type { GatewayHost } from '../host.js';
+import type { NativeCall } from './call.js';
 
 /** Leaves room in the frame for the other fields of the reply. */
 const REPLY_LIMIT = { replyBytesMax: FRAME_BYTES_MAX - 1024 };
@@ -34,8 +34,7 @@ const NAME_SHOWN_MAX = 64;
 type Call = Infer<typeof COMMAND_CALL>;
 
 export async function command(
-  host: GatewayHost,
-  store: ServiceSession,
+  { host, store, context }: NativeCall,
   request: RequestOf<typeof COMMAND_RPC>,
   knowsPieces: boolean,
 ): Promise<ReplyOf<typeof COMMAND_RPC>> {
@@ -49,13 +48,14 @@ export async function command(
     const streams = knowsPieces ? host.service.reads.streams : undefined;
     const operation = operationOf(host, definition, args.slice(1), streams?.pieceBytes);
     if (definition.access === 'read' && !host.service.admission.admitCommand()) throw overloadedError();
-    const { reply, stream }: ReadResult = (await store.execute(args[0]!, operation, { r, timeoutMs })).result;
-    return stream === undefined ? { reply } : firstPiece(streams!, stream, store);
+    const options = { context, r, timeoutMs };
+    const { reply, stream }: ReadResult = (await store.execute(args[0]!, operation, options)).result;
+    return stream === undefined ? { reply } : firstPiece(streams!, stream, { store, context });
   }
   const transaction = commandTransaction(host, request);
   authorizeStep(store, { command: transaction });
-  const program = programOf(store, COLLECTION_PROGRAM, () => transaction.input);
-  const outcome = await store.transact({ ...transaction, program, timeoutMs });
+  const program = programOf(store, COLLECTION_PROGRAM, () => transaction.input, context.database);
+  const outcome = await store.transact({ ...transaction, program, timeoutMs }, context);
   if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');
   return { reply: outcome.result };
 }
@@ -63,10 +63,10 @@ export async function command(
 async function firstPiece(
   streams: ReplyStreams,
   stream: ReplyStream,
-  store: ServiceSession,
+  { store, context }: Omit<NativeCall, 'host'>,
 ): Promise<ReplyOf<typeof COMMAND_RPC>> {
   try {
-    const reply = await stream.next(store);
+    const reply = await stream.next(context);
     return stream.isComplete
       ? { reply }
       : { reply, transfer: streams.keep(stream, store.access.principal.name) };
@@ -77,8 +77,9 @@ async function firstPiece(
 }
 
 /** @returns undefined if the command does not wait with these arguments. @throws KvError */
-export function block(store: ServiceSession, call: Call): Blocked | undefined {
-  return store.block(definitionOf(call), call.args, { protocol: RESP3, ...REPLY_LIMIT });
+export function block({ store, context }: NativeCall, call: Call): Blocked | undefined {
+  const request = { protocol: RESP3, ...REPLY_LIMIT, command: definitionOf(call), args: call.args } as const;
+  return store.block(request, context);
 }
 
 /** For a CHANGE or a step of TRANSACT, whose key is not among the arguments. @throws KvError */

@@ -6,18 +6,22 @@ import type { ClientLoad, RequestTotals } from '../../service/load/client-load.j
 import { RequestTrace } from '../../service/load/request-trace.js';
 import type { Sender } from '../../service/load/sender.js';
 import type { Responder } from '../../service/session.js';
+import type { NativeCall } from './call.js';
 
 export class CountedResponder implements Responder {
   readonly origin = FROM_FRAME;
+  readonly isPatient: boolean | undefined;
   readonly #load: ClientLoad;
   readonly #totals: RequestTotals;
   readonly #sender: Sender;
   readonly #responder: Responder;
 
-  constructor(load: ClientLoad, operation: Operation, sender: Sender, responder: Responder) {
+  constructor({ host, store, context }: NativeCall, operation: Operation, responder: Responder) {
+    const { load } = host.service;
+    this.isPatient = context.isPatient;
     this.#load = load;
     this.#totals = load.totals[operation];
-    this.#sender = sender;
+    this.#sender = store;
     this.#responder = responder;
   }
 

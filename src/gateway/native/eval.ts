@@ -10,6 +10,7 @@ import { definite, KvError } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_REDIS } from '../../base/origin.js';
 import { READ, READ_WRITE } from '../../service/access/key-access.js';
+import type { CallContext } from '../../service/call-context.js';
 import type { ServiceSession } from '../../service/session.js';
 import { isStopped } from '../../transactions/long/allowance.js';
 import type { TransactionView } from '../../transactions/view.js';
@@ -26,6 +27,7 @@ import { limitedReply, scriptRequest } from '../redis/execution/script-request.j
 import type { RedisHost } from '../redis/host.js';
 import { bytesOfReply, errorReply } from '../redis/replies.js';
 import { MissingScript } from '../redis/scripts/scripts.js';
+import type { NativeCall } from './call.js';
 
 type EvalRequest = RequestOf<typeof EVAL_RPC>;
 type EvalReply = ReplyOf<typeof EVAL_RPC>;
@@ -35,15 +37,15 @@ const ERROR_MARK = '-'.charCodeAt(0);
 const decoder = new TextDecoder();
 
 export async function evaluate(
-  host: RedisHost,
-  store: ServiceSession,
+  { host, store, context }: NativeCall,
   request: EvalRequest,
 ): Promise<EvalReply> {
   if ((request.source === undefined) === (request.sha === undefined))
     throw definite('BAD_REQUEST', 'malformed EVAL request: it takes either source or sha');
-  const session = openSession(host, store, request.db ?? 0);
+  const database = request.db ?? 0;
+  const session = openSession(host, store, database);
   try {
-    return await run(session, request);
+    return await run(session, request, { ...context, database });
   } catch (error) {
     if (!(error instanceof ReplyError || (error instanceof KvError && isStopped(error)))) throw error;
     if (error instanceof MissingScript) return { missing: true };
@@ -62,18 +64,15 @@ function openSession(host: RedisHost, store: ServiceSession, database: number): 
   );
   session.protocol = 3;
   session.store.account = store.account;
-  session.store.isPatient = store.isPatient;
   session.store.database = database;
   return session;
 }
 
 /** @throws ReplyError if the script is missing, does not compile or is stopped. It has then written nothing. */
-async function run(session: Session, request: EvalRequest): Promise<EvalReply> {
+async function run(session: Session, request: EvalRequest, context: CallContext): Promise<EvalReply> {
   const { source, sha, keys, args: argv, readOnly = false, budget = 0 } = request;
-  const {
-    host: { scripts },
-    store: { database },
-  } = session;
+  const { scripts } = session.host;
+  const { database } = context;
   const words = redisWords(request);
   const command = session.commands.resolve(words, 0)!;
   authorize(session.store, command, request);
@@ -86,7 +85,7 @@ async function run(session: Session, request: EvalRequest): Promise<EvalReply> {
     run: (view: TransactionView) => limitedReply(transaction.run(view), view, 3, VALUE_BYTES_MAX),
   };
   const reply = bytesOfReply(
-    (await transactCounted(session, { ...bounded, program, timeoutMs: budget }))!,
+    (await transactCounted(session, { ...bounded, program, timeoutMs: budget }, context))!,
     3,
   );
   if (reply[0] === ERROR_MARK) throw scriptError(reply, isReadOnly);

@@ -2,17 +2,20 @@
 
 import { encodeValue, VALUE_TYPES } from '../../collections/collection.js';
 import { lacksContents } from '../../collections/omitted.js';
-import type { ServiceSession } from '../../service/session.js';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
 import type { LIST_RPC } from '../../wire/requests/list.js';
+import type { NativeCall } from './call.js';
 
 export async function list(
-  store: ServiceSession,
+  { store, context }: NativeCall,
   request: RequestOf<typeof LIST_RPC>,
 ): Promise<ReplyOf<typeof LIST_RPC>> {
   const { prefix, from, to, cursor, reverse: isReverse, limit, returns } = request;
   const takesUnreadable = returns !== 'count';
-  const page = await store.list({ prefix, from, to, cursor, isReverse, limit, returns, takesUnreadable });
+  const page = await store.list(
+    { prefix, from, to, cursor, isReverse, limit, returns, takesUnreadable },
+    context,
+  );
   return {
     entries: page.entries.map(({ key, expiryMs, value, type, version }) => [
       key,

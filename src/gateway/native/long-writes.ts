@@ -5,15 +5,16 @@
 import { hasReason } from '../../base/errors.js';
 import type { Operation } from '../../ops/table.js';
 import type { GiveUp } from '../../scheduling/work-budget.js';
+import type { CallContext } from '../../service/call-context.js';
 import { executeAsTransaction, hasGivenUp, isTooLong } from '../../service/programs/long-writes.js';
 import { authorizeStep, type KeyOperation } from '../../service/programs/transaction-steps.js';
-import type { ServiceSession } from '../../service/session.js';
 import type { Body } from '../../wire/body.js';
+import type { NativeCall } from './call.js';
 
 const FEW_ARGUMENTS_MAX = 16;
 
 /** A write keeps its request id up to the limits if its caller has chosen its timeout, or could split it. */
-export function whenToGiveUp({ isPatient }: ServiceSession, operation: Operation): GiveUp | undefined {
+export function whenToGiveUp({ isPatient }: CallContext, operation: Operation): GiveUp | undefined {
   const isIndivisible = operation.op === 'changeCollection' && operation.args.length <= FEW_ARGUMENTS_MAX;
   return isPatient === true && isIndivisible ? 'late' : undefined;
 }
@@ -24,13 +25,17 @@ export function needsTransaction(error: unknown, isRetry: boolean): boolean {
 }
 
 /** @returns the reply. @throws KvError */
-export async function longWrite(store: ServiceSession, write: KeyOperation, budgetMs: number): Promise<Body> {
+export async function longWrite(
+  { store, context }: NativeCall,
+  write: KeyOperation,
+  budgetMs: number,
+): Promise<Body> {
   authorizeStep(store, write);
   // The client extends its default timeout meanwhile.
-  const endWait = store.account.presence.beginWait(() => {});
+  const endWait = context.account.presence.beginWait(() => {});
   try {
-    const timeoutMs = store.isPatient === true ? 0 : budgetMs;
-    return (await executeAsTransaction(store, { ...write, isLong: true, timeoutMs })).result;
+    const timeoutMs = context.isPatient === true ? 0 : budgetMs;
+    return (await executeAsTransaction(store, { ...write, isLong: true, timeoutMs }, context)).result;
   } finally {
     endWait();
   }

@@ -8,7 +8,6 @@ import type { ClientClaims } from '../../service/client-claims.js';
 import { type RetryIdentity, replyOf } from '../../service/execution/executor.js';
 import type { RequestTrace } from '../../service/load/request-trace.js';
 import { isCursor } from '../../service/scan/cursor.js';
-import type { ServiceSession } from '../../service/session.js';
 import { type Body, frameBody } from '../../wire/body.js';
 import type { Frame } from '../../wire/frame.js';
 import {
@@ -44,6 +43,7 @@ import { LIST_RPC, SCAN_RPC } from '../../wire/requests/list.js';
 import { POST_RPC } from '../../wire/requests/messaging.js';
 import { SPACE_RPC } from '../../wire/requests/space.js';
 import type { RedisHost } from '../redis/host.js';
+import type { NativeCall } from './call.js';
 import { command } from './command.js';
 import { evaluate } from './eval.js';
 import { list } from './list.js';
@@ -67,9 +67,8 @@ export interface NativeHost extends RedisHost {
   ): Required<Pick<RetryIdentity, 'legacyId'>> & { timeoutMs: number };
 }
 
-export interface NativeRequest {
+export interface NativeRequest extends NativeCall {
   readonly host: NativeHost;
-  readonly store: ServiceSession;
   readonly claims: ClientClaims;
   /** Valid only until the handler first awaits. */
   readonly frame: Frame;
@@ -106,11 +105,11 @@ type Handler = (request: NativeRequest) => Promise<Body>;
 
 /** By message type. Handlers throw or reject with a KvError. */
 export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
-  serve(EVAL_RPC, (request, { host, store }) => evaluate(host, store, request)),
+  serve(EVAL_RPC, (request, call) => evaluate(call, request)),
   serve(POST_RPC, (request, { host, store }) => publish(host, store, request)),
-  serve(COMMAND_RPC, (request, { host, store, knowsPieces }) => command(host, store, request, knowsPieces)),
-  serve(SCAN_RPC, (request, { store, knowsStreams }) => scan(store, request, knowsStreams)),
-  serve(LIST_RPC, (request, { store }) => list(store, request)),
+  serve(COMMAND_RPC, (request, call) => command(call, request, call.knowsPieces)),
+  serve(SCAN_RPC, (request, call) => scan(call, request, call.knowsStreams)),
+  serve(LIST_RPC, (request, call) => list(call, request)),
   serve(SPACE_RPC, (request, { store }) => store.space(request)),
   serve(OWNERS_RPC, (_request, { store, frame }) => store.owners(copyBytes(frame.key()))),
   serve(RING_RPC, ring),
@@ -120,22 +119,19 @@ export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
   serve(LOG_LEVEL_RPC, ({ level }, { store }) => store.admin().logLevel(level)),
   // These read their own requests, because the body selects the declaration, or the access check comes first.
   [CHANGE, change],
-  [TRANSACT, async (context) => transact(context.host, context.store, context.claims, tracedBody(context))],
+  [TRANSACT, async (call) => transact(call, call.claims, tracedBody(call))],
   [BACKUP, backup],
   [RESTORE, async ({ store, frame }) => store.restore(bodyOf(frame))],
-  [PARTS, async (context) => context.store.transfer(copyBytes(context.frame.key()), tracedBody(context))],
+  [PARTS, async (call) => call.store.transfer(copyBytes(call.frame.key()), tracedBody(call), call.context)],
   [CHANGE_CLUSTER, async ({ store, frame }) => store.admin().changeCluster(bodyOf(frame))],
 ]);
 
 /** @param run gets only valid requests. */
 function serve<Q, R>(
   rpc: ClientRpc<Q, R>,
-  run: (request: Q, context: NativeRequest) => Promise<NoInfer<R>>,
+  run: (request: Q, call: NativeRequest) => Promise<NoInfer<R>>,
 ): [number, Handler] {
-  return [
-    rpc.type,
-    async (context) => rpc.reply.write(await run(tracedRequest(context, rpc), context)) as Body,
-  ];
+  return [rpc.type, async (call) => rpc.reply.write(await run(tracedRequest(call, rpc), call)) as Body];
 }
 
 /** @throws KvError `BAD_REQUEST` */
@@ -186,9 +182,9 @@ async function status({ overview }: RequestOf<typeof STATUS_RPC>, { store }: Nat
   return overview === undefined ? monitor.status() : monitor.overviews.extendedStatus(overview);
 }
 
-async function change(context: NativeRequest): Promise<Body> {
-  const { host, store, frame, arrivedMs, knowsLongWrites } = context;
-  const [key, body] = [frame.key(), tracedBody(context)];
+async function change(call: NativeRequest): Promise<Body> {
+  const { host, store, context, frame, arrivedMs, knowsLongWrites } = call;
+  const [key, body] = [frame.key(), tracedBody(call)];
   if (!CHANGE_OPERATIONS.has(body.op)) throw unknownOperation(body);
   const operation = operationFrom(host, body);
   const hasLegacyId = body.id !== undefined;
@@ -200,7 +196,7 @@ async function change(context: NativeRequest): Promise<Body> {
   const mayBeLong =
     knowsLongWrites && operation.op === 'changeCollection' && !hasLegacyId && store.hasLargeTransactions;
   if (mayBeLong && long === true && request === undefined)
-    return longWrite(store, { key: copyBytes(key), operation }, budget);
+    return longWrite(call, { key: copyBytes(key), operation }, budget);
   const legacy = hasLegacyId ? host.parseLegacyId(body, key, arrivedMs, budget) : undefined;
   const isFallback = (frame.flags & FLAG_FALLBACK) !== 0;
   const mayRedirect = redirect === true && request?.isRetry === false;
@@ -208,10 +204,11 @@ async function change(context: NativeRequest): Promise<Body> {
     ? { legacyId: { ...legacy.legacyId, isFallback }, answerBytesMax: RESULT_BYTES_MAX }
     : request && { request, mayRedirect, answerBytesMax: RESULT_BYTES_MAX };
   const options = {
+    context,
     timeoutMs: legacy?.timeoutMs ?? budget,
     wantsVersion: operation.op === 'set' || operation.op === 'setCollection' || operation.op === 'setLeased',
     identity,
-    givesUp: mayBeLong ? whenToGiveUp(store, operation) : undefined,
+    givesUp: mayBeLong ? whenToGiveUp(context, operation) : undefined,
   };
   try {
     const reply = replyOf(await store.execute(key, operation, options), identity);
@@ -223,7 +220,7 @@ async function change(context: NativeRequest): Promise<Body> {
   }
 }
 
-async function backup({ store, frame }: NativeRequest): Promise<Body> {
+async function backup({ store, context, frame }: NativeRequest): Promise<Body> {
   const [backups, request] = [store.backups(), requestIn(frame, BACKUP_RPC)];
   switch (request.op) {
     case 'begin':
@@ -232,7 +229,7 @@ async function backup({ store, frame }: NativeRequest): Promise<Body> {
       const { cursor } = request;
       if (cursor !== undefined && !isPartCursor(cursor) && !isCursor(cursor))
         throw definite('BAD_REQUEST', 'invalid cursor');
-      return backups.page(request.backup, store, cursor);
+      return backups.page(request.backup, context, cursor);
     }
     case 'keep':
       return backups.keep(request.backup);

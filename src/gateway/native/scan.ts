@@ -5,15 +5,15 @@ import { encodeValue } from '../../collections/collection.js';
 import { lacksContents } from '../../collections/omitted.js';
 import { isCursor } from '../../service/scan/cursor.js';
 import type { ScanPageEntry } from '../../service/scan/pages.js';
-import type { ServiceSession } from '../../service/session.js';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
 import type { SCAN_RPC, ScanItem } from '../../wire/requests/list.js';
+import type { NativeCall } from './call.js';
 import { streamRefusal } from './older-clients.js';
 
 type ScanBody = RequestOf<typeof SCAN_RPC>;
 
 export async function scan(
-  store: ServiceSession,
+  { store, context }: NativeCall,
   request: ScanBody,
   knowsStreams: boolean,
 ): Promise<ReplyOf<typeof SCAN_RPC>> {
@@ -29,7 +29,10 @@ export async function scan(
   if (prefix.length > KEY_BYTES_MAX)
     throw definite('TOO_LARGE', `the prefix is over the limit of ${KEY_BYTES_MAX} bytes`);
   const inAnyDatabase = request.allDatabases === true;
-  const page = await store.scan({ cursor, prefix, limit, values, r, takesUnreadable, inAnyDatabase });
+  const page = await store.scan(
+    { cursor, prefix, limit, values, r, takesUnreadable, inAnyDatabase },
+    context,
+  );
   if (request.anyType === true && !knowsStreams && page.entries.some(({ type }) => type === 'stream'))
     throw streamRefusal();
   return {

@@ -8,7 +8,7 @@
 import { toBytes } from '../../base/bytes.js';
 import { definite, type ErrorCode, OVERLOADED, requireKvError, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { FROM_FRAME } from '../../base/origin.js';
+import { FROM_FRAME, type Operation } from '../../base/origin.js';
 import { VALUE_TYPES } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
 import { ttlStartMs } from '../../ports/clock.js';
@@ -16,6 +16,7 @@ import { KeyRef } from '../../ring/key-ref.js';
 import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
 import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
+import type { ContextFields } from '../../service/call-context.js';
 import type { ClientClaims } from '../../service/client-claims.js';
 import { WriteOrder } from '../../service/execution/write-order.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
@@ -64,6 +65,7 @@ import { BLOCK_RPC } from '../../wire/requests/commands.js';
 import { parse } from '../../wire/schema.js';
 import { ConnectionMemory } from '../connection-memory.js';
 import { getAnyType } from './any-type-get.js';
+import type { NativeCall } from './call.js';
 import { block, command } from './command.js';
 import { CountedResponder } from './counted-responder.js';
 import { feedFrame } from './monitored.js';
@@ -88,6 +90,13 @@ const UPGRADE_ADVICE = 'upgrade this client to read hashes, sets, sorted sets an
 /** Handles and answers frames of all other types, including unknown ones. */
 export type OtherFrames = (session: NativeSession, frame: Frame) => void;
 
+/** A context with its responders. Only a frame's `FLAG_PATIENT` affects its context, so two of these serve all requests of a connection. */
+interface SharedCall extends NativeCall {
+  readonly gets: CountedResponder;
+  readonly sets: CountedResponder;
+  readonly deletes: CountedResponder;
+}
+
 export class NativeSession implements FrameConsumer, Responder {
   readonly origin = FROM_FRAME;
   readonly waits = new NativeWaits();
@@ -101,9 +110,8 @@ export class NativeSession implements FrameConsumer, Responder {
   readonly #notices: WaitingNotices;
   readonly #parked: ParkedFrames;
   readonly #key = new KeyRef();
-  readonly #gets: CountedResponder;
-  readonly #sets: CountedResponder;
-  readonly #deletes: CountedResponder;
+  readonly #withDeadline: SharedCall;
+  readonly #withoutDeadline: SharedCall;
   /** The first WATCH or SUBSCRIBE decides, because the memory budget treats their events differently. */
   #streams: NativeWatches | NativeSubscriptions | undefined;
   #inFlight = 0;
@@ -124,9 +132,6 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#host = host;
     this.#store = host.service.open(host.service.newCaller(FROM_FRAME, channel.connection.remote), faults);
     this.#claims = host.service.openClaims(this.#store);
-    this.#gets = new CountedResponder(host.service.load, 'get', this.#store, this);
-    this.#sets = new CountedResponder(host.service.load, 'set', this.#store, this);
-    this.#deletes = new CountedResponder(host.service.load, 'delete', this.#store, this);
     const { connection, outbox } = channel;
     const disconnect = (): void => {
       if (this.#streams instanceof NativeSubscriptions) host.service.pubsub.counters.slowSubscribers++;
@@ -142,6 +147,8 @@ export class NativeSession implements FrameConsumer, Responder {
     const { account } = this.memory;
     this.#store.account = account;
     this.#store.writeOrder = new WriteOrder();
+    this.#withDeadline = this.#newCall({ isPatient: false });
+    this.#withoutDeadline = this.#newCall({ isPatient: true });
     this.#clock = faults.guardClock(host.clock);
     this.#parked = new ParkedFrames(
       host.service,
@@ -159,6 +166,16 @@ export class NativeSession implements FrameConsumer, Responder {
     // The outbox may end in half a frame.
     faults.addCleanup(() => channel.onClose());
     this.#onOtherFrame = onOtherFrame;
+  }
+
+  #newCall(fields: ContextFields): SharedCall {
+    const call = { host: this.#host, store: this.#store, context: this.#store.context(fields) };
+    const counted = (operation: Operation) => new CountedResponder(call, operation, this);
+    return { gets: counted('get'), sets: counted('set'), deletes: counted('delete'), ...call };
+  }
+
+  #callOf({ flags }: Frame): SharedCall {
+    return (flags & FLAG_PATIENT) === 0 ? this.#withDeadline : this.#withoutDeadline;
   }
 
   get access(): CallerAccess {
@@ -195,13 +212,11 @@ export class NativeSession implements FrameConsumer, Responder {
   }
 
   #start(frame: Frame, budgetMs?: number): void {
-    this.#store.isPatient = (frame.flags & FLAG_PATIENT) !== 0;
-    this.#notices.areWanted ||= this.#store.isPatient;
+    this.#notices.areWanted ||= (frame.flags & FLAG_PATIENT) !== 0;
     if (!this.#isShuttingDown || frame.type === PING || frame.type === UNBLOCK)
       this.#dispatch(frame, budgetMs);
     // An error with id 0 applies to the whole connection, and would close it while requests may still be in flight.
     else if (frame.id !== 0) this.refuse(frame, 'BUSY', stoppingError().message);
-    this.#store.isPatient = false;
     // The key would otherwise pin the buffer of a large frame for as long as the connection is idle.
     this.#key.bytes = NO_BYTES;
   }
@@ -255,9 +270,9 @@ export class NativeSession implements FrameConsumer, Responder {
     try {
       const trace = newTrace(frame);
       const request = tracedRequest({ host: this.#host, frame, trace }, BLOCK_RPC);
-      const reply = this.waits.add(id, () => block(this.#store, request));
-      if (reply === undefined)
-        return this.respond(frame, () => command(this.#host, this.#store, request, false), trace);
+      const call = this.#callOf(frame);
+      const reply = this.waits.add(id, () => block(call, request));
+      if (reply === undefined) return this.respond(frame, () => command(call, request, false), trace);
       this.#writeOutcome(id, reply)
         .then((hasFailed) => {
           // The wait does not count as latency.
@@ -284,6 +299,7 @@ export class NativeSession implements FrameConsumer, Responder {
       handle({
         host: this.#host,
         store: this.#store,
+        context: this.#callOf(frame).context,
         claims: this.#claims,
         frame,
         trace,
@@ -453,8 +469,9 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#inFlight++;
     const r = readQuorumField(frame);
     const timeoutMs = readTimeoutField(frame);
-    if (flags === FLAG_ANY_TYPE) getAnyType(this.#store, { key: this.#key, r, timeoutMs, token }, this.#gets);
-    else this.#store.get(this.#key, r, timeoutMs, this.#gets, token);
+    const { gets } = this.#callOf(frame);
+    if (flags === FLAG_ANY_TYPE) getAnyType(this.#store, { key: this.#key, r, timeoutMs, token }, gets);
+    else this.#store.get(this.#key, r, timeoutMs, gets, token);
   }
 
   #onSet(frame: Frame): void {
@@ -482,7 +499,7 @@ export class NativeSession implements FrameConsumer, Responder {
       expiryMs,
       readQuorumField(frame),
       readTimeoutField(frame),
-      this.#sets,
+      this.#callOf(frame).sets,
       frame.id,
       readTimeMaxField(frame),
     );
@@ -490,9 +507,10 @@ export class NativeSession implements FrameConsumer, Responder {
 
   #onDelete(frame: Frame): void {
     if (!this.#parseKey(frame, REQUEST_BODY_BYTES, false)) return;
+    const { deletes } = this.#callOf(frame);
     const w = readQuorumField(frame);
     this.#inFlight++;
-    this.#store.put(this.#key, undefined, 0, 0, 0, w, readTimeoutField(frame), this.#deletes, frame.id);
+    this.#store.put(this.#key, undefined, 0, 0, 0, w, readTimeoutField(frame), deletes, frame.id);
   }
 
   /** The expiry of a SET as Unix time in ms, or 0 for none. */

@@ -11,7 +11,6 @@ import type { ClientClaims } from '../../service/client-claims.js';
 import { type KeyCondition, runConditional } from '../../service/programs/conditional-transaction.js';
 import { runPreview } from '../../service/programs/transaction-preview.js';
 import { inStep, requireStepCount, type TransactionStep } from '../../service/programs/transaction-steps.js';
-import type { ServiceSession } from '../../service/session.js';
 import type { Body } from '../../wire/body.js';
 import { type ReplyOf, type RequestOf, readClientRequest, readStep } from '../../wire/requests/client-rpc.js';
 import { COMMAND_CALL } from '../../wire/requests/commands.js';
@@ -24,23 +23,18 @@ import {
   STEP,
 } from '../../wire/requests/transact.js';
 import type { GatewayHost } from '../host.js';
+import type { NativeCall } from './call.js';
 import { commandTransaction } from './command.js';
 import { operationFrom } from './operations.js';
 
-export async function transact(
-  host: GatewayHost,
-  store: ServiceSession,
-  claims: ClientClaims,
-  body: Body,
-): Promise<Body> {
-  if (body.reserve !== undefined) return reserve(host, store, claims, readClientRequest(RESERVE_RPC, body));
-  if (body.preview !== undefined) return preview(host, store, readClientRequest(PREVIEW_RPC, body));
-  return commit(host, store, readClientRequest(COMMIT_RPC, body));
+export async function transact(call: NativeCall, claims: ClientClaims, body: Body): Promise<Body> {
+  if (body.reserve !== undefined) return reserve(call, claims, readClientRequest(RESERVE_RPC, body));
+  if (body.preview !== undefined) return preview(call, readClientRequest(PREVIEW_RPC, body));
+  return commit(call, readClientRequest(COMMIT_RPC, body));
 }
 
 function commit(
-  host: GatewayHost,
-  store: ServiceSession,
+  { host, store, context }: NativeCall,
   { conditions = [], operations = [], reservation, claimed, budget = 0 }: RequestOf<typeof COMMIT_RPC>,
 ): Promise<ReplyOf<typeof COMMIT_RPC>> {
   return host.service.reservations.use(reservation, () => {
@@ -53,25 +47,23 @@ function commit(
       ),
       hasClaim: claimed === true,
     };
-    return runConditional(store, transaction, budget);
+    return runConditional(store, transaction, budget, context);
   });
 }
 
 async function preview(
-  host: GatewayHost,
-  store: ServiceSession,
+  { host, store, context }: NativeCall,
   { preview: given = [], budget = 0 }: RequestOf<typeof PREVIEW_RPC>,
 ): Promise<Body> {
   requireStepCount(given.length, host.service.transactionLimits);
   const startMs = ttlStartMs(host.clock);
   const steps = given.map((step) => operationOf(host, step, startMs));
-  return PREVIEW_RPC.reply.write(await runPreview(store, steps, budget)) as Body;
+  return PREVIEW_RPC.reply.write(await runPreview(store, steps, budget, context)) as Body;
 }
 
 /** A caller may reserve the keys that it may read or write. */
 function reserve(
-  host: GatewayHost,
-  { access }: ServiceSession,
+  { host, store: { access } }: NativeCall,
   claims: ClientClaims,
   { reserve: keys, age, claim }: RequestOf<typeof RESERVE_RPC>,
 ): Promise<ReplyOf<typeof RESERVE_RPC>> {

@@ -1,11 +1,11 @@
 /**
  * Databases in the Redis gateway. Commands see only user keys: the connection's service session maps them, and in a
- * transaction the view does. The session's database changes only in a command that runs alone.
+ * transaction the view does. The session's database is always the one that the client has selected. A step in another
+ * database names it in its context (`service/call-context.ts`).
  */
 
 import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { DATABASE_COUNT, storedKey } from '../../base/databases.js';
-import type { ServiceSession } from '../../service/session.js';
 import type { RequestArguments } from '../../wire/resp/request-parser.js';
 import { integerAt } from './arguments.js';
 import { NOT_AN_INTEGER } from './errors.js';
@@ -25,19 +25,4 @@ export function databaseAt(args: RequestArguments, i: number): number | string {
 /** The stored key of a user key, both in Latin-1. */
 export function storedName(database: number, name: string): string {
   return database === 0 ? name : latin1(storedKey(database, latin1Bytes(name)));
-}
-
-/** Runs `work` with the session in another database. In database 0, the session takes stored keys. */
-export async function inDatabase<T>(
-  store: ServiceSession,
-  database: number,
-  work: () => Promise<T>,
-): Promise<T> {
-  const current = store.database;
-  store.database = database;
-  try {
-    return await work();
-  } finally {
-    store.database = current;
-  }
 }

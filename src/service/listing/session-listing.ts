@@ -12,6 +12,7 @@ import type { Payer } from '../../scheduling/memory/account.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { READ } from '../access/key-access.js';
 import { SELECT } from '../access/permission.js';
+import type { CallContext } from '../call-context.js';
 import {
   type ListEntry,
   type ListPage,
@@ -24,9 +25,8 @@ import {
 
 const NO_VALUE = new Uint8Array(0);
 
-interface ListingSession extends Payer {
+interface ListingSession {
   readonly access: CallerAccess;
-  readonly database: number;
   requireDatabase(database: number): void;
   list(request: ListRequest): Promise<ListPage>;
 }
@@ -39,8 +39,13 @@ interface Backend {
 }
 
 /** @throws KvError, also synchronously. */
-export function listPage(session: ListingSession, backend: Backend, request: ListRequest): Promise<ListPage> {
-  const { access, database } = session;
+export function listPage(
+  session: ListingSession,
+  backend: Backend,
+  { request, context }: { request: ListRequest; context: CallContext },
+): Promise<ListPage> {
+  const { access } = session;
+  const { database } = context;
   const { limit, returns, isReverse = false, takesUnreadable = false } = request;
   if (!Number.isInteger(limit) || limit < 1)
     throw definite('BAD_REQUEST', `the limit of a listing must be a positive integer, got ${limit}`);
@@ -50,7 +55,7 @@ export function listPage(session: ListingSession, backend: Backend, request: Lis
   const values = returns === 'values';
   const query = { ranges: remainderOf(range, request), isReverse, limit, values, takesUnreadable };
   const read = () => backend.clusterReads.list(query).then((page) => pageOf(page, returns, database));
-  return values ? backend.pages.scan(session, read, database) : read();
+  return values ? backend.pages.scan(context, read, database) : read();
 }
 
 /** Yields at least one page, and reads each only on demand. */

@@ -80,23 +80,27 @@ export async function runConditional(
   session: ServiceSession,
   transaction: ConditionalTransaction,
   timeoutMs: number,
+  context = session.context(),
 ): Promise<ConditionalOutcome> {
   const { conditions, operations } = transaction;
+  const caller = { access: session.access, database: context.database };
   for (const [i, { key }] of conditions.entries())
-    inStep('conditions', i, () => authorizeCondition(session, key));
-  for (const [i, step] of operations.entries()) inStep('operations', i, () => authorizeStep(session, step));
-  const outcome = await session.transact({
+    inStep('conditions', i, () => authorizeCondition(caller, key));
+  for (const [i, step] of operations.entries()) inStep('operations', i, () => authorizeStep(caller, step));
+  const inputOf = () => ({
+    conditions: conditions.map(({ key, expected }) => ({ key, expected })),
+    operations: operations.map(encodeStep),
+  });
+  const request = {
     keys: [...conditions.map(({ key }) => key), ...operations.flatMap(keysOf)],
     isReadOnly: operations.every(isRead),
     returnsVersions: operations.some((step) => 'key' in step && step.operation.op === 'get'),
     hasClaim: transaction.hasClaim,
     timeoutMs,
-    program: programOf(session, CONDITIONAL_PROGRAM, () => ({
-      conditions: conditions.map(({ key, expected }) => ({ key, expected })),
-      operations: operations.map(encodeStep),
-    })),
-    run: (view) => evaluate(view, transaction),
-  });
+    program: programOf(session, CONDITIONAL_PROGRAM, inputOf, context.database),
+    run: (view: TransactionView) => evaluate(view, transaction),
+  };
+  const outcome = await session.transact(request, context);
   if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');
   return outcome.result;
 }

@@ -54,8 +54,9 @@ export function programOf<Input, Result>(
   session: ServiceSession,
   kind: ProgramKind<Input, Result>,
   inputOf: () => Input | undefined,
+  database: number,
 ): Program<Result> {
-  const { access, origin, database } = session;
+  const { access, origin } = session;
   return {
     forWorker: () => workerProgramOf(session, database, kind, inputOf()!),
     encode() {

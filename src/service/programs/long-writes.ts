@@ -11,6 +11,7 @@ import { LimitError } from '../../transactions/limits.js';
 import { resultOf } from '../../transactions/request.js';
 import type { Body } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
+import type { CallContext } from '../call-context.js';
 import type { Executed } from '../execution/executor.js';
 import type { ServiceSession } from '../session.js';
 import { programOf } from './encoding.js';
@@ -38,19 +39,17 @@ export function isTooLong(error: unknown): error is KvError {
 
 /**
  * Executes a write whose caller needs neither its version nor its order among other writes in flight.
- * @param given it is copied.
+ * The key is copied.
  */
 export function executeAnyLength(
   store: ServiceSession,
-  given: Uint8Array,
-  operation: Operation,
+  { key: given, operation }: Pick<LongWrite, 'key' | 'operation'>,
+  context: CallContext,
 ): Promise<Executed> {
-  const { replyIndex } = store;
   const key = copyBytes(given);
-  return store.execute(key, operation, { givesUp: 'early' }).catch((error: unknown) => {
+  return store.execute(key, operation, { context, givesUp: 'early' }).catch((error: unknown) => {
     if (!isTooLong(error)) throw error;
-    store.replyIndex = replyIndex;
-    return executeAsTransaction(store, { key, operation, isLong: hasGivenUp(error) });
+    return executeAsTransaction(store, { key, operation, isLong: hasGivenUp(error) }, context);
   });
 }
 
@@ -68,21 +67,23 @@ interface LongWrite {
 export async function executeAsTransaction(
   store: ServiceSession,
   { key, operation, isLong, timeoutMs = store.timeoutMs }: LongWrite,
+  context: CallContext,
 ): Promise<Executed> {
-  const { replyIndex } = store;
   try {
-    const outcome = await store.transact({
-      keys: [key],
-      program: programOf(store, OPERATION_PROGRAM, () => ({ key, operation })),
-      startsOnWorker: isLong,
-      timeoutMs,
-      run: (view) => view.execute(key, operation),
-    });
+    const outcome = await store.transact(
+      {
+        keys: [key],
+        program: programOf(store, OPERATION_PROGRAM, () => ({ key, operation }), context.database),
+        startsOnWorker: isLong,
+        timeoutMs,
+        run: (view) => view.execute(key, operation),
+      },
+      context,
+    );
     return { result: resultOf(outcome), version: UNKNOWN_VERSION };
   } catch (error) {
     // An atomic operation has no limit on the bytes that it writes.
     if (!(isLong && error instanceof LimitError)) throw error;
-    store.replyIndex = replyIndex;
-    return store.execute(key, operation, { timeoutMs });
+    return store.execute(key, operation, { context: { ...context, isPatient: undefined }, timeoutMs });
   }
 }

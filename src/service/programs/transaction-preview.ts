@@ -8,6 +8,7 @@ import { KvError } from '../../base/errors.js';
 import { encodedBytesMax } from '../../ops/sequence.js';
 import type { TransactionView } from '../../transactions/view.js';
 import type { Preview } from '../../wire/requests/transact.js';
+import type { CallContext } from '../call-context.js';
 import type { ServiceSession } from '../session.js';
 import {
   authorizeCondition,
@@ -22,12 +23,17 @@ export async function runPreview(
   session: ServiceSession,
   steps: readonly TransactionStep[],
   timeoutMs: number,
+  context: CallContext,
 ): Promise<Preview> {
   const keys = distinctKeys(steps.flatMap(keysOf));
-  for (const step of steps) authorizeStep(session, step);
-  for (const key of keys) authorizeCondition(session, key);
+  const caller = { access: session.access, database: context.database };
+  for (const step of steps) authorizeStep(caller, step);
+  for (const key of keys) authorizeCondition(caller, key);
   const run = (view: TransactionView) => view.dryRun(() => evaluate(view, keys, steps));
-  const outcome = await session.transact({ keys, isReadOnly: true, returnsVersions: true, timeoutMs, run });
+  const outcome = await session.transact(
+    { keys, isReadOnly: true, returnsVersions: true, timeoutMs, run },
+    context,
+  );
   if (!outcome.isCommitted) throw new Error('a transaction without watched keys was not committed');
   return outcome.result;
 }

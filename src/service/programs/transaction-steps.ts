@@ -57,35 +57,33 @@ export function isRead(step: TransactionStep): boolean {
   return 'key' in step ? accessOf(step.operation) === 'read' : step.command.isReadOnly === true;
 }
 
+type StepCaller = Pick<ServiceSession, 'access' | 'database'>;
+
 /** Call it before any key is locked, so that a denial does not depend on the data. @throws KvError */
-export function authorizeStep(session: ServiceSession, step: TransactionStep): void {
+export function authorizeStep(caller: StepCaller, step: TransactionStep): void {
   if ('key' in step) {
-    requirePermission(session, permissionOf(step.operation));
-    requirePermission(session, secondPermissionOf(step.operation));
-    requireAccess(session, keyAccessOf(step.operation), step.key);
+    requirePermission(caller, permissionOf(step.operation));
+    requirePermission(caller, secondPermissionOf(step.operation));
+    requireAccess(caller, keyAccessOf(step.operation), step.key);
   } else {
     const { permission, keys, access } = step.command;
-    requirePermission(session, permission);
-    for (const [i, key] of keys.entries()) requireAccess(session, access[i]!, key);
+    requirePermission(caller, permission);
+    for (const [i, key] of keys.entries()) requireAccess(caller, access[i]!, key);
   }
 }
 
 /** A condition counts as a `get`, because its outcome tells something about the value. @throws KvError */
-export function authorizeCondition(session: ServiceSession, key: Uint8Array): void {
-  requirePermission(session, GET);
-  requireAccess(session, READ, key);
+export function authorizeCondition(caller: StepCaller, key: Uint8Array): void {
+  requirePermission(caller, GET);
+  requireAccess(caller, READ, key);
 }
 
-function requirePermission({ access }: ServiceSession, permission: Permission | undefined): void {
+function requirePermission({ access }: StepCaller, permission: Permission | undefined): void {
   const problem = permission && access.commandProblem(permission);
   if (problem !== undefined) throw problem;
 }
 
-function requireAccess(
-  { access: caller, database }: ServiceSession,
-  access: KeyAccess,
-  key: Uint8Array,
-): void {
+function requireAccess({ access: caller, database }: StepCaller, access: KeyAccess, key: Uint8Array): void {
   const problem = caller.keyProblem(access, storedKey(database, requireKey(key)));
   if (problem !== undefined) throw problem;
 }

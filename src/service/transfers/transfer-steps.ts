@@ -18,7 +18,6 @@ import type { PageLoader } from '../../replication/pages/page-loader.js';
 import type { Responder } from '../../replication/peer.js';
 import { PromiseResponder } from '../../replication/promise-responder.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { Payer } from '../../scheduling/memory/account.js';
 import type { Version } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
 import { type RequestOf, readClientRequest, type StepReply } from '../../wire/requests/client-rpc.js';
@@ -27,6 +26,7 @@ import type { CallerAccess } from '../access/caller-access.js';
 import { READ, WRITE } from '../access/key-access.js';
 import * as permissions from '../access/permission.js';
 import { type RestoreBackend, RestoreSteps } from '../backup/restore-steps.js';
+import type { CallContext } from '../call-context.js';
 import type { Executed } from '../execution/executor.js';
 import { PinnedCollection } from '../reads/pinned-collection.js';
 import type { Transfer, TransferTable } from './transfer-table.js';
@@ -37,7 +37,7 @@ export interface TransferBackend extends RestoreBackend {
 }
 
 /** The caller's session, in database 0. */
-interface TransferSession extends Payer {
+interface TransferSession {
   readonly origin: Origin;
   readonly access: CallerAccess;
   get(key: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number): void;
@@ -60,12 +60,14 @@ export class TransferSteps {
   readonly #backend: TransferBackend;
   readonly #table: TransferTable;
   readonly #session: TransferSession;
+  readonly #context: CallContext;
   readonly #restores: RestoreSteps;
 
-  constructor(backend: TransferBackend, session: TransferSession) {
+  constructor(backend: TransferBackend, session: TransferSession, context: CallContext) {
     this.#backend = backend;
     this.#table = backend.transfers;
     this.#session = session;
+    this.#context = context;
     this.#restores = new RestoreSteps(backend, session.access);
   }
 
@@ -108,7 +110,7 @@ export class TransferSteps {
 
   #find({ key }: Transfer, r: number): Promise<FoundKey> {
     return new Promise((resolve, reject) => {
-      const responder = new PromiseResponder(this.#session.origin, reject);
+      const responder = new PromiseResponder(this.#session.origin, reject, this.#context);
       responder.onRead = (_token, bytes, start, length) => {
         const found = foundByRead(bytes, start, length);
         resolve(isCollection(found.value) ? { ...found, value: copyValue(found.value) } : found);
@@ -118,7 +120,7 @@ export class TransferSteps {
   }
 
   async #read(download: PinnedCollection, { section, rank }: Step<'read'>): Promise<Reply<'read'>> {
-    return download.counts[section] === 0 ? { next: null } : download.part(section, rank, this.#session);
+    return download.counts[section] === 0 ? { next: null } : download.part(section, rank, this.#context);
   }
 
   /** The command was authorized when it took effect, like one whose reply is still in a socket. */
@@ -128,7 +130,7 @@ export class TransferSteps {
       this.#session.access.principal.name,
       index,
     );
-    return { reply: await stream.next(this.#session), more: !stream.isComplete };
+    return { reply: await stream.next(this.#context), more: !stream.isComplete };
   }
 
   #create(key: Uint8Array, { type, restore }: Step<'create'>): Reply<'create'> {

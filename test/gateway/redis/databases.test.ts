@@ -4,6 +4,7 @@ import { latin1 } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
 import { FROM_FRAME } from '../../../src/base/origin.js';
 import { COLLECTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
+import { ServiceSession } from '../../../src/service/session.js';
 import { connected, outcome } from '../../client/on-cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 import { type Answered, HttpRig } from '../http/rig.js';
@@ -27,6 +28,30 @@ t.test('pipelined commands run in the database that precedes them', async (t) =>
     const replies = await rig.pipeline(admin, ...lines);
     t.strictSame(replies, ['+OK', '"0"', '+OK', '$-1', ':5', '"5"', '+OK', '"0"'], mode);
   }
+});
+
+t.test('a connection keeps its database while its command uses another', async (t) => {
+  const client = await RespClient.connect(cluster, 'a');
+  await client.lines(`AUTH ${PASSWORD}`, 'SELECT 2', 'SET only2 v', 'SELECT 1');
+  const selected = new Set<number>();
+  for (const method of ['execute', 'transact', 'flush', 'scan', 'countKeys'] as const) {
+    const original = ServiceSession.prototype[method];
+    t.capture(ServiceSession.prototype, method, function (this: ServiceSession, ...args: unknown[]) {
+      selected.add(this.database);
+      return Reflect.apply(original, this, args);
+    });
+  }
+  for (const [commands, last] of [
+    ['FLUSHDB', /OK/],
+    ['MULTI; INCR n; EXEC', /:1/],
+    ['MULTI; INCR n; INCR m; EXEC', /:2.*:1/],
+    ['MULTI; SELECT 2; KEYS only*; DBSIZE; SELECT 1; EXEC', /only2.*:1/],
+  ] as const) {
+    t.matchStrict((await client.lines(...commands.split('; '))).at(-1), last);
+    t.strictSame([...selected], [1], commands);
+    selected.clear();
+  }
+  client.close();
 });
 
 t.test('WATCH keeps its database, and a failed EXEC selects nothing', async (t) => {

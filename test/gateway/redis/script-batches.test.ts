@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap';
 import { definite, indefinite, type KvError } from '../../../src/base/errors.js';
 import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
+import type { CallContext } from '../../../src/service/call-context.js';
 import { Service } from '../../../src/service/service.js';
 import { ServiceSession } from '../../../src/service/session.js';
 import type { TransactionRequest } from '../../../src/transactions/request.js';
@@ -52,6 +53,7 @@ function record(t: Test, first?: Promise<KvError | undefined>) {
   ServiceSession.prototype.transact = async function <R>(
     this: ServiceSession,
     request: TransactionRequest<R>,
+    context?: CallContext,
   ) {
     const error = seen.keyCounts.push(new Set(request.keys.map(String)).size) === 1 ? await first : undefined;
     if (error !== undefined) throw error;
@@ -60,7 +62,7 @@ function record(t: Test, first?: Promise<KvError | undefined>) {
       seen.runs++;
       return request.run(view);
     };
-    return (transact<R>).call(this, { ...request, run: counted }).finally(() => running--);
+    return (transact<R>).call(this, { ...request, run: counted }, context).finally(() => running--);
   };
   return seen;
 }

@@ -18,7 +18,8 @@ export class Waiting {
 
   constructor(session: ServiceSession, line: string) {
     const [name, ...args] = line.split(' ');
-    const blocked = session.block(COLLECTION_COMMANDS.get(name)!, args.map(latin1Bytes), { protocol: 2 })!;
+    const command = COLLECTION_COMMANDS.get(name)!;
+    const blocked = session.block({ command, args: args.map(latin1Bytes), protocol: 2 })!;
     this.cancel = (reason) => blocked.cancel(reason);
     this.ended = this.#follow(blocked);
   }

@@ -4,6 +4,7 @@ import { latin1 } from '../../../base/bytes.js';
 import { VALUE_BYTES_MAX } from '../../../base/limits.js';
 import { isCollection } from '../../../collections/collection.js';
 import type { HttpResponse } from '../../../ports/http.js';
+import type { CallContext } from '../../../service/call-context.js';
 import { RequestTrace } from '../../../service/load/request-trace.js';
 import type { ServiceSession } from '../../../service/session.js';
 import { versionText } from '../../../version/version-text.js';
@@ -87,20 +88,17 @@ function* nextItems(items: Iterator<BatchItem>): Generator<void, BatchItem[]> {
   return taken;
 }
 
-function startAll(
-  items: readonly BatchItem[],
-  firstIndex: number,
-  { context, host, store }: Batch,
-): Promise<JsonObject>[] {
+function startAll(items: readonly BatchItem[], firstIndex: number, batch: Batch): Promise<JsonObject>[] {
+  const { context, host, store } = batch;
   /** The end of the latest operation on each key. Operations on the same key run in order. */
   const last = new Map<string, Promise<void>>();
   return items.map((item, i) => {
     if (host.service.feed.isActive) feedStep(context, item.op, item.key);
     const id = latin1(item.key);
     const outcome = (last.get(id) ?? Promise.resolve()).then(async () => {
-      store.replyIndex = firstIndex + i;
+      const call = store.context({ replyIndex: firstIndex + i });
       const startMs = host.clock.monotonicMs();
-      const result = await run(item, host, store).catch((error) => ({ ...problemOf(error) }));
+      const result = await run(item, batch, call).catch((error) => ({ ...problemOf(error) }));
       const trace = new RequestTrace(item.op, item.op).setKey(store.database, item.key);
       host.service.load.record(
         trace,
@@ -108,7 +106,7 @@ function startAll(
         host.clock.monotonicMs() - startMs,
         isFailure(Number(result.status)),
       );
-      store.account.addReordered(largeBytesOf([result]), firstIndex + i);
+      store.account.addReordered(largeBytesOf([result]), call.replyIndex);
       return result;
     });
     last.set(
@@ -121,16 +119,18 @@ function startAll(
 
 async function run(
   item: BatchItem,
-  host: GatewayHost,
-  store: ServiceSession,
+  { host, store }: Batch,
+  context: CallContext,
 ): Promise<Record<string, unknown>> {
   const { op, key, value, ttlMs, expiresAtMs } = item;
-  if (op === 'get') return { status: 200, ...entryJson(key, await readEntry(store, key)) };
-  if (op === 'delete') return { status: 204, existed: (await store.write(key, undefined)).existed };
+  if (op === 'get')
+    return { status: 200, ...entryJson(key, await readEntry(store, key, undefined, context)) };
+  if (op === 'delete')
+    return { status: 204, existed: (await store.write(key, undefined, 0, context)).existed };
   const expiryMs = expiryMsOf(host.clock, ttlMs, expiresAtMs);
   if (!isCollection(value))
-    return { status: 204, version: versionText(await store.write(key, value, expiryMs)) };
+    return { status: 204, version: versionText(await store.write(key, value, expiryMs, context)) };
   const operation = setOperation(host, value, { expiry: expiryMs || undefined });
-  const { version } = await store.execute(key, operation, { wantsVersion: true });
+  const { version } = await store.execute(key, operation, { context, wantsVersion: true });
   return { status: 204, version: versionText(version) };
 }

@@ -176,7 +176,9 @@ function list(context: CommandContext, args: RequestArguments): void {
     (reply) =>
       reply.verbatim(lines);
   if (clients.isClusterWide)
-    return context.replyWith(clusterClients.list(filter, new ResultMemory(context)).then(replyOf));
+    return context.replyWith(
+      clusterClients.list(filter, new ResultMemory(context.callContext())).then(replyOf),
+    );
   const { type, ids } = filter;
   const sessions =
     ids?.flatMap((id) => clients.find(id) ?? []) ??

@@ -22,6 +22,7 @@ import { ChargedWork } from '../../../scheduling/charged-work.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
 import { SELECT } from '../../../service/access/permission.js';
+import type { CallContext } from '../../../service/call-context.js';
 import type { ServiceSession } from '../../../service/session.js';
 import { LimitError } from '../../../transactions/limits.js';
 import type { InputSize } from '../../../transactions/request.js';
@@ -35,13 +36,12 @@ import {
   type QueuedCommand,
   type WatchedKeys,
 } from '../clients/transaction.js';
-import { databaseAt, inDatabase, storedName } from '../databases.js';
+import { databaseAt, storedName } from '../databases.js';
 import { CLOSED, errorText, ReplyError } from '../errors.js';
 import { BufferedExchange, type BufferedReply } from '../execution/buffered-exchange.js';
 import type { CommandContext, Session } from '../execution/command-context.js';
 import { runList } from '../execution/command-list.js';
 import { KeySequence } from '../execution/key-sequence.js';
-import type { Keys } from '../execution/key-writes.js';
 import { KeylessWork } from '../execution/keyless-work.js';
 import { listProgram } from '../execution/list-program.js';
 import { OperationRunner, transactCounted } from '../execution/operation-runner.js';
@@ -72,10 +72,7 @@ export function execute(
   context: CommandContext,
   transaction: EndedTransaction<CommandContext>,
 ): Promise<Reply> {
-  const { session } = context;
-  // EXEC runs alone, so all its steps are for the client's next reply.
-  session.store.replyIndex = 0;
-  const replies = new Replies(session.store.account);
+  const replies = new Replies(context.session.store.account);
   return executeInto(replies, context, transaction)
     .catch((error: unknown) => {
       throw error instanceof KvError && error.definite && error.code === 'TOO_LARGE'
@@ -83,6 +80,11 @@ export function execute(
         : error;
     })
     .finally(() => replies.release());
+}
+
+/** The context of the step that commits, which has stored keys. It needs no reply index, because EXEC runs alone. */
+function commitContext({ store }: Session): CallContext {
+  return store.context({ database: 0 });
 }
 
 /** @param error definite. */
@@ -241,7 +243,7 @@ async function runAfterCommit(
     let done!: Promise<unknown>;
     // A reply arrives in a microtask at the earliest, so each command pays for the one before it.
     keyless.run(queued.args.count, () => {
-      done = run(session, queued, session.store, refusal).then(keep);
+      done = run(session, queued, new OperationRunner(session), refusal).then(keep);
       return unpaidBytes;
     });
     unpaidBytes = 0;
@@ -294,7 +296,7 @@ function refusalNow(
 function run(
   session: Session,
   { command, name, args }: PlacedCommand,
-  keys: Keys,
+  runner: OperationRunner,
   refusal: string | undefined,
 ): Promise<BufferedReply> {
   let resolve: (reply: BufferedReply) => void;
@@ -307,7 +309,7 @@ function run(
   };
   // Outside the promise, so that a bug stops EXEC before it commits the other commands.
   const exchange = new BufferedExchange(command, session.protocol, onReply);
-  exchange.run(session, new OperationRunner(session, keys), args, refusal);
+  exchange.run(session, runner, args, refusal);
   return replied;
 }
 
@@ -319,15 +321,14 @@ async function readEachAlone(
 ): Promise<void> {
   for (const database of new Set(commands.map((queued) => queued.database))) {
     const own = commands.filter((queued) => queued.database === database);
-    await inDatabase(session.store, database, () =>
-      allOf(own, (queued) => readAlone(session, queued, replies)),
-    );
+    await allOf(own, (queued) => readAlone(session, queued, replies));
   }
 }
 
 async function readAlone(session: Session, queued: PlacedCommand, replies: Replies): Promise<void> {
   if (!replies.hold()) throw definite('TOO_LARGE', replies.excess);
-  replies.set(queued, await run(session, queued, session.store, refusalNow(session, queued)));
+  const runner = new OperationRunner(session, session.store, { database: queued.database });
+  replies.set(queued, await run(session, queued, runner, refusalNow(session, queued)));
 }
 
 /** Runs the commands as one atomic operation on their key. Returns undefined if the key was watched and has changed. */
@@ -339,13 +340,12 @@ async function runSequence(
   input: InputSize,
 ): Promise<readonly BufferedReply[] | undefined> {
   const sequence = new KeySequence();
-  const replies = commands.map((queued) => run(session, queued, sequence, refusalNow(session, queued)));
-  const { store } = session;
+  const runner = new OperationRunner(session, sequence);
+  const replies = commands.map((queued) => run(session, queued, runner, refusalNow(session, queued)));
+  const target = { store: session.store, key: latin1Bytes(key), context: commitContext(session) };
   // A sequence may write more than a transaction.
   const mayGiveUp = input.bytes <= session.host.service.transactionLimits.small.writtenBytesMax;
-  const isCommitted = await inDatabase(store, 0, () =>
-    sequence.commit(store, latin1Bytes(key), watch, mayGiveUp),
-  );
+  const isCommitted = await sequence.commit(target, watch, mayGiveUp);
   return isCommitted ? Promise.all(replies) : undefined;
 }
 
@@ -383,9 +383,11 @@ async function runTransaction(
     hasRun = true;
     return runList(session, view, list, earlier.bytes);
   };
+  const context = commitContext(session);
   try {
-    return await inDatabase(session.store, 0, () =>
-      transactCounted(session, {
+    return await transactCounted(
+      session,
+      {
         keys: areMany ? [] : Array.from(names, latin1Bytes),
         keyNames: areMany ? names : undefined,
         watched,
@@ -393,8 +395,9 @@ async function runTransaction(
         inputSize,
         script,
         run: runAll,
-        program: listProgram(session, list),
-      }),
+        program: listProgram(session, list, context.database),
+      },
+      context,
     );
   } catch (error) {
     if (!(error instanceof KvError && error.definite)) throw error;
@@ -417,9 +420,11 @@ async function runTransaction(
  * @param key in Latin-1, one character per byte.
  * @throws KvError
  */
-export async function readWatch({ session: { store } }: CommandContext, key: string): Promise<Watch> {
+export async function readWatch(watch: CommandContext, key: string): Promise<Watch> {
+  const { store } = watch.session;
+  const context = watch.callContext();
   const since = store.recentVersionTime();
   // Use the default R: a lower R set on the connection could miss a write.
-  const { result, version } = await store.execute(latin1Bytes(key), { op: 'describe' }, { r: 0 });
+  const { result, version } = await store.execute(latin1Bytes(key), { op: 'describe' }, { context, r: 0 });
   return { if: pairOf(version), absentSince: result.exists ? undefined : since };
 }

@@ -8,7 +8,6 @@ import { SELECT } from '../../../service/access/permission.js';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { distinctFrom, keywordAt } from '../arguments.js';
-import { inDatabase } from '../databases.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { writeAll } from '../execution/key-writes.js';
@@ -170,16 +169,20 @@ async function flushAll(context: CommandContext): Promise<Reply> {
 /** @param database undefined for all. */
 async function deleteKeys(context: CommandContext, database: number | undefined): Promise<Reply> {
   const { store } = context.session;
+  const onStoredKeys = { ...context.callContext(), database: 0 };
   // A plain delete needs no prepare round, and is allowed on a full disk.
-  const remove = (key: Uint8Array): Promise<boolean> => store.write(key, undefined).then(() => true);
+  const remove = (key: Uint8Array): Promise<boolean> =>
+    store.write(key, undefined, 0, onStoredKeys).then(() => true);
   const requireAccess = (): void => {
     const { grants } = store.access.principal;
     if (grants?.allowsAllKeys(READ_WRITE) !== true || (database === undefined && !grants.allows(SELECT)))
       throw definite('PERMISSION_DENIED', 'this user may no longer read and write all keys');
     store.requireDatabase(database ?? 0);
   };
-  await inDatabase(store, 0, () =>
-    store.flush({ database, requireAccess, deletePlainly: (keys) => writeAll(keys, remove, FLUSH_WINDOW) }),
-  );
+  await store.flush({
+    database,
+    requireAccess,
+    deletePlainly: (keys) => writeAll(keys, remove, FLUSH_WINDOW),
+  });
   return OK;
 }

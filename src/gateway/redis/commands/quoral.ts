@@ -168,7 +168,7 @@ function setWith(context: CommandContext, args: RequestArguments): void {
 }
 
 function owners(context: CommandContext, args: RequestArguments): void {
-  context.replyWith(context.session.store.owners(args.copy(2)).then(replyMap));
+  context.replyWith(context.session.store.owners(args.copy(2), context.callContext()).then(replyMap));
 }
 
 function replyMap(body: Body): Reply {

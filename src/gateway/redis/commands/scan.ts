@@ -253,7 +253,7 @@ function truncatePart(found: Found[], from: number, next: number, count: number)
 }
 
 function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply> {
-  return new ResultMemory(context).run((memory) => collectKeys(context, pattern, memory));
+  return new ResultMemory(context.callContext()).run((memory) => collectKeys(context, pattern, memory));
 }
 
 async function collectKeys(
@@ -275,15 +275,16 @@ async function collectKeys(
   return replyKeys(matching);
 }
 
-function keyPages(
-  { session: { store } }: CommandContext,
-  options: Partial<ScanOptions>,
-): AsyncIterable<Page> {
+function keyPages(context: CommandContext, options: Partial<ScanOptions>): AsyncIterable<Page> {
+  const { store } = context.session;
   const defaults = { prefix: NO_PREFIX, limit: PAGE_KEYS, values: false, r: store.r };
-  return store.scanPages({ ...defaults, takesUnreadable: true, finishesSlot: true, ...options });
+  return store.scanPages(
+    { ...defaults, takesUnreadable: true, finishesSlot: true, ...options },
+    context.callContext(),
+  );
 }
 
-/** Yields the keys of the connection's database, one page at a time. */
+/** Yields the keys of the command's database, one page at a time. */
 async function* eachPage(
   context: CommandContext,
   options: Partial<ScanOptions> = {},
@@ -304,7 +305,7 @@ async function randomKey(context: CommandContext): Promise<Reply> {
  * Finds keys in a sparse keyspace. To skip tombstones, it reads only slots known to have live keys, from `start` on.
  */
 async function keysAnywhere(context: CommandContext, start: number): Promise<readonly Uint8Array[]> {
-  const counts = await context.session.store.countKeys().catch(() => undefined);
+  const counts = await context.session.store.countKeys(context.callContext()).catch(() => undefined);
   if (counts === undefined) {
     for await (const keys of eachPage(context)) if (keys.length > 0) return keys;
     return [];

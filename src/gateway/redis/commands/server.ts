@@ -112,7 +112,7 @@ function time(context: CommandContext): void {
 }
 
 async function databaseSize(context: CommandContext): Promise<Reply> {
-  const { keys } = await context.session.store.countKeys();
+  const { keys } = await context.session.store.countKeys(context.callContext());
   return (reply) => reply.integer(keys);
 }
 

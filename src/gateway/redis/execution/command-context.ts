@@ -9,7 +9,7 @@ import type { CollectionCommand } from '../../../ops/collections/command.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.js';
 import type { LogFields } from '../../../ports/log.js';
-import type { MemoryAccount } from '../../../scheduling/memory/account.js';
+import type { CallContext } from '../../../service/call-context.js';
 import type { CommandOperation } from '../../../service/execution/collections.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { TransactionView } from '../../../transactions/view.js';
@@ -111,9 +111,8 @@ export interface CommandContext extends KeyActions {
   readonly view: TransactionView | undefined;
   /** Set if the reply may be streamed. */
   readonly pieceBytes: number | undefined;
-  /** The account that pays for the reply, and the reply's position on the connection. */
-  readonly account: MemoryAccount;
-  readonly replyIndex: number;
+  /** The context of the command's calls to the service. Take it before the reply. */
+  callContext(): CallContext;
   /** Changes the database of the commands that follow. */
   select(database: number): void;
   /** Publishes the message, in a script after the commit, and replies with the number of receivers. */

@@ -5,7 +5,7 @@ import type { CollectionCommand } from '../../../ops/collections/command.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { LogFields } from '../../../ports/log.js';
 import type { KeyRef } from '../../../ring/key-ref.js';
-import type { MemoryAccount } from '../../../scheduling/memory/account.js';
+import type { CallContext } from '../../../service/call-context.js';
 import type { CommandOperation } from '../../../service/execution/collections.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { ReplyStream } from '../../../service/reads/reply-stream.js';
@@ -49,7 +49,6 @@ export interface Exchange {
 export class Invocation implements CommandContext {
   readonly session: Session;
   readonly host: RedisHost;
-  readonly account: MemoryAccount;
   readonly #exchange: Exchange;
   readonly #usualRunner: Runner;
   #runner: Runner;
@@ -59,7 +58,6 @@ export class Invocation implements CommandContext {
   constructor(session: Session, exchange: Exchange, runner: Runner) {
     this.session = session;
     this.host = session.host;
-    this.account = session.store.account;
     this.#exchange = exchange;
     this.#usualRunner = runner;
     this.#runner = runner;
@@ -71,10 +69,6 @@ export class Invocation implements CommandContext {
 
   get protocol(): 2 | 3 {
     return this.#exchange.protocol;
-  }
-
-  get replyIndex(): number {
-    return this.#exchange.replyIndex;
   }
 
   /** A message must fall between two whole replies. */
@@ -101,11 +95,15 @@ export class Invocation implements CommandContext {
     return this.#runner.view;
   }
 
+  callContext(): CallContext {
+    const { account } = this.session.store;
+    return { database: this.database, account, replyIndex: this.#exchange.replyIndex, isPatient: undefined };
+  }
+
   /** Starts the command. @param runner replaces the usual one for this call. */
   begin(args: RequestArguments, runner = this.#usualRunner): void {
     this.#runner = runner;
     this.#args = args;
-    this.session.store.replyIndex = this.replyIndex;
     try {
       this.command.begin(this, args);
     } catch (error) {

@@ -6,6 +6,7 @@
 import { assert, definite, type ErrorCode } from '../../../base/errors.js';
 import type { SequenceArgs, Watch } from '../../../ops/sequence.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
+import type { CallContext } from '../../../service/call-context.js';
 import type { Executed } from '../../../service/execution/executor.js';
 import type { ServiceSession } from '../../../service/session.js';
 import type { Version } from '../../../version/version.js';
@@ -16,6 +17,13 @@ interface Collected {
   readonly operation: Operation;
   readonly resolve: (executed: Executed) => void;
   readonly reject: (error: unknown) => void;
+}
+
+/** Where a sequence runs. The contexts of its commands do not apply. */
+interface Target {
+  readonly store: ServiceSession;
+  readonly key: Uint8Array;
+  readonly context: CallContext;
 }
 
 export class KeySequence implements Keys {
@@ -44,8 +52,7 @@ export class KeySequence implements Keys {
    * @throws KvError
    */
   async commit(
-    store: ServiceSession,
-    key: Uint8Array,
+    { store, key, context }: Target,
     watch: Watch | undefined,
     mayGiveUp: boolean,
   ): Promise<boolean> {
@@ -54,6 +61,7 @@ export class KeySequence implements Keys {
     if (operations.length === 0 && watch === undefined) return true;
     const sequence = { op: 'sequence', operations, ...watch, ...limitRuleOf(operations) } as const;
     const { result, version } = await store.execute(key, sequence, {
+      context,
       givesUp: mayGiveUp ? 'early' : undefined,
     });
     if (result.answers === null) return false;
@@ -66,11 +74,11 @@ export class KeySequence implements Keys {
    * @returns the number of operations that ran, which may be 0. The commands of the others are never resumed.
    * @throws KvError
    */
-  async commitLeading(store: ServiceSession, key: Uint8Array, answerBytesMax: number): Promise<number> {
+  async commitLeading({ store, key, context }: Target, answerBytesMax: number): Promise<number> {
     const operations = this.#close();
     const sequence = { op: 'sequence', operations, answerBytesMax, ...limitRuleOf(operations) } as const;
     const givesUp = sequence.stopsAtLimit ? 'early' : undefined;
-    const { result, version } = await store.execute(key, sequence, { givesUp });
+    const { result, version } = await store.execute(key, sequence, { context, givesUp });
     this.#answer(result.answers!, version);
     return result.answers!.length;
   }

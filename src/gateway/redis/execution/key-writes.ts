@@ -2,15 +2,25 @@
 import { KvError } from '../../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../../base/key-window.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
+import type { CallContext } from '../../../service/call-context.js';
 import type { Executed } from '../../../service/execution/executor.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { Reply } from '../replies.js';
 
 /** The target of a command's operations: the service or, in a transaction, its key sequence. */
 export interface Keys {
-  execute<O extends Operation>(key: Uint8Array, operation: O): Promise<Executed<ResultOf<O>>>;
+  execute<O extends Operation>(
+    key: Uint8Array,
+    operation: O,
+    options?: { context: CallContext },
+  ): Promise<Executed<ResultOf<O>>>;
   /** A plain write; `value` undefined deletes the key. */
-  write(key: Uint8Array, value: Uint8Array | undefined, expiryMs?: number): Promise<unknown>;
+  write(
+    key: Uint8Array,
+    value: Uint8Array | undefined,
+    expiryMs: number,
+    context: CallContext,
+  ): Promise<unknown>;
 }
 
 export interface KeyWrite {
@@ -52,13 +62,13 @@ export async function writeAll<T>(
  * tombstone for a missing key.
  * @returns the number of keys changed.
  */
-export function writeKey(keys: Keys, { key, value }: KeyWrite): Promise<number> {
-  if (value !== undefined) return keys.write(key, value).then(() => 1);
-  return keys.execute(key, { op: 'delete' }).then(
+export function writeKey(keys: Keys, { key, value }: KeyWrite, context: CallContext): Promise<number> {
+  if (value !== undefined) return keys.write(key, value, 0, context).then(() => 1);
+  return keys.execute(key, { op: 'delete' }, { context }).then(
     ({ result }) => (result.done ? 1 : 0),
     (error: unknown) => {
       if (!isUnreadable(error)) throw error;
-      return keys.write(key, undefined).then(() => 1);
+      return keys.write(key, undefined, 0, context).then(() => 1);
     },
   );
 }

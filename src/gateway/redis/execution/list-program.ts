@@ -40,9 +40,18 @@ export function isForwardable({ keys, order, group }: RunnableCommand): boolean 
   return (keys !== undefined || order === 'publish') && group !== 'quoral' && group !== 'transactions';
 }
 
-export function listProgram(session: Session, list: CommandList): Program<Counted<readonly BufferedReply[]>> {
-  const { encode, decodeResult } = programOf(session.store, LIST_PROGRAM, () => inputOf(session, list));
-  const { database } = session.store;
+/** @param database that of the transaction's context. */
+export function listProgram(
+  session: Session,
+  list: CommandList,
+  database: number,
+): Program<Counted<readonly BufferedReply[]>> {
+  const { encode, decodeResult } = programOf(
+    session.store,
+    LIST_PROGRAM,
+    () => inputOf(session, list),
+    database,
+  );
   return {
     encode,
     forWorker: () => longList(session, database, list),
@@ -64,7 +73,7 @@ export function commandProgram(
   script?: ScriptCall,
 ): Program<Counted<Reply>> {
   const commands = [{ command, args: args.clone(), database, script }];
-  const { encode, decodeResult, forWorker } = listProgram(session, { commands, isPipelined: true });
+  const { encode, decodeResult, forWorker } = listProgram(session, { commands, isPipelined: true }, database);
   return {
     encode,
     decodeResult: (bytes) => onlyReplyOf(decodeResult(bytes)),

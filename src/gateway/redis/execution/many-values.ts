@@ -17,7 +17,7 @@ import type { Operation, ResultOf } from '../../../ops/table.js';
 import { KeyRef } from '../../../ring/key-ref.js';
 import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
-import type { Responder } from '../../../service/session.js';
+import type { CallContext, CallResponder } from '../../../service/call-context.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { holdsCollection, isAbsent, recordMark, valueStart } from '../../../version/record.js';
 import type { Version } from '../../../version/version.js';
@@ -44,8 +44,9 @@ interface Wanted {
   mark: Version | undefined;
 }
 
-export class ManyValues implements Responder {
+export class ManyValues implements CallResponder {
   readonly origin: Origin;
+  readonly database: number;
   readonly #context: CommandContext;
   readonly #args: RequestArguments;
   readonly #wantsValues: boolean;
@@ -64,6 +65,7 @@ export class ManyValues implements Responder {
   /** @param args every argument after the command's name is a key. They are copied. */
   constructor(context: CommandContext, args: RequestArguments, wantsValues: boolean) {
     this.origin = context.session.store.origin;
+    this.database = context.database;
     this.#context = context;
     this.#args = args.clone();
     this.#wantsValues = wantsValues;
@@ -93,10 +95,11 @@ export class ManyValues implements Responder {
   /** @param resultOf reads the key if there is only one. @throws the first error of any key. */
   read(resultOf: Execute): Promise<void> {
     if (this.#distinct.length === 1) return this.#readOnlyKey(resultOf);
-    return new ResultMemory(this.#context).run((memory) => this.#readAll(memory));
+    const call = this.#context.callContext();
+    return new ResultMemory(call).run((memory) => this.#readAll(memory, call));
   }
 
-  async #readAll(memory: ResultMemory): Promise<void> {
+  async #readAll(memory: ResultMemory, call: CallContext): Promise<void> {
     const start = (token: number): void => this.#get(token);
     this.#memory = memory;
     this.#window = new KeyWindow({ count: this.#distinct.length, width: WINDOW, stopsOnError: true, start });
@@ -110,9 +113,9 @@ export class ManyValues implements Responder {
     // During a long wait for a holder, a tombstone may have been collected, and its mark with it.
     const isStale = clock.monotonicMs() - startMs > REQUEST_TIMEOUT_MS_MAX;
     if (isStale || this.#distinct.some(({ mark }) => mark !== undefined)) {
-      const marks = this.#distinct.map(({ mark }) => mark);
+      const seenMarks = this.#distinct.map(({ mark }) => mark);
       this.#forget();
-      const found = await this.#context.session.store.readTogether(this.#keys(), marks, memory);
+      const found = await this.#context.session.store.readTogether(this.#keys(), { seenMarks, memory }, call);
       this.#hold(found.map(({ value }) => value));
     }
     this.#countLookUps(this.#context.host.statistics);

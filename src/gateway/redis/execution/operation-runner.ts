@@ -2,6 +2,7 @@
 
 import { assert, isHeldError } from '../../../base/errors.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
+import type { CallContext } from '../../../service/call-context.js';
 import type { Executed } from '../../../service/execution/executor.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { TransactionRequest } from '../../../transactions/request.js';
@@ -30,9 +31,9 @@ export class OperationRunner implements Runner {
   readonly #session: Session;
   readonly #keys: Keys;
 
-  constructor(session: Session, keys: Keys = session.store) {
+  constructor(session: Session, keys: Keys = session.store, scope: Runner['scope'] = session.store) {
     this.counters = session.host.statistics;
-    this.scope = session.store;
+    this.scope = scope;
     this.#session = session;
     this.#keys = keys;
   }
@@ -63,7 +64,7 @@ export class OperationRunner implements Runner {
     operation: O,
     onResult: (result: ResultOf<O>) => void,
   ): void {
-    this.execute(key, operation)
+    this.execute(context, key, operation)
       .then(
         ({ result }) => {
           countLookUp(this.counters, result);
@@ -76,7 +77,7 @@ export class OperationRunner implements Runner {
 
   readKeys(context: CommandContext, values: ManyValues, reply: Reply): void {
     const reading = values.read(async (key, operation) => {
-      const { result } = await this.execute(key, operation);
+      const { result } = await this.execute(context, key, operation);
       countLookUp(this.counters, result);
       return result;
     });
@@ -86,10 +87,11 @@ export class OperationRunner implements Runner {
   writeKeys(context: CommandContext, request: KeyWrites, args: RequestArguments | undefined): void {
     const { multiKeyMode, host, store } = this.#session;
     const { writes, replyOf } = request;
-    if (writes.length === 1) return context.replyWith(writeKey(this.#keys, writes[0]!).then(replyOf));
+    const call = context.callContext();
+    if (writes.length === 1) return context.replyWith(writeKey(this.#keys, writes[0]!, call).then(replyOf));
     if (multiKeyMode === 'atomic') return this.transact(context, asTransaction(request), args);
     const writeEach = () =>
-      writeAll(writes, (write) => writeKey(this.#keys, write).then(Boolean)).then(replyOf);
+      writeAll(writes, (write) => writeKey(this.#keys, write, call).then(Boolean)).then(replyOf);
     const isAtomicDelete =
       multiKeyMode === 'atomic-deletes' &&
       writes[0]!.value === undefined &&
@@ -118,11 +120,10 @@ export class OperationRunner implements Runner {
   ): Promise<Reply> {
     const { store } = this.#session;
     assert(this.#keys === store, 'a command that calls transact declares needsView');
-    store.replyIndex = context.replyIndex;
     const program = request.script
       ? scriptProgram(context, args, request.script)
       : args && commandProgram(context, args);
-    return transactCounted(this.#session, { ...request, program }) as Promise<Reply>;
+    return transactCounted(this.#session, { ...request, program }, context.callContext()) as Promise<Reply>;
   }
 
   publish(context: CommandContext, message: Message): void {
@@ -132,8 +133,15 @@ export class OperationRunner implements Runner {
       .catch(this.#session.faults.onFault);
   }
 
-  protected execute<O extends Operation>(key: Uint8Array, operation: O): Promise<Executed<ResultOf<O>>> {
-    return this.#keys.execute(key, operation);
+  protected execute<O extends Operation>(
+    context: CommandContext,
+    key: Uint8Array,
+    operation: O,
+  ): Promise<Executed<ResultOf<O>>> {
+    const { store } = this.#session;
+    // A sequence has one context for all its commands.
+    if (this.#keys !== store) return this.#keys.execute(key, operation);
+    return store.execute(key, operation, { context: context.callContext() });
   }
 }
 
@@ -146,11 +154,10 @@ export async function transactCounted<R>(
   session: Session,
   request: ViewRequest<R> &
     Pick<TransactionRequest<Counted<R>>, 'watched' | 'program' | 'staysSmall' | 'inputSize' | 'keyNames'>,
+  context: CallContext,
 ): Promise<R | undefined> {
-  const running = transactGuessing(session, {
-    ...request,
-    run: (view) => runCounted(session, () => request.run(view)),
-  });
+  const run: TransactionRequest<Counted<R>>['run'] = (view) => runCounted(session, () => request.run(view));
+  const running = transactGuessing(session, { ...request, run }, context);
   const messages = running.then((outcome) =>
     outcome.isCommitted ? outcome.result.statistics.messages.list : [],
   );

@@ -12,6 +12,7 @@ import { KvError } from '../../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import { encodedBytesMax } from '../../../ops/sequence.js';
 import type { RunResult, ScriptValue } from '../../../scripting/script.js';
+import type { CallContext } from '../../../service/call-context.js';
 import { isStopped } from '../../../transactions/long/allowance.js';
 import type { TransactionOutcome, TransactionRequest } from '../../../transactions/request.js';
 import type { TransactionView } from '../../../transactions/view.js';
@@ -37,9 +38,9 @@ const IDS = /[\da-f-]{8,}|\d+/g;
 export function transactGuessing<R>(
   { store, host }: Session,
   request: TransactionRequest<R>,
+  context: CallContext,
 ): Promise<TransactionOutcome<R>> {
   const startMs = host.clock.monotonicMs();
-  const { replyIndex } = store;
   let hasGuessed = false;
   const run = (view: TransactionView): R => {
     view.onGuess = () => {
@@ -47,18 +48,15 @@ export function transactGuessing<R>(
     };
     return request.run(view);
   };
-  return store.transact({ ...request, run }).catch((error: unknown) => {
+  return store.transact({ ...request, run }, context).catch((error: unknown) => {
     if (!(hasGuessed && error instanceof KvError && error.definite && error.code === 'TOO_LARGE'))
       throw error;
     // Needless keys cost a script no steps.
     if (isStopped(error)) throw error;
-    store.replyIndex = replyIndex;
-    if (store.account.waitsWithoutDeadline) return store.transact(request);
+    if (context.account.waitsWithoutDeadline) return store.transact(request, context);
     const endMs = startMs + ((request.timeoutMs ?? store.timeoutMs) || REQUEST_TIMEOUT_MS_MAX);
-    return store.transact({
-      ...request,
-      timeoutMs: Math.max(1, Math.ceil(endMs - host.clock.monotonicMs())),
-    });
+    const timeoutMs = Math.max(1, Math.ceil(endMs - host.clock.monotonicMs()));
+    return store.transact({ ...request, timeoutMs }, context);
   });
 }
 

@@ -47,7 +47,8 @@ export class BlockedCommand implements Waiting {
       entry.invocation.reply(NO_REPLY);
       return true;
     }
-    this.#blocked = session.store.block(command, args, { protocol: session.protocol });
+    const request = { protocol: session.protocol, command, args };
+    this.#blocked = session.store.block(request, entry.invocation.callContext());
     if (this.#blocked === undefined) return false;
     session.waiting = this;
     this.#input.beginBacklog();

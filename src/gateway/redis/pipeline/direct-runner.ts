@@ -64,12 +64,15 @@ export class DirectRunner extends OperationRunner implements Responder {
   }
 
   protected override execute<O extends Operation>(
+    context: CommandContext,
     key: Uint8Array,
     operation: O,
   ): Promise<Executed<ResultOf<O>>> {
-    if (operation.op === 'changeCollection')
-      return executeAnyLength(this.#store, key, operation) as Promise<Executed<ResultOf<O>>>;
-    if (this.#entry.role !== 'read') return super.execute(key, operation);
+    if (operation.op === 'changeCollection') {
+      const writing = executeAnyLength(this.#store, { key, operation }, context.callContext());
+      return writing as Promise<Executed<ResultOf<O>>>;
+    }
+    if (this.#entry.role !== 'read') return super.execute(context, key, operation);
     const { reads } = this.#entry.invocation.host.service;
     const name = latin1(storedKey(this.#store.database, key));
     return reads.withReader(name, operation, this, (reader) => this.#entry.readInOrder(reader));

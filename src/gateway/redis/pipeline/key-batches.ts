@@ -52,12 +52,12 @@ export class KeyBatches implements BatchRule {
     const sequence = new KeySequence();
     const members = this.#collect(batch, sequence);
     if (members.length === 0) return;
-    const key = members[0]!.entry.key.key();
-    this.#session.store.replyIndex = members[0]!.entry.replyIndex;
+    const { key, invocation } = members[0]!.entry;
+    const target = { store: this.#session.store, key: key.key(), context: invocation.callContext() };
     let answered = 0;
     let window = 1;
     try {
-      answered = await sequence.commitLeading(this.#session.store, key, ANSWER_BYTES_MAX);
+      answered = await sequence.commitLeading(target, ANSWER_BYTES_MAX);
       window = windowAfter(answered);
     } catch (error) {
       answered = failuresOf(this.#session, error, members.length);

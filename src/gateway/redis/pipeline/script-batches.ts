@@ -145,18 +145,22 @@ export class ScriptBatches implements BatchRule {
 
   async #transact(batch: readonly BatchMember[]): Promise<readonly BufferedReply[]> {
     const session = this.#session;
-    const { database } = session.store;
+    const context = batch[0]!.entry.invocation.callContext();
+    const { database } = context;
     const commands = batch.map(({ entry, args }) => ({ command: entry.command!, args, database }));
     const list = { commands, isPipelined: true };
-    session.store.replyIndex = batch[0]!.entry.replyIndex;
-    const replies = await transactCounted(session, {
-      keys: batch.flatMap((script) => (this.#prepared.get(script) as Prepared).writableKeys!),
-      timeoutMs: REQUEST_TIMEOUT_MS_MAX,
-      script: (this.#prepared.get(batch[0]!) as Prepared).script,
-      staysSmall: batch.length > 1,
-      program: listProgram(session, list),
-      run: (view) => runList(session, view, list),
-    });
+    const replies = await transactCounted(
+      session,
+      {
+        keys: batch.flatMap((script) => (this.#prepared.get(script) as Prepared).writableKeys!),
+        timeoutMs: REQUEST_TIMEOUT_MS_MAX,
+        script: (this.#prepared.get(batch[0]!) as Prepared).script,
+        staysSmall: batch.length > 1,
+        program: listProgram(session, list, database),
+        run: (view) => runList(session, view, list),
+      },
+      context,
+    );
     return replies!;
   }
 }
