@@ -252,7 +252,6 @@ export class ServiceSession extends ClusterSession {
     const { clock } = this.#backend.executor;
     const sinceMs = clock.monotonicMs();
     const put = (): void => {
-      responder.isPatient = undefined;
       responder.heldMs = Math.round(clock.monotonicMs() - sinceMs);
       this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token, timeMax);
     };

@@ -3,21 +3,22 @@ import { copyBytes, wholeOf } from '../../base/bytes.js';
 import { requireKvError } from '../../base/errors.js';
 import type { Entry } from '../../ops/keys.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { Responder, ServiceSession } from '../../service/session.js';
+import type { Responder } from '../../service/session.js';
 import { encodeRecord, flagAsCollection, holdsRoot } from '../../version/record.js';
 import type { Version } from '../../version/version.js';
+import type { NativeCall } from './call.js';
 
 const NO_RECORD = new Uint8Array(0);
 
 /** Like `store.get`, but the responder never receives a root. */
 export function getAnyType(
-  store: ServiceSession,
+  { store, context }: NativeCall,
   { key, r, timeoutMs, token }: { key: KeyRef; r: number; timeoutMs: number; token: number },
   responder: Responder,
 ): void {
   const copy = copyBytes(key.key());
   const readWhole = () =>
-    store.execute(copy, { op: 'get', anyType: true }, { r, timeoutMs }).then(
+    store.execute(copy, { op: 'get', anyType: true }, { context, r, timeoutMs }).then(
       ({ result, version }) => {
         const record = result.entry === null ? NO_RECORD : flatRecord(result.entry, version);
         responder.onRead(token, record, 0, record.length);
@@ -29,7 +30,7 @@ export function getAnyType(
     );
   const first: Responder = {
     origin: responder.origin,
-    isPatient: responder.isPatient,
+    isPatient: context.isPatient,
     onRead(_token, bytes, start, length) {
       if (length > 0 && holdsRoot(bytes, start))
         Promise.resolve().then(readWhole).catch(store.faults.onFault);

@@ -469,9 +469,9 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#inFlight++;
     const r = readQuorumField(frame);
     const timeoutMs = readTimeoutField(frame);
-    const { gets } = this.#callOf(frame);
-    if (flags === FLAG_ANY_TYPE) getAnyType(this.#store, { key: this.#key, r, timeoutMs, token }, gets);
-    else this.#store.get(this.#key, r, timeoutMs, gets, token);
+    const call = this.#callOf(frame);
+    if (flags === FLAG_ANY_TYPE) getAnyType(call, { key: this.#key, r, timeoutMs, token }, call.gets);
+    else this.#store.get(this.#key, r, timeoutMs, call.gets, token);
   }
 
   #onSet(frame: Frame): void {

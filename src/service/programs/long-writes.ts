@@ -84,6 +84,6 @@ export async function executeAsTransaction(
   } catch (error) {
     // An atomic operation has no limit on the bytes that it writes.
     if (!(isLong && error instanceof LimitError)) throw error;
-    return store.execute(key, operation, { context: { ...context, isPatient: undefined }, timeoutMs });
+    return store.execute(key, operation, { context, timeoutMs });
   }
 }

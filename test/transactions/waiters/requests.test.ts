@@ -1,7 +1,9 @@
 /** Requests for keys that a transaction holds for longer than any timeout. */
 import t, { type Test } from 'tap';
 import { ContendedKeys } from '../../../src/replication/coordinator/contended-keys.js';
+import { Coordinator } from '../../../src/replication/coordinator.js';
 import { clientMemoryLimit } from '../../../src/scheduling/memory/ledger.js';
+import { Claims } from '../../../src/transactions/contention/claims.js';
 import {
   HolderWaits,
   WAIT_BYTES,
@@ -93,6 +95,18 @@ longTest('the library waits with its default timeout, and keeps a given one', as
   resume();
   t.strictSame(await outcome(cluster, waiting), ['10', 11, 11]);
   t.equal(await outcome(cluster, kv.get('k4')), '10', 'the requests that timed out do not run later');
+});
+
+t.test('a plain write that has waited for a claim still outlasts the holder', async (t) => {
+  const cluster = await formed();
+  const kv = await connected(cluster);
+  const resume = await leavePending(cluster, { k0: '10', k1: '10' });
+  t.teardown(patch(Claims.prototype, { holdsWrite: () => true }));
+  t.teardown(patch(Coordinator.prototype, { prefersAtomicWrite: () => true }));
+  const writing = kv.set('k0', 'late').then(() => 'written', String);
+  await cluster.run(HOLD_MS);
+  resume();
+  t.equal(await cluster.until(writing), 'written');
 });
 
 t.test('requests that wait leave the window of the library to other keys', async (t) => {
