@@ -35,7 +35,7 @@ export async function longWrite(
   const endWait = context.account.presence.beginWait(() => {});
   try {
     const timeoutMs = context.isPatient === true ? 0 : budgetMs;
-    return (await executeAsTransaction(store, { ...write, isLong: true, timeoutMs }, context)).result;
+    return (await executeAsTransaction(store, { ...write, startsOnWorker: true, timeoutMs }, context)).result;
   } finally {
     endWait();
   }

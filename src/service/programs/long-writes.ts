@@ -49,7 +49,7 @@ export function executeAnyLength(
   const key = copyBytes(given);
   return store.execute(key, operation, { context, givesUp: 'early' }).catch((error: unknown) => {
     if (!isTooLong(error)) throw error;
-    return executeAsTransaction(store, { key, operation, isLong: hasGivenUp(error) }, context);
+    return executeAsTransaction(store, { key, operation, startsOnWorker: hasGivenUp(error) }, context);
   });
 }
 
@@ -57,8 +57,7 @@ interface LongWrite {
   /** It must not change. */
   readonly key: Uint8Array;
   readonly operation: Operation;
-  /** It starts on the worker. */
-  readonly isLong: boolean;
+  readonly startsOnWorker: boolean;
   /** By default, the session's. */
   readonly timeoutMs?: number;
 }
@@ -66,7 +65,7 @@ interface LongWrite {
 /** The caller has authorized the write. @throws KvError */
 export async function executeAsTransaction(
   store: ServiceSession,
-  { key, operation, isLong, timeoutMs = store.timeoutMs }: LongWrite,
+  { key, operation, startsOnWorker, timeoutMs = store.timeoutMs }: LongWrite,
   context: CallContext,
 ): Promise<Executed> {
   try {
@@ -74,7 +73,7 @@ export async function executeAsTransaction(
       {
         keys: [key],
         program: programOf(store, OPERATION_PROGRAM, () => ({ key, operation }), context.database),
-        startsOnWorker: isLong,
+        startsOnWorker,
         timeoutMs,
         run: (view) => view.execute(key, operation),
       },
@@ -83,7 +82,7 @@ export async function executeAsTransaction(
     return { result: resultOf(outcome), version: UNKNOWN_VERSION };
   } catch (error) {
     // An atomic operation has no limit on the bytes that it writes.
-    if (!(isLong && error instanceof LimitError)) throw error;
+    if (!(startsOnWorker && error instanceof LimitError)) throw error;
     return store.execute(key, operation, { context, timeoutMs });
   }
 }

@@ -39,7 +39,7 @@ interface Read {
   /** The record from the last round that included this read, and the start time of that round. */
   record: Uint8Array | undefined;
   readMs: number;
-  isAlone: boolean;
+  needsOwnRound: boolean;
 }
 
 export class StrictReads {
@@ -65,7 +65,7 @@ export class StrictReads {
       reader,
       record: undefined,
       readMs: 0,
-      isAlone: false,
+      needsOwnRound: false,
     });
     if (this.#isRunning) return;
     this.#isRunning = true;
@@ -78,7 +78,7 @@ export class StrictReads {
   async #run(): Promise<void> {
     let window = Number.POSITIVE_INFINITY;
     while (this.#waiting.length > 0) {
-      const alone = this.#waiting.findIndex(({ isAlone }) => isAlone);
+      const alone = this.#waiting.findIndex(({ needsOwnRound }) => needsOwnRound);
       const reads = this.#waiting.splice(0, alone < 0 ? window : Math.min(window, Math.max(1, alone)));
       const startMs = this.#clock.monotonicMs();
       const results = await this.#readAll(reads);
@@ -125,7 +125,7 @@ export class StrictReads {
     for (const read of reads) {
       const result = results.get(read.name)!;
       if (result instanceof KvError) {
-        read.isAlone ||= result === NO_ROOM;
+        read.needsOwnRound ||= result === NO_ROOM;
         // This round's own reads may have caused the BUSY. Only the first read fails, as it would have on its own.
         if (result === NO_ROOM || (result.code === 'BUSY' && read !== reads[0])) {
           rest.push(read);
