@@ -20,6 +20,9 @@ await t.test('a read-only transaction with small replies runs, however large its
   t.equal(await exec(...lengths), `[${KEYS.map(() => `:${VALUE_BYTES}`).join(', ')}]`);
   await client.lines('WATCH other', 'SET other 1');
   t.equal(await exec(...lengths), '*-1');
+  await client.lines('SELECT 1', 'MSET x 1 y 2', 'SELECT 0');
+  const replies = await exec(...lengths, 'SELECT 1', 'GET x', 'MGET x y', 'SELECT 0');
+  t.matchStrict(replies, /"1", \["1", "2"\], \+OK\]$/, 'each command reads its own database');
 });
 
 await t.test('a transaction whose replies are too large writes nothing', async (t) => {
