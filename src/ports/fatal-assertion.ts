@@ -1,5 +1,5 @@
 /** Keeps a `catch` that retries, logs or replies from hiding a broken invariant. */
-import { AssertionFailure, FatalError } from '../base/errors.js';
+import { AssertionFailure, asKvError, FatalError, type KvError } from '../base/errors.js';
 import type { Clock } from './clock.js';
 
 /** Ends the node if `error` is a failed assertion. It is thrown from the event loop, where no outer `catch` can swallow it. */
@@ -8,4 +8,10 @@ export function crashOnAssertion(clock: Pick<Clock, 'defer'>, error: unknown): v
   clock.defer(() => {
     throw new FatalError(error);
   });
+}
+
+/** For a `catch` that turns any other error into the failure of a request. */
+export function asKvErrorOrCrash(clock: Pick<Clock, 'defer'>, error: unknown): KvError {
+  crashOnAssertion(clock, error);
+  return asKvError(error);
 }

@@ -7,6 +7,7 @@ import { CLAIMED_KEYS_MAX } from '../base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { isUnchanged } from '../ops/sequence.js';
+import { crashOnAssertion } from '../ports/fatal-assertion.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { Admission } from './admission.js';
 import type { Job } from './job.js';
@@ -65,6 +66,7 @@ export class JobLoop {
           step = await definitely(this.#loadListings(job, step.queries));
         else return step;
       } catch (error) {
+        crashOnAssertion(this.#parts.clock, error);
         step = nextRun(job, 'at start', { kind: 'interrupted', error });
       }
     }

@@ -2,6 +2,7 @@
 
 import { assert, definite, type KvError } from '../base/errors.js';
 import { PARALLEL } from '../base/key-window.js';
+import { crashOnAssertion } from '../ports/fatal-assertion.js';
 import type { Random } from '../ports/random.js';
 import type { RemotePeer } from '../replication/peer.js';
 import { Precedence } from './contention/precedence.js';
@@ -74,6 +75,7 @@ export class Writer {
     try {
       return await this.#repeat(job, claimant);
     } catch (error) {
+      crashOnAssertion(this.#parts.clock, error);
       return jobStepAfter(job, { kind: 'interrupted', error });
     } finally {
       jobs.delete(job);

@@ -13,10 +13,15 @@ import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
 import { SLOT_BYTES } from '../../src/storage/keyspace.js';
+import { Lanes } from '../../src/transactions/protocol/lanes.js';
+import { Steps } from '../../src/transactions/protocol/steps.js';
+import { Batches } from '../../src/transactions/sharing/batches.js';
+import { Series } from '../../src/transactions/sharing/series.js';
 import { readResult } from '../../src/wire/peer-rpc.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
+import { add, bytes, sessionOn } from '../transactions/rig.js';
 
 const FATAL = { name: 'FatalError', message: 'assertion failed: planted' };
 
@@ -40,6 +45,14 @@ async function join(cluster: Cluster): Promise<void> {
   await cluster.until(cluster.start('d'));
 }
 
+function transact(cluster: Cluster): Promise<unknown> {
+  const outcome = sessionOn(cluster, 'a').transact({
+    keys: [bytes('x'), bytes('y')],
+    run: (view) => add(view, 'x', 1) + add(view, 'y', 1),
+  });
+  return cluster.until(outcome.catch(() => {}));
+}
+
 const CASES: [
   task: string,
   prototype: object,
@@ -53,6 +66,11 @@ const CASES: [
   ['a rebalancing step', SlotOwners.prototype, 'changes', move],
   ['catch-up', KeyPromises.prototype, 'onVotingStarted', join],
   ['hinted handoff', HintSession.prototype, 'run', missWrite],
+  ["a transaction's entry into a batch", Batches.prototype, 'add', transact, ['a']],
+  ["an attempt's lane", Lanes.prototype, 'take', transact, ['a']],
+  ["an attempt's lock", Steps.prototype, 'lock', transact, ['a']],
+  ["an attempt's series", Series.prototype, 'namePages', transact, ['a']],
+  ["an attempt's commit", Steps.prototype, 'commit', transact, ['a']],
   ['replica recovery', RecoveryQuorum.prototype, 'decide', loseDisk],
   [
     'tombstone GC',

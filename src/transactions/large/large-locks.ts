@@ -3,10 +3,11 @@
  * so the attempt waits for a held key, and locks a key again that fails validation.
  */
 import { equalBytes, latin1Bytes } from '../../base/bytes.js';
-import { asKvError, assert, definite, type KvError } from '../../base/errors.js';
+import { assert, definite, type KvError } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import { OutOfMemory } from '../../ports/worker.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
@@ -232,7 +233,8 @@ export class LargeLocks extends Locks {
         const { failures } = await this.#inParallel(pending, take);
         const pauseMs = repeats * REPEAT_PAUSE_MS;
         for (const { error } of failures)
-          if (deadline.remainingMs <= pauseMs || !mayPass(asKvError(error), this.#job)) throw error;
+          if (deadline.remainingMs <= pauseMs || !mayPass(asKvErrorOrCrash(this.clock, error), this.#job))
+            throw error;
         if (failures.length > 0) await deadline.sleep(pauseMs);
         pending = failures.map(({ index }) => pending[index]!);
       }
@@ -270,7 +272,7 @@ export class LargeLocks extends Locks {
       const options = { timeoutMs: deadline.costlyStep().timeoutMs, skipsRoomCheck: room === 'unneeded' };
       this.#touched.add(name);
       const result = await this.steps.lock(key, this.owner, options).catch((cause) => {
-        const error = asKvError(cause);
+        const error = asKvErrorOrCrash(this.clock, cause);
         // This id must never lock the key again.
         if (!error.definite) this.#participant.leave({ kind: 'failed', error });
         throw error;
@@ -312,7 +314,7 @@ export class LargeLocks extends Locks {
     try {
       kept = this.values.hold(name, state, before, isSame);
     } catch (error) {
-      this.#participant.leave({ kind: 'failed', error: asKvError(error) });
+      this.#participant.leave({ kind: 'failed', error: asKvErrorOrCrash(this.clock, error) });
       throw error;
     }
     this.window.latestBytes = heldBytesOf(state.value);

@@ -2,8 +2,10 @@
  * One attempt to commit a batch of transactions under one id, whose record is pending: lock, run, validate, commit, clean
  * up. `src/docs/transactions.md` explains each rule.
  */
-import { asKvError, assert, definite, indefinite, type KvError } from '../../base/errors.js';
+
+import { assert, definite, indefinite, type KvError } from '../../base/errors.js';
 import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
 import type { Holder, Steps } from '../protocol/steps.js';
 import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
 import { RunClock } from '../run-clock.js';
@@ -62,7 +64,7 @@ export class Attempt {
       series = await this.prepare();
       series?.namePages();
     } catch (error) {
-      return { kind: 'failed', error: asKvError(error) };
+      return { kind: 'failed', error: asKvErrorOrCrash(this.#parts.clock, error) };
     } finally {
       this.#speculation?.end();
     }
@@ -166,7 +168,7 @@ export class Attempt {
         ? { kind: 'committed', series }
         : CONFLICT;
     } catch (error) {
-      const cause = asKvError(error);
+      const cause = asKvErrorOrCrash(this.#parts.clock, error);
       if (!cause.definite) return this.settle(series, cause);
       // Each participant tries alone, because the size of the shared record may be the cause.
       return this.batch.isShared ? ALONE : { kind: 'failed', error: cause };

@@ -1,6 +1,6 @@
 /** Runs one batch: takes its turn and a lane, makes the attempt, and gives both back after the cleanup. */
 import type { TransactionCounters } from '../../base/counters.js';
-import { asKvError } from '../../base/errors.js';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import { Precedence } from '../contention/precedence.js';
 import type { TransactionId } from '../protocol/intent.js';
@@ -47,7 +47,8 @@ export class BatchRunner {
       contention.waits.graph.addAttempt(batch, ended);
       await ended;
     } catch (error) {
-      for (const each of batch.participants()) each.leave({ kind: 'failed', error: asKvError(error) });
+      for (const each of batch.participants())
+        each.leave({ kind: 'failed', error: asKvErrorOrCrash(this.#parts.clock, error) });
     } finally {
       precedence.end();
     }

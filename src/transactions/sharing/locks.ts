@@ -4,10 +4,11 @@
  */
 
 import { latin1Bytes } from '../../base/bytes.js';
-import { asKvError, assert } from '../../base/errors.js';
+import { assert } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import type { Contention } from '../contention/contention.js';
@@ -55,6 +56,7 @@ export class Locks {
   mayBeAbsent: ((key: Uint8Array) => boolean) | undefined;
   /** Set when a large attempt starts to release. Resolves once its large values are released, or one of them has failed. */
   slowReleases: Promise<unknown> | undefined;
+  readonly clock: Clock;
   readonly #parts: LockParts;
   readonly #observed = new Map<string, Observation & { readonly payer: Participant }>();
   /** The keys that this attempt has given up. It never locks them again. */
@@ -70,6 +72,7 @@ export class Locks {
     this.batch = batch;
     this.owner = owner;
     this.steps = parts.steps;
+    this.clock = parts.clock;
     this.#parts = parts;
   }
 
@@ -194,7 +197,7 @@ export class Locks {
         if (this.states.has(name)) this.#observed.set(name, { ...first, payer });
       }
     } catch (error) {
-      const cause = asKvError(error);
+      const cause = asKvErrorOrCrash(this.clock, error);
       if (cause.definite) this.#touched.delete(name);
       // The window repeats this step when it has narrowed.
       if (cause.definite && cause.code === 'BUSY') throw cause;
@@ -242,7 +245,7 @@ export class Locks {
     try {
       if (!payer.hasLeft) payer.job.memory?.cover(payer.lockedBytes + bytes);
     } catch (error) {
-      payer.leave({ kind: 'failed', error: asKvError(error) });
+      payer.leave({ kind: 'failed', error: asKvErrorOrCrash(this.clock, error) });
       return this.#lose(name, DEFERRED);
     }
     payer.job.deadline.onProgress();
@@ -255,7 +258,7 @@ export class Locks {
   async #forEach(names: readonly string[], step: (name: string) => Promise<void>): Promise<void> {
     const { failures } = await this.#inWindow(names, step);
     for (const { index, error } of failures)
-      this.#lose(names[index]!, { kind: 'failed', error: asKvError(error) });
+      this.#lose(names[index]!, { kind: 'failed', error: asKvErrorOrCrash(this.clock, error) });
   }
 
   #inWindow(names: readonly string[], step: (name: string) => Promise<unknown>) {

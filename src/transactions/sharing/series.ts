@@ -1,8 +1,9 @@
 /** Runs an attempt's participants one after another on its locked states. Each sees the writes of those before it. */
 import { latin1Bytes } from '../../base/bytes.js';
-import { asKvError, assert } from '../../base/errors.js';
+import { assert } from '../../base/errors.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
 import type { Job } from '../job.js';
 import { nextRun, type WaitingStep } from '../next-run.js';
 import { heldBytesOf } from '../pages/sizes.js';
@@ -67,7 +68,10 @@ export class Series {
       while (step !== undefined)
         step = await this.#wait(participant, step)
           .then((end) => this.#advance(participant, end))
-          .catch((error) => void participant.leave({ kind: 'failed', error: asKvError(error) }));
+          .catch(
+            (error) =>
+              void participant.leave({ kind: 'failed', error: asKvErrorOrCrash(this.locks.clock, error) }),
+          );
       job.runner.pages.release();
       if (job.runner.pages.loads > loads && ++coldRuns === PREFETCH_AFTER)
         await this.#prefetch(participants.slice(i + 1));
