@@ -40,8 +40,7 @@ export class Writer {
     this.#parts = parts;
     this.#runner = new BatchRunner(
       parts,
-      (batch, owner) =>
-        new (batch.first.job.attemptKind === 'large' ? LargeAttempt : Attempt)(batch, owner, parts),
+      (batch, owner) => new (batch.attemptKind === 'large' ? LargeAttempt : Attempt)(batch, owner, parts),
     );
     this.#batches = new Batches({
       clock,

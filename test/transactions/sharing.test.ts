@@ -9,7 +9,7 @@ import { runConditional } from '../../src/service/programs/conditional-transacti
 import { Turns } from '../../src/transactions/contention/turns.js';
 import { SMALL_LIMITS } from '../../src/transactions/limits.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
-import { PARTICIPANTS_MAX } from '../../src/transactions/sharing/batch.js';
+import { Batch, PARTICIPANTS_MAX } from '../../src/transactions/sharing/batch.js';
 import type { TransactionView } from '../../src/transactions/view.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
@@ -216,4 +216,14 @@ t.test('a claim lapses while its transaction waits for a turn', async (t) => {
   await cluster.eventually(() => losses === 3);
   await t.resolves(cluster.until(b.write(bytes('claimed'), bytes('7'))));
   t.strictSame((await together([loser])).results, [8]);
+});
+
+t.test('a batch stays shared after its first job has left it and become large', async (t) => {
+  const newJob = () => ({ attemptKind: 'shared', keys: new Map(), deadline: { atMs: 1 } });
+  const first = { job: newJob(), hasLeft: false };
+  const batch = new Batch(first as never);
+  first.hasLeft = true;
+  first.job.attemptKind = 'large';
+  t.equal(batch.attemptKind, 'shared');
+  t.ok(batch.hasRoomFor(newJob() as never));
 });

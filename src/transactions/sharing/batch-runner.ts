@@ -65,7 +65,7 @@ export class BatchRunner {
 
   async #attempt(batch: Batch, id: TransactionId): Promise<void> {
     const { clock, contention, counters, lanes, roundTrips } = this.#parts;
-    const { attemptKind } = batch.first.job;
+    const { attemptKind } = batch;
     const attempt = this.#attemptOf(batch, { id, coordinator: contention.members.ownName });
     counters.attempts++;
     const participants = batch.participants();

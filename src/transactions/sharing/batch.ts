@@ -3,6 +3,7 @@
 import { assert } from '../../base/errors.js';
 import type { Deadline } from '../deadline.js';
 import type { Job } from '../job.js';
+import type { AttemptKind } from '../job-state.js';
 import { isPresent, type Participant } from './participant.js';
 
 export const PARTICIPANTS_MAX = 256;
@@ -14,6 +15,8 @@ export class Batch {
   readonly keys = new Map<string, Uint8Array>();
   /** The members that have forwarded a participant; undefined stands for this node. */
   readonly sources = new Set<string | undefined>();
+  /** Fixed at the start, because the first job may leave and become large while the others stay. */
+  readonly attemptKind: AttemptKind;
   followers: Participant[] = [];
   hasStarted = false;
   /** The latest of its participants' deadlines. */
@@ -21,6 +24,7 @@ export class Batch {
   readonly #participants: Participant[] = [];
 
   constructor(first: Participant) {
+    this.attemptKind = first.job.attemptKind;
     this.deadline = first.job.deadline;
     this.add(first);
   }
@@ -44,7 +48,7 @@ export class Batch {
   }
 
   hasRoomFor(job: Job<unknown>): boolean {
-    if (job.attemptKind !== 'shared' || this.first.job.attemptKind !== 'shared') return false;
+    if (job.attemptKind !== 'shared' || this.attemptKind !== 'shared') return false;
     return this.#participants.length < PARTICIPANTS_MAX && this.keys.size + job.keys.size <= KEYS_MAX;
   }
 
