@@ -108,11 +108,13 @@ export function spendOnArguments(count: number, bytes: number): void {
 }
 
 function wordsOf({ keyName, args, packed }: CommandArgs): string[] {
-  const words = [keyName === undefined ? THE_KEY : latin1(keyName)];
-  let bytes = words[0]!.length;
+  const key = keyName === undefined ? THE_KEY : latin1(keyName);
+  let bytes = key.length;
   for (const argument of args) bytes += argument.length;
   spendOnArguments(args.length + (packed?.lengths.length ?? 0), bytes + (packed?.bytes.length ?? 0));
-  for (const argument of args) words.push(latin1(argument));
+  const words = new Array<string>(1 + args.length);
+  words[0] = key;
+  for (let i = 0; i < args.length; i++) words[i + 1] = latin1(args[i]!);
   if (packed !== undefined) forEachPacked(packed, (argument) => words.push(latin1(argument)));
   return words;
 }
