@@ -5,7 +5,6 @@
  * A client that exceeds the bounds here probably does not wait for its replies. For a while, its requests then start or fail at once.
  * Paced cache writes have wider bounds, and start when their time is up.
  */
-import { copyBytes } from '../../base/bytes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Lane } from '../../scheduling/admission-line.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
@@ -13,7 +12,8 @@ import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { Service } from '../../service/service.js';
 import { frameBody } from '../../wire/body.js';
 import { REQUEST_BODY_BYTES, readTimeoutField } from '../../wire/client-messages.js';
-import { Frame } from '../../wire/frame.js';
+import type { Frame } from '../../wire/frame.js';
+import { copyFrame, payloadBytes } from '../../wire/frame-copy.js';
 import { CHANGE, COMMAND, DELETE, EVAL, GET, PING, RING, SET, TRANSACT } from '../../wire/message-type.js';
 import { timeout } from '../../wire/requests/fields.js';
 import { parse } from '../../wire/schema.js';
@@ -98,7 +98,7 @@ export class ParkedFrames {
       return false;
     }
     const nowMs = this.#clock.monotonicMs();
-    const bytes = frame.bodyStart + frame.bodyLength - frame.keyStart;
+    const bytes = payloadBytes(frame);
     const isPaced = weight > 0 || this.#pacedWrites > 0;
     if (!this.#fits(bytes, isPaced, nowMs)) return false;
     const timeoutMs = timeoutOf(frame);
@@ -109,9 +109,8 @@ export class ParkedFrames {
     this.#bytes += bytes;
     if (weight > 0) this.#pacedWrites++;
     this.#account.addRunning(bytes + OVERHEAD_BYTES);
-    if (
-      this.#parked.push({ frame: copyOf(frame), lane, weight, isPaced, arrivedMs, timeoutMs, untilMs }) === 1
-    )
+    const copy = copyFrame(frame, this.#parked.at(-1)?.frame);
+    if (this.#parked.push({ frame: copy, lane, weight, isPaced, arrivedMs, timeoutMs, untilMs }) === 1)
       lane.join(this.#onTurn);
     if (untilMs < this.#dueMs) this.#setDue(untilMs);
     return true;
@@ -142,8 +141,8 @@ export class ParkedFrames {
 
   #shift(): Parked {
     const first = this.#parked.shift()!;
-    this.#bytes -= first.frame.bytes.length;
-    this.#account.addRunning(-first.frame.bytes.length - OVERHEAD_BYTES);
+    this.#bytes -= payloadBytes(first.frame);
+    this.#account.addRunning(-payloadBytes(first.frame) - OVERHEAD_BYTES);
     if (first.weight > 0) this.#pacedWrites--;
     first.lane.leave(this.#onTurn);
     if (this.count === 0) this.#setDue(Number.POSITIVE_INFINITY);
@@ -182,16 +181,4 @@ function timeoutOf(frame: Frame): number | undefined {
   if (body === undefined) return undefined;
   const isUrgent = body.op === 'renew' || (body.reservation ?? body.id) !== undefined;
   return isUrgent ? undefined : parse(timeout, body.budget ?? 0);
-}
-
-/** The decoder reuses its frame and its buffer. */
-function copyOf(frame: Frame): Frame {
-  const bytes = copyBytes(frame.bytes.subarray(frame.keyStart, frame.bodyStart + frame.bodyLength));
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  return Object.assign(new Frame(), frame, {
-    bytes,
-    view,
-    keyStart: 0,
-    bodyStart: frame.bodyStart - frame.keyStart,
-  });
 }
