@@ -7,6 +7,7 @@ import { pairOf } from '../../src/ops/keys.js';
 import { pause } from '../../src/ports/pause.js';
 import { runConditional } from '../../src/service/programs/conditional-transaction.js';
 import { Turns } from '../../src/transactions/contention/turns.js';
+import { Job } from '../../src/transactions/job.js';
 import { SMALL_LIMITS } from '../../src/transactions/limits.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
 import { Batch, PARTICIPANTS_MAX } from '../../src/transactions/sharing/batch.js';
@@ -226,4 +227,17 @@ t.test('a batch stays shared after its first job has left it and become large', 
   first.job.attemptKind = 'large';
   t.equal(batch.attemptKind, 'shared');
   t.ok(batch.hasRoomFor(newJob() as never));
+});
+
+t.test('a job that joins a running attempt can wait for its decision and its cleanup', async (t) => {
+  const told = t.capture(Job.prototype, 'onAttempt', Job.prototype.onAttempt);
+  const isLocking = new Promise<void>((resolve) => {
+    t.capture(Steps.prototype, 'lock', function (this: Steps, ...args: Parameters<typeof lock>) {
+      resolve();
+      return lock.apply(this, args);
+    });
+  });
+  const ends = await together([count('joined'), isLocking.then(() => count('joined'))]);
+  t.strictSame(ends, { results: [1, 2], attempts: 1 });
+  t.equal(told().length, 2);
 });

@@ -75,7 +75,8 @@ export class BatchRunner {
       if (await attempt.cleanUp()) lanes.free(id, attempt.hasPagedRecord);
       return true;
     });
-    for (const { job } of participants) job.onAttempt(decided, released);
+    batch.onJoined = (job) => job.onAttempt(decided, released);
+    for (const { job } of participants) batch.onJoined(job);
     const decision = await decided;
     const cleanUp = within(clock, roundTrips.waitMs(CLEANUP_MS_MAX, CLEANUP_ROUND_TRIPS), released);
     this.cleanUps.add(cleanUp);

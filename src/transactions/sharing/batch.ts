@@ -19,6 +19,8 @@ export class Batch {
   readonly attemptKind: AttemptKind;
   followers: Participant[] = [];
   hasStarted = false;
+  /** Called for each job that joins once the attempt is running. */
+  onJoined: ((job: Job<unknown>) => void) | undefined;
   /** The latest of its participants' deadlines. */
   deadline: Deadline;
   readonly #participants: Participant[] = [];
@@ -59,6 +61,7 @@ export class Batch {
       'a batch takes only jobs that fit and may share',
     );
     this.#participants.push(participant);
+    this.onJoined?.(participant.job);
     this.sources.add(sender?.name);
     if (deadline.atMs > this.deadline.atMs) this.deadline = deadline;
     if (participant.job.attemptKind !== 'large') for (const [name, key] of keys) this.keys.set(name, key);
