@@ -246,7 +246,7 @@ export class Job<R> implements JobState {
   }
 
   yieldTo(waiters: Waiters): void {
-    assert(this.#yielding === undefined, 'a job yields once for each key');
+    assert(this.#yielding === undefined, 'a job has one record of its yields');
     this.#yielding = new Yielding(waiters, this.deadline);
   }
 
@@ -288,7 +288,7 @@ export class Job<R> implements JobState {
     this.#listings?.clear();
   }
 
-  /** It starts over, with the keys that it has found. */
+  /** It starts over, with the keys that it has found, unless it had to queue for admission. */
   becomeLarge(): void {
     assert(this.mayBecomeLarge, 'a job becomes large once, and only if it may');
     const { stallMs, totalMs } = this.#parts.limits;

@@ -9,7 +9,7 @@
  *     ├─ after atomic operation  nothing                          job-loop.ts
  *     └─ between attempts        at most a claim                  writer.ts
  *        ├─ in shared attempt    locks, together with other jobs  sharing/series.ts
- *        └─ in own attempt       locks                            sharing/series.ts
+ *        └─ in own attempt       locks, as the only participant   sharing/series.ts
  *
  * An attempt's locks and its commit report their setbacks between attempts. So a job that meets a held key arrives there with a
  * `conflict` (`sharing/locks.ts`), although a large attempt first waits for the key (`large/large-locks.ts`).
@@ -76,7 +76,7 @@ type AttemptStep =
   | { readonly kind: 'acquire new keys'; readonly run: LacksKeys }
   | { readonly kind: 'leave'; readonly setback: Setback };
 
-/** Both lead to another attempt. The job holds no lock while it waits for the holders. */
+/** Both lead to another attempt. The job holds no lock while it waits for the holders, and may be forwarded to the arbiter instead. */
 type WriterStep =
   | { readonly kind: 'new attempt' }
   | { readonly kind: 'wait for holders'; readonly blockers: readonly Blocker[] };
