@@ -26,11 +26,11 @@ function writesAhead({ batch }: Locks): Set<string> {
 }
 
 /** Validates only the keys that `isValidated` chooses. */
-function validating(isValidated: (isWritten: boolean) => boolean): () => void {
+function validating(isValidated: (isWritten: boolean, name: string, locks: Locks) => boolean): () => void {
   return patch(Locks.prototype, {
     async validate() {
       const writes = writesAhead(this);
-      const skipped = [...this.states].filter(([name]) => !isValidated(writes.has(name)));
+      const skipped = [...this.states].filter(([name]) => !isValidated(writes.has(name), name, this));
       for (const [name] of skipped) this.states.delete(name);
       const isValid = await validate.call(this);
       for (const [name, state] of skipped) this.states.set(name, state);
@@ -71,19 +71,24 @@ const readsNotLocked = bug(
     await run.start('b', get('y'), append('x', 'v2'));
     await lockY.proceed();
   },
-  () =>
-    undoAll(
-      validating((isWritten) => isWritten),
+  () => {
+    // These keys stay unvalidated even if a late participant writes them, because an assertion would find the bug before the checker.
+    const unlocked = new WeakMap<Locks, Set<string>>();
+    return undoAll(
+      validating((isWritten, name, locks) => isWritten && !unlocked.get(locks)?.has(name)),
       patch(Locks.prototype, {
         async acquire() {
           const writes = writesAhead(this);
-          for (const [name, key] of this.batch.keys)
-            if (!writes.has(name) && !this.states.has(name))
-              this.states.set(name, await this.steps.registers.read(key, copyOf, { waitsForIntents: true }));
+          for (const [name, key] of this.batch.keys) {
+            if (writes.has(name) || this.states.has(name)) continue;
+            unlocked.set(this, new Set(unlocked.get(this)).add(name));
+            this.states.set(name, await this.steps.registers.read(key, copyOf, { waitsForIntents: true }));
+          }
           return acquire.call(this);
         },
       }),
-    ),
+    );
+  },
 );
 
 const lockRepeated = bug(
