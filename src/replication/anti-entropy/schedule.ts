@@ -209,7 +209,7 @@ export class AntiEntropy {
     for (const slot of own) {
       if (!ports.trees.isBuilt(slot)) continue;
       built++;
-      if (this.#divergent.has(slot)) divergent++;
+      if (this.#divergent.size > 0 && this.#divergent.has(slot)) divergent++;
     }
     return {
       lastRound: this.#lastRound,

@@ -18,6 +18,8 @@ import { INFO_CONSTANTS } from './info-constants.js';
 const SECONDS_OF_DAY = 86_400;
 const MICROSECONDS = 1_000_000;
 const TICKS_PER_SECOND = 1000 / HEARTBEAT_INTERVAL_MS;
+const SNAKE_CASES = new Map<string, string>();
+const SNAKE_CASES_MAX = 1024;
 
 export type Field = readonly [name: string, value: string | number | boolean];
 
@@ -308,14 +310,17 @@ function pick(status: ReportedStatus, names: readonly (keyof ReportedStatus)[]):
 }
 
 /** Flattens part of the status into fields such as `hints_dropped`. Each nesting level extends the prefix. */
-function flatten(prefix: string, body: Body | undefined): Field[] {
-  return Object.entries(body ?? {}).flatMap(([key, value]): Field[] => {
+function flatten(prefix: string, body: Body = {}, fields: Field[] = []): Field[] {
+  for (const key in body) {
+    const value = body[key];
+    if (value === undefined) continue;
     const name = joined(prefix, snakeCase(key));
-    if (value === undefined) return [];
-    if (Array.isArray(value)) return value.map((item, i): Field => [`${name}${i}`, formatInline(item)]);
-    if (typeof value === 'object' && value !== null) return flatten(name, value as Body);
-    return [[name, scalar(value)]];
-  });
+    if (Array.isArray(value))
+      for (const [i, item] of value.entries()) fields.push([`${name}${i}`, formatInline(item)]);
+    else if (typeof value === 'object' && value !== null) flatten(name, value as Body, fields);
+    else fields.push([name, scalar(value)]);
+  }
+  return fields;
 }
 
 /** Avoids names such as `hints_hints`. */
@@ -340,11 +345,16 @@ function scalar(value: unknown): string | number | boolean {
 /** Replaces line breaks, which would end the field. */
 function formatValue(value: string | number | boolean): string {
   if (typeof value === 'boolean') return value ? '1' : '0';
-  return String(value).replace(/[\r\n]/g, ' ');
+  return typeof value === 'number' ? String(value) : String(value).replace(/[\r\n]/g, ' ');
 }
 
+/** Cached, because every reply converts the same names of status fields. */
 function snakeCase(name: string): string {
-  return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  const cached = SNAKE_CASES.get(name);
+  if (cached !== undefined) return cached;
+  const converted = name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  if (SNAKE_CASES.size < SNAKE_CASES_MAX) SNAKE_CASES.set(name, converted);
+  return converted;
 }
 
 /** Formats a size as Redis does. */
