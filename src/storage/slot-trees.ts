@@ -24,7 +24,8 @@ import {
   recordTimeHigh,
   recordTimeLow,
 } from '../version/record.js';
-import { DatabaseCounts } from './database-counts.js';
+import { DatabaseCounts, SLOT_COUNTS_BYTES } from './database-counts.js';
+import { RecordCounts, type RecordTotals } from './record-counts.js';
 import { finish, mixLaneA, mixLaneB } from './tree-hash.js';
 import type { YoungHashes } from './young-hashes.js';
 
@@ -39,7 +40,7 @@ export const TREE_HASH_BYTES = 8;
 export const PAGE_SLOTS = 64;
 export const PAGE_COUNT = SLOT_COUNT / PAGE_SLOTS;
 
-// A slot's row, in words: root, three counts, groups, leaves.
+// A slot's row, in words: root, three counts, groups, leaves. Only checkpoints use these counts.
 const RECORDS_AT = 2;
 const TOMBSTONES_AT = 3;
 const EXPIRING_AT = 4;
@@ -47,7 +48,6 @@ const GROUPS_AT = 5;
 const LEAVES_AT = GROUPS_AT + GROUP_COUNT * 2;
 const ROW_WORDS = LEAVES_AT + LEAF_COUNT * 2;
 export const PAGE_WORDS = PAGE_SLOTS * ROW_WORDS;
-const EMPTY_PAGE = new Uint32Array(PAGE_WORDS);
 
 /** A leaf's number is the six bits of the key's hash below those of the slot. */
 const LEAF_SHIFT = 14;
@@ -89,6 +89,7 @@ export interface SlotCounts {
 
 export class SlotTrees {
   readonly databases = new DatabaseCounts();
+  readonly #counts = new RecordCounts();
   readonly #pages: (Uint32Array | undefined)[] = new Array(PAGE_COUNT).fill(undefined);
   readonly #states = new Uint8Array(SLOT_COUNT);
   /** Slots whose groups and root must be recomputed from their leaves. */
@@ -118,11 +119,17 @@ export class SlotTrees {
     return this.#builtCount;
   }
 
-  /** Memory used: at most 3.9 MB and the counts of {@link databases}, regardless of the number of keys. */
+  /** The sums over all slots, built or not. */
+  get totals(): RecordTotals {
+    return this.#counts.totals;
+  }
+
+  /** Memory used: at most 4 MB and the counts of {@link databases}, regardless of the number of keys. */
   get bytes(): number {
     const pages = this.#pages.reduce((sum, page) => sum + (page?.byteLength ?? 0), 0);
     return (
       pages +
+      this.#counts.bytes +
       this.databases.bytes +
       this.#states.byteLength +
       this.#changes.byteLength +
@@ -220,38 +227,36 @@ export class SlotTrees {
 
   /** Single {@link counts} without the allocation, for callers that sum over thousands of slots. */
   recordsIn(slot: number): number {
-    return this.#word(slot, RECORDS_AT);
+    return (this.#counts.liveIn(slot) + this.#counts.tombstonesIn(slot)) >>> 0;
   }
 
   tombstonesIn(slot: number): number {
-    return this.#word(slot, TOMBSTONES_AT);
+    return this.#counts.tombstonesIn(slot) >>> 0;
   }
 
   expiringIn(slot: number): number {
-    return this.#word(slot, EXPIRING_AT);
+    return this.#counts.expiringIn(slot) >>> 0;
   }
 
   /**
-   * Writes two u32 per slot: its records that are not tombstones, and those with an expiry.
-   * @param unknown written for the slots that are not built.
+   * A new table with two u32 per slot: its records that are not tombstones, and those with an expiry.
+   * @param unknownByte fills the slots that are not built.
    */
-  writeLiveCounts(view: DataView, unknown: number): void {
-    const [pages, states] = [this.#pages, this.#states];
-    for (let page = 0, slot = 0; page < PAGE_COUNT; page++) {
-      const words = pages[page] ?? EMPTY_PAGE;
-      for (let row = 0; row < PAGE_WORDS; row += ROW_WORDS, slot++) {
-        const isBuilt = states[slot] === BUILT;
-        view.setUint32(8 * slot, isBuilt ? words[row + RECORDS_AT]! - words[row + TOMBSTONES_AT]! : unknown);
-        view.setUint32(8 * slot + 4, isBuilt ? words[row + EXPIRING_AT]! : unknown);
-      }
+  liveCounts(unknownByte: number): Uint8Array {
+    const table = this.#counts.table();
+    if (this.#builtCount === SLOT_COUNT) return table;
+    for (let slot = 0; slot < SLOT_COUNT; slot++) {
+      if (this.isBuilt(slot)) continue;
+      for (let i = 0; i < SLOT_COUNTS_BYTES; i++) table[slot * SLOT_COUNTS_BYTES + i] = unknownByte;
     }
+    return table;
   }
 
   counts(slot: number): SlotCounts {
     return {
-      records: this.#word(slot, RECORDS_AT),
-      tombstones: this.#word(slot, TOMBSTONES_AT),
-      expiring: this.#word(slot, EXPIRING_AT),
+      records: this.recordsIn(slot),
+      tombstones: this.tombstonesIn(slot),
+      expiring: this.expiringIn(slot),
       lowestExpiryMs: this.#lowestExpiryMs[slot]!,
     };
   }
@@ -278,6 +283,7 @@ export class SlotTrees {
     this.#page(slot)?.fill(0, rowOf(slot), rowOf(slot) + ROW_WORDS);
     this.#lowestExpiryMs[slot] = Infinity;
     this.#young?.clear(slot);
+    this.#counts.set(slot, 0, 0, 0);
     this.databases.clear(slot);
   }
 
@@ -313,7 +319,14 @@ export class SlotTrees {
   /** For a checkpoint: the words of a page, or undefined when none of its slots has ever been used. */
   pageWords(page: number): Uint32Array | undefined {
     for (let i = 0; i < PAGE_SLOTS; i++) this.#refresh(page * PAGE_SLOTS + i);
-    return this.#pages[page];
+    const words = this.#pages[page];
+    if (words === undefined) return undefined;
+    for (let row = 0, slot = page * PAGE_SLOTS; row < PAGE_WORDS; row += ROW_WORDS, slot++) {
+      words[row + RECORDS_AT] = this.recordsIn(slot);
+      words[row + TOMBSTONES_AT] = this.tombstonesIn(slot);
+      words[row + EXPIRING_AT] = this.expiringIn(slot);
+    }
+    return words;
   }
 
   lowestExpiryMs(slot: number): number {
@@ -328,6 +341,13 @@ export class SlotTrees {
     );
     this.#applyChanges();
     this.#pages[page] = words;
+    for (let row = 0, slot = page * PAGE_SLOTS; row < PAGE_WORDS; row += ROW_WORDS, slot++)
+      this.#counts.set(
+        slot,
+        words[row + RECORDS_AT]! | 0,
+        words[row + TOMBSTONES_AT]! | 0,
+        words[row + EXPIRING_AT]! | 0,
+      );
     this.#lowestExpiryMs.set(lowestExpiryMs, page * PAGE_SLOTS);
   }
 
@@ -381,7 +401,7 @@ export class SlotTrees {
     database: number,
   ): void {
     if (newStart >= 0 && hasExpiry(newBytes, newStart)) this.#trackExpiry(slot, newBytes, newStart);
-    // An overwrite that changes no count need not load the slot's row.
+    // An overwrite that changes no count need not load the slot's counts.
     const hasSameCounts =
       oldStart >= 0 &&
       newStart >= 0 &&
@@ -394,11 +414,10 @@ export class SlotTrees {
 
   /** Adds a record to the counts (1) or subtracts it (−1). */
   #count(slot: number, bytes: Uint8Array, start: number, database: number, change: 1 | -1): void {
-    const words = this.#page(slot) ?? this.#newPage(slot);
-    const row = rowOf(slot);
-    words[row + RECORDS_AT]! += change;
-    if (isTombstone(bytes, start)) words[row + TOMBSTONES_AT]! += change;
-    if (hasExpiry(bytes, start)) words[row + EXPIRING_AT]! += change;
+    if (this.#page(slot) === undefined) this.#newPage(slot);
+    if (isTombstone(bytes, start)) this.#counts.addTombstones(slot, change);
+    else this.#counts.addLive(slot, change);
+    if (hasExpiry(bytes, start)) this.#counts.addExpiring(slot, change);
     if (database !== 0) this.databases.count(database, slot, bytes, start, change);
   }
 

@@ -258,9 +258,27 @@ t.test('during a build, a write counts once, and an invalidation wins', async (t
   t.equal(shape(trees), shape(emptyTrees()), 'a key that went while it was being built');
 });
 
+t.test('the counts and their totals follow writes, checkpoints and rebuilds', async (t) => {
+  const itemIn = (slot: number, hashLo: number): Item => ({ hashHi: slot << 20, hashLo, time: 1, node: 1 });
+  const [deleted, expiring] = [itemIn(0, 1), itemIn(0, 2)];
+  const written = treeOf([deleted, itemIn(0, 3), itemIn(1, 1)]);
+  put(written, deleted, recordOf(deleted), recordOf(deleted, true));
+  put(written, expiring, undefined, recordOf(expiring, false, EXPIRY_MS));
+  const words = written.pageWords(0)!.slice();
+  t.strictSame([...words.subarray(2, 5)], [3, 1, 1], 'the stored format');
+  const restored = treeOf([itemIn(2, 1)]);
+  restored.restorePage(0, words, new Float64Array(PAGE_SLOTS));
+  for (const trees of [written, restored]) {
+    const counts = () => [trees.totals, Buffer.from(trees.liveCounts(0xff)).toString('hex', 0, 12)];
+    t.strictSame(counts(), [{ live: 3, tombstones: 1 }, '000000020000000100000001']);
+    trees.beginBuilding(0);
+    t.strictSame(counts(), [{ live: 1, tombstones: 0 }, 'ffffffffffffffff00000001']);
+  }
+});
+
 t.test('the memory does not grow with the keys', async (t) => {
   const trees = emptyTrees();
-  const fixedBytes = 4096 * (9 + 12);
+  const fixedBytes = 4096 * (9 + 12 + 12);
   t.equal(trees.bytes, fixedBytes, 'no page is taken before it is needed');
   for (let slot = 0; slot < SLOT_COUNT; slot++)
     put(trees, { hashHi: (slot << 20) >>> 0, hashLo: 1, time: 1, node: 2 });

@@ -16,7 +16,7 @@ import { majority } from '../../membership/config/cluster-config.js';
 import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
+import { ALL_SLOTS, SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
 import { COUNT_TABLE_BYTES, decodeCountTables, SLOT_COUNTS_BYTES } from '../../storage/database-counts.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { isTombstone } from '../../version/record.js';
@@ -39,7 +39,7 @@ export interface KeyCount {
   /** The keys that have a TTL. */
   readonly expiring: number;
   /** The slots that may hold keys, ascending: those with a key, and those that no replica can count now. */
-  readonly slots: readonly Slot[];
+  readonly slots: () => readonly Slot[];
 }
 
 export const COUNT_KEYS = peerRpc('COUNT_KEYS', 0x6a, {
@@ -56,6 +56,10 @@ interface Report {
 }
 
 type Reports = Map<ReplicaPeer, Report>;
+
+type SlotsByOwners = ReadonlyMap<readonly ReplicaPeer[], readonly Slot[]>;
+
+const SLOTS_BY_OWNERS = new WeakMap<Placement, SlotsByOwners>();
 
 export class KeyCounts {
   readonly handlers = [handle(COUNT_KEYS, (request) => this.onCount(request))];
@@ -145,10 +149,9 @@ export class KeyCounts {
 
   #own(): Uint8Array {
     const { trees, votes, committer, store, dueIndex } = this.#parts;
-    const bytes = new Uint8Array(COUNT_TABLE_BYTES);
-    if (committer.isFailed) return bytes.fill(UNKNOWN_BYTE);
+    if (committer.isFailed) return new Uint8Array(COUNT_TABLE_BYTES).fill(UNKNOWN_BYTE);
+    const bytes = trees.liveCounts(UNKNOWN_BYTE);
     const view = viewOf(bytes);
-    trees.writeLiveCounts(view, UNKNOWN);
     const isSyncing = votes.syncingCount > 0;
     for (let slot = 0; isSyncing && slot < SLOT_COUNT; slot++)
       if (votes.isSyncing(slot))
@@ -177,13 +180,30 @@ function reportOf({ counts, databases }: ReplyOf<typeof COUNT_KEYS>): Report | u
     : undefined;
 }
 
-function isCountedByMajorities(placement: Placement, reports: Reports): boolean {
-  for (let slot = 0; slot < SLOT_COUNT; slot++) {
+/** Slots with the same owners share one list, so a small cluster has few groups. */
+function slotsByOwners(placement: Placement): SlotsByOwners {
+  const known = SLOTS_BY_OWNERS.get(placement);
+  if (known !== undefined) return known;
+  const groups = new Map<readonly ReplicaPeer[], Slot[]>();
+  for (const slot of ALL_SLOTS) {
     const owners = placement.owners(slot);
-    let missing = majority(owners.length);
-    for (const owner of owners)
-      if ((reports.get(owner)?.total.getUint32(slot * SLOT_COUNTS_BYTES) ?? UNKNOWN) !== UNKNOWN) missing--;
-    if (missing > 0) return false;
+    if (!groups.has(owners)) groups.set(owners, []);
+    groups.get(owners)!.push(slot);
+  }
+  SLOTS_BY_OWNERS.set(placement, groups);
+  return groups;
+}
+
+function isCountedByMajorities(placement: Placement, reports: Reports): boolean {
+  for (const [owners, slots] of slotsByOwners(placement)) {
+    const views = owners.map((owner) => reports.get(owner)?.total).filter((view) => view !== undefined);
+    const needed = majority(owners.length);
+    for (const slot of slots) {
+      let known = 0;
+      for (let i = 0; i < views.length; i++)
+        if (views[i]!.getUint32(slot * SLOT_COUNTS_BYTES) !== UNKNOWN) known++;
+      if (known < needed) return false;
+    }
   }
   return true;
 }
@@ -206,33 +226,32 @@ function sumOfMedians(placement: Placement, counts: ReadonlyMap<ReplicaPeer, Dat
   let keys = 0;
   let expiring = 0;
   let counted = 0;
-  const slots: Slot[] = [];
-  // Slots with the same owners share one list.
-  const viewsByOwners = new Map<readonly ReplicaPeer[], DataView[]>();
-  for (let slot = 0; slot < SLOT_COUNT; slot++) {
-    const owners = placement.owners(slot);
-    let views = viewsByOwners.get(owners);
-    if (views === undefined) {
-      views = owners.flatMap((owner) => counts.get(owner) ?? []);
-      viewsByOwners.set(owners, views);
-    }
+  const mayHoldKeys = new Uint8Array(SLOT_COUNT);
+  for (const [owners, slots] of slotsByOwners(placement)) {
+    const views = owners.map((owner) => counts.get(owner)).filter((view) => view !== undefined);
     if (views.length === 0)
-      throw definite('QUORUM_UNAVAILABLE', `no replica of slot ${slot} is available to count its keys`);
-    const at = slot * SLOT_COUNTS_BYTES;
-    sortByCount(views, at);
-    let known = views.length;
-    while (known > 0 && views[known - 1]!.getUint32(at) === UNKNOWN) known--;
-    if (known === 0 || views[known - 1]!.getUint32(at) > 0) slots.push(slot as Slot);
-    if (known === 0) continue;
-    counted++;
-    const median = views[known >> 1]!;
-    keys += median.getUint32(at);
-    expiring += median.getUint32(at + 4);
+      throw definite('QUORUM_UNAVAILABLE', `no replica of slot ${slots[0]} is available to count its keys`);
+    for (const slot of slots) {
+      const at = slot * SLOT_COUNTS_BYTES;
+      sortByCount(views, at);
+      let known = views.length;
+      while (known > 0 && views[known - 1]!.getUint32(at) === UNKNOWN) known--;
+      if (known === 0 || views[known - 1]!.getUint32(at) > 0) mayHoldKeys[slot] = 1;
+      if (known === 0) continue;
+      counted++;
+      const median = views[known >> 1]!;
+      keys += median.getUint32(at);
+      expiring += median.getUint32(at + 4);
+    }
   }
   if (counted === 0)
     throw definite('QUORUM_UNAVAILABLE', 'keys are still being counted; try again in a moment');
   const share = counted / SLOT_COUNT;
-  return { keys: Math.round(keys / share), expiring: Math.round(expiring / share), slots };
+  return {
+    keys: Math.round(keys / share),
+    expiring: Math.round(expiring / share),
+    slots: () => ALL_SLOTS.filter((slot) => mayHoldKeys[slot] === 1),
+  };
 }
 
 /** Sorts by the key count at offset `at`, which puts {@link UNKNOWN} last. An insertion sort, as the lists are tiny. */

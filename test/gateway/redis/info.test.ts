@@ -165,7 +165,7 @@ t.test('INFO answers when keys cannot be counted, and counts them only where the
   t.equal(counts, 2);
   await client.text('INFO server stats');
   t.equal(counts, 2);
-  rig.countKeys = async () => ({ keys: 0, expiring: 0, slots: [] });
+  rig.countKeys = async () => ({ keys: 0, expiring: 0, slots: () => [] });
   t.equal(await client.text('INFO keyspace'), '# Keyspace\r\n');
 });
 

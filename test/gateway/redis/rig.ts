@@ -160,7 +160,7 @@ export class Rig {
   storage = 'level';
   fsync = 'everysec';
   scan: ClusterReads['scan'] = () => Promise.reject(new Error('not in this test'));
-  countKeys: () => Promise<KeyCount> = async () => ({ keys: 3, expiring: 1, slots: [] });
+  countKeys: () => Promise<KeyCount> = async () => ({ keys: 3, expiring: 1, slots: () => [] });
   stops = 0;
 
   constructor() {

@@ -28,7 +28,7 @@ function emptied(left?: string) {
   rig.countKeys = async () => ({
     keys: left === undefined ? 0 : 1,
     expiring: 0,
-    slots: left === undefined ? [] : [SLOT_LEFT as Slot],
+    slots: () => (left === undefined ? [] : [SLOT_LEFT as Slot]),
   });
   return { client: rig.connect(), read };
 }

@@ -310,7 +310,7 @@ async function keysAnywhere(context: CommandContext, start: number): Promise<rea
     for await (const keys of eachPage(context)) if (keys.length > 0) return keys;
     return [];
   }
-  const { slots } = counts;
+  const slots = counts.slots();
   for (const slot of [...slots.filter((at) => at >= start), ...slots.filter((at) => at < start)]) {
     for await (const page of keyPages(context, { from: slot })) {
       const keys = keysOf(page);
