@@ -6,7 +6,6 @@
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import type { MemoryUse, ProcessMemory } from '../ports/usage.js';
-import { ALL_SLOTS } from '../ring/slot.js';
 import type { DueIndex } from './due-index.js';
 import type { GroupCommitter } from './group-committer.js';
 import type { LoggedVersions } from './logged-versions.js';
@@ -75,7 +74,7 @@ export interface MemoryMonitorOptions {
   readonly cache: RecordCache;
   readonly versions: LoggedVersions | undefined;
   readonly committer: Pick<GroupCommitter, 'committedSeq'>;
-  readonly trees: Pick<SlotTrees, 'recordsIn' | 'tombstonesIn'>;
+  readonly trees: Pick<SlotTrees, 'totals'>;
   readonly dueIndex: DueIndex;
   readonly space: Pick<Space, 'levelOf' | 'report' | 'eviction'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -200,12 +199,9 @@ export class MemoryMonitor {
       return;
     }
     const { trees, dueIndex } = this.#options;
-    let liveBytes = dueIndex.expiring.bytes;
-    let tombstoneBytes = dueIndex.tombstones.bytes;
-    for (const slot of ALL_SLOTS) {
-      liveBytes += (trees.recordsIn(slot) - trees.tombstonesIn(slot)) * RECORD_BYTES;
-      tombstoneBytes += trees.tombstonesIn(slot) * RECORD_BYTES;
-    }
+    const { live, tombstones } = trees.totals;
+    const liveBytes = dueIndex.expiring.bytes + live * RECORD_BYTES;
+    const tombstoneBytes = dueIndex.tombstones.bytes + tombstones * RECORD_BYTES;
     // Without tombstones, because a few that come and go would look like a fall.
     if (isShort) this.#shortDataBytes = Math.max(this.#shortDataBytes, liveBytes);
     const dataBytes = liveBytes + tombstoneBytes;

@@ -129,11 +129,9 @@ export class TombstoneCollector {
 
   status(): NodeStatus['tombstones'] {
     const { trees, dueIndex } = this.#options;
-    let waiting = 0;
-    for (let slot = 0; slot < SLOT_COUNT; slot++) waiting += trees.tombstonesIn(slot);
     const indexBytes = dueIndex.bytes;
     return {
-      waiting,
+      waiting: trees.totals.tombstones,
       collected: this.#collected,
       expired: this.#expired,
       waitsFor: this.#waitsFor,

@@ -1,7 +1,6 @@
 /** Measures the pressure on this node's memory and disk, and the live data that causes it (`capacity.ts`). */
 import type { Hints } from '../../replication/hints/hints.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
 import type { DiskWatch } from '../../storage/disk-watch.js';
 import type { MemoryMonitor } from '../../storage/memory-monitor.js';
 import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
@@ -154,11 +153,8 @@ export class Gauges {
   /** What the engine holds, less everything that will go by itself. */
   #liveData(): LiveData {
     const { engine, trees, promises, hints, pages, orderedKeys, dueIndex } = this.#parts;
-    let [records, tombstones, unsweptBytes] = [0, 0, 0];
-    for (let slot = 0; slot < SLOT_COUNT; slot++) {
-      records += trees.recordsIn(slot);
-      tombstones += trees.tombstonesIn(slot);
-    }
+    const { live, tombstones } = trees.totals;
+    let unsweptBytes = 0;
     for (const ledger of pages.ledgers.all()) unsweptBytes += ledger.garbageBytes;
     const stubs = tombstones + promises.size + hints.status().hints;
     const storedBytes = engine.use?.liveBytes ?? engine.heapBytes ?? 0;
@@ -166,9 +162,8 @@ export class Gauges {
     // The ordered index has the key of a tombstone too.
     const stubBytes = stubs * STUB_BYTES + (stubs + tombstones) * this.#keyBytes;
     return {
-      keys: records - tombstones,
-      entries:
-        records - tombstones + Math.max(0, (engine.indexedPages ?? 0) - unsweptBytes / TYPICAL_PAGE_BYTES),
+      keys: live,
+      entries: live + Math.max(0, (engine.indexedPages ?? 0) - unsweptBytes / TYPICAL_PAGE_BYTES),
       bytes: storedBytes - journalBytes - stubBytes - unsweptBytes,
       stubBytes,
       dueBytes: dueIndex.expiring.liveBytes,

@@ -1,6 +1,5 @@
 /** Chooses the pace of cache writes that this node asks of all coordinators (`src/docs/eviction.md`). */
 import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
-import { ALL_SLOTS } from '../../ring/slot.js';
 import { type EvictionOutlook, PACE, writesPerSecondAt } from '../../storage/eviction-notice.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
 import type { CacheKeys } from './cache-keys.js';
@@ -134,7 +133,7 @@ export class Pacer {
     this.#memoryShares = [memory.load.share, ...this.#memoryShares].slice(0, MEMORY_TICKS);
     const pace = paceIn(MEMORY_USE, Math.min(...this.#memoryShares));
     if (pace === PACE.free) return pace;
-    const tombstones = ALL_SLOTS.reduce((sum, slot) => sum + trees.tombstonesIn(slot), 0);
+    const { tombstones } = trees.totals;
     return Math.min(pace, paceIn(TOMBSTONE_USE, (tombstones * TOMBSTONE_BYTES) / memory.load.budgetBytes));
   }
 

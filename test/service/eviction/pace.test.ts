@@ -3,6 +3,7 @@
 import t from 'tap';
 import { evictionLine, evictionWarnings } from '../../../src/monitoring/eviction-status.js';
 import { reportedFields } from '../../../src/monitoring/overview-member.js';
+import { SLOT_COUNT } from '../../../src/ring/slot.js';
 import { Pacer } from '../../../src/service/eviction/pacer.js';
 import { roomOf } from '../../../src/storage/disk-budget.js';
 import { PACE } from '../../../src/storage/eviction-notice.js';
@@ -156,7 +157,7 @@ t.test('a node asks for a slower pace only if that helps', async (t) => {
       space: { reportEviction: (notice: { pace: number }) => (asked = notice.pace) },
       memory: { load: { share, budgetBytes: MIB } },
       diskWatch: { status: () => undefined },
-      trees: { tombstonesIn: () => tombstones },
+      trees: { totals: { tombstones: tombstones * SLOT_COUNT } },
       coordinator: { admission: { cache: { refresh: () => {} } } },
     } as never);
     if (isExhausted) pacer.onExhausted('disk');
