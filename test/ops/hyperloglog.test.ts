@@ -24,6 +24,16 @@ t.test('both encodings keep the highest rank of each register', async () => {
   );
 });
 
+t.test('a dense merge keeps the higher of any two ranks, at each position in a word', async (t) => {
+  const registers = new DenseRegisters();
+  const addedAt = (i: number) => ((i >> 2) + 21 * (i & 3)) & 63;
+  for (let i = 0; i < REGISTERS; i++) registers.raise(i, addedAt(i));
+  const ranks = new Uint8Array(REGISTERS).map((_, i) => i >> 8);
+  const expected = ranks.map((rank, i) => Math.max(rank, addedAt(i)));
+  registers.mergeInto(ranks);
+  t.equal(Buffer.compare(ranks, expected), 0);
+});
+
 t.test('a damaged value is used or refused, and never changed', async (t) => {
   const original = new Sketch(undefined);
   for (let i = 0; i < 20; i++) original.add(Uint8Array.of(i));

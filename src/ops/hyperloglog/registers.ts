@@ -4,6 +4,7 @@
  * - Dense: six bits for each register, from the low bits of each byte up.
  * - Sparse: runs of equal registers. `00llllll` and `01llllll llllllll` are l + 1 zeros, and `1rrrrrll` is l + 1 times the rank r + 1.
  */
+import { viewOf } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import { spend, spendOnCopy, spendOnScan } from '../../base/work-meter.js';
 import { REGISTERS } from './hash.js';
@@ -11,6 +12,7 @@ import { REGISTERS } from './hash.js';
 const RANK_BITS = 6;
 const RANK_MASK = 2 ** RANK_BITS - 1;
 export const DENSE_BYTES = (REGISTERS * RANK_BITS) / 8;
+const TOP_BITS = 0x80808080 | 0;
 
 const LONG_ZEROS = 0x40;
 const RANKED = 0x80;
@@ -22,6 +24,13 @@ const SPARSE_BYTES_MAX = 2984;
 /** A split makes up to three runs, which have two neighbours. */
 const JOINED_RUNS = 5;
 const SPLIT_STEPS = 40;
+
+/** By a run's first byte. With these tables, a merge needs no unpredictable branch between zeros and ranks. */
+const RUN_RANKS = new Uint8Array(256).map((_, byte) => (byte < RANKED ? 0 : ((byte - RANKED) >> 2) + 1));
+/** The length of a short run of zeros or of a single rank, as most runs are; otherwise 0. */
+const PLAIN_RUN_COUNTS = new Uint8Array(256).map((_, byte) =>
+  byte < LONG_ZEROS ? byte + 1 : Number(byte >= RANKED && (byte & 3) === 0),
+);
 
 /** `full`: only the dense encoding can hold the change. */
 type Raise = 'raised' | 'unchanged' | 'full';
@@ -47,8 +56,13 @@ export class DenseRegisters {
   }
 
   mergeInto(ranks: Uint8Array): void {
-    spendOnScan(2 * REGISTERS);
-    for (let i = 0; i < REGISTERS; i++) ranks[i] = Math.max(ranks[i]!, this.#rankAt(i));
+    spendOnScan(DENSE_BYTES);
+    const source = viewOf(this.bytes);
+    const target = viewOf(ranks);
+    for (let at = 0, index = 0; at < DENSE_BYTES; at += 6, index += 8) {
+      mergeFour(target, index, source.getInt32(at, true));
+      mergeFour(target, index + 4, source.getInt32(at + 2, true) >> 8);
+    }
   }
 
   #rankAt(index: number): number {
@@ -95,15 +109,27 @@ export class SparseRegisters {
 
   mergeInto(ranks: Uint8Array): void {
     spend(Math.min(this.#length, REGISTERS));
+    const buffer = this.#buffer;
+    const length = this.#length;
     let first = 0;
-    for (let at = 0; at < this.#length && first <= REGISTERS; at += this.#widthAt(at)) {
-      const rank = this.#rankAt(at);
+    let at = 0;
+    while (at < length && first < REGISTERS) {
+      const byte = buffer[at]!;
+      const rank = RUN_RANKS[byte]!;
+      if (rank > ranks[first]!) ranks[first] = rank;
+      const plainCount = PLAIN_RUN_COUNTS[byte]!;
+      if (plainCount > 0) {
+        first += plainCount;
+        at++;
+        continue;
+      }
       const end = first + this.#countAt(at);
       if (rank > 0 && end <= REGISTERS)
-        for (let i = first; i < end; i++) ranks[i] = Math.max(ranks[i]!, rank);
+        for (let i = first + 1; i < end; i++) ranks[i] = Math.max(ranks[i]!, rank);
       first = end;
+      at += this.#widthAt(at);
     }
-    if (first !== REGISTERS) throw corrupt();
+    if (first !== REGISTERS || at !== length) throw corrupt();
   }
 
   /** The offset and the first register of the run that holds a register. */
@@ -143,8 +169,7 @@ export class SparseRegisters {
   }
 
   #rankAt(at: number): number {
-    const byte = this.#buffer[at]!;
-    return byte < RANKED ? 0 : ((byte - RANKED) >> 2) + 1;
+    return RUN_RANKS[this.#buffer[at]!]!;
   }
 
   #widthAt(at: number): number {
@@ -158,6 +183,18 @@ export class SparseRegisters {
     if (at + 1 >= this.#length) throw corrupt();
     return ((byte - LONG_ZEROS) << 8) + this.#buffer[at + 1]! + 1;
   }
+}
+
+/** Raises four ranks at once, as the bytes of one word. @param packed has four dense registers in its low 24 bits. */
+function mergeFour(ranks: DataView, index: number, packed: number): void {
+  const pairs = (packed & 0xfff) | ((packed << 4) & 0xfff0000);
+  const added = (pairs & 0x3f003f) | ((pairs << 2) & 0x3f003f00);
+  const current = ranks.getInt32(index, true);
+  // A byte borrows its own top bit exactly if the added rank is higher.
+  const higher = ~((current | TOP_BITS) - added) & TOP_BITS;
+  if (higher === 0) return;
+  const mask = (higher >>> 7) * RANK_MASK;
+  ranks.setInt32(index, (added & mask) | (current & ~mask), true);
 }
 
 function encodeRun(rank: number, count: number): number[] {
