@@ -87,6 +87,8 @@ t.test('a command reads and writes few pages, and loads each level in one round'
     ['zremrangebyrank z 0 -101', 2, 5, 12],
     ['geosearch g fromlonlat 30 30 byradius 100 km', 2, 4, 0],
     ['geosearch g fromlonlat 30 30 byradius 9999 km count 3 any', 2, 4, 0],
+    ['geosearch g fromlonlat 30 30 byradius 1500 km', 2, 32, 0],
+    ['geosearch g fromlonlat 30 30 byradius 9999 km count 3', 2, 4, 0],
     ['lpush l x', 1, 1, 2],
     ['rpop l', 1, 1, 1],
     ['lrange l 2000 2009', 1, 2, 0],

@@ -78,3 +78,17 @@ export class PagesMissing {
     return pops.length > 1 ? (this.#readAhead?.(pops.length) ?? []) : [];
   }
 }
+
+/** Runs several prefetches on one collection. @throws PagesMissing once for all of them, so that they share a round of loading. */
+export function prefetchTogether<T>(items: readonly T[], prefetch: (item: T) => void): void {
+  const missing: PagesMissing[] = [];
+  for (const item of items) {
+    try {
+      prefetch(item);
+    } catch (error) {
+      if (!(error instanceof PagesMissing)) throw error;
+      missing.push(error);
+    }
+  }
+  if (missing.length > 0) throw PagesMissing.merge(missing);
+}

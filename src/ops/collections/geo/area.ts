@@ -1,5 +1,14 @@
 /** Distances on a spherical Earth, in metres, and the ranges of scores that cover a circle or a box. */
-import { type Axis, DEPTH_MAX, interleave, LATITUDES, LONGITUDES, type Position } from './grid.js';
+import { spend } from '../../../base/work-meter.js';
+import {
+  type Axis,
+  DEPTH_MAX,
+  interleave,
+  LATITUDES,
+  LONGITUDES,
+  type Position,
+  positionOf,
+} from './grid.js';
 
 /** In a circle, both halves are the radius. */
 export interface Shape {
@@ -7,6 +16,8 @@ export interface Shape {
   readonly halfWidth: number;
   readonly halfHeight: number;
 }
+
+export type Scores = [min: number, end: number];
 
 const EARTH_RADIUS = 6372797.560856;
 const HALF_EQUATOR = 20037726.37;
@@ -25,6 +36,12 @@ const NEIGHBOURHOOD = [
   [1, -1],
   [-1, -1],
 ] as const;
+/** More than the rounding errors of two distances, which are largest between antipodes. */
+const ROUNDING_METRES = 2;
+/** A cell on the edge of a circle is split while its radius exceeds this share of the circle's. */
+const EDGE_SHARE = 1 / 3;
+const CELL_STEPS = 60;
+const SCORES_END = 4 ** DEPTH_MAX;
 
 /** By the haversine formula. */
 export function distanceBetween(a: Position, b: Position): number {
@@ -52,10 +69,7 @@ export function distanceWithin(shape: Shape, centre: Position, point: Position):
 }
 
 /** The scores [min, end) of at most nine distinct cells. */
-export function coveringScores(
-  shape: Shape,
-  { longitude, latitude }: Position,
-): [min: number, end: number][] {
+export function coveringScores(shape: Shape, { longitude, latitude }: Position): Scores[] {
   const latitudeReach = shape.halfHeight / EARTH_RADIUS / RADIANS;
   const narrowest = Math.cos((Math.abs(latitude) + latitudeReach) * RADIANS);
   const longitudeReach = shape.halfWidth / EARTH_RADIUS / narrowest / RADIANS;
@@ -74,6 +88,44 @@ export function coveringScores(
   }
   const scoresPerCell = 4 ** (DEPTH_MAX - depth);
   return Array.from(cells, (cell) => [cell * scoresPerCell, (cell + 1) * scoresPerCell]);
+}
+
+/** No point of the shape is farther from its centre. On a sphere, half of a box's diagonal is no such bound. */
+export function reachOf({ isBox, halfWidth, halfHeight }: Shape): number {
+  return isBox ? halfWidth + halfHeight : halfWidth;
+}
+
+/** The parts of a cell, in order, that may have a point within `metres` of the centre. */
+export function scoresNear(cell: Scores, centre: Position, metres: number): Scores[] {
+  // The map's eastern and northern edges lie beyond the grid, where scores can be too large to be exact.
+  if (cell[1] > SCORES_END) return [cell];
+  const reach = metres + ROUNDING_METRES;
+  const parts: Scores[] = [];
+  const keep = (min: number, end: number): void => {
+    const last = parts.at(-1);
+    if (last !== undefined && last[1] === min) last[1] = end;
+    else parts.push([min, end]);
+  };
+  const visit = (min: number, size: number): void => {
+    spend(CELL_STEPS);
+    const { middle, radius } = circleAround(positionOf(min), positionOf(min + size - 1));
+    const distance = distanceBetween(centre, middle);
+    if (distance - radius > reach) return;
+    if (distance + radius > reach && radius > reach * EDGE_SHARE)
+      for (let i = 0; i < 4; i++) visit(min + (i * size) / 4, size / 4);
+    else keep(min, min + size);
+  };
+  visit(cell[0], cell[1] - cell[0]);
+  return parts;
+}
+
+/** It contains the cell with these corners, which lies on one side of the equator. */
+function circleAround(southWest: Position, northEast: Position): { middle: Position; radius: number } {
+  const east = (northEast.longitude - southWest.longitude) / 2;
+  const north = (northEast.latitude - southWest.latitude) / 2;
+  const middle = { longitude: southWest.longitude + east, latitude: southWest.latitude + north };
+  const widest = east * Math.cos((Math.abs(middle.latitude) - north) * RADIANS);
+  return { middle, radius: EARTH_RADIUS * RADIANS * Math.sqrt(widest * widest + north * north) };
 }
 
 /** The depth at which a cell is about as high as the shape's radius. */

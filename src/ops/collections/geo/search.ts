@@ -5,12 +5,13 @@ import { Sorter } from '../../../collections/bulk.js';
 import type { Collection } from '../../../collections/collection.js';
 import { type Scored, type SortedSetEditor, sortedSetOf } from '../../../collections/editors.js';
 import { SCORE_BYTES, scoreIn, scoreKey } from '../../../collections/score-key.js';
+import { prefetchTogether } from '../../../collections/tree/page-source.js';
 import type { Ranks } from '../arguments.js';
 import { CHUNK_BYTES_MAX, growingChunks } from '../chunks.js';
 import { inSequence, type Reply, SHAPES } from '../reply.js';
 import type { Workspace } from '../workspace.js';
-import { coveringScores, distanceWithin } from './area.js';
-import { positionOf } from './grid.js';
+import { coveringScores, distanceWithin, reachOf, type Scores, scoresNear } from './area.js';
+import { positionOf, scoreAt } from './grid.js';
 import { Query, type SearchName } from './query.js';
 import { distanceReply, positionReply } from './values.js';
 
@@ -26,6 +27,10 @@ const COMPARISON_STEPS = 3;
 const MATCH_BYTES = 128;
 /** A search with COUNT drops its worst matches once it has this many more than twice the count. */
 const SURPLUS_MAX = 256;
+/** Fewer candidates are cheaper to test than to narrow down. */
+const NARROWED_MIN = 512;
+/** A sample may take this share of the candidates. */
+const SAMPLE_SHARE_MAX = 1 / 8;
 
 /** @param args those after the name. */
 export function search(name: SearchName, args: readonly string[], keys: Workspace): Reply {
@@ -38,14 +43,40 @@ export function search(name: SearchName, args: readonly string[], keys: Workspac
 }
 
 function findMatches(set: SortedSetEditor, query: Query): Match[] {
-  const { centre, shape, unit, count, takesAny } = query;
-  const cells = coveringScores(shape!, centre!);
-  set.prefetchScores(cells.flat());
-  const ranges = cells
+  const cells = coveringScores(query.shape!, query.centre!);
+  const ranges = ranksOf(set, cells);
+  const candidates = ranges.reduce((sum, [from, to]) => sum + to - from, 0);
+  if (query.takesAny || candidates < NARROWED_MIN) return matchesIn(set, ranges, query);
+  const isSampled = query.direction === 1 && 2 * query.count <= candidates * SAMPLE_SHARE_MAX;
+  const metres = (isSampled ? reachOfNearest(set, ranges, query) : undefined) ?? reachOf(query.shape!);
+  // The remaining candidates keep their order, which decides ties and shows in unsorted replies.
+  const parts = cells.flatMap((cell) => scoresNear(cell, query.centre!, metres));
+  return matchesIn(set, ranksOf(set, parts), query);
+}
+
+/** A distance in metres within which there are `count` matches, if the candidates with scores next to the centre's have that many. */
+function reachOfNearest(set: SortedSetEditor, ranges: readonly Ranks[], query: Query): number | undefined {
+  const { centre, count, unit } = query;
+  const rank = set.countBelow(scoreAt(centre!), '');
+  const sample = ranges
+    .map(([from, to]): Ranks => [Math.max(from, rank - count), Math.min(to, rank + count)])
+    .filter(([from, to]) => from < to);
+  const farthest = matchesIn(set, sample, query)[count - 1];
+  return farthest && farthest.distance * unit;
+}
+
+/** Omits empty ranges. */
+function ranksOf(set: SortedSetEditor, ranges: readonly Scores[]): Ranks[] {
+  set.prefetchScores(ranges.flat());
+  return ranges
     .map(([min, end]): Ranks => [set.countBelow(min, ''), set.countBelow(end, '')])
     .filter(([from, to]) => from < to);
+}
+
+function matchesIn(set: SortedSetEditor, ranges: readonly Ranks[], query: Query): Match[] {
+  const { centre, shape, unit, count, takesAny } = query;
   // Each missing page repeats the run, so all are loaded before any distance is computed.
-  if (!takesAny) for (const ranks of ranges) set.prefetchRange(ranks);
+  if (!takesAny) prefetchTogether(ranges, (ranks) => set.prefetchRange(ranks));
   const matches: Match[] = [];
   let heldCount = 0;
   for (const [member, score] of membersIn(set, ranges)) {
