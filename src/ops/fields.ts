@@ -6,6 +6,8 @@ import { type Body, bytesField, integerField } from '../wire/body.js';
 const INT64 = /^-?\d{1,19}$/;
 const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 const INT64_DIGITS = 19;
+/** A double holds every integer of this many digits, and converts to a BigInt faster than a text does. */
+const EXACT_DIGITS = 15;
 
 export const NOT_AN_INTEGER = 'value is not an integer or out of range';
 
@@ -40,8 +42,10 @@ export function requireInt64(text: unknown): string {
 
 /** Parses as Redis does: without a plus sign, leading zeros or spaces. Undefined if the text is invalid or out of range. */
 export function parseInt64(text: string): bigint | undefined {
-  const value = CANONICAL_INTEGER.test(text) ? BigInt(text) : undefined;
-  return value !== undefined && isInt64(value) ? value : undefined;
+  if (!CANONICAL_INTEGER.test(text)) return undefined;
+  if (text.length <= EXACT_DIGITS) return BigInt(Number(text));
+  const value = BigInt(text);
+  return isInt64(value) ? value : undefined;
 }
 
 /** {@link parseInt64} as a number. Values beyond 2^53 are rounded. */

@@ -1,5 +1,5 @@
 /** The id of a stream entry: a time in ms and a sequence number, each a u64. */
-import { latin1 } from '../../base/bytes.js';
+import { latin1, readU64, writeU64 } from '../../base/bytes.js';
 
 /** The 16 big-endian bytes in Latin-1, so ids compare as strings. */
 export type StreamId = string;
@@ -22,8 +22,19 @@ export function idOf(ms: bigint, sequence: bigint): StreamId {
   return latin1(bytes);
 }
 
-export function partsOfId(id: StreamId): [ms: bigint, sequence: bigint] {
+/** {@link idOf} with sequence 0, and without the cost of BigInts. @param ms a safe integer. */
+export function firstIdAt(ms: number): StreamId {
+  writeU64(view, 0, ms);
+  writeU64(view, SEQUENCE_AT, 0);
+  return latin1(bytes);
+}
+
+function load(id: StreamId): void {
   for (let i = 0; i < ID_BYTES; i++) bytes[i] = id.charCodeAt(i);
+}
+
+export function partsOfId(id: StreamId): [ms: bigint, sequence: bigint] {
+  load(id);
   return [view.getBigUint64(0), view.getBigUint64(SEQUENCE_AT)];
 }
 
@@ -36,8 +47,13 @@ export function parseId(text: string, defaultSequence = 0n): StreamId | undefine
 }
 
 export function formatId(id: StreamId): string {
-  const parts = partsOfId(id);
-  return `${parts[0]}-${parts[1]}`;
+  load(id);
+  return `${formatPart(0)}-${formatPart(SEQUENCE_AT)}`;
+}
+
+function formatPart(at: number): string {
+  const rounded = readU64(view, at);
+  return Number.isSafeInteger(rounded) ? `${rounded}` : `${view.getBigUint64(at)}`;
 }
 
 /** @param id below {@link ID_MAX}. */

@@ -1,5 +1,6 @@
 /** The commands on the entries of one stream. */
 import {
+  firstIdAt,
   ID_MAX,
   ID_MIN,
   ID_PART_MAX,
@@ -129,7 +130,7 @@ function add(args: readonly string[], keys: Workspace): Reply {
 }
 
 function parseIdChoice(text: string, nowMs: number): IdChoice {
-  if (text === '*') return [idOf(BigInt(nowMs), 0n), ID_MAX];
+  if (text === '*') return [firstIdAt(nowMs), ID_MAX];
   const hasSequence = !text.endsWith('-*');
   const id = idArgument(hasSequence ? text : `${text.slice(0, -1)}0`);
   return [id, hasSequence ? id : idOf(partsOfId(id)[0], ID_PART_MAX)];

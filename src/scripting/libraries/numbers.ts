@@ -3,6 +3,8 @@
 const INT64_MIN = -(2n ** 63n);
 /** Enough digits to tell an exact tie from a number that is only close to one. */
 const EXACT_DIGITS = 100;
+/** By exponent, up to the digits of a double. `**` calls into the runtime. */
+const POWERS_OF_TEN = Array.from({ length: 18 }, (_, exponent) => 10 ** exponent);
 
 /** C's cast to `long long`, which gives the smallest value for a number out of range. */
 export function toInt64(x: number): bigint {
@@ -20,12 +22,12 @@ export function formattingSteps(x: number): number {
   return Number.isInteger(x) && Math.abs(x) < 1e14 ? 20 : 600;
 }
 
-/** C's `%.{precision}g`. */
+/** C's `%.{precision}g`. @param precision at most 17. */
 export function formatGeneral(x: number, precision: number): string {
   if (Number.isNaN(x)) return 'nan';
   if (x < 0 || Object.is(x, -0)) return `-${formatGeneral(-x, precision)}`;
   if (x === Number.POSITIVE_INFINITY) return 'inf';
-  if (Number.isSafeInteger(x) && x < 10 ** precision) return String(x);
+  if (Number.isSafeInteger(x) && x < POWERS_OF_TEN[precision]!) return String(x);
   const [mantissa, power] = roundHalfEven(x, precision).split('e') as [string, string];
   const digits = mantissa.replace('.', '');
   const exponent = Number(power);

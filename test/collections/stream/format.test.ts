@@ -8,7 +8,14 @@ import { Collection, WIDTHS } from '../../../src/collections/collection.js';
 import { sectionOfRun } from '../../../src/collections/flat.js';
 import { parseCollection } from '../../../src/collections/parse.js';
 import { encodePart, PART_HEADER_BYTES } from '../../../src/collections/parts.js';
-import { formatId, ID_MIN, ID_PART_MAX, idOf, parseId } from '../../../src/collections/stream/id.js';
+import {
+  firstIdAt,
+  formatId,
+  ID_MIN,
+  ID_PART_MAX,
+  idOf,
+  parseId,
+} from '../../../src/collections/stream/id.js';
 import { SECTION } from '../../../src/collections/stream/layout.js';
 import { TreeBuilder } from '../../../src/collections/tree-builder.js';
 import { COLLECTION_EXAMPLES } from '../../support/collection-examples.js';
@@ -138,4 +145,10 @@ t.test('a part can be added again after the work meter is exhausted', async (t) 
     }
   }
   t.strictSame(builder.finish().root, upload(EXAMPLE).recordValue());
+});
+
+t.test('an id is exact on both sides of the largest safe integer', async (t) => {
+  for (const part of [0n, 2n ** 32n, 2n ** 53n - 1n, 2n ** 53n, 2n ** 53n + 1n, ID_PART_MAX])
+    t.equal(formatId(idOf(part, part)), `${part}-${part}`);
+  for (const ms of [0, 2 ** 32, Number.MAX_SAFE_INTEGER]) t.equal(firstIdAt(ms), idOf(BigInt(ms), 0n));
 });
