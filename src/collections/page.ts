@@ -114,8 +114,14 @@ export class DraftPage implements Page {
 
   /** Replaces `removed` entries, from entry `index` on, with those in `added`. */
   splice(index: number, removed: number, added: readonly string[]): void {
-    const old = this.#strings.splice(index * this.#width, removed * this.#width, ...added);
-    this.bytes += bytesOf(added) - bytesOf(old);
+    const strings = this.#strings;
+    const start = index * this.#width;
+    const count = removed * this.#width;
+    this.bytes += bytesOf(added) - bytesOf(strings, start, start + count);
+    // Most edits replace or append an entry, and so move no other.
+    if (count === added.length || start === strings.length)
+      for (let i = 0; i < added.length; i++) strings[start + i] = added[i]!;
+    else strings.splice(start, count, ...added);
   }
 
   writeTo(target: Target, start: number): void {

@@ -18,9 +18,9 @@ export function varintBytes(n: number): number {
   return n < 2 ** 7 ? 1 : n < 2 ** 14 ? 2 : n < 2 ** 21 ? 3 : 4;
 }
 
-export function bytesOf(strings: readonly string[]): number {
+export function bytesOf(strings: readonly string[], from = 0, to = strings.length): number {
   let bytes = 0;
-  for (let i = 0; i < strings.length; i++) bytes += varintBytes(strings[i]!.length) + strings[i]!.length;
+  for (let i = from; i < to; i++) bytes += varintBytes(strings[i]!.length) + strings[i]!.length;
   return bytes;
 }
 
