@@ -29,11 +29,11 @@ export interface CollectionDefinition {
   /** The lowest cluster feature level at which every node knows it. Below that level, it runs without being forwarded. */
   readonly featureLevel: number;
   /** A keyword that members know only from a later level on. */
-  readonly laterOption?: { readonly keyword: string; readonly featureLevel: number };
+  readonly laterOption?: { readonly keyword: string; readonly featureLevel: number } | undefined;
   /** `blind` is a write whose reply reveals no element, so it needs no read access. */
   readonly access: 'read' | 'write' | 'blind';
   /** For a `blind` write: whether its options make it reveal an element after all. */
-  readonly reveals?: (argumentAt: ArgumentAt) => boolean;
+  readonly reveals?: ((argumentAt: ArgumentAt) => boolean) | undefined;
   /** It is in Redis's category `@fast`. */
   readonly isFast?: boolean;
   /** It can add data. */
@@ -41,7 +41,7 @@ export interface CollectionDefinition {
   /** Its errors quote its only key, if the operation carries that. */
   readonly quotesKey?: boolean;
   /** Required if the syntax allows several keys. */
-  readonly keyUse?: SeveralKeys['use'];
+  readonly keyUse?: SeveralKeys['use'] | undefined;
   /** The Redis version that introduced it. */
   readonly since: string;
   readonly summary: string;
@@ -55,22 +55,23 @@ export interface CollectionDefinition {
    * @returns undefined if it never waits with these arguments.
    * @throws KvError
    */
-  readonly wait?: (args: readonly string[]) => Wait | undefined;
+  readonly wait?: ((args: readonly string[]) => Wait | undefined) | undefined;
 }
 
 export interface CollectionCommand extends CollectionDefinition {
   readonly group: CollectionGroup;
   /** The number of arguments, including the name. If negative, at least −arity. */
   readonly arity: number;
-  /** Absent if the first argument is the only key. */
-  readonly keys?: SeveralKeys;
+  /** Undefined if the first argument is the only key. */
+  readonly keys?: SeveralKeys | undefined;
 }
 
+/** All commands get one object shape, which keeps the code that runs them monomorphic. */
 export function inGroup(
   group: CollectionGroup,
   definitions: readonly CollectionDefinition[],
 ): readonly CollectionCommand[] {
-  return definitions.map((definition) => {
+  return definitions.map((definition): Required<CollectionCommand> => {
     const { arity, keys } = parseSyntax(definition.syntax);
     const { keyUse: use } = definition;
     assert(
@@ -78,7 +79,25 @@ export function inGroup(
       'a command on collections has one key, or declares keyUse',
     );
     assert(keys.step === 1, 'the keys of a command on collections are adjacent');
-    return { ...definition, group, arity, ...(use && { keys: { ...positionsOf(keys), use } }) };
+    return {
+      name: definition.name,
+      group,
+      arity,
+      access: definition.access,
+      keys: use && { ...positionsOf(keys), use },
+      run: definition.run,
+      quotesKey: definition.quotesKey === true,
+      isFast: definition.isFast === true,
+      grows: definition.grows === true,
+      reveals: definition.reveals,
+      wait: definition.wait,
+      keyUse: use,
+      featureLevel: definition.featureLevel,
+      laterOption: definition.laterOption,
+      syntax: definition.syntax,
+      since: definition.since,
+      summary: definition.summary,
+    };
   });
 }
 
