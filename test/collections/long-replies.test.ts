@@ -1,8 +1,11 @@
 /** Replies in pieces, compared with those of the same commands on flat collections. */
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../src/base/bytes.js';
+import { definite } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { WorkMeter } from '../../src/base/work-meter.js';
 import { type CommandResult, READ_COLLECTION } from '../../src/ops/collections/operations.js';
+import { encodeReply, type Reply, spendOnStrings } from '../../src/ops/collections/reply.js';
 import type { FoundKey } from '../../src/ops/key-view.js';
 import { inLong } from '../support/long.js';
 import { longTest } from '../support/long-test.js';
@@ -149,4 +152,29 @@ t.test('a short range of a large collection is not streamed', async (t) => {
     'xpending x g - + 10',
   ])
     t.equal(piecesOf(runner, line, 2, 1000).length, 1, line);
+});
+
+t.test('an array of strings costs the same with and without its encoding', async (t) => {
+  const error = definite('TOO_LARGE', 'too many steps');
+  const costOf = (sizeOf: () => number | undefined) => {
+    const meter = new WorkMeter({ kind: 'whole', stepsMax: 1e6, batchSteps: 1e6, error });
+    return [meter.measure(sizeOf), meter.steps];
+  };
+  const short: Reply[][] = [
+    [],
+    ['', undefined, '\xff'],
+    Array.from({ length: 101 }, (_, i) => 'x'.repeat(i)),
+  ];
+  for (const protocol of [2, 3] as const)
+    for (const items of short)
+      t.strictSame(
+        costOf(() => spendOnStrings(items, protocol)),
+        costOf(() => encodeReply(items, protocol).length),
+      );
+  const others: Reply[][] = [['a', 1], ['a', ['b']], ['x'.repeat(256 * 1024)]];
+  for (const items of others)
+    t.strictSame(
+      costOf(() => spendOnStrings(items, 2)),
+      [undefined, 0],
+    );
 });

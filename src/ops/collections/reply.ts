@@ -4,6 +4,7 @@ import { copyOfRange } from '../../base/bytes.js';
 import { errorFor } from '../../base/errors.js';
 import { holdScratch, isScratchCounted, releaseScratch } from '../../base/scratch-memory.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
+import { decimalLength } from '../../wire/resp/decimal.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { ReplyWriter } from '../../wire/resp/reply-writer.js';
 
@@ -45,6 +46,9 @@ const ITEM_STEPS = 10;
 const DOUBLE_STEPS = 50;
 /** A reply's memory is counted in units of this size, and twice, because its buffer is copied as it grows. */
 const UNIT_BYTES = 256 * 1024;
+/** The type of a header, and its line end. */
+const HEADER_BYTES = 3;
+const LINE_END_BYTES = 2;
 
 const held = new HeldBytes();
 const writer = new ReplyWriter(held);
@@ -65,6 +69,25 @@ export function encodeReply(reply: Reply, protocol: 2 | 3, bytesMax?: number): U
   } finally {
     held.release();
   }
+}
+
+/**
+ * Pays what {@link encodeReply} would, for a caller that takes an array of strings and nils as it is.
+ * @returns the size of the encoding. Undefined, without paying, for other items or a reply whose memory must be counted.
+ */
+export function spendOnStrings(items: readonly Reply[], protocol: 2 | 3): number | undefined {
+  let framingBytes = HEADER_BYTES + decimalLength(items.length);
+  let textBytes = 0;
+  for (const item of items) {
+    if (typeof item === 'string') {
+      framingBytes += HEADER_BYTES + decimalLength(item.length) + LINE_END_BYTES;
+      textBytes += item.length;
+    } else if (item === undefined) framingBytes += HEADER_BYTES + (protocol === 2 ? '-1'.length : 0);
+    else return undefined;
+    if (framingBytes + textBytes > UNIT_BYTES) return undefined;
+  }
+  spend((1 + items.length) * ITEM_STEPS + textBytes / COPIED_BYTES_PER_STEP);
+  return framingBytes + textBytes;
 }
 
 export function doubleReply(value: number | undefined): Reply {

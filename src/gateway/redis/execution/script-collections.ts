@@ -8,7 +8,7 @@ import { spendAfterwards, spendOnCopy } from '../../../base/work-meter.js';
 import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
 import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { spendOnArguments } from '../../../ops/collections/operations.js';
-import { encodeReply, OK, type Reply } from '../../../ops/collections/reply.js';
+import { encodeReply, OK, type Reply, spendOnStrings } from '../../../ops/collections/reply.js';
 import { isScan } from '../../../ops/collections/scanning.js';
 import { Workspace } from '../../../ops/collections/workspace.js';
 import type { FoundKey } from '../../../ops/key-view.js';
@@ -61,7 +61,7 @@ export function runOnCollection(
         };
       }
       runStatistics?.onLookUp(found.value === undefined);
-      return { next: undefined, result };
+      return { next: undefined, result, events: undefined };
     };
     const spares = view.waited !== undefined && isSparingCommand(fullName, (i) => words[i + 1]);
     const value = view.update(args.view(positions!.first), isRead, apply, spares);
@@ -89,8 +89,21 @@ function scriptValueOf(reply: Reply, protocol: 2 | 3, view: TransactionView): Sc
   if (typeof reply === 'number' || typeof reply === 'bigint') return reply;
   if (reply === undefined) return null;
   if (reply === OK) return OK_VALUE;
+  const size = typeof reply === 'object' ? spendOnStrings(reply, protocol) : undefined;
+  if (size !== undefined) {
+    chargeReply(view, size);
+    return (reply as readonly (string | undefined)[]).map(nullIfAbsent);
+  }
   const bytes = typeof reply === 'string' ? reply : encodeReply(reply, protocol);
-  view.charge(bytes.length);
-  spendOnCopy(bytes.length);
+  chargeReply(view, bytes.length);
   return typeof bytes === 'string' ? bytes : valueOfReply(bytes);
+}
+
+function nullIfAbsent(text: string | undefined): ScriptValue {
+  return text ?? null;
+}
+
+function chargeReply(view: TransactionView, bytes: number): void {
+  view.charge(bytes);
+  spendOnCopy(bytes);
 }
