@@ -409,7 +409,9 @@ export class TransactionView {
   #bound(name: string, state: FoundKey): FoundKey {
     const { value } = state;
     if (!isPaged(value)) return state;
-    return this.#hidesPaged ? UNREAD : { ...state, value: value.bind(this.#options.pages.sourceOf(name)) };
+    if (this.#hidesPaged) return UNREAD;
+    const bound = value.bind(this.#options.pages.sourceOf(name));
+    return bound === value ? state : { ...state, value: bound };
   }
 
   #adopted(name: string, value: Collection): Collection {
@@ -449,7 +451,9 @@ export class TransactionView {
     const before = this.#written.get(name);
     const copiedBytes = copiedBytesOf(state);
     if (before === undefined || copiedBytes > REWRITE_BYTES_FREE) this.charge(copiedBytes);
-    this.keep(this.#ownBytesOf(name, state) - this.#ownBytesOf(name, before));
+    const hasPages = isPaged(value) || isPaged(before?.value);
+    const paidBytes = hasPages ? heldBytesOf(this.#options.states.get(name)?.value) : 0;
+    this.keep(ownBytesOf(state, paidBytes) - ownBytesOf(before, paidBytes));
     const replaced = this.#undo.at(-1);
     if (replaced?.has(name) === false) replaced.set(name, before);
     this.#written.set(name, {
@@ -457,12 +461,6 @@ export class TransactionView {
       expiryMs: value === undefined ? 0 : expiryMs,
       version: UNKNOWN_VERSION,
     });
-  }
-
-  /** Earlier transactions of a shared attempt have paid for their own new pages. */
-  #ownBytesOf(name: string, state: KeyState | undefined): number {
-    if (!isPaged(state?.value)) return copiedBytesOf(state);
-    return Math.max(0, state.value.freshBytes - heldBytesOf(this.#options.states.get(name)?.value));
   }
 
   #requireWritable(): void {
@@ -503,4 +501,10 @@ export class TransactionView {
     this.limitError ??= new LimitError(limit, this.#options.limits);
     throw this.limitError;
   }
+}
+
+/** @param paidBytes earlier transactions of a shared attempt have paid for their own new pages. */
+function ownBytesOf(state: KeyState | undefined, paidBytes: number): number {
+  if (!isPaged(state?.value)) return copiedBytesOf(state);
+  return Math.max(0, state.value.freshBytes - paidBytes);
 }

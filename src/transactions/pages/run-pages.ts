@@ -39,8 +39,12 @@ export class RunPages {
   sourceOf(name: string): PageSource {
     this.#open ??= { scope: this.#loader.open(), keys: new Map(), readAheadBytes: 0 };
     const { scope, keys } = this.#open;
-    if (!keys.has(name)) keys.set(name, new KeyPages(scope.source(latin1Bytes(name))));
-    return keys.get(name)!;
+    let pages = keys.get(name);
+    if (pages === undefined) {
+      pages = new KeyPages(scope.source(latin1Bytes(name)));
+      keys.set(name, pages);
+    }
+    return pages;
   }
 
   onRun(): void {
