@@ -56,22 +56,29 @@ export function encodeIntent({ id, coordinator, previous }: Intent): KeyState {
 
 /** The previous value is a view into `bytes`. @throws KvError `STORAGE_FAILED` if they are no intent. */
 export function decodeIntent(bytes: Uint8Array): Intent {
-  const valueAt = NAME_AT + ((bytes[NAME_LENGTH_AT]! << 8) | bytes[NAME_LENGTH_AT + 1]!);
-  if (bytes.length < valueAt)
-    throw definite('STORAGE_FAILED', 'the key holds a malformed intent; overwrite or delete it');
+  const coordinator = utf8.decode(bytes.subarray(NAME_AT, valueStartIn(bytes)));
+  return { id: copyOfRange(bytes, 0, ID_BYTES), coordinator, previous: previousIn(bytes) };
+}
+
+/** The part of {@link decodeIntent} that each lock and release needs. */
+export function previousIn(bytes: Uint8Array): FoundKey {
+  const valueAt = valueStartIn(bytes);
   const isPresent = bytes[KIND_AT] !== 0;
   const mark = versionAt(bytes, MARK_AT);
   return {
-    id: copyOfRange(bytes, 0, ID_BYTES),
-    coordinator: utf8.decode(bytes.subarray(NAME_AT, valueAt)),
-    previous: {
-      value: isPresent ? decodeValue(bytes.subarray(valueAt), bytes[KIND_AT] === 2) : undefined,
-      expiryMs: u64At(bytes, EXPIRY_AT),
-      version: versionAt(bytes, VERSION_AT),
-      mark: mark.time === 0 ? undefined : mark,
-      watermark: isPresent ? undefined : u64At(bytes, WATERMARK_AT),
-    },
+    value: isPresent ? decodeValue(bytes.subarray(valueAt), bytes[KIND_AT] === 2) : undefined,
+    expiryMs: u64At(bytes, EXPIRY_AT),
+    version: versionAt(bytes, VERSION_AT),
+    mark: mark.time === 0 ? undefined : mark,
+    watermark: isPresent ? undefined : u64At(bytes, WATERMARK_AT),
   };
+}
+
+function valueStartIn(bytes: Uint8Array): number {
+  const valueAt = NAME_AT + ((bytes[NAME_LENGTH_AT]! << 8) | bytes[NAME_LENGTH_AT + 1]!);
+  if (bytes.length < valueAt)
+    throw definite('STORAGE_FAILED', 'the key holds a malformed intent; overwrite or delete it');
+  return valueAt;
 }
 
 /** Whether the state is an intent, or the record, of this transaction. Both start with its id. */

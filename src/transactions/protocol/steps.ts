@@ -9,7 +9,7 @@ import { lastingMark } from '../../version/record.js';
 import { isSameVersion, type Version } from '../../version/version.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import { type CommittedWrites, FlatWrites, NOTHING_COMMITTED, PagedWrites } from './committed-writes.js';
-import { belongsTo, decodeIntent, encodeIntent, type TransactionId } from './intent.js';
+import { belongsTo, decodeIntent, encodeIntent, previousIn, type TransactionId } from './intent.js';
 import type { OnProgress, RecordTrees } from './record-trees.js';
 import type { Registers, StepOptions } from './registers.js';
 import {
@@ -76,7 +76,7 @@ export class Steps {
         const holder = holderOf(found);
         if (holder !== undefined) return { result: { kind: 'held', holder } };
         const next = encodeIntent({ id: owner.id, coordinator: owner.coordinator, previous: found });
-        return { next, result: { kind: 'locked', previous: decodeIntent(provisionalBytes(next)).previous } };
+        return { next, result: { kind: 'locked', previous: previousIn(provisionalBytes(next)) } };
       },
       options,
     );
@@ -99,7 +99,7 @@ export class Steps {
   observe(key: Uint8Array, options: StepOptions): Promise<Observation | undefined> {
     const pick = (found: FoundKey, record: Version) =>
       this.isObservable(key, found, record)
-        ? { state: { ...found, value: found.value && copyValue(found.value) }, record }
+        ? { state: found.value === undefined ? found : { ...found, value: copyValue(found.value) }, record }
         : undefined;
     return this.registers.read(key, pick, { ...options, wantsWatermark: true });
   }
@@ -107,7 +107,7 @@ export class Steps {
   /** The key's value, or the one that its intent has replaced. */
   readValue(key: Uint8Array, options: StepOptions): Promise<Value | undefined> {
     const pick = (found: FoundKey) => {
-      const { value } = found.isProvisional === true ? decodeIntent(provisionalBytes(found)).previous : found;
+      const { value } = found.isProvisional === true ? previousIn(provisionalBytes(found)) : found;
       return value && copyValue(value);
     };
     return this.registers.read(key, pick, options);
@@ -216,7 +216,7 @@ export class Steps {
             this.registers.featureLevel >= LASTING_MARKS_LEVEL ? lastingMark(found.version) : found.version;
           return { next: { value: written.value, expiryMs: written.expiryMs, mark }, result: true };
         }
-        const { previous } = decodeIntent(provisionalBytes(found));
+        const previous = previousIn(provisionalBytes(found));
         return { next: { keptVersion: previous.version, ...previous }, result: true };
       },
       options,
