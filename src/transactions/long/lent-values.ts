@@ -8,15 +8,21 @@ import { type PlainWrite, plainState, stateOf } from './messages.js';
 export function writeEncoder(lent: Uint8Array[]): (name: string, state: FoundKey) => PlainWrite {
   const indexes = new Map<ArrayBufferLike, number[]>();
   for (const [i, { buffer }] of lent.entries()) indexes.get(buffer)?.push(i) ?? indexes.set(buffer, [i]);
+  // A MULTI writes its values in order, and thousands of them share a buffer, so each search starts at the last match.
+  let lastMatch = 0;
   return (name, state) => {
     const { value, expiryMs } = state;
     if (value !== undefined && !isCollection(value) && value.length >= ARENA_BYTES_MIN) {
       if (value.buffer instanceof SharedArrayBuffer && !indexes.has(value.buffer))
         indexes.set(value.buffer, [lent.push(new Uint8Array(value.buffer)) - 1]);
-      for (const i of indexes.get(value.buffer) ?? []) {
+      const candidates = indexes.get(value.buffer) ?? [];
+      for (let tried = 0; tried < candidates.length; tried++) {
+        const at = (lastMatch + tried) % candidates.length;
+        const i = candidates[at]!;
         const start = value.byteOffset - lent[i]!.byteOffset;
-        if (start >= 0 && start + value.length <= lent[i]!.length)
-          return [name, expiryMs, i, start, value.length];
+        if (start < 0 || start + value.length > lent[i]!.length) continue;
+        lastMatch = at;
+        return [name, expiryMs, i, start, value.length];
       }
     }
     return [name, plainState(state)];
