@@ -64,6 +64,18 @@ export const turnTimes = (durationS: number, warmupS: number) => ({
 });
 export const TURN_TIMES = turnTimes(2, 0.5);
 
+/** A warm-up whose length the user has chosen is not extended by default. */
+export const maxWarmup = (fallback: number) =>
+  mapped(
+    decimal(
+      'max-warmup SECONDS',
+      undefined,
+      [0],
+      `longest wait for a steady CPU cost per load (${fallback}; 0 with --warmup)`,
+    ),
+    (seconds, given) => seconds ?? (given.warmup === undefined ? fallback : 0),
+  );
+
 export const nodeCount = (fallback: number) => integer('nodes', fallback, [1, 20], 'nodes to start');
 export const keyCount = (fallback: number, max = 10_000_000) =>
   integer('keys', fallback, [1, max], 'number of keys');

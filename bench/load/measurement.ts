@@ -1,5 +1,5 @@
 /**
- * The counters of one run. Before {@link Measurement.begin}, only warm-up errors are counted.
+ * The counters of one run. Before {@link Measurement.begin}, only the warm-up's operations and errors are counted.
  *
  * Throughput counts the operations that finish within the window. Latencies cover every operation that overlaps the window,
  * however late it finishes, so that a stall at either end is included.
@@ -16,6 +16,7 @@ export class Measurement implements Tally {
   /** By code, from the beginning of the window on. */
   readonly errors = new Map<string, number>();
   warmupErrors = 0;
+  warmupOperations = 0;
   /** Operations that finished within the window. */
   operations = 0;
   #fromMs = Number.POSITIVE_INFINITY;
@@ -43,6 +44,7 @@ export class Measurement implements Tally {
 
   success(kind: Kind, startMs: number, nowMs: number): void {
     if (this.#isWithin(nowMs)) this.operations++;
+    else if (nowMs < this.#fromMs) this.warmupOperations++;
     if (nowMs >= this.#fromMs && startMs < this.#toMs)
       (kind === READ ? this.reads : this.writes).record(nowMs - startMs);
   }

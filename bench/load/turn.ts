@@ -6,6 +6,7 @@ import { preciseGroupCpuUs } from '../servers/process-cpu.js';
 import type { DriverOptions } from './driver.js';
 import { LoadDriver } from './driver.js';
 import { Measurement } from './measurement.js';
+import type { WarmUp } from './warm-up.js';
 
 /** Longer than a server's request timeout. */
 const DRAIN_MS = 10_000;
@@ -28,6 +29,8 @@ export interface WindowOptions<Sample> extends Omit<DriverOptions, 'clock' | 'ta
   readonly times: { readonly warmupS: number; readonly durationS: number };
   /** Reads the servers' counters, at both ends of the window. */
   readonly sample: () => Sample | Promise<Sample>;
+  /** Runs under load, before the fixed warm-up. */
+  readonly warm?: (measurement: Measurement) => Promise<WarmUp | undefined>;
 }
 
 /** Warms up, measures, waits for the requests in flight, and closes the connections. */
@@ -38,6 +41,7 @@ export async function measureWindow<Sample>(options: WindowOptions<Sample>, shel
   const driver = new LoadDriver({ ...options, clock, tally: measurement });
   try {
     driver.start();
+    const warmUp = await options.warm?.(measurement);
     await pause(clock, times.warmupS * 1000);
     const before = await sample();
     const start = shell.ownCpu();
@@ -57,7 +61,7 @@ export async function measureWindow<Sample>(options: WindowOptions<Sample>, shel
       errors: Object.fromEntries([...measurement.errors].sort(([a], [b]) => (a < b ? -1 : 1))),
       connectionsLost: connections.filter(({ isOpen }) => !isOpen).length,
     };
-    return { measurement, summary, before, after, ownCpu, overdue };
+    return { measurement, summary, before, after, ownCpu, overdue, warmUp };
   } finally {
     for (const connection of connections) connection.close();
   }

@@ -9,7 +9,7 @@ import { defineSuite } from '../harness/suite.js';
 import { grouped, table } from '../harness/table.js';
 
 const MAIN = fileURLToPath(new URL('../main.js', import.meta.url));
-const TURNS = '--duration 0.8 --warmup 0.2';
+const TURNS = '--duration 0.8 --warmup 0.2 --max-warmup 120';
 
 /** Transactions get their own servers, so that their cleanup does not run during the other loads. */
 export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
@@ -38,7 +38,7 @@ export const allSuite = defineSuite({
   summary: 'the main run of bench/README.md',
   about: `
 Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. On two slow cores, the run takes about two and a half hours.
+fails does not stop the others. On two slow cores, the run takes over three hours.
 Requires redis-server and etcd on the PATH.`,
   epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
   options: {

@@ -18,6 +18,7 @@ import { migrationSuite } from './migration/suite.js';
 import { movingSuite } from './moving/suite.js';
 import { outageSuite } from './outage/suite.js';
 import { overloadSuite } from './overload/suite.js';
+import { burstsSuite } from './queue/bursts.js';
 import { queueSuite } from './queue/suite.js';
 import { regionsSuite } from './regions/suite.js';
 import { scaleSuite } from './scale/suite.js';
@@ -41,6 +42,7 @@ const SUITES = [
   newKeysSuite,
   collectionsSuite,
   queueSuite,
+  burstsSuite,
   backlogSuite,
   heavySuite,
   fullSuite,

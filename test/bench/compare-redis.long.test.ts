@@ -61,7 +61,7 @@ if (IS_LONG) {
 
   testWith(t, ['redis-server'], 'a server that dies fails the run and is named', async (t) => {
     if (process.platform !== 'linux') return;
-    const run = await Run.start(t, ['compare', 'redis', '--keys', '500', '--duration', '0.5']);
+    const run = await Run.start(t, 'compare redis --keys 500 --duration 0.5 --max-warmup 0'.split(' '));
     await run.untilPrinted(/warm-up round/);
     const pids = await run.children();
     process.kill(pids[0]!, 'SIGKILL');

@@ -25,6 +25,7 @@ t.test('every option is parsed and has a default', async (t) => {
     valueBytes: 100,
     durationS: 2,
     warmupS: 0.5,
+    maxWarmupS: 120,
     seed: 1,
     withBaseline: false,
   });
@@ -38,6 +39,7 @@ t.test('every option is parsed and has a default', async (t) => {
     valueBytes: 8,
     durationS: 0.5,
     warmupS: 0,
+    maxWarmupS: 0,
     seed: 9,
     dataParent: '/there',
   });

@@ -1,6 +1,7 @@
 import t from 'tap';
 import type { Shell } from '../../bench/harness/shell.js';
 import { loadKeys } from '../../bench/load/preload.js';
+import { warmUntilSteady, warmUpLines } from '../../bench/load/warm-up.js';
 import type { RunResult, RunSettings } from '../../bench/suites/throughput/result.js';
 import { runLoad } from '../../bench/suites/throughput/run.js';
 import { GET } from '../../src/wire/message-type.js';
@@ -126,4 +127,30 @@ t.test('an open loop says how far it fell behind', async (t) => {
   const kept = await runOver({ ...SETTINGS, rate: 500 }, () => {});
   t.ok(kept.result.openLoop!.overdue <= 1);
   t.ok(Math.abs(kept.result.operations - 500) <= 2, `${kept.result.operations}`);
+});
+
+t.test('the warm-up lasts until the cost is steady, and a higher cold cost is reported', async (t) => {
+  const falling = (second: number) => Math.max(100, 300 - 10 * second);
+  const cases: [
+    limitS: number,
+    operations: number,
+    cost: (second: number) => number | null,
+    seconds: number,
+    report: RegExp,
+  ][] = [
+    [0, 1000, falling, 0, /^$/],
+    [5, 0, () => null, 5, /^$/],
+    [99, 1000, () => null, 1, /^$/],
+    [99, 1000, () => 100, 8, /^$/],
+    [99, 100, () => 100, 40, /^$/],
+    [99, 1000, falling, 54, /^ {2}get, cold: .* before 54 s of warm-up$/],
+    [10, 1000, falling, 10, /! get: may still be cold after 10 s/],
+  ];
+  for (const [limitS, operations, cost, seconds, report] of cases) {
+    let nowS = 0;
+    const runWindow = async () => ({ operations, cpuUs: cost(nowS++) });
+    const warmUp = await warmUntilSteady(limitS, { monotonicMs: () => nowS * 1000 }, runWindow);
+    t.equal(nowS, seconds);
+    t.matchStrict(warmUpLines('get', warmUp, 100).join('\n'), report);
+  }
 });

@@ -2,6 +2,7 @@
 import type { Shell } from '../../harness/shell.js';
 import { preloadOver } from '../../load/preload.js';
 import { measureTurn } from '../../load/turn.js';
+import { type WarmUp, warmUntilSteady } from '../../load/warm-up.js';
 import { needsKeys, WORKLOADS, Workload, type WorkloadName } from '../../load/workload.js';
 import type { DrivenConnection } from '../../protocols/connection.js';
 import type { ComparisonSettings } from './options.js';
@@ -9,6 +10,7 @@ import type { Load, LoadResult, Pair, Rival, Round } from './result.js';
 
 const PRELOAD_PIPELINE = 64;
 const PRELOAD_CONNECTIONS = 6;
+const WARM_UP_TURN_S = 1.5;
 
 /** A running store under test. */
 export interface Contestant {
@@ -43,6 +45,8 @@ type ContestSettings = ComparisonSettings & {
   readonly loads: readonly Load[];
   /** The length of a turn in the warm-up round. Default: that of the other rounds. */
   readonly warmupRoundS?: number;
+  /** The longest wait for a steady cost of each load. Default: none. */
+  readonly maxWarmupS?: number;
 };
 
 export class Contest<R extends Rival> {
@@ -85,7 +89,7 @@ export class Contest<R extends Rival> {
   }
 }
 
-/** Writes the keys, and runs a fixed number of rounds. */
+/** Writes the keys, warms each load up, and runs a fixed number of rounds. */
 export async function runContest<R extends Rival>(
   rival: R,
   contestants: Contestants<R>,
@@ -94,9 +98,20 @@ export async function runContest<R extends Rival>(
 ): Promise<LoadResult<R>[]> {
   const contest = new Contest(rival, contestants, settings, shell);
   await contest.preload(0);
-  return runRounds(settings.loads, settings.rounds, shell, (load, round) =>
+  const warmUps: (WarmUp | undefined)[] = [];
+  for (const load of settings.loads) {
+    const warmUp = await warmUntilSteady(settings.maxWarmupS ?? 0, shell.clock, async (index) => {
+      if (index === 0) shell.say(`warm-up rounds until the cost is steady: ${load.name}`);
+      // A round's number seeds its keys, which the measured rounds must not repeat.
+      const { quoral } = await contest.runRound(load, settings.rounds + 1 + index, WARM_UP_TURN_S);
+      return { operations: quoral.operationsPerSecond * WARM_UP_TURN_S, cpuUs: quoral.serverCpuUs };
+    });
+    warmUps.push(warmUp);
+  }
+  const results = await runRounds(settings.loads, settings.rounds, shell, (load, round) =>
     contest.runRound(load, round, round === 0 ? settings.warmupRoundS : undefined),
   );
+  return results.map((result, i) => ({ ...result, warmUp: warmUps[i] }));
 }
 
 /** Runs every load in each round. Round 0 warms up the JIT compiler and caches, and is discarded. */

@@ -5,7 +5,7 @@ import { connect } from '../../../src/client/index.js';
 import type { Host } from '../../harness/host.js';
 import type { Arguments, Settings } from '../../harness/options.js';
 import { decimal, integer, mapped, oneOf, optionalText, unsaved, usageError } from '../../harness/options.js';
-import { DATA } from '../../harness/shared-options.js';
+import { DATA, maxWarmup } from '../../harness/shared-options.js';
 import type { Shell } from '../../harness/shell.js';
 import { defineSuite } from '../../harness/suite.js';
 import { duration, grouped, latencyColumns, table } from '../../harness/table.js';
@@ -39,7 +39,12 @@ const LOAD = loadOptions([...GET_SET_LOADS, ...TRANSACTION_LOADS]);
 const ETCD_VALUE_SIZE = integer('value-size BYTES', 100, [0, ETCD_VALUE_BYTES_MAX], 'value size');
 
 const OPTIONS = {
-  Load: { ...LOAD, loads: unsaved(mapped(LOAD.loads, fittingLoads)), valueBytes: ETCD_VALUE_SIZE },
+  Load: {
+    ...LOAD,
+    loads: unsaved(mapped(LOAD.loads, fittingLoads)),
+    valueBytes: ETCD_VALUE_SIZE,
+    maxWarmupS: maxWarmup(120),
+  },
   'Kill test': {
     killRate: decimal('kill-rate', 1000, [20, 10_000], 'operations per second, half of them gets'),
     killDurationS: decimal(

@@ -1,7 +1,7 @@
 /** `npm run bench -- compare queue` */
 import type { Host } from '../../harness/host.js';
 import { decimal, integer, integers, type Values } from '../../harness/options.js';
-import { turnTimes } from '../../harness/shared-options.js';
+import { maxWarmup, turnTimes } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import { duration, grouped } from '../../harness/table.js';
 import type { Cluster } from '../../servers/cluster.js';
@@ -30,6 +30,7 @@ const OPTIONS = {
     children: integer('children', FLOW_CHILDREN, [1, 10_000], 'children of a flow'),
     rounds: ROUNDS,
     ...turnTimes(1.5, 0.3),
+    maxWarmupS: maxWarmup(120),
     jitWarmupS: decimal('jit-warmup SECONDS', 4, [0], 'length of each timed turn in the warm-up round'),
   },
   Servers: {
@@ -69,7 +70,7 @@ export const queueComparison = defineSuite({
   about: `
 Runs BullMQ on a cluster of this build and on one of another, in alternating turns: a worker with a
 high concurrency and with its default of 1, the promotion of delayed jobs, and the addition of a flow.
-Takes about two minutes per cluster size.`,
+Takes up to ten minutes per cluster size.`,
   options: OPTIONS,
 
   async run(settings, host) {
@@ -113,6 +114,7 @@ function queueLoads(settings: QueueValues, host: Host): QueueLoad[] {
     measure: async ({ addresses, pids }, round) =>
       measureThroughput(await openQueue(BUSY_QUEUE, addresses, host), pids, {
         concurrency,
+        maxWarmupS: round === 0 ? settings.maxWarmupS : 0,
         warmupMs: 1000 * warmupS,
         durationMs: 1000 * (round === 0 ? jitWarmupS : durationS),
       }),

@@ -1,6 +1,6 @@
 /** `npm run bench -- compare redis` */
 import { toggle, unsaved } from '../../harness/options.js';
-import { DATA } from '../../harness/shared-options.js';
+import { DATA, maxWarmup } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import { textTable } from '../../harness/table.js';
 import { BaselineGroup } from '../../servers/baseline-group.js';
@@ -25,7 +25,10 @@ Runs the same load over the Redis protocol on three Quoral nodes and on a Redis 
 replicas, in alternating turns. Reports throughput, latency and server CPU time per operation.
 Requires redis-server on the PATH. Both stores run on loopback with temporary data.`,
   options: {
-    Load: loadOptions([...GET_SET_LOADS, ...COUNTER_LOADS, ...TRANSACTION_LOADS]),
+    Load: {
+      ...loadOptions([...GET_SET_LOADS, ...COUNTER_LOADS, ...TRANSACTION_LOADS]),
+      maxWarmupS: maxWarmup(120),
+    },
     Servers: {
       dataParent: DATA,
       withBaseline: unsaved(

@@ -1,7 +1,8 @@
 /** The parts of the text report that all comparisons share. */
-import { errorCount } from '../../harness/statistics.js';
+import { errorCount, median } from '../../harness/statistics.js';
 import { duration, grouped, shown, textTable } from '../../harness/table.js';
 import type { Turn } from '../../load/turn.js';
+import { warmUpLines } from '../../load/warm-up.js';
 import type { ComparisonSettings } from './options.js';
 import {
   type LoadResult,
@@ -40,7 +41,7 @@ const METRICS: typeof SERVER_METRICS = [
 
 export function methodLine({ rounds, durationS, keys, valueBytes }: ComparisonSettings): string {
   const data = `${grouped(keys)} keys, ${valueBytes} B values`;
-  return `${data}; ${rounds} × ${durationS} s per load and store, alternating, after one warm-up round`;
+  return `${data}; ${rounds} × ${durationS} s per load and store, alternating, after a warm-up`;
 }
 
 export function mediansLine(rival: Rival): string {
@@ -56,13 +57,14 @@ export function legendLines(rival: Rival): string[] {
 
 /** The table of one load, followed by its warnings. */
 export function formatLoad<R extends Rival>(
-  { load, rounds }: LoadResult<R>,
+  { load, rounds, warmUp }: LoadResult<R>,
   rival: R,
   ourTitle: string = TITLES.quoral,
 ): string[] {
   const turnsOf = (store: 'quoral' | R): Turn[] => rounds.map((round) => round[store]);
   return [
     ...metricTable(load.name, rounds, rival, METRICS, ourTitle),
+    ...warmUpLines(ourTitle, warmUp, median(turnsOf('quoral').map((turn) => turn.serverCpuUs))),
     ...warnings(ourTitle, turnsOf('quoral')),
     ...warnings(TITLES[rival], turnsOf(rival)),
   ];

@@ -2,6 +2,7 @@
 import { allKnown, median } from '../../harness/statistics.js';
 import type { Turn } from '../../load/turn.js';
 import { isTurnComplete } from '../../load/turn.js';
+import type { WarmUp } from '../../load/warm-up.js';
 import type { WorkloadName } from '../../load/workload.js';
 
 export type Rival = 'redis' | 'etcd' | 'other' | 'plaintext';
@@ -25,6 +26,8 @@ export type Round<R extends Rival> = Pair<R, Turn> & { readonly floor?: Turn };
 export interface LoadResult<R extends Rival> {
   readonly load: Load;
   readonly rounds: readonly Round<R>[];
+  /** Quoral's. */
+  readonly warmUp?: WarmUp | undefined;
 }
 
 /** As {@link LoadResult}, for other kinds of load and turn. */

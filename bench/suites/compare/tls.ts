@@ -1,5 +1,5 @@
 /** `npm run bench -- compare tls` */
-import { DATA } from '../../harness/shared-options.js';
+import { DATA, maxWarmup } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import { trialTls } from '../../servers/trial-tls.js';
 import { runContest } from './contest.js';
@@ -17,7 +17,7 @@ Runs the same gets and sets on three nodes that require TLS from clients and pee
 without TLS, in alternating turns. Reports throughput, latency and server CPU time per operation,
 without the handshakes. Both clusters run on loopback with temporary data.`,
   options: {
-    Load: { ...loadOptions(GET_SET_LOADS), protocol: PROTOCOL },
+    Load: { ...loadOptions(GET_SET_LOADS), maxWarmupS: maxWarmup(120), protocol: PROTOCOL },
     Servers: { dataParent: DATA },
   },
 

@@ -6,6 +6,7 @@ import { integer } from '../../harness/options.js';
 import { poll } from '../../harness/shell.js';
 import { growthPer } from '../../harness/statistics.js';
 import { LatencyHistogram, type LatencySummary } from '../../load/histogram.js';
+import { type WarmUp, warmUntilSteady, watchWindow } from '../../load/warm-up.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
 import { longestGapMs } from '../compare/kill-timeline.js';
 import type { AddedJob, JobQueue } from './client.js';
@@ -17,10 +18,12 @@ const WAIT = { intervalMs: 10, limitMs: 40_000 };
 const IDLE_MS = 30;
 /** How long the load runs before the kill, and after it has resumed. */
 const MARGIN_MS = 1000;
+const WARM_UP_WINDOW_MS = 3000;
 
 export interface Throughput {
   readonly jobsPerS: number;
   readonly cpuUsPerJob: number | null;
+  readonly warmUp: WarmUp | undefined;
   /** Adds that failed. */
   readonly errors: number;
 }
@@ -35,6 +38,8 @@ export interface Failover {
 
 interface Turn {
   readonly concurrency: number;
+  /** The longest wait for a steady cost, before the fixed warm-up. Default: none. */
+  readonly maxWarmupS?: number;
   readonly warmupMs: number;
   readonly durationMs: number;
 }
@@ -77,7 +82,11 @@ export async function measureThroughput(
     await pause(clock, ms);
     return { atMs: clock.monotonicMs(), jobs: load.acknowledged.length, cpuUs: preciseGroupCpuUs(pids) };
   };
-  const { before, after } = await load.run(queue, turn.concurrency, async () => ({
+  const read = async () => ({ operations: load.acknowledged.length, cpuUs: preciseGroupCpuUs(pids) });
+  const { warmUp, before, after } = await load.run(queue, turn.concurrency, async () => ({
+    warmUp: await warmUntilSteady(turn.maxWarmupS ?? 0, clock, () =>
+      watchWindow(WARM_UP_WINDOW_MS, clock, read),
+    ),
     before: await readAfter(turn.warmupMs),
     after: await readAfter(turn.durationMs),
   }));
@@ -85,6 +94,7 @@ export async function measureThroughput(
   return {
     jobsPerS: (1000 * jobs) / (after.atMs - before.atMs),
     cpuUsPerJob: growthPer(before.cpuUs, after.cpuUs, jobs),
+    warmUp,
     errors: load.errors,
   };
 }

@@ -1,10 +1,11 @@
 /** `npm run bench -- queue` */
 import type { Host } from '../../harness/host.js';
 import { integers, type Values } from '../../harness/options.js';
-import { turnTimes } from '../../harness/shared-options.js';
+import { maxWarmup, turnTimes } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import { type Column, duration, grouped, latencyColumns, shown, table } from '../../harness/table.js';
 import type { LatencySummary } from '../../load/histogram.js';
+import { warmUpLines } from '../../load/warm-up.js';
 import { REDIS } from '../../servers/redis-group.js';
 import { programVersion } from '../../servers/server-process.js';
 import { STORE_OPTIONS, STORES, type Store, storeNotes } from '../failover/stores.js';
@@ -26,7 +27,8 @@ const OPTIONS = {
   Load: {
     backlogs: integers('backlogs LIST', '1000,1000000', [100, 10_000_000], 'waiting jobs'),
     concurrency: CONCURRENCY,
-    ...turnTimes(8, 12),
+    ...turnTimes(8, 1),
+    maxWarmupS: maxWarmup(180),
   },
   Servers: STORE_OPTIONS,
 };
@@ -44,7 +46,8 @@ export interface QueueRow extends Measured {
   readonly backlog: number;
 }
 
-const NAME: Column<QueueRow> = ['store, backlog', ({ store, backlog }) => `${store}, ${grouped(backlog)}`];
+const nameOf = ({ store, backlog }: QueueRow) => `${store}, ${grouped(backlog)}`;
+const NAME: Column<QueueRow> = ['store, backlog', nameOf];
 
 const SPEED_COLUMNS: readonly Column<QueueRow>[] = [
   NAME,
@@ -70,7 +73,7 @@ export const queueSuite = defineSuite({
   about: `
 Runs a BullMQ producer and worker in Sentinel mode, and finally kills their server with SIGKILL. Each
 backlog gets three new Quoral nodes, and then a Redis primary with two replicas and three sentinels.
-The serial and idle turns take half the duration, and need no further warm-up.
+The serial and idle turns take half the duration.
 Requires redis-server on the PATH, except with --only quoral.`,
   options: OPTIONS,
 
@@ -105,6 +108,10 @@ Requires redis-server on the PATH, except with --only quoral.`,
     "The backlog's keys were written directly.",
     '',
     ...table(rows, SPEED_COLUMNS),
+    ...rows.flatMap((row) => [
+      ...warmUpLines(nameOf(row), row.concurrent.warmUp, row.concurrent.cpuUsPerJob),
+      ...warmUpLines(`${nameOf(row)}, serial`, row.serial.warmUp, row.serial.cpuUsPerJob),
+    ]),
     '',
     'p50, p99: from add to start, on a second queue that is empty.',
     '',
@@ -117,13 +124,14 @@ Requires redis-server on the PATH, except with --only quoral.`,
 });
 
 async function measure(store: Store, settings: Values<typeof OPTIONS>, host: Host): Promise<Measured> {
-  const { concurrency } = settings;
+  const { concurrency, maxWarmupS } = settings;
   const [warmupMs, durationMs] = [settings.warmupS * 1000, settings.durationS * 1000];
   const busy = await openQueue(BUSY_QUEUE, store.sentinels, host);
   return {
-    concurrent: await measureThroughput(busy, store.pids, { concurrency, warmupMs, durationMs }),
+    concurrent: await measureThroughput(busy, store.pids, { concurrency, maxWarmupS, warmupMs, durationMs }),
     serial: await measureThroughput(busy, store.pids, {
       concurrency: 1,
+      maxWarmupS,
       warmupMs: 0,
       durationMs: durationMs / 2,
     }),

@@ -14,7 +14,16 @@ import {
   toggle,
   usageError,
 } from '../../harness/options.js';
-import { DATA, FSYNC, HELP, JSON_FILE, keyCount, SEED, VALUE_SIZE } from '../../harness/shared-options.js';
+import {
+  DATA,
+  FSYNC,
+  HELP,
+  JSON_FILE,
+  keyCount,
+  maxWarmup,
+  SEED,
+  VALUE_SIZE,
+} from '../../harness/shared-options.js';
 import type { Command } from '../../harness/suite.js';
 import type { WorkloadName } from '../../load/workload.js';
 import { WORKLOADS } from '../../load/workload.js';
@@ -56,6 +65,7 @@ const OPTIONS = {
     rate: decimal('rate', undefined, [0.01], 'open loop: operations per second over all connections'),
     durationS: decimal('duration SECONDS', 10, [0.1], 'measured time per run'),
     warmupS: decimal('warmup SECONDS', 2, [0], 'unmeasured time before each run'),
+    maxWarmupS: maxWarmup(30),
     r: integer('r', 0, [0, REPLICAS_MAX], 'read quorum; 0 for the cluster default'),
     w: integer('w', 0, [0, REPLICAS_MAX], 'write quorum; 0 for the cluster default'),
     seed: SEED,
@@ -125,6 +135,7 @@ function runSettings(workload: WorkloadName, values: Values<typeof OPTIONS>, giv
     rate,
     durationS,
     warmupS,
+    maxWarmupS: values.maxWarmupS,
     r,
     w,
     seed,

@@ -4,6 +4,7 @@ import { errorCount } from '../../harness/statistics.js';
 import type { Column } from '../../harness/table.js';
 import { duration, grouped, latencyColumns, table } from '../../harness/table.js';
 import type { LatencyBucket, LatencySummary } from '../../load/histogram.js';
+import { warmUpLines } from '../../load/warm-up.js';
 import type { BenchResult, CpuPerOperation, RunResult, RunSettings } from './result.js';
 
 const BAR_CHARACTERS = 40;
@@ -37,6 +38,7 @@ export function formatRun(run: RunResult): string[] {
   return [
     `${run.name}: ${describe(run)}`,
     ...facts.map(([name, fact]) => `  ${name.padEnd(13)} ${fact}`),
+    ...warmUpLines(run.name, run.warmUp, run.serverCpu?.us ?? null),
     ...warnings(run).map((warning) => `  ! ${warning}`),
     ...formatBuckets(run.latencyBuckets),
   ];

@@ -2,6 +2,7 @@
 import type { Environment } from '../../harness/environment.js';
 import type { RESULT_FORMAT } from '../../harness/suite.js';
 import type { LatencyBucket, LatencySummary } from '../../load/histogram.js';
+import type { WarmUp } from '../../load/warm-up.js';
 import type { Distribution, WorkloadName } from '../../load/workload.js';
 import type { Fsync, Storage } from '../../servers/cluster.js';
 
@@ -17,6 +18,7 @@ export interface RunSettings {
   readonly rate: number | null;
   readonly durationS: number;
   readonly warmupS: number;
+  readonly maxWarmupS?: number;
   /** Quorums; 0 for the cluster default. */
   readonly r: number;
   readonly w: number;
@@ -72,6 +74,7 @@ export interface RunResult {
   /** By code. */
   readonly errors: Readonly<Record<string, number>>;
   readonly warmupErrors: number;
+  readonly warmUp?: WarmUp | undefined;
   readonly connectionsLost: number;
   /** The sum over all nodes; null if one did not report its CPU time. */
   readonly serverCpu: CpuPerOperation | null;

@@ -6,9 +6,11 @@ import type { Address } from '../../../src/ports/network.js';
 import { usageError } from '../../harness/options.js';
 import type { CpuTime, Shell } from '../../harness/shell.js';
 import type { DriverOptions } from '../../load/driver.js';
+import type { Measurement } from '../../load/measurement.js';
 import { Payload } from '../../load/payload.js';
 import { RateSchedule } from '../../load/rate-schedule.js';
 import { measureWindow } from '../../load/turn.js';
+import { warmUntilSteady, watchWindow } from '../../load/warm-up.js';
 import { INCREMENT, INCREMENT_WITH_ID, Workload } from '../../load/workload.js';
 import { connectionSettings } from '../../protocols/connection.js';
 import { ControlConnection } from '../../protocols/control-connection.js';
@@ -27,6 +29,7 @@ import { fetchRouter } from './routing.js';
 
 const MS_PER_S = 1000;
 const US_PER_MS = 1000;
+const WARM_UP_WINDOW_MS = 1000;
 
 export interface Target {
   /** Nodes that the load is spread over. */
@@ -50,6 +53,13 @@ export async function runLoad(target: Target, settings: RunSettings, shell: Shel
       source: new Workload(settings),
       times: settings,
       sample: () => sampleNodes(nodes, shell),
+      warm: (measurement: Measurement) =>
+        warmUntilSteady(settings.maxWarmupS ?? 0, shell.clock, () =>
+          watchWindow(WARM_UP_WINDOW_MS, shell.clock, async () => ({
+            cpuUs: totalCpuUs(await sampleNodes(nodes, shell)),
+            operations: measurement.warmupOperations,
+          })),
+        ),
       ...(settings.rate !== null && { schedule: new RateSchedule(settings.rate, shell.clock.monotonicMs()) }),
       ...routing,
     };
@@ -110,6 +120,15 @@ function sampleNodes(nodes: readonly WatchedNode[], shell: Shell): Promise<(Node
   );
 }
 
+function totalCpuUs(usages: readonly (NodeUsage | undefined)[]): number | undefined {
+  let sum = 0;
+  for (const usage of usages) {
+    if (usage?.cpu === undefined) return undefined;
+    sum += usage.cpu.userUs + usage.cpu.systemUs;
+  }
+  return sum;
+}
+
 type LoadWindow = Awaited<ReturnType<typeof measureWindow<(NodeUsage | undefined)[]>>>;
 
 function figuresOf(window: LoadWindow, nodes: readonly WatchedNode[], { rate }: RunSettings) {
@@ -128,6 +147,7 @@ function figuresOf(window: LoadWindow, nodes: readonly WatchedNode[], { rate }: 
     writeLatencyUs: isMixed ? writes.summary() : null,
     latencyBuckets: all.buckets(),
     warmupErrors: measurement.warmupErrors,
+    warmUp: window.warmUp,
     serverCpu: serverCpu(loads, summary.operationsPerSecond),
     generatorCpu: perOperation(window.ownCpu, operations),
     nodes: nodes.map(({ member }, i) => nodeResult(member, loads[i], after[i])),

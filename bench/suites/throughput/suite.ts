@@ -65,7 +65,8 @@ async function runAll(target: Target, { runs, skipsPreload }: ThroughputOptions,
   if (!skipsPreload && first !== undefined) await loadKeys(target.addresses, first, shell);
   const results: RunResult[] = [];
   for (const settings of runs) {
-    const times = `${settings.warmupS} s of warm-up, ${settings.durationS} s measured`;
+    const warmUp = settings.maxWarmupS ? 'warm-up until steady' : `${settings.warmupS} s of warm-up`;
+    const times = `${warmUp}, ${settings.durationS} s measured`;
     shell.say(`${runName(settings, target.cluster)}: ${times}`);
     results.push(await runLoad(target, settings, shell));
   }

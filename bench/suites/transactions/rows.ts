@@ -4,12 +4,14 @@ import { pause } from '../../../src/ports/pause.js';
 import type { Host } from '../../harness/host.js';
 import { errorCount, growthPer } from '../../harness/statistics.js';
 import { type OutcomeSummary, Outcomes } from '../../load/outcomes.js';
+import { type WarmUp, warmUntilSteady } from '../../load/warm-up.js';
 import { connectIoredis } from '../../protocols/ioredis.js';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
 import { hotScript, jobs, type Load, type LoadRun, newPairs, samePair, sum } from './loads.js';
 
 /** Longer than a node's own limit for a transaction. */
 const TIMEOUT_MS = 60_000;
+const WARM_UP_WINDOW_S = 2;
 
 export interface Row {
   readonly name: string;
@@ -17,6 +19,8 @@ export interface Row {
   readonly load: Load;
   /** Operations in flight. */
   readonly clients: number;
+  /** How often an operation repeats its main step, which warms up that much sooner. */
+  readonly steps?: number;
   /** Default: one per client. */
   readonly connections?: number;
   /** The wait before each operation, in which a node can finish the previous one's background work. */
@@ -33,8 +37,8 @@ export const SCRIPT_ROWS: readonly Row[] = [
     connections: 2,
   },
   { name: 'hot-script', title: 'one hot key, 50 connections', load: hotScript, clients: 50 },
-  { name: 'sum-or-0', title: 'sum of 1,000 keys, with "or 0"', load: sum('or 0'), clients: 1 },
-  { name: 'sum', title: 'sum of 1,000 keys', load: sum(''), clients: 1 },
+  { name: 'sum-or-0', title: 'sum of 1,000 keys, with "or 0"', load: sum('or 0'), clients: 1, steps: 1000 },
+  { name: 'sum', title: 'sum of 1,000 keys', load: sum(''), clients: 1, steps: 1000 },
 ];
 
 export const DELAYED_ROWS: readonly Row[] = [
@@ -53,10 +57,12 @@ export interface RowResult extends OutcomeSummary {
   readonly operationsPerSecond: number;
   /** Of all servers, per successful operation. */
   readonly serverCpuUs: number | null;
+  readonly warmUp?: WarmUp | undefined;
 }
 
 interface RowSettings {
   readonly servers: { readonly addresses: readonly Address[]; readonly pids: readonly number[] };
+  readonly maxWarmupS?: number;
   readonly warmupS: number;
   readonly durationS: number;
   readonly roundTripMs?: number;
@@ -73,6 +79,16 @@ export function measureRow(row: Row, settings: RowSettings, host: Host): Promise
     connectIoredis(servers.addresses[(i + 1) % servers.addresses.length]!, TIMEOUT_MS, host);
   return host.scoped(async () => {
     const connections = await Promise.all(Array.from({ length: row.connections ?? row.clients }, connect));
+    const warmUp = await warmUntilSteady(settings.maxWarmupS ?? 0, host.shell.clock, async (index) => {
+      const run = await row.load(connections, `warm-${index}-${row.name}:`);
+      const { operations, serverCpuUs } = await runLoop(
+        row,
+        run,
+        { ...settings, durationS: WARM_UP_WINDOW_S },
+        host,
+      );
+      return { operations: operations * (row.steps ?? 1), cpuUs: serverCpuUs };
+    });
     if (warmupS > 0)
       await runLoop(
         row,
@@ -80,7 +96,7 @@ export function measureRow(row: Row, settings: RowSettings, host: Host): Promise
         { ...settings, durationS: warmupS },
         host,
       );
-    return runLoop(row, await row.load(connections, `${row.name}:`), settings, host);
+    return { ...(await runLoop(row, await row.load(connections, `${row.name}:`), settings, host)), warmUp };
   });
 }
 

@@ -1,11 +1,12 @@
 /** `npm run bench -- transactions` */
 import type { Host } from '../../harness/host.js';
 import { decimal, helpLine, integer, type Values } from '../../harness/options.js';
-import { DATA, KVD, keyCount, LATENCY, selection } from '../../harness/shared-options.js';
+import { DATA, KVD, keyCount, LATENCY, maxWarmup, selection } from '../../harness/shared-options.js';
 import { errorCount } from '../../harness/statistics.js';
 import { defineSuite } from '../../harness/suite.js';
 import { type Column, duration, grouped, shown, table } from '../../harness/table.js';
 import { errorLines } from '../../load/outcomes.js';
+import { warmUpLines } from '../../load/warm-up.js';
 import { WORKLOADS } from '../../load/workload.js';
 import { DelayedLinks } from '../../servers/delayed-links.js';
 import { ETCD } from '../../servers/etcd-group.js';
@@ -42,6 +43,7 @@ const OPTIONS = {
       [0],
       'unmeasured load on new nodes; a quarter of it before later rows',
     ),
+    maxWarmupS: maxWarmup(120),
     rounds: integer('rounds', 5, [1, 1000], 'turns into which a row beside etcd is divided'),
     keys: keyCount(30_000),
   },
@@ -63,7 +65,7 @@ export const transactionsSuite = defineSuite({
   summary: 'transactions and scripts, also on hot keys',
   about: `
 Measures transactions beside etcd, scripts beside one Redis, and transactions over delayed links, each
-on three new nodes. A wrong result ends the run. Takes about 90 s. Requires etcd and redis-server on
+on three new nodes. A wrong result ends the run. Takes some minutes. Requires etcd and redis-server on
 the PATH for the rows that use them.`,
   epilogue: ['', 'Rows:', ...ROWS.map(({ name, title }) => helpLine(name, title))],
   options: OPTIONS,
@@ -107,6 +109,7 @@ the PATH for the rows that use them.`,
       ]),
     ),
     ...scripts.flatMap((row) => [
+      ...warmUpLines(row.name, row.warmUp, row.serverCpuUs),
       ...errorLines(row.name, row),
       ...errorLines(`${row.name} on Redis`, row.redis),
     ]),
@@ -135,7 +138,11 @@ async function besideEtcd(loads: Load[], values: SuiteValues, host: Host) {
   return runContest('etcd', contestants, settings, host.shell);
 }
 
-async function besideRedis(rows: Row[], { dataParent, kvd, warmupS, durationS }: SuiteValues, host: Host) {
+async function besideRedis(
+  rows: Row[],
+  { dataParent, kvd, maxWarmupS, warmupS, durationS }: SuiteValues,
+  host: Host,
+) {
   const redis = await host.serverGroup(REDIS, dataParent);
   await startRedis(redis, 0);
   const cluster = await host.startCluster({ dataParent, kvd });
@@ -146,7 +153,7 @@ async function besideRedis(rows: Row[], { dataParent, kvd, warmupS, durationS }:
     results.push({
       name: row.name,
       title: row.title,
-      ...(await measureRow(row, { servers: cluster, ...times }, host)),
+      ...(await measureRow(row, { servers: cluster, maxWarmupS, ...times }, host)),
       redis: await measureRow(row, { servers: redis, warmupS: 0, durationS: durationS / 4 }, host),
     });
   }
