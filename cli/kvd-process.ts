@@ -4,6 +4,9 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readStatus } from '../src/base/node-status.js';
 import type { KvClient } from '../src/client/index.js';
+import { canKeepCode, releaseReducer, retainCode, stopReducer } from '../src/os/compiled-code.js';
+import { containerMemoryLimit } from '../src/os/container-memory.js';
+import { collectWhenIdle, PROCESS_HEAP } from '../src/os/idle-collector.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { makeNonBlocking } from '../src/os/terminal.js';
 import type { Access } from './access.js';
@@ -23,12 +26,22 @@ const REQUEST_TIMEOUT_MS = 2000;
 const FLUSH_TIMEOUT_MS = 500;
 
 /** Loaded lazily: neither `--help` nor the parent process of `kvd dev` needs the storage engines. */
-const serve: Serve = async (options) =>
-  (await import('../src/server/index.js')).serve({
+const serve: Serve = async (options) => {
+  const { maxMemory } = options;
+  const keepsCode = canKeepCode(maxMemory === 'auto' ? (containerMemoryLimit() ?? 0) : maxMemory);
+  releaseReducer();
+  if (keepsCode) stopReducer();
+  const server = await (await import('../src/server/index.js')).serve({
     ...options,
     consoleFolder: CONSOLE_FOLDER,
     pageBytes: testPageBytes(),
   });
+  if (keepsCode) {
+    retainCode();
+    collectWhenIdle(new SystemClock(), PROCESS_HEAP);
+  }
+  return server;
+};
 
 /** Tests shrink the pages, so that a few elements make a deep tree. */
 function testPageBytes(): number | undefined {

@@ -7,4 +7,5 @@ process.on('SIGTERM', () => {
   if (process.listenerCount('SIGTERM') === 1) process.exit(143);
 });
 requireNode('kvd', 1);
+(await import('../src/os/compiled-code.js')).holdReducer();
 await import('./kvd-process.js');

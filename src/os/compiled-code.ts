@@ -1,0 +1,56 @@
+/**
+ * Keeps V8 from discarding optimized code (`src/docs/storage.md`). In an idle process, V8's memory reducer collects the hidden classes
+ * of short-lived objects, and with them all code that handles requests.
+ *
+ * `--no-memory-reducer` works only on the command line. But the reducer has a single timer, which it first sets when the old generation
+ * has grown by 1 MiB, with a delay that it reads from a flag at that moment. If that timer never fires, the reducer never runs.
+ *
+ * `kvd` loads this file before its heap has grown, so it must import nothing large.
+ */
+import { setFlagsFromString } from 'node:v8';
+
+const MIB = 1024 * 1024;
+/** A later V8 may reject a flag. Raise this if `test/os/compiled-code.long.test.ts` then passes on that version. */
+const NODE_MAJOR_MAX = 26;
+/** A smaller node needs the memory that the reducer frees. */
+const LIMIT_BYTES_MIN = 512 * MIB;
+/** Node.js converts the delay to an unsigned number. The largest positive one would end after 25 days. */
+const NEVER_MS = -1000;
+
+const nodeMajor = Number.parseInt(process.versions.node, 10);
+const DEFAULT_DELAY_MS = nodeMajor >= 26 ? 30_000 : 8000;
+
+/** Keeps the reducer from setting its timer until {@link releaseReducer}, by when the node's memory limit is known. */
+export function holdReducer(): void {
+  setFlag('--no-memory-reducer-for-small-heaps');
+}
+
+export function releaseReducer(): void {
+  setFlag('--memory-reducer-for-small-heaps');
+}
+
+/** @param limitBytes 0: none. */
+export function canKeepCode(limitBytes: number, major = nodeMajor): boolean {
+  return major <= NODE_MAJOR_MAX && (limitBytes === 0 || limitBytes >= LIMIT_BYTES_MIN);
+}
+
+/** Stops the reducer of this thread for good. Call it straight after {@link releaseReducer}, before the first full collection. */
+export function stopReducer(): void {
+  setFlag(`--gc-memory-reducer-start-delay-ms=${NEVER_MS}`);
+  // V8 copies a property name into the old generation, so the reducer sets its timer now.
+  Reflect.set({}, 'x'.repeat(MIB), 0);
+  setFlag(`--gc-memory-reducer-start-delay-ms=${DEFAULT_DELAY_MS}`);
+}
+
+/**
+ * Ordinary collections also drop hidden classes and bytecode that have been unused for a few of them. Call this after loading the
+ * modules: while any flag differs from its default, Node.js cannot use the code cache of its built-in modules.
+ */
+export function retainCode(): void {
+  setFlag('--retain-maps-for-n-gc=1000000');
+  setFlag('--no-flush-bytecode');
+}
+
+function setFlag(flag: string): void {
+  if (nodeMajor <= NODE_MAJOR_MAX) setFlagsFromString(flag);
+}

@@ -1,0 +1,115 @@
+/** Checks V8's own traces, because the flags that keep compiled code are no stable interface. */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import t, { type Test } from 'tap';
+import { freeAddress } from '../../bench/servers/free-ports.js';
+import { canKeepCode } from '../../src/os/compiled-code.js';
+import { collectWhenIdle } from '../../src/os/idle-collector.js';
+import { until } from '../process/program.js';
+import { VirtualClock } from '../support/virtual-clock.js';
+
+const MIB = 1024 * 1024;
+const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
+const REDUCER_TRACE = 'Memory reducer:';
+/** Keeps the reducer's delay short when `kvd` restores the default. */
+const SHORT_DELAY = `
+  import v8 from 'node:v8';
+  import { syncBuiltinESMExports } from 'node:module';
+  const set = v8.setFlagsFromString;
+  v8.setFlagsFromString = (flag) => set(flag.replace(/delay-ms=[0-9]+/, 'delay-ms=1'));
+  syncBuiltinESMExports();`;
+
+/** Resolves once the node serves, with a function that returns its output so far. */
+async function startTraced(t: Test, data: string, maxMemory: string): Promise<() => string> {
+  const args = [
+    process.versions.node.startsWith('20.') ? '--trace-gc-verbose' : '--trace-memory-reducer',
+    '--gc-memory-reducer-start-delay-ms=1',
+    `--import=data:text/javascript,${encodeURIComponent(SHORT_DELAY)}`,
+    KVD,
+    ...['--name', 'n1', '--listen', await freeAddress(), '--data', data, '--max-memory', maxMemory],
+  ];
+  // With a channel, as under `kvd dev`, Node.js loads more modules before `kvd` can hold the reducer.
+  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
+  const closed = once(child, 'close');
+  t.teardown(async () => {
+    child.kill();
+    await closed;
+  });
+  const chunks: Buffer[] = [];
+  for (const stream of [child.stdout!, child.stderr!])
+    stream.on('data', (chunk: Buffer) => chunks.push(chunk));
+  const output = () => chunks.join('');
+  await until('the node serves', () => output().includes('serves on'));
+  return output;
+}
+
+async function discardsCode(setUp: string): Promise<boolean> {
+  const program = `
+    import { retainCode } from '${new URL('../../src/os/compiled-code.js', import.meta.url)}';
+    import { PROCESS_HEAP } from '${new URL('../../src/os/idle-collector.js', import.meta.url)}';
+    ${setUp};
+    const nested = [[class { id = 1; }]];
+    const idOf = (request) => request.id;
+    globalThis.handle = () => idOf(new nested[0][0]());
+    %PrepareFunctionForOptimization(idOf);
+    handle();
+    %OptimizeFunctionOnNextCall(idOf);
+    handle();
+    const timer = setInterval(() => {}, 100);
+    await PROCESS_HEAP.collect();
+    clearInterval(timer);`;
+  // By default, a hidden class would survive the first two collections.
+  const flags = [
+    '--retain-maps-for-n-gc=0',
+    '--allow-natives-syntax',
+    '--trace-deopt',
+    '--input-type=module',
+  ];
+  const { stdout } = await promisify(execFile)(process.execPath, [...flags, '--eval', program]);
+  return /idOf.*weak.objects/.test(stdout);
+}
+
+if (canKeepCode(0)) {
+  const directory = t.testdir();
+
+  t.test('kvd stops the memory reducer, unless its memory limit is small', async (t) => {
+    const large = await startTraced(t, `${directory}/large`, '512MiB');
+    const small = await startTraced(t, `${directory}/small`, '192MiB');
+    await until("the small node's reducer runs", () => small().includes(REDUCER_TRACE));
+    t.notOk(large().includes(REDUCER_TRACE));
+    t.notOk(/unrecognized flag|illegal value/.test(large()));
+  });
+
+  t.test('an idle collection keeps the code of a class without instances', async (t) => {
+    t.strictSame(await Promise.all([discardsCode(''), discardsCode('retainCode()')]), [true, false]);
+  });
+}
+
+t.test("small nodes and unknown Node.js versions keep V8's defaults", async (t) => {
+  t.ok(canKeepCode(0, 20));
+  t.ok(canKeepCode(512 * MIB, 26));
+  t.notOk(canKeepCode(511 * MIB, 26));
+  t.notOk(canKeepCode(0, 99));
+});
+
+t.test('a grown heap is collected once, when the process is idle', async (t) => {
+  const clock = new VirtualClock();
+  let [busyMs, bytes, collections] = [0, 0, 0];
+  collectWhenIdle(clock, { busyMs: () => busyMs, bytes: () => bytes, collect: async () => collections++ });
+  const steps: [name: string, busyMs: number, mib: number, collections: number][] = [
+    ['little growth', 0, 20, 0],
+    ['busy', 2000, 100, 0],
+    ['idle', 100, 100, 1],
+    ['the growth was not garbage', 100, 100, 1],
+    ['V8 has collected', 2000, 10, 1],
+    ['growth from there', 100, 50, 2],
+  ];
+  for (const [name, ms, mib, expected] of steps) {
+    busyMs += ms;
+    bytes = mib * MIB;
+    await clock.advanceAsync(10_000);
+    t.equal(collections, expected, name);
+  }
+});
