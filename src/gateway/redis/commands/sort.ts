@@ -58,9 +58,10 @@ function lookUp(
   holdScratch(count * STRING_BYTES);
   const readers = patterns.map((pattern) => readerOf(view, pattern));
   const { misses } = view;
-  const values = view.readingIndependently(count, () =>
-    elements.flatMap((element) => readers.map((read) => read(element))),
-  );
+  const values: (string | undefined)[] = [];
+  view.readingIndependently(count, () => {
+    for (const element of elements) for (const read of readers) values.push(read(element));
+  });
   return view.misses === misses ? values : undefined;
 }
 
