@@ -9,9 +9,6 @@ export class PromiseResponder implements Responder {
   readonly account: Responder['account'];
   readonly replyIndex: Responder['replyIndex'];
   readonly isPatient: Responder['isPatient'];
-  isTransactionStep = false;
-  onIntent: Responder['onIntent'];
-  onWatermark: Responder['onWatermark'];
   onRead: Responder['onRead'] = ignore;
   onWritten: Responder['onWritten'] = ignore;
   readonly #reject: (error: KvError) => void;

@@ -1,6 +1,6 @@
 /** Reads several keys without locks: in passes, until a pass agrees with the one before. */
 
-import { allOf } from '../base/key-window.js';
+import { KeyWindow } from '../base/key-window.js';
 import { CLAIMED_KEYS_MAX } from '../base/limits.js';
 import { copyValue } from '../collections/collection.js';
 import type { FoundKey } from '../ops/key-view.js';
@@ -9,12 +9,14 @@ import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
 import { isSameVersion, type Version } from '../version/version.js';
+import { COMPARED_MAX } from '../wire/comparison-messages.js';
 import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
 import { hasExpired } from './expiry.js';
 import { LimitError, SMALL_LIMITS } from './limits.js';
 import { heldBytesOf } from './pages/sizes.js';
+import { ReadResponder } from './protocol/read-responder.js';
 import type { Registers, StepOptions } from './protocol/registers.js';
 import { type Holder, holderOf } from './protocol/steps.js';
 import type { Resolver } from './resolver.js';
@@ -43,6 +45,8 @@ const BACKOFF_MS_MAX = 128;
 
 /** One pass of one key: its state; `same` if that agrees with the last pass; or the transaction that holds it. */
 type Reading = FoundKey | 'same' | Holder;
+/** The condition under which a key's earlier state still holds. */
+type WatchOf = (before: FoundKey | undefined) => Watch | undefined;
 
 export class Snapshot {
   readonly #parts: SnapshotParts;
@@ -117,7 +121,7 @@ export class Snapshot {
     const expired = this.#states.flatMap((state, i) =>
       state !== undefined && hasExpired(state, wallMs) ? [i] : [],
     );
-    await allOf(expired, (i) => this.#refresh(i, undefined));
+    await this.#refresh(expired, () => undefined);
   }
 
   /** @returns false if no pass up to the last one succeeded. */
@@ -144,55 +148,76 @@ export class Snapshot {
     }
   }
 
-  /**
-   * Reads every key.
-   * @param watchOf the condition under which a key's earlier state still holds.
-   * @returns whether all earlier states still hold.
-   */
-  async pass(watchOf: (before: FoundKey | undefined) => Watch | undefined): Promise<boolean> {
-    const areSame = await allOf([...this.#keys.keys()], (i) => this.#refresh(i, watchOf(this.#states[i])));
-    return areSame.every(Boolean);
+  /** Reads every key. @returns whether all earlier states still hold. */
+  pass(watchOf: WatchOf): Promise<boolean> {
+    return this.#refresh([...this.#keys.keys()], watchOf);
   }
 
-  /** Reads one key. @returns whether its earlier state still holds. */
-  async #refresh(i: number, watch: Watch | undefined): Promise<boolean> {
+  /** Reads these keys as MGET does: a full batch at a time, with one responder. Only a key that needs more than a read gets a promise. */
+  async #refresh(indexes: readonly number[], watchOf: WatchOf): Promise<boolean> {
+    let areSame = true;
+    const onFailed = (token: number, error: unknown): void => window.onFailed(token, error);
+    const finish = (i: number, watch: Watch | undefined, reading: Reading): void => {
+      this.#deadline.onProgress();
+      if (reading !== 'same') {
+        areSame = false;
+        if (watch !== undefined || isHolder(reading)) this.#changed.add(this.#keys[i]!);
+        this.#keep(i, isHolder(reading) ? undefined : reading);
+      }
+      window.onDone();
+    };
+    const readAlone = (token: number, watch: Watch | undefined, holder?: Holder): void =>
+      void this.#readAlone(indexes[token]!, watch, holder)
+        .then((reading) => finish(indexes[token]!, watch, reading))
+        .catch((error: unknown) => onFailed(token, error));
+    const onFound = (token: number, found: FoundKey): void => {
+      const i = indexes[token]!;
+      const watch = watchOf(this.#states[i]);
+      const reading = this.#readingOf(i, watch, found);
+      if (isHolder(reading)) readAlone(token, watch, reading);
+      else finish(i, watch, reading);
+    };
+    const responder = new ReadResponder({ onFound, onFailed }, { account: this.#memory?.reads });
+    const start = (token: number): void => {
+      const i = indexes[token]!;
+      const watch = watchOf(this.#states[i]);
+      if (watch?.absentSince !== undefined) readAlone(token, watch);
+      else this.#parts.registers.startRead(this.#keys[i]!, responder, token);
+    };
+    const window = new KeyWindow({ count: indexes.length, width: COMPARED_MAX, stopsOnError: true, start });
+    const errors = await window.run();
+    if (errors.length > 0) throw errors[0];
+    return areSame;
+  }
+
+  /** Reads one key, and waits for its first holder. @param holder the one that this pass has already met. */
+  async #readAlone(i: number, watch: Watch | undefined, holder: Holder | undefined): Promise<Reading> {
+    const { contention, registers, resolver } = this.#parts;
     const key = this.#keys[i]!;
-    let reading = await this.#read(i, watch);
-    if (isHolder(reading)) {
-      const { contention, resolver } = this.#parts;
-      await contention.waits.behind(
-        resolver.clear(key, reading),
-        this.#deadline,
-        this.#memory?.requester ?? {},
-        key,
-        () => {
-          this.#isInterrupted = true;
-          this.#precedence?.end();
-        },
-      );
-      reading = await this.#read(i, watch);
-    }
-    this.#deadline.onProgress();
-    if (reading === 'same') return true;
-    if (watch !== undefined || isHolder(reading)) this.#changed.add(key);
-    this.#keep(i, isHolder(reading) ? undefined : reading);
-    return false;
-  }
-
-  #read(i: number, watch: Watch | undefined): Promise<Reading> {
-    return readWatched(
-      this.#parts.registers,
-      this.#keys[i]!,
-      watch,
-      { account: this.#memory?.reads },
-      (found): Reading => {
-        const holder = holderOf(found);
-        if (holder !== undefined) return holder;
-        // A lease's renewal keeps the version. The earlier expiry may have passed by the snapshot's instant.
-        const isRenewed = found.expiryMs !== this.#states[i]?.expiryMs;
-        return watch !== undefined && isUnchanged(found, watch) && !isRenewed ? 'same' : copyOf(found);
+    const pick = (found: FoundKey): Reading => this.#readingOf(i, watch, found);
+    const read = () => readWatched(registers, key, watch, { account: this.#memory?.reads }, pick);
+    // The wait also leaves the coordinator's callback, in which the last read still counts as in flight.
+    const reading: Reading = await (holder ?? read());
+    if (!isHolder(reading)) return reading;
+    await contention.waits.behind(
+      resolver.clear(key, reading),
+      this.#deadline,
+      this.#memory?.requester ?? {},
+      key,
+      () => {
+        this.#isInterrupted = true;
+        this.#precedence?.end();
       },
     );
+    return read();
+  }
+
+  #readingOf(i: number, watch: Watch | undefined, found: FoundKey): Reading {
+    const holder = holderOf(found);
+    if (holder !== undefined) return holder;
+    // A lease's renewal keeps the version. The earlier expiry may have passed by the snapshot's instant.
+    const isRenewed = found.expiryMs !== this.#states[i]?.expiryMs;
+    return watch !== undefined && isUnchanged(found, watch) && !isRenewed ? 'same' : copyOf(found);
   }
 
   #keep(i: number, state: FoundKey | undefined): void {

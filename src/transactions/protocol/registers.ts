@@ -5,35 +5,27 @@
 
 import { latin1Bytes } from '../../base/bytes.js';
 import { KvError } from '../../base/errors.js';
-import { FROM_NODE } from '../../base/origin.js';
 import type { Collection } from '../../collections/collection.js';
-import { type FoundKey, foundByRead, type KeyState, versionByRead } from '../../ops/key-view.js';
+import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import type { Outcome } from '../../ops/operation-type.js';
 import { AT_LEAST_MAJORITY } from '../../replication/coordinator/blocked-requests.js';
 import { growthOf, hasShortage, noMajorityRoomError } from '../../replication/coordinator/room.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import { hasSelf } from '../../replication/peer.js';
-import { PromiseResponder } from '../../replication/promise-responder.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import type { MemoryAccount, Requester } from '../../scheduling/memory/account.js';
 import type { Version } from '../../version/version.js';
 import { DroppedState } from '../dropped-state.js';
+import { type ReadListener, type ReadOptions, ReadResponder } from './read-responder.js';
 import type { RememberedStates } from './remembered-states.js';
 
 /** Pure, because it runs again after a dead proposal. Its result must not refer to the bytes of `found`. */
 export type Update<T> = (found: FoundKey, nowMs: number) => Outcome<T>;
 
-export interface StepOptions extends Requester {
-  /** For a read, it also reserves a large record. */
-  readonly account?: MemoryAccount | undefined;
+export interface StepOptions extends ReadOptions {
   /** 0 or absent for the default. */
   readonly timeoutMs?: number;
-  /** The step waits until the key's intent is resolved, like a client's request. Otherwise it sees the intent. */
-  readonly waitsForIntents?: boolean;
-  /** A read that finds the key absent learns the GC watermark, if its replicas agree on that. Needs feature level 8. */
-  readonly wantsWatermark?: boolean;
   /** The result of an update contains the version that it found. */
   readonly wantsFoundVersion?: boolean;
   /** The update passes on full replicas. The caller uses {@link Registers.requireRoom} instead. */
@@ -115,23 +107,17 @@ export class Registers {
     options: StepOptions = {},
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      const responder = new PromiseResponder(FROM_NODE, reject, options);
-      responder.isTransactionStep = true;
-      let watermark: number | undefined;
-      if (options.wantsWatermark === true)
-        responder.onWatermark = (reported) => {
-          watermark = reported;
-        };
-      responder.onRead = (_token, bytes, start, length) => {
-        try {
-          resolve(pick(foundByRead(bytes, start, length, watermark), versionByRead(bytes, start, length)));
-        } catch (error) {
-          reject(error);
-        }
+      const listener: ReadListener = {
+        onFound: (_token, found, record) => resolve(pick(found, record)),
+        onFailed: (_token, error) => reject(error),
       };
-      if (options.waitsForIntents !== true) responder.onIntent = responder.onRead;
-      this.#coordinator.get(this.keyRef(key), AT_LEAST_MAJORITY, options.timeoutMs ?? 0, responder, 0);
+      this.startRead(key, new ReadResponder(listener, options), 0, options.timeoutMs);
     });
+  }
+
+  /** {@link read} without a promise, for many keys. The responder may be called at once. */
+  startRead(key: Uint8Array, responder: ReadResponder, token: number, timeoutMs = 0): void {
+    this.#coordinator.get(this.keyRef(key), AT_LEAST_MAJORITY, timeoutMs, responder, token);
   }
 
   /** @throws KvError, which says whether the update may have taken effect. */

@@ -1,0 +1,61 @@
+/** What a command that only reads 300 keys costs. */
+import t from 'tap';
+import { latin1 } from '../../src/base/bytes.js';
+import { BatchedReads } from '../../src/replication/coordinator/batched-reads.js';
+import { Coordinator } from '../../src/replication/coordinator.js';
+import type { KeyRef } from '../../src/ring/key-ref.js';
+import { patch, undoAll } from '../simulation/planted/planted-bug.js';
+import { RespClient } from '../support/resp-client.js';
+import { steadyCluster } from './meter.js';
+
+const IDS = Array.from({ length: 300 }, (_, i) => String(i));
+const STRINGS = IDS.map((id) => `k:string${id}`);
+const SUM = "local n = 0 for _, key in ipairs(KEYS) do n = n + redis.call('get', key) end return n";
+const listOf = (items: readonly string[]) => `["${items.join('", "')}"]`;
+
+const cluster = await steadyCluster();
+const client = await RespClient.connect(cluster, 'a');
+await client.run('RPUSH', 'k:ids', ...IDS);
+await cluster.until(client.pipeline(IDS.map((id) => ['SET', `k:string${id}`, id])));
+await cluster.until(client.pipeline(IDS.map((id) => ['HSET', `k:hash${id}`, 'weight', `-${id}`])));
+// A record that is not cached may be read on its own.
+await client.run('MGET', ...STRINGS, ...IDS.map((id) => `k:hash${id}`));
+
+/** A batch is one message to a peer, and its reply. */
+async function countSteps(...words: string[]) {
+  await cluster.run(50);
+  const counts = { reads: 0, largestBatch: 0, updates: 0 };
+  const { get, executeAtomic } = Coordinator.prototype;
+  const { onCompared } = BatchedReads.prototype;
+  const isOwn = (key: KeyRef) => latin1(key.key()).startsWith('k:');
+  const undo = undoAll(
+    patch(Coordinator.prototype, {
+      get(key, ...rest) {
+        if (isOwn(key)) counts.reads++;
+        get.call(this, key, ...rest);
+      },
+      executeAtomic(key, ...rest) {
+        if (isOwn(key)) counts.updates++;
+        executeAtomic.call(this, key, ...rest);
+      },
+    }),
+    patch(BatchedReads.prototype, {
+      onCompared(comparison, frame) {
+        counts.largestBatch = Math.max(counts.largestBatch, comparison.count);
+        onCompared.call(this, comparison, frame);
+      },
+    }),
+  );
+  const reply = await client.run(...words).finally(undo);
+  return { reply, ...counts };
+}
+
+await t.test('a read-only script reads each key twice', async (t) => {
+  const expected = { reply: ':44850', reads: 600, largestBatch: 128, updates: 0 };
+  t.strictSame(await countSteps('EVAL_RO', SUM, '300', ...STRINGS), expected);
+});
+
+await t.test('SORT reads each weight twice', async (t) => {
+  const expected = { reply: listOf([...IDS].reverse()), reads: 603, largestBatch: 128, updates: 0 };
+  t.strictSame(await countSteps('SORT', 'k:ids', 'BY', 'k:hash*->weight'), expected);
+});
