@@ -1,8 +1,16 @@
 /** Reads several keys without locks: in passes, until a pass agrees with the one before. */
 
+import { ARENA_BYTES_MAX, ARENA_BYTES_MIN, ByteArena } from '../base/byte-arena.js';
 import { KeyWindow } from '../base/key-window.js';
 import { CLAIMED_KEYS_MAX } from '../base/limits.js';
-import { copyValue } from '../collections/collection.js';
+import {
+  copyValue,
+  decodeValue,
+  encodeValue,
+  isCollection,
+  isPaged,
+  type Value,
+} from '../collections/collection.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { pairOf } from '../ops/keys.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
@@ -42,6 +50,8 @@ const CLAIM_PASS = TURN_PASS + 2;
 /** If the keys change in spite of the claim, the reader pauses between passes. */
 const BACKOFF_PASS = CLAIM_PASS + 3;
 const BACKOFF_MS_MAX = 128;
+/** Fewer keys would not repay an arena's first chunk. */
+const ARENA_KEYS_MIN = 128;
 
 /** One pass of one key: its state; `same` if that agrees with the last pass; or the transaction that holds it. */
 type Reading = FoundKey | 'same' | Holder;
@@ -57,6 +67,8 @@ export class Snapshot {
   /** The keys that have differed between passes. */
   readonly #changed = new Set<Uint8Array>();
   readonly #memory: ResultMemory | undefined;
+  /** Only for the first pass, because an arena cannot free the values that later ones replace. */
+  #arena: ByteArena | undefined;
   #bytes = 0;
   #precedence: Precedence | undefined;
   /** The present pass has waited long for a holder. */
@@ -69,6 +81,7 @@ export class Snapshot {
     this.#keys = keys;
     this.#deadline = deadline;
     this.#states = keys.map(() => undefined);
+    this.#arena = keys.length >= ARENA_KEYS_MIN ? new ByteArena() : undefined;
   }
 
   /**
@@ -141,6 +154,7 @@ export class Snapshot {
         }
         this.#isInterrupted = false;
         if (await pass()) return true;
+        this.#arena = undefined;
       }
       return false;
     } finally {
@@ -217,7 +231,8 @@ export class Snapshot {
     if (holder !== undefined) return holder;
     // A lease's renewal keeps the version. The earlier expiry may have passed by the snapshot's instant.
     const isRenewed = found.expiryMs !== this.#states[i]?.expiryMs;
-    return watch !== undefined && isUnchanged(found, watch) && !isRenewed ? 'same' : copyOf(found);
+    if (watch !== undefined && isUnchanged(found, watch) && !isRenewed) return 'same';
+    return { ...found, value: found.value && copyInto(this.#arena, found.value) };
   }
 
   #keep(i: number, state: FoundKey | undefined): void {
@@ -246,6 +261,13 @@ export function readWatched<T>(
 
 export function copyOf(found: FoundKey): FoundKey {
   return { ...found, value: found.value && copyValue(found.value) };
+}
+
+/** Even a short collection would need a buffer of its own, because its readers take views of it. */
+function copyInto(arena: ByteArena | undefined, value: Value): Value {
+  const fits = value.length <= ARENA_BYTES_MAX && (isCollection(value) || value.length >= ARENA_BYTES_MIN);
+  if (arena === undefined || !fits || isPaged(value)) return copyValue(value);
+  return decodeValue(arena.copy(encodeValue(value)), isCollection(value));
 }
 
 function isHolder(reading: Reading): reading is Holder {
