@@ -11,6 +11,7 @@ import {
   isPaged,
   type Value,
 } from '../collections/collection.js';
+import { UNLOCKED_READS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { pairOf } from '../ops/keys.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
@@ -26,7 +27,7 @@ import { LimitError, SMALL_LIMITS } from './limits.js';
 import { heldBytesOf } from './pages/sizes.js';
 import { ReadResponder } from './protocol/read-responder.js';
 import type { Registers, StepOptions } from './protocol/registers.js';
-import { type Holder, holderOf } from './protocol/steps.js';
+import { type Holder, holderOf, type Observation } from './protocol/steps.js';
 import type { Resolver } from './resolver.js';
 
 export interface SnapshotParts {
@@ -64,6 +65,9 @@ export class Snapshot {
   readonly #deadline: Deadline;
   /** From the last pass; undefined for a key that was locked. */
   readonly #states: (FoundKey | undefined)[];
+  /** By index: the keys whose last read found them absent, and learned the GC watermark. */
+  readonly #absences = new Map<number, Observation>();
+  #wantsWatermark = false;
   /** The keys that have differed between passes. */
   readonly #changed = new Set<Uint8Array>();
   readonly #memory: ResultMemory | undefined;
@@ -90,6 +94,7 @@ export class Snapshot {
    */
   async atOneInstant(mayGiveUp: boolean): Promise<TimedStates | undefined> {
     let [earlierTime, time, wallMs] = [0, 0, 0];
+    this.#wantsWatermark = this.#parts.registers.featureLevel >= UNLOCKED_READS_LEVEL;
     const isDone = await this.#repeat(true, mayGiveUp ? CLAIM_PASS : Number.POSITIVE_INFINITY, async () => {
       [earlierTime, time] = [time, this.#parts.recentVersionTime()];
       wallMs = this.#parts.clock.wallMs();
@@ -109,6 +114,7 @@ export class Snapshot {
    * transaction had locked all its keys by then.
    */
   async together(seenMarks: readonly (Version | undefined)[] | undefined): Promise<TimedStates> {
+    this.#wantsWatermark = false;
     let marks = seenMarks;
     let wallMs = 0;
     await this.#repeat(false, Number.POSITIVE_INFINITY, async () => {
@@ -184,24 +190,40 @@ export class Snapshot {
       void this.#readAlone(indexes[token]!, watch, holder)
         .then((reading) => finish(indexes[token]!, watch, reading))
         .catch((error: unknown) => onFailed(token, error));
-    const onFound = (token: number, found: FoundKey): void => {
+    const onFound = (token: number, found: FoundKey, record: Version): void => {
       const i = indexes[token]!;
       const watch = watchOf(this.#states[i]);
-      const reading = this.#readingOf(i, watch, found);
-      if (isHolder(reading)) readAlone(token, watch, reading);
+      const reading = this.#onRead(i, watch, found, record);
+      if (reading === undefined || isHolder(reading)) readAlone(token, watch, reading);
       else finish(i, watch, reading);
     };
-    const responder = new ReadResponder({ onFound, onFailed }, { account: this.#memory?.reads });
+    const options = { account: this.#memory?.reads, wantsWatermark: this.#wantsWatermark };
+    const responder = new ReadResponder({ onFound, onFailed }, options);
     const start = (token: number): void => {
       const i = indexes[token]!;
       const watch = watchOf(this.#states[i]);
-      if (watch?.absentSince !== undefined) readAlone(token, watch);
+      if (watch?.absentSince !== undefined && !this.#absences.has(i)) readAlone(token, watch);
       else this.#parts.registers.startRead(this.#keys[i]!, responder, token);
     };
     const window = new KeyWindow({ count: indexes.length, width: COMPARED_MAX, stopsOnError: true, start });
     const errors = await window.run();
     if (errors.length > 0) throw errors[0];
     return areSame;
+  }
+
+  /** @returns undefined if the key is absent again, and the two reads do not prove that it was absent between them. */
+  #onRead(i: number, watch: Watch | undefined, found: FoundKey, record: Version): Reading | undefined {
+    const first = this.#absences.get(i);
+    if (first !== undefined) {
+      const isSame = found.watermark === first.state.watermark && isSameVersion(record, first.record);
+      if (isSame && watch?.absentSince !== undefined) return 'same';
+      this.#absences.delete(i);
+    }
+    if (found.value !== undefined) return this.#readingOf(i, watch, found);
+    if (watch?.absentSince !== undefined) return undefined;
+    if (found.watermark !== undefined) this.#absences.set(i, { state: found, record });
+    // A watch must not see this watermark, which may be below the one that an atomic operation learns.
+    return this.#readingOf(i, watch, { ...found, watermark: undefined });
   }
 
   /** Reads one key, and waits for its first holder. @param holder the one that this pass has already met. */

@@ -1,7 +1,7 @@
 /** Transactions on a virtual cluster: their results, their limits, and progress under contention and failures. */
 
 import t from 'tap';
-import { TRANSACTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
+import { TRANSACTIONS_LEVEL, UNLOCKED_READS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { Request } from '../../src/replication/coordinator/request.js';
 import { runConditional } from '../../src/service/programs/conditional-transaction.js';
@@ -205,6 +205,7 @@ t.test('a version that a transaction returns belongs to the value that it read',
 
 t.test('the check of an absent key never sees a state from the middle of a batch', async (t) => {
   const cluster = await Cluster.formed();
+  t.teardown(patch(Registers.prototype, { featureLevel: UNLOCKED_READS_LEVEL - 1 }));
   const a = sessionOn(cluster, 'a');
   const increment = () => a.execute(bytes('k'), { op: 'increment', by: '1' });
   const { update } = Registers.prototype;
@@ -257,6 +258,7 @@ t.test('other nodes release the keys of a live coordinator whose cleanup is stuc
 
 t.test('a snapshot of absent keys finishes while every atomic operation rewrites its key', async (t) => {
   const cluster = await Cluster.formed();
+  t.teardown(patch(Registers.prototype, { featureLevel: UNLOCKED_READS_LEVEL - 1 }));
   const catchingUp = Object.getOwnPropertyDescriptor(Request.prototype, 'isCatchingUp')!;
   Object.defineProperty(Request.prototype, 'isCatchingUp', { ...catchingUp, get: () => true });
   t.teardown(() => Object.defineProperty(Request.prototype, 'isCatchingUp', catchingUp));

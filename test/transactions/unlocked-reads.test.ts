@@ -9,11 +9,12 @@ import { SlotWatermarks } from '../../src/storage/slot-watermarks.js';
 import { Registers } from '../../src/transactions/protocol/registers.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
 import { Locks } from '../../src/transactions/sharing/locks.js';
+import { Snapshot } from '../../src/transactions/snapshot.js';
 import type { TransactionView } from '../../src/transactions/view.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { findProvisional } from '../simulation/transactions/at-rest.js';
 import { Cluster } from '../support/cluster.js';
-import { bytes, countersOn, sessionOn, text } from './rig.js';
+import { bytes, countersOn, sessionOn, snapshot, text } from './rig.js';
 
 const cluster = await Cluster.formed({ delayMs: [0.5, 0.5] });
 const [a, b] = [sessionOn(cluster, 'a'), sessionOn(cluster, 'b')];
@@ -157,3 +158,40 @@ t.test('a slow read that ends after its attempt takes no lock', async (t) => {
     [],
   );
 });
+
+for (const [event, expected] of [
+  ['nothing happens', { passes: 2, updates: 0, value: undefined }],
+  ['the watermark rises', { passes: 2, updates: 1, value: undefined }],
+  ['the replicas report different watermarks', { passes: 2, updates: 1, value: undefined }],
+  ['it is set', { passes: 3, updates: 0, value: 'new' }],
+  ['it is set and deleted', { passes: 3, updates: 2, value: undefined }],
+] as const)
+  t.test(`a snapshot finds a key absent, and ${event}`, async (t) => {
+    const { pass } = Snapshot.prototype;
+    const { update } = Registers.prototype;
+    let [passes, updates, reports] = [0, 0, 0];
+    if (event.includes('watermark')) {
+      const watermark = () => (event === 'the watermark rises' ? passes : reports++);
+      t.teardown(patch(SlotWatermarks.prototype, { watermark }));
+    }
+    t.teardown(
+      patch(Snapshot.prototype, {
+        async pass(watchOf) {
+          passes++;
+          if (passes === 2 && event.startsWith('it is set')) await set('deleted', 'new');
+          if (passes === 2 && event === 'it is set and deleted') await set('deleted');
+          return pass.call(this, watchOf);
+        },
+      }),
+    );
+    t.teardown(
+      patch(Registers.prototype, {
+        update(key, change, options) {
+          if (text(key) === 'deleted') updates++;
+          return update.call(this, key, change, options) as Promise<never>;
+        },
+      }),
+    );
+    const [value] = await cluster.until(snapshot(a, ['deleted', 'first']));
+    t.strictSame({ passes, updates, value }, expected);
+  });
