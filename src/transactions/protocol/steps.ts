@@ -51,6 +51,11 @@ const SLOW_STEP: StepOptions = { timeoutMs: REQUEST_TIMEOUT_MS_MAX };
 
 const ignore = (): void => {};
 
+/** Adding a field to a spread takes a microsecond in Node.js 20, and slows down each use of the result. */
+function withWatermark({ account, isPatient, timeoutMs = 0 }: StepOptions): StepOptions {
+  return { account, isPatient, timeoutMs, wantsWatermark: true };
+}
+
 export class Steps {
   readonly registers: Registers;
   readonly trees: RecordTrees;
@@ -101,7 +106,7 @@ export class Steps {
       this.isObservable(key, found, record)
         ? { state: found.value === undefined ? found : { ...found, value: copyValue(found.value) }, record }
         : undefined;
-    return this.registers.read(key, pick, { ...options, wantsWatermark: true });
+    return this.registers.read(key, pick, withWatermark(options));
   }
 
   /** The key's value, or the one that its intent has replaced. */
@@ -119,7 +124,7 @@ export class Steps {
       this.isObservable(key, found, record) &&
       isSameVersion(record, first.record) &&
       found.watermark === first.state.watermark;
-    return this.registers.read(key, pick, { ...options, wantsWatermark: true });
+    return this.registers.read(key, pick, withWatermark(options));
   }
 
   /** Without the watermark, an absent key may have been written and deleted unseen. A lock would find a flushed value absent. */

@@ -194,7 +194,8 @@ export class Locks {
         await this.#lock(name, key, payer);
       else {
         this.#keep(name, first.state, payer);
-        if (this.states.has(name)) this.#observed.set(name, { ...first, payer });
+        if (this.states.has(name))
+          this.#observed.set(name, { state: first.state, record: first.record, payer });
       }
     } catch (error) {
       const cause = asKvErrorOrCrash(this.clock, error);
