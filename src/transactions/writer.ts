@@ -107,7 +107,7 @@ export class Writer {
       this.#batches.add(participant);
       const result = await participant.result;
       this.#count(result);
-      if (result.kind === 'done') this.#parts.speculator.onDone(participant);
+      if (result.kind === 'done') this.#parts.speculator.onDone(participant, result.run.writes.size);
       if (result.kind === 'failed') job.onFailedAttempt();
       const step = nextRun(job, 'between attempts', result.kind === 'done' ? result.run : result);
       if (step.kind !== 'new attempt' && step.kind !== 'wait for holders') return step;

@@ -64,3 +64,12 @@ await t.test('an absent weight needs no atomic operation', async (t) => {
   const { reply, reads, updates } = await countSteps('SORT', 'k:ids', 'BY', 'k:absent*');
   t.strictSame({ reply, reads, updates }, { reply: listOf([...IDS].sort()), reads: 603, updates: 0 });
 });
+
+await t.test('a script that may write locks the keys that it reads only in its first call', async (t) => {
+  const stepsOn = async (keys: readonly string[]) => {
+    const { reply, reads, updates } = await countSteps('EVAL', SUM, String(keys.length), ...keys);
+    return { reply, reads, hasLocks: updates > 0 };
+  };
+  t.strictSame(await stepsOn(STRINGS.slice(1, 33)), { reply: ':528', reads: 32, hasLocks: true });
+  t.strictSame(await stepsOn(STRINGS), { reply: ':44850', reads: 600, hasLocks: false });
+});

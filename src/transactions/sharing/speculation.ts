@@ -25,18 +25,27 @@ const BYTES_MAX = 8 * 1024 * 1024;
 /** Per series. The lock would make the same blocking read, and finds the record cached instead. */
 export const BLOCKING_READS_MAX = 128;
 
-/** Chooses the batches that run before any lock. Where all keys are declared, a wrong prediction would cost a run, and a right one save none. */
+/** A script that leaves this many declared keys unwritten saves far more in locks than a wrong prediction costs. */
+const UNWRITTEN_KEYS_MIN = 32;
+
+/**
+ * Chooses the batches that run before any lock. Where all keys are declared, a wrong prediction would cost a run, and a right one save
+ * only the locks of the keys that are not written.
+ */
 export class Speculator {
   readonly local: LocalStates;
   bytesLeft = BYTES_MAX;
   /** The hashes of the first keys of recent transactions that had undeclared keys. */
   readonly #firstKeys = new RecencyMap<number, true>();
+  /** The scripts whose last call with many keys left many of them unwritten. */
+  readonly #readers = new RecencyMap<string, true>();
 
   constructor(local: LocalStates) {
     this.local = local;
   }
 
-  onDone({ job, hashes: [hash] }: Participant): void {
+  onDone({ job, hashes: [hash] }: Participant, writtenCount: number): void {
+    if (isWideScript(job)) this.#noteScript(job.script!, job.declaredCount - writtenCount);
     if (!job.hasUndeclaredKeys || hash === undefined) return;
     this.#firstKeys.set(hash, true);
     if (this.#firstKeys.size > REMEMBERED_KEYS_MAX) this.#firstKeys.delete(this.#firstKeys.oldest!.key);
@@ -45,12 +54,27 @@ export class Speculator {
   suits(batch: Batch): boolean {
     const participants = batch.participants();
     return (
-      participants.some(({ hashes }) => this.#firstKeys.has(hashes[0]!)) &&
+      participants.some(({ job, hashes }) => this.#firstKeys.has(hashes[0]!) || this.#isReader(job)) &&
       participants.every(({ job }) => mayRunFirst(job)) &&
       batch.keys.size <= keysMaxOf(participants[0]!.job) &&
       [...batch.keys.values()].every((key) => this.local.peek(key) !== undefined)
     );
   }
+
+  #noteScript(script: string, unwrittenCount: number): void {
+    if (unwrittenCount >= UNWRITTEN_KEYS_MIN) this.#readers.set(script, true);
+    else this.#readers.delete(script);
+    if (this.#readers.size > REMEMBERED_KEYS_MAX) this.#readers.delete(this.#readers.oldest!.key);
+  }
+
+  #isReader(job: Job<unknown>): boolean {
+    return isWideScript(job) && this.#readers.has(job.script!);
+  }
+}
+
+/** The first script of a MULTI says nothing about the others. */
+function isWideScript({ script, declaredCount, inputSize }: Job<unknown>): boolean {
+  return script !== undefined && declaredCount >= UNWRITTEN_KEYS_MIN && (inputSize.scripts ?? 0) <= 1;
 }
 
 /** Per transaction and per series. Leaves room for the right keys after a wrong prediction. */
