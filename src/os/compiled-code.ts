@@ -13,7 +13,7 @@ const MIB = 1024 * 1024;
 /** A later V8 may reject a flag. Raise this if `test/os/compiled-code.long.test.ts` then passes on that version. */
 const NODE_MAJOR_MAX = 26;
 /** A smaller node needs the memory that the reducer frees. */
-const LIMIT_BYTES_MIN = 512 * MIB;
+const LIMIT_BYTES_MIN = 1024 * MIB;
 /** Node.js converts the delay to an unsigned number. The largest positive one would end after 25 days. */
 const NEVER_MS = -1000;
 

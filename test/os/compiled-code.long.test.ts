@@ -75,7 +75,7 @@ if (canKeepCode(0)) {
   const directory = t.testdir();
 
   t.test('kvd stops the memory reducer, unless its memory limit is small', async (t) => {
-    const large = await startTraced(t, `${directory}/large`, '512MiB');
+    const large = await startTraced(t, `${directory}/large`, '1GiB');
     const small = await startTraced(t, `${directory}/small`, '192MiB');
     await until("the small node's reducer runs", () => small().includes(REDUCER_TRACE));
     t.notOk(large().includes(REDUCER_TRACE));
@@ -89,7 +89,7 @@ if (canKeepCode(0)) {
 
 t.test("small nodes and unknown Node.js versions keep V8's defaults", async (t) => {
   t.ok(canKeepCode(0, 20));
-  t.ok(canKeepCode(512 * MIB, 26));
+  t.ok(canKeepCode(1024 * MIB, 26));
   t.notOk(canKeepCode(511 * MIB, 26));
   t.notOk(canKeepCode(0, 99));
 });
