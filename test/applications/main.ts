@@ -8,7 +8,7 @@ import { isInstalled } from '../clients/tools.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { install } from './install.js';
 import { readChecks } from './report.js';
-import { GO, JAVA, NODE, PHP, PYTHON, type Toolchain } from './toolchains.js';
+import { GO, JAVA, NODE, PHP, PYTHON, RUBY, type Toolchain } from './toolchains.js';
 
 const RUN_MS_MAX = 900_000;
 
@@ -21,6 +21,7 @@ const APPLICATIONS = new Map<string, Toolchain>([
   ['bull', NODE],
   ['rueidis', GO],
   ['symfony', PHP],
+  ['rails', RUBY],
 ]);
 
 const words = process.argv.slice(2);

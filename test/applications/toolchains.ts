@@ -65,6 +65,11 @@ export const PHP: Toolchain = {
   start: (t, cwd, addresses) => new Tool(t, 'php', ['main.php', ...addresses], { cwd }),
 };
 
+export const RUBY: Toolchain = {
+  tools: ['ruby'],
+  start: (t, cwd, addresses) => new Tool(t, 'ruby', ['main.rb', ...addresses], { cwd }),
+};
+
 export const GO: Toolchain = {
   tools: ['go'],
   manifest: 'go.mod',
