@@ -7,8 +7,8 @@ export interface Slice {
   readonly scalars: unknown[];
   /** All its byte arrays. It has a buffer of its own. */
   readonly bytes: Uint8Array;
-  /** Whether it has such an array, which the receiver then keeps alive. */
-  readonly isSharing: boolean;
+  /** The size of the shared arrays' buffers, which the receiver keeps alive. */
+  readonly sharedBytes: number;
   readonly isLast: boolean;
 }
 
@@ -26,7 +26,7 @@ export function* slicesOf(whole: unknown): Generator<Slice, void> {
     const scalars: unknown[] = [];
     const arrays: Uint8Array[] = [];
     let [byteCount, textLength] = [0, 0];
-    let isSharing = false;
+    let sharedBytes = 0;
     while (open.length > 0 && shape.length < VALUES_MAX && byteCount + textLength < BYTES_MAX) {
       const parent = open.at(-1)!;
       const value = parent.items[parent.at++];
@@ -39,7 +39,7 @@ export function* slicesOf(whole: unknown): Generator<Slice, void> {
         shape.push(SCALAR);
         scalars.push(value);
         textLength += SHARED_COST_BYTES;
-        isSharing = true;
+        sharedBytes += (value as Uint8Array).buffer.byteLength;
       } else if (value instanceof Uint8Array) {
         shape.push(BYTES + KINDS * value.length);
         arrays.push(value);
@@ -50,7 +50,7 @@ export function* slicesOf(whole: unknown): Generator<Slice, void> {
         if (items.length > 0) open.push({ items, at: 0 });
       }
     }
-    yield { shape, scalars, bytes: joined(arrays, byteCount), isSharing, isLast: open.length === 0 };
+    yield { shape, scalars, bytes: joined(arrays, byteCount), sharedBytes, isLast: open.length === 0 };
   }
 }
 

@@ -45,6 +45,8 @@ const MEMORY_CHECK_MS = 20;
 const YOUNG_MIB = 12;
 /** Only the end of a thread returns its memory at once. It ends after a task during which the process grew by this much. */
 const RETIRE_BYTES = 96 * MIB;
+/** It also ends once it has shared this much, or anything at all in a process that uses half of its limit. */
+const SHARED_BYTES_MAX = 8 * MIB;
 /** A task may take this much even in a process at its limit, where it may be the one that deletes data. */
 const GRANTED_BYTES = 96 * MIB;
 /** The same in a process without a limit. */
@@ -60,8 +62,8 @@ export class WorkerThread implements Worker {
   /** Resolves when the previous thread has returned its memory. */
   #ended: Promise<unknown> = Promise.resolve();
   #task: Task | undefined;
-  /** The thread shares memory with the event loop, and an idle one would never collect it. */
-  #isSharing = false;
+  /** The memory that the thread has shared with the event loop. An idle thread would never collect it. */
+  #sharedBytes = 0;
   #idle: NodeJS.Timeout | undefined;
 
   constructor(options: WorkerThreadOptions) {
@@ -124,7 +126,7 @@ export class WorkerThread implements Worker {
       if (task === undefined || this.#started?.thread !== thread) return;
       const message = joiner;
       message.add(slice);
-      this.#isSharing ||= slice.isSharing;
+      this.#sharedBytes += slice.sharedBytes;
       if (slice.isLast) joiner = new SliceJoiner();
       this.#guard(task, () =>
         slice.isLast ? this.#onMessage(task, message.value as FromThread) : this.#send(task, undefined),
@@ -136,12 +138,20 @@ export class WorkerThread implements Worker {
 
   async #onMessage(task: Task, message: FromThread): Promise<void> {
     if ('question' in message) return this.#send(task, await task.answer(message.question));
-    const grownBytes = this.#options.memory.read().usedBytes - this.#started!.usedBytes;
-    if (this.#isSharing || grownBytes > RETIRE_BYTES) this.#endThread();
+    if (this.#holdsTooMuch()) this.#endThread();
     else this.#idle = setTimeout(() => this.#endThread(), IDLE_MS).unref();
     this.#takeTask();
     await this.#ended;
     task.resolve(message.result);
+  }
+
+  /** A new thread loads and compiles all code again, which costs more than most tasks. */
+  #holdsTooMuch(): boolean {
+    const { memory, memoryLimitBytes } = this.#options;
+    const { usedBytes } = memory.read();
+    const hasRoom = memoryLimitBytes === 0 || usedBytes < memoryLimitBytes / 2;
+    const sharedBytesMax = hasRoom ? SHARED_BYTES_MAX : 0;
+    return this.#sharedBytes > sharedBytesMax || usedBytes - this.#started!.usedBytes > RETIRE_BYTES;
   }
 
   async #send(task: Task, value: unknown): Promise<void> {
@@ -149,7 +159,7 @@ export class WorkerThread implements Worker {
       await nextTurn();
       if (this.#task !== task) return;
       const { port, signal } = this.#started!;
-      this.#isSharing ||= slice.isSharing;
+      this.#sharedBytes += slice.sharedBytes;
       port.postMessage(slice, [slice.bytes.buffer as ArrayBuffer]);
       Atomics.add(signal, 0, 1);
       Atomics.notify(signal, 0);
@@ -180,7 +190,7 @@ export class WorkerThread implements Worker {
   #endThread(): void {
     clearTimeout(this.#idle);
     if (this.#started === undefined) return;
-    this.#isSharing = false;
+    this.#sharedBytes = 0;
     this.#started.port.close();
     this.#ended = this.#started.thread.terminate();
     this.#started = undefined;

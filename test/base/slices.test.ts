@@ -61,5 +61,5 @@ t.test('a long array that threads can share is not copied', async (t) => {
     (value as Uint8Array[]).map(([first]) => first),
     [1, 0],
   );
-  t.ok(slices[0]!.isSharing);
+  t.equal(slices[0]!.sharedBytes, 65_536);
 });

@@ -26,6 +26,19 @@ t.test('a large value crosses four times, one slice per turn', async (t) => {
   t.ok(turns >= 4 * 7);
 });
 
+t.test('a thread that has shared memory stays only while that is little, and there is room', async (t) => {
+  const staysAfter = async (mebibytes: number) => {
+    const before = await worker.run('thread id', echo);
+    await worker.run('question', () => [new Uint8Array(new SharedArrayBuffer(mebibytes * 2 ** 20))]);
+    return (await worker.run('thread id', echo)) === before;
+  };
+  t.equal(await staysAfter(1), false, 'near the limit');
+  addedBytes = -(2 ** 30);
+  // Each array crosses twice.
+  t.strictSame([await staysAfter(2), await staysAfter(2), await staysAfter(2)], [true, true, false]);
+  addedBytes = 0;
+});
+
 t.test('an endless task is stopped', async (t) => {
   const stopLater = () => void setTimeout(() => worker.stop(new Error('stopped')), 20);
   await t.rejects(worker.run('spin', stopLater), { message: 'stopped' });
