@@ -27,6 +27,7 @@ import { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { WaitGraph } from './contention/wait-graph.js';
 import { Deadline } from './deadline.js';
+import { DeleteReleases } from './delete-releases.js';
 import { Forwarder } from './forwarding/forwarder.js';
 import { Inquiries } from './forwarding/inquiries.js';
 import { Receiver } from './forwarding/receiver.js';
@@ -81,6 +82,7 @@ export class Transactions {
   readonly claims: Claims;
   readonly waitGraph: WaitGraph;
   readonly longQueue: LongQueue;
+  readonly deleteReleases: DeleteReleases;
   readonly limits: TransactionLimits;
   /** Also for forwarded atomic operations. */
   readonly inquiries: Inquiries;
@@ -128,6 +130,7 @@ export class Transactions {
     this.waitGraph = contention.waits.graph;
     const local = new LocalStates(options.records, registers, remembered);
     this.longQueue = new LongQueue(options.worker, clock, coordinator.memory);
+    this.deleteReleases = new DeleteReleases(clock);
     this.#jobParts = {
       queue: this.longQueue,
       random,
@@ -195,8 +198,7 @@ export class Transactions {
     }
     meter.onAtomic(origin, startMs, undefined);
     if (run.events !== undefined) this.#coordinator.events?.publish(run.events);
-    // A delete replies after its releases, because DBSIZE counts an intent as a key.
-    if (job.isSplittableDelete) await Promise.allSettled([job.smallCleanUp, ...job.cleanUps]);
+    if (job.isSplittableDelete) await this.deleteReleases.beforeReply(job);
     return run.outcome();
   }
 

@@ -58,6 +58,8 @@ export const EARLY_EXPIRY_LEVEL = 9;
 export const ABSENCE_LEVEL = 9;
 /** A pattern of `cache-keys` may have options. An older release would take the whole setting for empty. */
 export const CACHE_OPTIONS_LEVEL = 9;
+/** A DEL may reply before it has released its keys. An older release would not wait for that before it counts keys. */
+export const LATE_RELEASES_LEVEL = 9;
 /** Heartbeats may carry the pace of cache writes. */
 export const CACHE_PACE_LEVEL = 9;
 /** An acceptor that lost data abstains. An older proposer could not fall back to a unanimous ballot. */

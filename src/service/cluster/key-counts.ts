@@ -13,6 +13,7 @@ import { SYSTEM_KEYS } from '../../base/system-keys.js';
 import { spend } from '../../base/work-meter.js';
 import type { PeerLink } from '../../links/peer-link.js';
 import { majority } from '../../membership/config/cluster-config.js';
+import { pause } from '../../ports/pause.js';
 import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -27,6 +28,9 @@ import type { ClusterParts } from './parts.js';
 
 /** Short, because clients send INFO when they connect. */
 const TIMEOUT_MS = 500;
+/** A count is repeated for this long while a DEL that has replied still holds keys. */
+const RECOUNT_MS_MAX = 2000;
+const RECOUNT_PAUSE_MS = 100;
 /** Sent for a slot that the replica cannot count. */
 const UNKNOWN = 0xffffffff;
 const UNKNOWN_BYTE = 0xff;
@@ -44,7 +48,7 @@ export interface KeyCount {
 
 export const COUNT_KEYS = peerRpc('COUNT_KEYS', 0x6a, {
   request: s.map({ epoch: senderEpoch }),
-  reply: s.map({ counts: s.bytes, databases: s.lenient(s.bytes) }),
+  reply: s.map({ counts: s.bytes, databases: s.lenient(s.bytes), quietMs: s.lenient(s.count) }),
 });
 
 /** A member's tables (`storage/database-counts.ts`). */
@@ -53,6 +57,8 @@ interface Report {
   readonly total: DataView;
   /** By database, from 1 on. */
   readonly others: ReadonlyMap<number, DataView>;
+  /** See `DeleteReleases.quietMs`. */
+  readonly quietMs: number;
 }
 
 type Reports = Map<ReplicaPeer, Report>;
@@ -92,9 +98,23 @@ export class KeyCounts {
   }
 
   async #collect(): Promise<Reports> {
-    const { peers, state, self, transactions, coordinator } = this.#parts;
+    const { clock, transactions } = this.#parts;
+    const untilMs = clock.monotonicMs() + RECOUNT_MS_MAX;
     // An intent counts as a key, and a transaction replies before it has released its keys.
     await transactions.released();
+    for (;;) {
+      const startMs = clock.monotonicMs();
+      const reports = await this.#askAll();
+      const nowMs = clock.monotonicMs();
+      // The members count at different times, so the releases must have ended before the first one did.
+      const isQuiet = [...reports.values()].every(({ quietMs }) => quietMs > nowMs - startMs);
+      if (isQuiet || nowMs >= untilMs) return reports;
+      await pause(clock, RECOUNT_PAUSE_MS);
+    }
+  }
+
+  async #askAll(): Promise<Reports> {
+    const { peers, state, self, coordinator } = this.#parts;
     const reports: Reports = new Map([[self, reportOf(this.#ownReport())!]]);
     await coordinator.stragglers.askAll(
       [...peers.links()].filter((link) => link.isLive),
@@ -144,7 +164,12 @@ export class KeyCounts {
 
   #ownReport(): ReplyOf<typeof COUNT_KEYS> {
     const databases = this.#parts.trees.databases.encode();
-    return { counts: this.#own(), ...(databases.length === 0 ? {} : { databases }) };
+    const quietMs = Math.floor(this.#parts.transactions.deleteReleases.quietMs);
+    return {
+      counts: this.#own(),
+      ...(databases.length === 0 ? {} : { databases }),
+      ...(quietMs > RECOUNT_MS_MAX ? {} : { quietMs }),
+    };
   }
 
   #own(): Uint8Array {
@@ -173,10 +198,10 @@ export class KeyCounts {
 }
 
 /** Undefined if a table is malformed. */
-function reportOf({ counts, databases }: ReplyOf<typeof COUNT_KEYS>): Report | undefined {
+function reportOf({ counts, databases, quietMs = Infinity }: ReplyOf<typeof COUNT_KEYS>): Report | undefined {
   const others = decodeCountTables(databases ?? new Uint8Array(0));
   return counts.length === COUNT_TABLE_BYTES && others !== undefined
-    ? { total: viewOf(counts), others }
+    ? { total: viewOf(counts), others, quietMs }
     : undefined;
 }
 

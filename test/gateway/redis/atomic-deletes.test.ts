@@ -1,9 +1,11 @@
 /** DEL and UNLINK of several keys: a transaction by default, and single deletes where that is refused. */
+
 import t from 'tap';
 import { heldError } from '../../../src/base/errors.js';
-import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
+import { LATE_RELEASES_LEVEL, TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { Space } from '../../../src/storage/space.js';
 import { HolderWaits } from '../../../src/transactions/contention/holder-waits.js';
+import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { show } from '../../clients/resp-reply.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
@@ -129,6 +131,22 @@ longTest('no node counts the deleted keys after the reply', async (t) => {
     await fill(keysOf(count));
     const counting = client.ask('DEL', ...keysOf(count)).then(() => other.ask('DBSIZE'));
     t.equal(show((await cluster.until(counting))!), ':0');
+  }
+});
+
+longTest('a slow DEL replies before its releases, and the counts wait for them', async (t) => {
+  for (const featureLevelMax of [LATE_RELEASES_LEVEL - 1, LATE_RELEASES_LEVEL]) {
+    const { cluster, client, fill } = await start({ options: { featureLevelMax }, delayMs: [40, 40] });
+    const other = await RespClient.connect(cluster, 'b');
+    const keys = keysOf(300);
+    await fill(keys);
+    const releases = t.capture(Steps.prototype, 'release', Steps.prototype.release);
+    const counting = client.ask('DEL', ...keys).then(() => {
+      t.equal(releases().length < keys.length, featureLevelMax === LATE_RELEASES_LEVEL);
+      return other.ask('DBSIZE');
+    });
+    t.equal(show((await cluster.until(counting))!), ':0');
+    releases.restore();
   }
 });
 

@@ -1,0 +1,42 @@
+/**
+ * Decides when a committed DEL replies. Key counts take an intent for a key, so a DEL usually waits for its releases. One that has already
+ * taken long replies first, and the counts wait instead (`service/cluster/key-counts.ts`).
+ */
+import { PARALLEL } from '../base/key-window.js';
+import { LATE_RELEASES_LEVEL } from '../membership/config/feature-level.js';
+import type { Clock } from '../ports/clock.js';
+import { within } from '../ports/pause.js';
+import type { Job } from './job.js';
+
+/** Half of the shortest timeout that common clients have by default. */
+const REPLY_BY_MS = 500;
+
+export class DeleteReleases {
+  readonly #clock: Clock;
+  /** The DELs that have replied, and still hold keys. */
+  #late = 0;
+  #endedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** How long no DEL of this node has held keys after its reply; 0 while one does. */
+  get quietMs(): number {
+    return this.#late > 0 ? 0 : this.#clock.monotonicMs() - this.#endedAtMs;
+  }
+
+  async beforeReply(job: Job<unknown>): Promise<void> {
+    const released = Promise.allSettled([job.smallCleanUp, ...job.cleanUps]);
+    // A few releases take one round trip, and those of a large attempt take longer than a count waits.
+    const mayBeLate =
+      job.keys.size > PARALLEL && job.attemptKind !== 'large' && job.featureLevel >= LATE_RELEASES_LEVEL;
+    if (await (mayBeLate ? within(this.#clock, REPLY_BY_MS - job.deadline.elapsedMs, released) : released))
+      return;
+    this.#late++;
+    void released.then(() => {
+      this.#late--;
+      this.#endedAtMs = this.#clock.monotonicMs();
+    });
+  }
+}
