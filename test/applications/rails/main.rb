@@ -12,14 +12,18 @@ end
 
 ENTRIES = 3000
 ENTRIES_PER_REQUEST = 100
-# Rails logs a failed request, and treats it as a miss. That must not pass for a deletion.
-RAISE = ->(exception:, **) { raise exception }
+# Rails logs a failed request, and treats it as a miss. That must not pass for a deletion, and Rails ignores what a handler raises.
+FAILURES = []
+RECORD = ->(exception:, **) { FAILURES << exception }
 
 $stdout.sync = true
 
 # Prints the result for report.ts.
 def check(name)
+  FAILURES.clear
   yield
+  raise FAILURES.first unless FAILURES.empty?
+
   puts "pass\t#{name}"
 rescue StandardError => e
   puts "fail\t#{name}\t#{e.class}: #{e.message.tr("\n", ' ')}"
@@ -30,7 +34,7 @@ def equal(actual, expected)
 end
 
 def store(address, namespace)
-  ActiveSupport::Cache.lookup_store(:redis_cache_store, url: "redis://#{address}", namespace: namespace, error_handler: RAISE)
+  ActiveSupport::Cache.lookup_store(:redis_cache_store, url: "redis://#{address}", namespace: namespace, error_handler: RECORD)
 end
 
 def slices(folder)
