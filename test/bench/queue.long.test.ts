@@ -8,9 +8,30 @@ import { systemShell } from '../../bench/harness/shell.js';
 import { connectIoredis } from '../../bench/protocols/ioredis.js';
 import { writeBacklog } from '../../bench/suites/queue/backlog.js';
 import { measureBulk } from '../../bench/suites/queue/bulk.js';
-import { dataOf, openQueue } from '../../bench/suites/queue/client.js';
+import { dataOf, type JobQueue, openQueue } from '../../bench/suites/queue/client.js';
+import { measureThroughput } from '../../bench/suites/queue/loads.js';
 import { BOUND_MS } from '../process/program.js';
+import { VirtualClock } from '../support/virtual-clock.js';
 import { Run } from './bench-run.js';
+
+t.test("a turn leaves out the worker's start", async (t) => {
+  const clock = new VirtualClock();
+  const queue: JobQueue = {
+    clock,
+    add: async () => ({ id: '', serial: 0 }),
+    countMissing: async () => 0,
+    withWorker(concurrency, { onCompleted }, meanwhile) {
+      let timer = clock.setTimer(1405, function completeRound() {
+        for (let i = 0; i < concurrency; i++) onCompleted();
+        timer = clock.setTimer(250, completeRound);
+      });
+      return meanwhile().finally(() => clock.clearTimer(timer));
+    },
+  };
+  const turn = measureThroughput(queue, [], { concurrency: 50, warmupMs: 300, durationMs: 1500 });
+  await clock.advanceAsync(4000);
+  t.equal((await turn).jobsPerS, 200);
+});
 
 t.test('a run reports both tables, and loses no job', async (t) => {
   const line = 'queue --only quoral --backlogs 100 --concurrency 4 --duration 0.4 --warmup 0';

@@ -29,7 +29,8 @@ const OPTIONS = {
     delayedJobs: integer('delayed', DELAYED_JOBS_MAX, [1, DELAYED_JOBS_MAX], 'delayed jobs to promote'),
     children: integer('children', FLOW_CHILDREN, [1, 10_000], 'children of a flow'),
     rounds: ROUNDS,
-    ...turnTimes(1.5, 0.3),
+    // Concurrent jobs complete in bursts, and a turn must cover many of those.
+    ...turnTimes(4, 0.3),
     maxWarmupS: maxWarmup(120),
     jitWarmupS: decimal('jit-warmup SECONDS', 4, [0], 'length of each timed turn in the warm-up round'),
   },
@@ -70,7 +71,7 @@ export const queueComparison = defineSuite({
   about: `
 Runs BullMQ on a cluster of this build and on one of another, in alternating turns: a worker with a
 high concurrency and with its default of 1, the promotion of delayed jobs, and the addition of a flow.
-Takes up to ten minutes per cluster size.`,
+Takes up to 15 minutes per cluster size.`,
   options: OPTIONS,
 
   async run(settings, host) {

@@ -14,6 +14,7 @@ import type { AddedJob, JobQueue } from './client.js';
 export const CONCURRENCY = integer('concurrency', 50, [1, 1000], "the worker's concurrency");
 
 const WAIT = { intervalMs: 10, limitMs: 40_000 };
+const FETCH_MS_MAX = 200;
 /** Lets the worker return to its blocking pop. */
 const IDLE_MS = 30;
 /** How long the load runs before the kill, and after it has resumed. */
@@ -51,6 +52,7 @@ class SteadyLoad {
   readonly completionsMs: number[] = [];
   errors = 0;
 
+  /** @param meanwhile starts after one round of jobs, because a new worker fetches them one by one before it runs any. */
   async run<T>(queue: JobQueue, concurrency: number, meanwhile: () => Promise<T>): Promise<T> {
     const { acknowledged, completionsMs } = this;
     const onStart = (serial: number) => void this.started.add(serial);
@@ -61,7 +63,11 @@ class SteadyLoad {
         () => this.errors++,
       );
     };
-    const result = await queue.withWorker(concurrency, { onStart, onCompleted }, meanwhile);
+    const result = await queue.withWorker(concurrency, { onStart, onCompleted }, async () => {
+      const hasStarted = () => acknowledged.length + this.errors >= concurrency;
+      await until(queue.clock, "a worker's first jobs", hasStarted, concurrency * FETCH_MS_MAX);
+      return meanwhile();
+    });
     await until(
       queue.clock,
       'the last adds',
@@ -146,7 +152,8 @@ export async function measureFailover(
   return { gapMs, acknowledged: acknowledged.length, errors: load.errors, lost };
 }
 
-async function until(clock: Clock, awaited: string, isDone: () => boolean): Promise<void> {
-  if (!(await poll(clock, WAIT, isDone)))
-    throw definite('ABORTED', `waited ${WAIT.limitMs / 1000} s for ${awaited}`);
+async function until(clock: Clock, awaited: string, isDone: () => boolean, extraMs = 0): Promise<void> {
+  const limitMs = WAIT.limitMs + extraMs;
+  if (!(await poll(clock, { ...WAIT, limitMs }, isDone)))
+    throw definite('ABORTED', `waited ${limitMs / 1000} s for ${awaited}`);
 }
