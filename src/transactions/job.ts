@@ -49,6 +49,8 @@ export class Job<R> implements JobState {
   readonly hasClaim: boolean;
   readonly settles: boolean;
   readonly isSplittableDelete: boolean;
+  /** It consists of several requests of a pipeline. */
+  readonly isPipelined: boolean;
   readonly deadline: Deadline;
   /** The caller's timeout for a transaction that is a single step; 0 for the default. */
   readonly timeoutMs: number;
@@ -104,8 +106,8 @@ export class Job<R> implements JobState {
     this.timeoutMs = request.timeoutMs ?? 0;
     this.hasDefaultTimeout = hasDefaultTimeout(request, memory);
     this.inputSize = request.inputSize ?? NO_INPUT;
-    this.#staysSmall =
-      this.isForwarded || request.staysSmall === true || this.featureLevel < LARGE_TRANSACTIONS_LEVEL;
+    this.isPipelined = request.staysSmall === true;
+    this.#staysSmall = this.isForwarded || this.isPipelined || this.featureLevel < LARGE_TRANSACTIONS_LEVEL;
     const scripts = this.hasProgram ? (this.inputSize.scripts ?? 0) : 0;
     this.#runsOnWorker =
       request.startsOnWorker === true || scripts * SCRIPT_STEPS > parts.work.limits.loopSteps;

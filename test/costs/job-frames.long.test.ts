@@ -1,5 +1,6 @@
 /** The frames between nodes for one BullMQ job at concurrency 1: the script that adds it, and the one that completes it. */
 import t from 'tap';
+import { Steps } from '../../src/transactions/protocol/steps.js';
 import { typeName } from '../../src/wire/message-type.js';
 import { ScriptedQueue } from '../support/bullmq-scripts.js';
 import { RespClient } from '../support/resp-client.js';
@@ -17,7 +18,8 @@ for (const [nodes, expected] of [
 ] as const)
   t.test(`${nodes.length} nodes`, async (t) => {
     const cluster = await steadyCluster([...nodes]);
-    const queue = new ScriptedQueue(cluster, await RespClient.connect(cluster, 'a'), 'emails');
+    const client = await RespClient.connect(cluster, 'a');
+    const queue = new ScriptedQueue(cluster, client, 'emails');
     for (let i = 0; i < BACKLOG; i++) await queue.add();
     let reply = await queue.fetch();
     let id = 1;
@@ -33,4 +35,15 @@ for (const [nodes, expected] of [
     const counted = read().frames.filter(({ type }) => COUNTED.test(typeName(type)));
     t.ok(reply.includes(`"${id}"`), 'the last script has taken the next job');
     t.equal(Math.round(counted.length / JOBS), expected);
+
+    await cluster.run(10);
+    const lockTimes: number[] = [];
+    const { lock } = Steps.prototype;
+    t.capture(Steps.prototype, 'lock', function (this: Steps, ...args: Parameters<Steps['lock']>) {
+      lockTimes.push(cluster.clock.monotonicMs());
+      return lock.apply(this, args);
+    });
+    const scripts = Array.from({ length: 40 }, (_, i) => ['EVAL', 'return 1', '2', `${i}:x`, `${i}:y`]);
+    await cluster.until(client.pipeline(scripts));
+    t.equal(lockTimes.filter((ms) => ms === lockTimes[0]).length, 80, "a pipeline's locks start together");
   });
