@@ -31,6 +31,7 @@ import {
   READ_VERSION,
   REPLICA_APPLY,
   REPLICA_COMPARE,
+  REPLICA_COMPARE_KEYS,
   REPLICA_PAGES,
   REPLICA_PROMISE,
   REPLICA_READ,
@@ -86,6 +87,7 @@ export function dispatchPeerFrame<L extends FrameLink>(link: L, context: LinkCon
     case REPLICA_READ:
       return onReplicaRead(link, context, frame);
     case REPLICA_COMPARE:
+    case REPLICA_COMPARE_KEYS:
       return onReplicaCompare(link, context, frame);
     case COMPARED:
       return onCompared(link, context, frame);
@@ -135,12 +137,11 @@ function onReplicaCompare(link: FrameLink, context: LinkNode, frame: Frame): voi
   if (epoch < 0) return refuseMalformed(link, frame);
   const { hybridClock, coordinator, heldVersions } = context;
   hybridClock.observe(readClockField(frame));
-  const { count, hashHi, hashLo, time, node } = named;
+  const { count, hashLo } = named;
   const bits = beginCompared(link.outbox, frame.id, hybridClock.current(), count);
   if (!coordinator.admitsAll(epoch)) return;
   heldVersions.touch(hashLo, 0, count);
-  for (let i = 0; i < count; i++)
-    if (heldVersions.confirms(hashHi[i]!, hashLo[i]!, time[i]!, node[i]!)) markSame(link.outbox, bits, i);
+  for (let i = 0; i < count; i++) if (heldVersions.confirms(named, i)) markSame(link.outbox, bits, i);
 }
 
 function onCompared(link: FrameLink, context: LinkNode, frame: Frame): void {

@@ -68,6 +68,7 @@ export const REPLICA_READ = 0x50;
 export const REPLICA_APPLY = 0x51;
 export const REPLICA_PROMISE = 0x53;
 export const REPLICA_COMPARE = 0x54;
+export const REPLICA_COMPARE_KEYS = 0x5f;
 export const REPLICA_PAGES = 0x4f;
 export const READ_SAME = 0x58;
 export const READ_VERSION = 0x59;
@@ -195,6 +196,7 @@ const NAMES: Record<number, string> = {
   [STALE]: 'STALE',
   [UNSURE]: 'UNSURE',
   [COMPARED]: 'COMPARED',
+  [REPLICA_COMPARE_KEYS]: 'REPLICA_COMPARE_KEYS',
 };
 
 /** Claims the number of a type that is declared elsewhere. */

@@ -13,8 +13,8 @@ const WARM_UP_JOBS = 3;
 const JOBS = 20;
 
 for (const [nodes, expected] of [
-  ['abc', 149],
-  ['abcde', 218],
+  ['abc', 133],
+  ['abcde', 210],
 ] as const)
   t.test(`${nodes.length} nodes`, async (t) => {
     const cluster = await steadyCluster([...nodes]);

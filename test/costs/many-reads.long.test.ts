@@ -60,9 +60,9 @@ await t.test('SORT reads each weight twice', async (t) => {
   t.strictSame(await countSteps('SORT', 'k:ids', 'BY', 'k:hash*->weight'), expected);
 });
 
-await t.test('an absent weight needs no atomic operation', async (t) => {
-  const { reply, reads, updates } = await countSteps('SORT', 'k:ids', 'BY', 'k:absent*');
-  t.strictSame({ reply, reads, updates }, { reply: listOf([...IDS].sort()), reads: 603, updates: 0 });
+await t.test('absent weights are read in batches, and need no atomic operation', async (t) => {
+  const expected = { reply: listOf([...IDS].sort()), reads: 603, largestBatch: 128, updates: 0 };
+  t.strictSame(await countSteps('SORT', 'k:ids', 'BY', 'k:absent*'), expected);
 });
 
 await t.test('a script that may write locks the keys that it reads only in its first call', async (t) => {

@@ -19,6 +19,7 @@ import {
   READ_VERSION,
   REPLICA_APPLY,
   REPLICA_COMPARE,
+  REPLICA_COMPARE_KEYS,
   REPLICA_PROMISE,
   REPLICA_READ,
   STALE,
@@ -65,6 +66,7 @@ export class FrameText {
         const taking = base.length === 0 ? '' : `take ${this.#record(base)}, and `;
         return `${taking}promise to take nothing below version ${ballot} for ${key}`;
       }
+      case REPLICA_COMPARE_KEYS:
       case REPLICA_COMPARE: {
         readReplicaCompare(frame, this.#named);
         const { count, time, node } = this.#named;

@@ -1,13 +1,31 @@
 /** Reads that travel together: what members ask each other of many keys at once, and what they answer. */
 import t from 'tap';
+import { COMPARE_KEYS_LEVEL } from '../../src/membership/config/feature-level.js';
+import { Votes } from '../../src/replication/replica/votes.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
-import { isSame, VersionList, writeReplicaCompare } from '../../src/wire/comparison-messages.js';
+import { SlotWatermarks } from '../../src/storage/slot-watermarks.js';
+import { NO_VERSION } from '../../src/version/version.js';
+import {
+  isSame,
+  NO_WATERMARK,
+  SHORT_KEY_BYTES,
+  VersionList,
+  writeReplicaCompare,
+} from '../../src/wire/comparison-messages.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { COMPARED, REPLICA_COMPARE, REPLICA_READ } from '../../src/wire/message-type.js';
+import {
+  COMPARED,
+  ERROR,
+  REPLICA_COMPARE,
+  REPLICA_COMPARE_KEYS,
+  REPLICA_READ,
+} from '../../src/wire/message-type.js';
+import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
 import { written } from '../support/wire.js';
+import { sessionOn, snapshot } from '../transactions/rig.js';
 
 const hasher = await loadKeyHasher();
 const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);
@@ -91,6 +109,91 @@ t.test('a replica names the versions that it holds, under the configuration that
   t.strictSame(heard, [[false, true, false, false, false, false, true], asked.map(() => false)]);
   peer.close();
 });
+
+t.test('a replica confirms an absence only with the same record and watermark, and a vote', async (t) => {
+  const cluster = await Cluster.formed();
+  await cluster.until(cluster.client('a').set('present', 'v', { quorum: 3 }));
+  await cluster.until(sessionOn(cluster, 'a').write(Buffer.from('deleted'), undefined));
+  await cluster.run(50);
+  const { epoch } = await cluster.status('a');
+  const versionOf = (key: string) => cluster.stored('a', key)!.version;
+  const cases = [
+    ['never written', NO_VERSION, 5, true],
+    ['never written', NO_VERSION, 4, false],
+    ['never written', NO_VERSION, 6, false],
+    ['never written', NO_VERSION, NO_WATERMARK, false],
+    ['present', versionOf('present'), NO_WATERMARK, true],
+    ['present', NO_VERSION, 5, false],
+    ['deleted', NO_VERSION, 5, false],
+    ['deleted', versionOf('deleted'), 5, true],
+    ['deleted', versionOf('deleted'), 0, false],
+    ['x'.repeat(SHORT_KEY_BYTES), NO_VERSION, 5, true],
+  ] as const;
+  const named = new VersionList();
+  for (const [key, version, watermark] of cases) {
+    const i = named.count++;
+    hasher.hash(Buffer.from(key));
+    named.hashHi[i] = hasher.hi;
+    named.hashLo[i] = hasher.lo;
+    named.time[i] = version.time;
+    named.node[i] = version.node;
+    named.watermark[i] = watermark;
+    named.keyLengths[i] = key.length;
+    named.keys.set(Buffer.from(key), i * SHORT_KEY_BYTES);
+  }
+  cluster.crash('c');
+  await cluster.run(50);
+  const peer = await impostor(cluster);
+  let reply: boolean[] | 'refused' | undefined;
+  const decoder = new FrameDecoder({
+    onFrame(frame) {
+      if (frame.type === COMPARED) reply = cases.map((_, i) => isSame(frame, i));
+      if (frame.type === ERROR) reply = 'refused';
+    },
+    onRefused() {},
+  });
+  (await cluster.until(peer.connect()))!.onData = (bytes) => decoder.push(bytes);
+  const ask = async (cutBytes = 0) => {
+    const whole = written((outbox) => writeReplicaCompare(outbox, 7, 0, epoch as number, named));
+    const frame = Buffer.from(whole.subarray(0, whole.length - cutBytes));
+    frame.writeUInt32BE(frame.readUInt32BE() - cutBytes);
+    reply = undefined;
+    await cluster.until(peer.sendRaw(frame));
+    await cluster.run(10);
+    return reply;
+  };
+  t.teardown(patch(SlotWatermarks.prototype, { watermark: () => 5 }));
+  t.strictSame(
+    await ask(),
+    cases.map(([, , , isConfirmed]) => isConfirmed),
+  );
+  t.teardown(patch(Votes.prototype, { onKey: () => 'lost' }));
+  t.strictSame(
+    await ask(),
+    cases.map(() => false),
+    'without a vote',
+  );
+  for (const cutBytes of [1, SHORT_KEY_BYTES + 1, SHORT_KEY_BYTES + 9])
+    t.equal(await ask(cutBytes), 'refused');
+  named.keyLengths[named.count - 1]!++;
+  t.equal(await ask(), 'refused', 'a key that is too long');
+  peer.close();
+});
+
+for (const level of [COMPARE_KEYS_LEVEL - 1, COMPARE_KEYS_LEVEL])
+  t.test(`a snapshot of absent keys at feature level ${level}`, async (t) => {
+    const cluster = await Cluster.formed({ options: { featureLevelMax: level } });
+    const session = sessionOn(cluster, 'a');
+    await cluster.until(session.write(Buffer.from('deleted'), undefined));
+    await cluster.run(50);
+    const counts = framesOf(cluster);
+    t.strictSame(await cluster.until(snapshot(session, ['deleted', 'never written'])), [
+      undefined,
+      undefined,
+    ]);
+    t.equal(counts.has(REPLICA_COMPARE_KEYS), level === COMPARE_KEYS_LEVEL);
+    t.equal(counts.has(REPLICA_READ), level < COMPARE_KEYS_LEVEL);
+  });
 
 t.test('a peer without the compare feature gets one read per key', async (t) => {
   const cluster = await Cluster.formed();

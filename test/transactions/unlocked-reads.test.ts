@@ -80,7 +80,7 @@ t.test('below the feature level, every key gets a lock', async (t) => {
   t.equal((await copyFrom('source')).locked, 'copy first source');
 });
 
-t.test('present keys and intents are read in batches', async (t) => {
+t.test('present keys, absent keys and intents are read in batches', async (t) => {
   const { read } = Replica.prototype;
   const single: unknown[] = [];
   t.teardown(
@@ -91,7 +91,7 @@ t.test('present keys and intents are read in batches', async (t) => {
       },
     }),
   );
-  await copyFrom('source');
+  for (const source of ['source', 'deleted', 'never written']) await copyFrom(source);
   t.strictSame(single, []);
 });
 

@@ -515,6 +515,16 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     named.node[0] = NODE;
     writeReplicaCompare(outbox, ID, CLOCK, EPOCH, named);
   },
+  REPLICA_COMPARE_KEYS: (outbox) => {
+    const named = new VersionList();
+    named.count = 1;
+    named.hashHi[0] = HASH_HI;
+    named.hashLo[0] = HASH_LO;
+    named.watermark[0] = TIME;
+    named.keyLengths[0] = 1;
+    named.keys.set(Buffer.from('k'));
+    writeReplicaCompare(outbox, ID, CLOCK, EPOCH, named);
+  },
   COMPARED: (outbox) => markSame(outbox, beginCompared(outbox, ID, CLOCK, 1), 0),
   REPLICA_LIST: map(REPLICA_LIST.type, {
     epoch: 3,

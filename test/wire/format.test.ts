@@ -160,6 +160,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   STALE: 0x5c,
   UNSURE: 0x5d,
   COMPARED: 0x5e,
+  REPLICA_COMPARE_KEYS: 0x5f,
 };
 
 const CONSTANTS: Readonly<Record<string, unknown>> = {

@@ -64,6 +64,8 @@ export const LATE_RELEASES_LEVEL = 9;
 export const CACHE_PACE_LEVEL = 9;
 /** An acceptor that lost data abstains. An older proposer could not fall back to a unanimous ballot. */
 export const ABSTENTION_LEVEL = 9;
+/** Members handle REPLICA_COMPARE_KEYS. */
+export const COMPARE_KEYS_LEVEL = 9;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = ABSENCE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

@@ -11,12 +11,13 @@ import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { isProvisional, isTombstone } from '../../version/record.js';
-import { writeReplicaCompare } from '../../wire/comparison-messages.js';
+import type { RecordBytes } from '../../version/record-ref.js';
+import { SHORT_KEY_BYTES, writeReplicaCompare } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
 import type { Flusher } from '../../wire/outbox.js';
 import type { ReplicaPeer, Responder } from '../peer.js';
 import type { HeldVersions } from '../replica/held-versions.js';
-import { Comparison, type ComparisonListener, SHORT_KEY_BYTES } from './comparison.js';
+import { Comparison, type ComparisonListener } from './comparison.js';
 import { hedgeDelayMs, isBetterToAsk, observeLatency } from './latency.js';
 import type { RequestContext } from './request.js';
 import type { InFlight } from './request-table.js';
@@ -127,15 +128,22 @@ export class BatchedReads implements ComparisonListener {
     comparison.onCompared(frame);
   }
 
-  onAgreed(key: KeyRef, startMs: number, sentMs: number, responder: Responder, token: number): void {
+  onAgreed(
+    key: KeyRef,
+    record: RecordBytes,
+    startMs: number,
+    sentMs: number,
+    responder: Responder,
+    token: number,
+  ): void {
     this.waiting--;
-    const { bytes, start, length } = this.#options.held.record;
+    const { bytes, start, length } = record;
     const nowMs = this.#clock.monotonicMs();
     const elapsedMs = nowMs - startMs;
     this.#options.onSuccess(elapsedMs);
-    if (isProvisional(bytes, start)) return responder.onIntent!(token, bytes, start, length);
+    if (length > 0 && isProvisional(bytes, start)) return responder.onIntent!(token, bytes, start, length);
     const { meter } = this.#context;
-    const isAbsent = isTombstone(bytes, start);
+    const isAbsent = length === 0 || isTombstone(bytes, start);
     meter.onSuccess(meter.operations.get, responder, key, isAbsent, elapsedMs, nowMs - sentMs);
     responder.onRead(token, bytes, start, length);
   }

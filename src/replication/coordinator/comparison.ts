@@ -2,22 +2,31 @@
  * One batch of reads that is sent to one other replica as a REPLICA_COMPARE message. The message lists the versions
  * that the local replica holds, and a read succeeds if the other replica holds the same version. Every other read falls
  * back to an individual {@link ReadRequest}, with the rest of its timeout.
+ *
+ * A read that asks for the GC watermark may also list its key as absent. The other replica must then have the same watermark.
  */
 
+import { COMPARE_KEYS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { isExpired, isProvisional, isTombstone, recordNode, recordTime } from '../../version/record.js';
-import type { RecordBytes } from '../../version/record-ref.js';
+import { type RecordBytes, RecordRef } from '../../version/record-ref.js';
 import { isSharedVersion } from '../../version/version.js';
-import { COMPARED_MAX, isComparedShape, isSame, VersionList } from '../../wire/comparison-messages.js';
+import {
+  COMPARED_MAX,
+  isComparedShape,
+  isSame,
+  NO_WATERMARK,
+  SHORT_KEY_BYTES,
+  VersionList,
+} from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
 import type { Placement, ReplicaPeer, Responder } from '../peer.js';
-import type { HeldVersions } from '../replica/held-versions.js';
+import { type HeldVersions, listedKey } from '../replica/held-versions.js';
 import { mayCopyNow } from './large-reads.js';
 import type { InFlight } from './request-table.js';
 
-/** Longer keys are read individually. */
-export const SHORT_KEY_BYTES = 64;
+const NO_RECORD: RecordBytes = new RecordRef();
 
 /**
  * Keys looked up together, so that their cache misses overlap. A larger batch is no faster, and each key may turn out
@@ -27,8 +36,15 @@ const LOOKUP_BATCH = 16;
 
 /** Receives the outcomes of the reads. */
 export interface ComparisonListener {
-  /** Both replicas hold the record just found in {@link HeldVersions}. @param sentMs when the comparison was sent. */
-  onAgreed(key: KeyRef, startMs: number, sentMs: number, responder: Responder, token: number): void;
+  /** Both replicas hold this record, or none if it is empty. @param sentMs when the comparison was sent. */
+  onAgreed(
+    key: KeyRef,
+    record: RecordBytes,
+    startMs: number,
+    sentMs: number,
+    responder: Responder,
+    token: number,
+  ): void;
   /** The key must be read individually. @param hasDiffered the other replica did not confirm the version. */
   onFallBack(
     key: KeyRef,
@@ -42,16 +58,6 @@ export interface ComparisonListener {
   onSlow(comparison: Comparison, nowMs: number): void;
   /** The comparison no longer waits for a reply. */
   onDone(comparison: Comparison): void;
-}
-
-/**
- * Only an individual read waits for an intent, learns the GC watermark, and names its key. Without the key, a peer of 0.5.0 would
- * confirm a shared version from another key's tombstone.
- */
-function isResultFor(responder: Responder, { bytes, start }: RecordBytes): boolean {
-  if (isProvisional(bytes, start)) return responder.onIntent !== undefined;
-  if (!isTombstone(bytes, start)) return true;
-  return responder.onWatermark === undefined && !isSharedVersion(recordNode(bytes, start));
 }
 
 export class Comparison implements InFlight {
@@ -70,8 +76,6 @@ export class Comparison implements InFlight {
   readonly #clock: Clock;
   readonly #held: HeldVersions;
   readonly #listener: ComparisonListener;
-  readonly #keys = new Uint8Array(COMPARED_MAX * SHORT_KEY_BYTES);
-  readonly #keyLengths = new Uint8Array(COMPARED_MAX);
   readonly #startMs = new Float64Array(COMPARED_MAX);
   readonly #timeoutMs = new Float64Array(COMPARED_MAX);
   readonly #tokens = new Float64Array(COMPARED_MAX);
@@ -99,9 +103,10 @@ export class Comparison implements InFlight {
   add(key: KeyRef, startMs: number, timeoutMs: number, responder: Responder, token: number): void {
     const i = this.named.count++;
     const { bytes, start, length } = key;
+    const { keys, keyLengths } = this.named;
     const at = i * SHORT_KEY_BYTES;
-    for (let j = 0; j < length; j++) this.#keys[at + j] = bytes[start + j]!;
-    this.#keyLengths[i] = length;
+    for (let j = 0; j < length; j++) keys[at + j] = bytes[start + j]!;
+    keyLengths[i] = length;
     this.named.hashHi[i] = key.hashHi;
     this.named.hashLo[i] = key.hashLo;
     this.#startMs[i] = startMs;
@@ -115,33 +120,56 @@ export class Comparison implements InFlight {
   lookUp(): void {
     const { named } = this;
     const { count } = named;
-    const held = this.#held;
-    const { record } = held;
     const from = this.#lookedUp;
-    held.touch(named.hashLo, from, count);
+    this.#held.touch(named.hashLo, from, count);
     this.#isLookingUp = true;
     named.count = from;
-    for (let i = from; i < count; i++) {
-      if (
-        !held.find(this.#keyOf(i)) ||
-        isExpired(record.bytes, record.start, this.#clock.wallMs()) ||
-        !isResultFor(this.#responders[i]!, record)
-      )
-        this.#fallBack(i, false);
-      else this.#keep(i, record);
-    }
+    for (let i = from; i < count; i++) if (!this.#tryKeep(i)) this.#fallBack(i, false);
     this.#lookedUp = named.count;
     this.#isLookingUp = false;
   }
 
-  #keep(from: number, { bytes, start }: RecordBytes): void {
+  /** Only an individual read waits for an intent, or expires a record. */
+  #tryKeep(i: number): boolean {
+    const held = this.#held;
+    const key = this.#keyOf(i);
+    const responder = this.#responders[i]!;
+    if (!held.find(key)) {
+      if (responder.onWatermark === undefined || !this.#mayListAbsence || !held.lacks(key)) return false;
+      this.#keep(i, 0, 0, held.watermarkOf(key.hashHi));
+      return true;
+    }
+    const { bytes, start } = held.record;
+    const node = recordNode(bytes, start);
+    let watermark = NO_WATERMARK;
+    if (isExpired(bytes, start, this.#clock.wallMs())) return false;
+    if (isProvisional(bytes, start)) {
+      if (responder.onIntent === undefined) return false;
+    } else if (isTombstone(bytes, start)) {
+      // A peer of 0.5.0 would confirm a shared version from another key's tombstone.
+      if (isSharedVersion(node)) return false;
+      if (responder.onWatermark !== undefined) {
+        if (!this.#mayListAbsence) return false;
+        watermark = held.watermarkOf(key.hashHi);
+      }
+    }
+    this.#keep(i, recordTime(bytes, start), node, watermark);
+    return true;
+  }
+
+  get #mayListAbsence(): boolean {
+    return this.placement!.featureLevel >= COMPARE_KEYS_LEVEL;
+  }
+
+  #keep(from: number, time: number, node: number, watermark: number): void {
     const { named } = this;
     const to = named.count++;
-    named.time[to] = recordTime(bytes, start);
-    named.node[to] = recordNode(bytes, start);
+    named.time[to] = time;
+    named.node[to] = node;
+    named.watermark[to] = watermark;
     if (from === to) return;
-    this.#keys.copyWithin(to * SHORT_KEY_BYTES, from * SHORT_KEY_BYTES, (from + 1) * SHORT_KEY_BYTES);
-    this.#keyLengths[to] = this.#keyLengths[from]!;
+    named.keys.copyWithin(to * SHORT_KEY_BYTES, from * SHORT_KEY_BYTES, (from + 1) * SHORT_KEY_BYTES);
+    named.keyLengths[to] = named.keyLengths[from]!;
     named.hashHi[to] = named.hashHi[from]!;
     named.hashLo[to] = named.hashLo[from]!;
     this.#startMs[to] = this.#startMs[from]!;
@@ -168,19 +196,29 @@ export class Comparison implements InFlight {
     held.touch(named.hashLo, 0, named.count);
     for (let i = 0; i < named.count; i++) {
       const isAgreed = isSame(frame, i);
+      const isMissing = named.time[i] === 0;
       const canRespond =
         isAgreed &&
         nowMs < this.#startMs[i]! + this.#timeoutMs[i]! &&
-        held.findVersion(named.hashHi[i]!, named.hashLo[i]!, named.time[i]!, named.node[i]!) &&
-        !isExpired(record.bytes, record.start, wallMs) &&
-        mayCopyNow(this.#responders[i]!, record.length);
+        (isMissing ||
+          (held.findVersion(named.hashHi[i]!, named.hashLo[i]!, named.time[i]!, named.node[i]!) &&
+            !isExpired(record.bytes, record.start, wallMs) &&
+            mayCopyNow(this.#responders[i]!, record.length)));
       if (!canRespond) {
         this.#fallBack(i, !isAgreed);
         continue;
       }
       const responder = this.#responders[i]!;
       this.#responders[i] = undefined;
-      this.#listener.onAgreed(this.#keyOf(i), this.#startMs[i]!, this.sentMs, responder, this.#tokens[i]!);
+      if (named.watermark[i] !== NO_WATERMARK) responder.onWatermark!(named.watermark[i]!);
+      this.#listener.onAgreed(
+        this.#keyOf(i),
+        isMissing ? NO_RECORD : record,
+        this.#startMs[i]!,
+        this.sentMs,
+        responder,
+        this.#tokens[i]!,
+      );
     }
     this.#listener.onDone(this);
   }
@@ -198,9 +236,7 @@ export class Comparison implements InFlight {
   }
 
   #keyOf(i: number): KeyRef {
-    const { hashHi, hashLo } = this.named;
-    this.#key.set(this.#keys, i * SHORT_KEY_BYTES, this.#keyLengths[i]!, hashHi[i]!, hashLo[i]! >>> 0);
-    return this.#key;
+    return listedKey(this.named, i, this.#key);
   }
 
   replicaIndexOf(peer: ReplicaPeer): number {

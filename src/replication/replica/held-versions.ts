@@ -4,14 +4,24 @@
  * (`replica.ts`).
  */
 
-import type { KeyRef } from '../../ring/key-ref.js';
+import { KeyRef } from '../../ring/key-ref.js';
+import { slotOf } from '../../ring/slot.js';
+import { MISSING } from '../../storage/record-store.js';
 import type { RecordBytes } from '../../version/record-ref.js';
+import { NO_WATERMARK, SHORT_KEY_BYTES, type VersionList } from '../../wire/comparison-messages.js';
 import type { Parts } from './local-parts.js';
 
-export type HeldVersionsOptions = Parts<'committer' | 'store' | 'votes' | 'incomplete'>;
+export type HeldVersionsOptions = Parts<'committer' | 'store' | 'votes' | 'incomplete' | 'gcWatermarks'>;
+
+/** Points `key` at the key of an entry. */
+export function listedKey(list: VersionList, i: number, key: KeyRef): KeyRef {
+  key.set(list.keys, i * SHORT_KEY_BYTES, list.keyLengths[i]!, list.hashHi[i]!, list.hashLo[i]! >>> 0);
+  return key;
+}
 
 export class HeldVersions {
   readonly #options: HeldVersionsOptions;
+  readonly #key = new KeyRef();
   /** The record that the last lookup found. Valid until the next lookup. */
   readonly record: RecordBytes;
   /** Lookups since the node started. */
@@ -38,6 +48,20 @@ export class HeldVersions {
     );
   }
 
+  /** Whether the key certainly has no record. */
+  lacks({ hashHi, hashLo, bytes, start, length }: KeyRef): boolean {
+    const { store } = this.#options;
+    return (
+      this.canVote(hashHi, hashLo) &&
+      store.findForRead(hashHi, hashLo, bytes, start, length, true) === MISSING
+    );
+  }
+
+  /** The tombstone GC watermark of the key's slot. Take it together with the lookup, as an individual read does. */
+  watermarkOf(hashHi: number): number {
+    return this.#options.gcWatermarks.watermark(slotOf(hashHi));
+  }
+
   /** Finds a record by key hash and version, if that version is the newest here. */
   findVersion(hashHi: number, hashLo: number, time: number, node: number): boolean {
     const { store } = this.#options;
@@ -47,8 +71,20 @@ export class HeldVersions {
     );
   }
 
+  /** Whether an individual read would report just what a peer has listed. */
+  confirms(list: VersionList, i: number): boolean {
+    if (list.watermark[i] !== NO_WATERMARK) {
+      if (list.watermark[i] !== this.watermarkOf(list.hashHi[i]!)) return false;
+      if (list.time[i] === 0) {
+        this.requests++;
+        return this.lacks(listedKey(list, i, this.#key));
+      }
+    }
+    return this.#holds(list.hashHi[i]!, list.hashLo[i]!, list.time[i]!, list.node[i]!);
+  }
+
   /** Like {@link findVersion}, for a peer that has the record. The value need not be in memory. */
-  confirms(hashHi: number, hashLo: number, time: number, node: number): boolean {
+  #holds(hashHi: number, hashLo: number, time: number, node: number): boolean {
     if (this.findVersion(hashHi, hashLo, time, node)) return true;
     return this.canVote(hashHi, hashLo) && this.#options.store.hasLogged(hashHi, hashLo, time, node);
   }

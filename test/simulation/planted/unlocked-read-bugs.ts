@@ -3,6 +3,7 @@
 import { latin1 } from '../../../src/base/bytes.js';
 import { type FoundKey, provisionalBytes } from '../../../src/ops/key-view.js';
 import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
+import { HeldVersions } from '../../../src/replication/replica/held-versions.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
 import { LocalStates } from '../../../src/transactions/local-states.js';
 import { decodeIntent } from '../../../src/transactions/protocol/intent.js';
@@ -162,11 +163,14 @@ const watermarkIgnored: PlantedBug = {
   run: interleaved(collectedBetweenReads, { tombstoneGraceMs: GRACE_MS }),
   violation: NOT_SERIALIZABLE,
   plant: () =>
-    patch(ReadQuorum.prototype, {
-      onWatermark() {
-        this.watermark = 0;
-      },
-    }),
+    undoAll(
+      patch(HeldVersions.prototype, { watermarkOf: () => 0 }),
+      patch(ReadQuorum.prototype, {
+        onWatermark() {
+          this.watermark = 0;
+        },
+      }),
+    ),
 };
 
 export const UNLOCKED_READ_BUGS: readonly PlantedBug[] = [
