@@ -27,7 +27,7 @@ import { LimitError, SMALL_LIMITS } from './limits.js';
 import { heldBytesOf } from './pages/sizes.js';
 import { ReadResponder } from './protocol/read-responder.js';
 import type { Registers, StepOptions } from './protocol/registers.js';
-import { type Holder, holderOf, type Observation } from './protocol/steps.js';
+import { agreesWith, type Holder, holderOf, type Observation } from './protocol/steps.js';
 import type { Resolver } from './resolver.js';
 
 export interface SnapshotParts {
@@ -215,8 +215,7 @@ export class Snapshot {
   #onRead(i: number, watch: Watch | undefined, found: FoundKey, record: Version): Reading | undefined {
     const first = this.#absences.get(i);
     if (first !== undefined) {
-      const isSame = found.watermark === first.state.watermark && isSameVersion(record, first.record);
-      if (isSame && watch?.absentSince !== undefined) return 'same';
+      if (agreesWith(first, found, record) && watch?.absentSince !== undefined) return 'same';
       this.#absences.delete(i);
     }
     if (found.value !== undefined) return this.#readingOf(i, watch, found);

@@ -121,9 +121,7 @@ export class Steps {
   /** Whether the key has had the observed state ever since. */
   isUnchanged(key: Uint8Array, first: Observation, options: StepOptions): Promise<boolean> {
     const pick = (found: FoundKey, record: Version) =>
-      this.isObservable(key, found, record) &&
-      isSameVersion(record, first.record) &&
-      found.watermark === first.state.watermark;
+      this.isObservable(key, found, record) && agreesWith(first, found, record);
     return this.registers.read(key, pick, withWatermark(options));
   }
 
@@ -235,6 +233,11 @@ export class Steps {
       result: undefined,
     }));
   }
+}
+
+/** Whether a second read has found the same record, and for an absent key the same GC watermark. */
+export function agreesWith(first: Observation, found: FoundKey, record: Version): boolean {
+  return isSameVersion(record, first.record) && found.watermark === first.state.watermark;
 }
 
 /** Undefined if the state is no intent. */
