@@ -83,7 +83,13 @@ const REWRITE_BYTES_FREE = 16 * 1024;
 const ARENA_AFTER_KEYS = 8192;
 /** A run may add this many keys, or as many as it already has. */
 export const MISSING_MIN = 16;
+const MISSING_PER_KEY = 8;
 const UNREAD: FoundKey = { ...ABSENT, version: NO_VERSION };
+
+/** A `missingMin` that more than doubles the keys. Half of the limit stays free for the right keys after wrong ones. */
+export function manyMissing(keyCount: number, { keysMax }: SizeLimits): number {
+  return Math.min(MISSING_PER_KEY * keyCount, keysMax / 2 - keyCount);
+}
 
 export class TransactionView {
   /** The wall time of this run. */

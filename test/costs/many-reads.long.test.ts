@@ -55,6 +55,13 @@ await t.test('a read-only script reads each key twice', async (t) => {
   t.strictSame(await countSteps('EVAL_RO', SUM, '300', ...STRINGS), expected);
 });
 
+await t.test('a read-only script finds 300 undeclared keys in three runs', async (t) => {
+  const script =
+    "local n = 0 for i = 0, 299 do n = n + (redis.call('get', 'k:string' .. i) or 0) end return n";
+  const { reply, reads } = await countSteps('EVAL_RO', script, '0');
+  t.strictSame({ reply, reads }, { reply: ':44850', reads: 2 * (16 + 144 + 300) });
+});
+
 await t.test('SORT reads each weight twice', async (t) => {
   const expected = { reply: listOf([...IDS].reverse()), reads: 603, largestBatch: 128, updates: 0 };
   t.strictSame(await countSteps('SORT', 'k:ids', 'BY', 'k:hash*->weight'), expected);

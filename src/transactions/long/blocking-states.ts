@@ -3,7 +3,7 @@ import { currentMeter, spend, spendOnCopy } from '../../base/work-meter.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { UNKNOWN } from '../local-states.js';
 import { entryBytesOf } from '../pages/sizes.js';
-import type { ViewStates } from '../view.js';
+import { manyMissing, type ViewStates } from '../view.js';
 import type { GrowingAllowance } from './allowance.js';
 import { BoundedCache } from './bounded-cache.js';
 import { type Questions, type RunTask, stateOf } from './messages.js';
@@ -11,8 +11,6 @@ import { type Questions, type RunTask, stateOf } from './messages.js';
 export const STATE_CACHE_BYTES = 16 * 1024 * 1024;
 /** A run may peek at this many keys, or at as many as it began with. */
 const PEEKS_MIN = 256;
-/** A long run is costly to repeat, so a void one more than doubles its keys. */
-const MISSING_PER_KEY = 8;
 /** Each key may cause this many loads without paying, so a few passes complete in any order, although each use loads a whole block. */
 const FREE_LOADS = 3;
 
@@ -48,10 +46,10 @@ export class BlockingStates implements ViewStates {
     return this.#task.keyCount + this.peeked.size + this.guessed.size;
   }
 
-  /** Half of the limit stays free for the right keys after wrong ones. */
+  /** A long run is costly to repeat. */
   get missingMin(): number {
     const { missingMin = 0, keyCount, limits } = this.#task;
-    return Math.max(missingMin, Math.min(MISSING_PER_KEY * keyCount, limits.keysMax / 2 - keyCount));
+    return Math.max(missingMin, manyMissing(keyCount, limits));
   }
 
   get hasPredictions(): boolean {

@@ -11,6 +11,7 @@ import type { Yielding } from '../yielding.js';
 /** What the runs use of their job. They read each field anew. */
 export interface RunOwner {
   readonly keys: Pick<JobKeys, 'size' | 'keys'>;
+  readonly declaredCount: number;
   readonly isReadOnly: boolean;
   readonly attemptKind: AttemptKind;
   readonly runsOnWorker: boolean;

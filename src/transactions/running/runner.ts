@@ -23,7 +23,7 @@ import {
   type Run,
   type RunEnd,
 } from '../run-end.js';
-import { TransactionView, type ViewAccess } from '../view.js';
+import { MISSING_MIN, manyMissing, TransactionView, type ViewAccess, type ViewStates } from '../view.js';
 import { WaitedWrites } from '../yielding.js';
 import { type LongRunParts, LongRuns } from './long-runs.js';
 import type { RunInput, RunOwner } from './run.js';
@@ -35,6 +35,9 @@ const PREFETCH_LOADS_MAX = 4;
 const POOR_SHARE = 1 / 4;
 /** After this many poor runs in a row, a long run peeks at the keys that it lacks. */
 const PEEK_AFTER = 2;
+
+/** While a reader's values are this small, a needless key probably costs it only two reads. */
+const LIGHT_STATE_BYTES = 128 * 1024;
 
 export interface RunnerParts extends LongRunParts {
   readonly roundTrips: RoundTrips;
@@ -257,6 +260,19 @@ export class Runner<R> {
       if (paysForStates) stateBytes += heldBytesOf(value);
       if (value instanceof Uint8Array) valueBytes = Math.max(valueBytes, value.length);
     }
-    return { states, nowMs: this.#clock.next(wallMs), stateBytes, valueBytes };
+    return {
+      states: this.#widened(states, stateBytes),
+      nowMs: this.#clock.next(wallMs),
+      stateBytes,
+      valueBytes,
+    };
+  }
+
+  /** A reader takes a new snapshot of all its keys after each void run, so one that has already found many may add more at once. */
+  #widened(states: ViewStates, stateBytes: number): ViewStates {
+    const { isReadOnly, declaredCount, limits } = this.#job;
+    const { size } = states;
+    if (!isReadOnly || size - declaredCount < MISSING_MIN || stateBytes > LIGHT_STATE_BYTES) return states;
+    return { size, get: (name) => states.get(name), missingMin: manyMissing(size, limits) };
   }
 }

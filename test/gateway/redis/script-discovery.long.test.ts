@@ -32,10 +32,10 @@ function countRuns(t: Test): () => number {
   return () => calls().length;
 }
 
-t.test('a sum of 1,000 keys needs about as many runs as one that tolerates absent keys', async (t) => {
+t.test('a sum of 1,000 keys needs few runs, even if it fails on absent keys', async (t) => {
   const runs = countRuns(t);
   t.equal(await client.run('EVAL_RO', summing("(call('get', 'n' .. i) or 0)", 1000), '0'), ':500500');
-  t.equal(runs(), 8);
+  t.equal(runs(), 4);
   t.equal(await client.run('EVAL', summing("call('get', 'n' .. i)", 1000), '0'), ':500500');
   t.equal(runs(), 14, 'three of them on wrong predictions');
 });
