@@ -1,7 +1,7 @@
 /** Takes a job from its arrival to its reply: chooses the cheapest way to run it, and takes the steps that `next-run.ts` decides. */
 
 import { latin1Bytes } from '../base/bytes.js';
-import { assert, definite, KvError } from '../base/errors.js';
+import { assert, definite, KvError, requireKvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { CLAIMED_KEYS_MAX } from '../base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
@@ -16,6 +16,7 @@ import type { TransactionLimits } from './limits.js';
 import type { ListingQuery } from './listings/listing.js';
 import { type JobStep, type LastStep, mustLockSingleKey, nextRun, RUN, type StartOver } from './next-run.js';
 import { heldBytesOf } from './pages/sizes.js';
+import { ReadingScripts } from './reading-scripts.js';
 import { OVERTAKES_WAITERS, type RunEnd, WATCH_CHANGED } from './run-end.js';
 import type { SettledUpdates } from './settled-updates.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
@@ -33,6 +34,7 @@ const NEEDS_LEVEL = `a transaction that writes several keys needs cluster featur
 
 export class JobLoop {
   readonly #parts: JobLoopParts;
+  readonly #readingScripts = new ReadingScripts();
 
   constructor(parts: JobLoopParts) {
     this.#parts = parts;
@@ -40,7 +42,9 @@ export class JobLoop {
 
   /** Runs a new job until it ends, or must become large. */
   async runSmall(job: Job<unknown>): Promise<LastStep> {
-    return await this.#repeat(job);
+    const step = await this.#repeat(job);
+    this.#readingScripts.note(job, step);
+    return step;
   }
 
   /** Waits for the job's admission, and runs it until it ends. @throws KvError if it is not admitted. */
@@ -102,9 +106,22 @@ export class JobLoop {
     if (job.attemptKind === 'large' && job.keys.size > 0) return this.#write(job);
     if (job.isReadOnly || job.keys.size === 0) return definitely(this.#read(job));
     if (job.keys.size === 1) return this.#updateOneKey(job);
+    if (this.#isEnabled && this.#readingScripts.suits(job)) return this.#readOrWrite(job);
     // A node that is no member goes ahead. It has no feature level, and its first step reports the real cause.
     if (this.#isEnabled || this.#parts.coordinator.placement.epoch === 0) return this.#write(job);
     throw definite('BAD_REQUEST', NEEDS_LEVEL);
+  }
+
+  /** An attempt also follows a snapshot that is too large, because a large attempt can drop values. */
+  async #readOrWrite(job: Job<unknown>): Promise<JobStep> {
+    try {
+      const trial = await definitely(this.#read(job));
+      if (trial.kind !== 'reply' || trial.run.writes.size === 0) return trial;
+      this.#readingScripts.note(job, trial);
+    } catch (error) {
+      if (requireKvError(error).code !== 'TOO_LARGE' || job.memory?.mayRetry(error)) throw error;
+    }
+    return await this.#write(job);
   }
 
   /** On full replicas a job locks only after a trial run, because the lock of an absent key leaves a tombstone. */
@@ -138,7 +155,7 @@ export class JobLoop {
     const step = await this.#runOnSnapshot(job, byName, wallMs);
     if (step.kind !== 'reply') return step;
     if (job.room === 'refused') registers.requireRoom(byName, step.run.writes);
-    else assert(step.run.writes.size === 0, 'only a trial run writes on a snapshot');
+    assert(!job.isReadOnly || step.run.writes.size === 0, 'only a trial run writes on a snapshot');
     return step;
   }
 

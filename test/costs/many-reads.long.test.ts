@@ -6,6 +6,7 @@ import { Coordinator } from '../../src/replication/coordinator.js';
 import type { KeyRef } from '../../src/ring/key-ref.js';
 import { patch, undoAll } from '../simulation/planted/planted-bug.js';
 import { RespClient } from '../support/resp-client.js';
+import { countersOn } from '../transactions/rig.js';
 import { steadyCluster } from './meter.js';
 
 const IDS = Array.from({ length: 300 }, (_, i) => String(i));
@@ -79,4 +80,17 @@ await t.test('a script that may write locks the keys that it reads only in its f
   };
   t.strictSame(await stepsOn(STRINGS.slice(1, 33)), { reply: ':528', reads: 32, hasLocks: true });
   t.strictSame(await stepsOn(STRINGS), { reply: ':44850', reads: 600, hasLocks: false });
+});
+
+await t.test('a script needs no attempt from its second call until its first write', async (t) => {
+  const script = `if ARGV[1] then redis.call('incr', KEYS[1]) end ${SUM}`;
+  const call = async (...args: string[]) => {
+    const before = countersOn(cluster, 'a').attempts;
+    const { reply, reads } = await countSteps('EVAL', script, '40', ...STRINGS.slice(0, 40), ...args);
+    return { reply, reads, attempts: countersOn(cluster, 'a').attempts - before };
+  };
+  t.strictSame(await call(), { reply: ':780', reads: 40, attempts: 1 });
+  t.strictSame(await call(), { reply: ':780', reads: 80, attempts: 0 });
+  t.strictSame(await call('write'), { reply: ':781', reads: 80 + 79, attempts: 1 });
+  for (let i = 0; i < 2; i++) t.strictSame(await call(), { reply: ':781', reads: 80, attempts: 1 });
 });

@@ -1,6 +1,7 @@
 /** Keys that a speculative run only reads: when they get no lock, and when they do. `planted/unlocked-read-bugs.ts` has the races. */
 
 import t, { type Test } from 'tap';
+import { definite, indefinite } from '../../src/base/errors.js';
 import { UNLOCKED_READS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { pause } from '../../src/ports/pause.js';
@@ -14,6 +15,7 @@ import type { TransactionView } from '../../src/transactions/view.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { findProvisional } from '../simulation/transactions/at-rest.js';
 import { Cluster } from '../support/cluster.js';
+import { RespClient } from '../support/resp-client.js';
 import { bytes, countersOn, sessionOn, snapshot, text } from './rig.js';
 
 const cluster = await Cluster.formed({ delayMs: [0.5, 0.5] });
@@ -194,4 +196,18 @@ for (const [event, expected] of [
     );
     const [value] = await cluster.until(snapshot(a, ['deleted', 'first']));
     t.strictSame({ passes, updates, value }, expected);
+  });
+
+for (const [error, expected] of [
+  [definite('TOO_LARGE', 'too large'), '"old"'],
+  [indefinite('QUORUM_UNAVAILABLE', 'no quorum'), '-QUORUM_UNAVAILABLE no quorum'],
+] as const)
+  t.test(`the snapshot of a script that has never written fails with ${error.code}`, async (t) => {
+    const client = await RespClient.connect(cluster, 'a');
+    const keys = ['source', ...Array.from({ length: 31 }, (_, i) => `unused${i}`)];
+    const call = () => client.run('EVAL', "return redis.call('get', KEYS[1])", '32', ...keys);
+    t.equal(await call(), '"old"');
+    const snapshots = t.capture(Snapshot.prototype, 'atOneInstant', () => Promise.reject(error));
+    t.equal(await call(), expected);
+    t.equal(snapshots().length, 1);
   });

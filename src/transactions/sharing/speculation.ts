@@ -73,7 +73,7 @@ export class Speculator {
 }
 
 /** The first script of a MULTI says nothing about the others. */
-function isWideScript({ script, declaredCount, inputSize }: Job<unknown>): boolean {
+export function isWideScript({ script, declaredCount, inputSize }: Job<unknown>): boolean {
   return script !== undefined && declaredCount >= UNWRITTEN_KEYS_MIN && (inputSize.scripts ?? 0) <= 1;
 }
 

@@ -1,0 +1,34 @@
+/**
+ * Remembers the scripts that declare many keys and have never written one. Clients rarely send them as read-only, and a snapshot costs
+ * far less than an attempt. This is only a prediction: a run that writes on its snapshot does not count.
+ */
+import { CLAIMED_KEYS_MAX } from '../base/limits.js';
+import { RecencyMap } from '../base/recency-map.js';
+import type { Job } from './job.js';
+import type { JobStep } from './next-run.js';
+import { isWideScript } from './sharing/speculation.js';
+
+const SCRIPTS_MAX = 4096;
+
+export class ReadingScripts {
+  /** By script: whether all its calls with many keys were small, and only read declared keys. */
+  readonly #hasOnlyRead = new RecencyMap<string, boolean>();
+
+  /** Whether the job should first run on a snapshot. */
+  suits(job: Job<unknown>): boolean {
+    if (!isWideScript(job) || this.#hasOnlyRead.get(job.script!) !== true) return false;
+    // On more keys, a snapshot could not hold writers back.
+    if (job.keys.size > Math.min(CLAIMED_KEYS_MAX, job.limits.keysMax)) return false;
+    return job.attemptKind === 'shared' && job.mayPredict && job.watched.size === 0 && !job.hasUndeclaredKeys;
+  }
+
+  /** @param step follows a trial run, or the job's time as a small one. */
+  note(job: Job<unknown>, step: JobStep): void {
+    if (job.isReadOnly || !isWideScript(job) || (step.kind !== 'reply' && step.kind !== 'become large'))
+      return;
+    const scripts = this.#hasOnlyRead;
+    const hasOnlyRead = step.kind === 'reply' && step.run.writes.size === 0 && !job.hasUndeclaredKeys;
+    scripts.set(job.script!, hasOnlyRead && scripts.get(job.script!) !== false);
+    if (scripts.size > SCRIPTS_MAX) scripts.delete(scripts.oldest!.key);
+  }
+}
