@@ -117,10 +117,11 @@ export class JobLoop {
     try {
       const trial = await definitely(this.#read(job));
       if (trial.kind !== 'reply' || trial.run.writes.size === 0) return trial;
-      this.#readingScripts.note(job, trial);
     } catch (error) {
       if (requireKvError(error).code !== 'TOO_LARGE' || job.memory?.mayRetry(error)) throw error;
     }
+    this.#readingScripts.exclude(job);
+    job.memory?.free();
     return await this.#write(job);
   }
 

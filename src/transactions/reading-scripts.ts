@@ -16,19 +16,31 @@ export class ReadingScripts {
 
   /** Whether the job should first run on a snapshot. */
   suits(job: Job<unknown>): boolean {
-    if (!isWideScript(job) || this.#hasOnlyRead.get(job.script!) !== true) return false;
+    if (!isCandidate(job) || this.#hasOnlyRead.get(job.script!) !== true) return false;
     // On more keys, a snapshot could not hold writers back.
     if (job.keys.size > Math.min(CLAIMED_KEYS_MAX, job.limits.keysMax)) return false;
     return job.attemptKind === 'shared' && job.mayPredict && job.watched.size === 0 && !job.hasUndeclaredKeys;
   }
 
-  /** @param step follows a trial run, or the job's time as a small one. */
+  /** @param step follows the job's time as a small one. */
   note(job: Job<unknown>, step: JobStep): void {
-    if (job.isReadOnly || !isWideScript(job) || (step.kind !== 'reply' && step.kind !== 'become large'))
-      return;
+    if (!isCandidate(job) || (step.kind !== 'reply' && step.kind !== 'become large')) return;
+    this.#set(job, step.kind === 'reply' && step.run.writes.size === 0 && !job.hasUndeclaredKeys);
+  }
+
+  /** The job's snapshot was wasted. */
+  exclude(job: Job<unknown>): void {
+    this.#set(job, false);
+  }
+
+  #set({ script }: Job<unknown>, hasOnlyRead: boolean): void {
     const scripts = this.#hasOnlyRead;
-    const hasOnlyRead = step.kind === 'reply' && step.run.writes.size === 0 && !job.hasUndeclaredKeys;
-    scripts.set(job.script!, hasOnlyRead && scripts.get(job.script!) !== false);
+    scripts.set(script!, hasOnlyRead && scripts.get(script!) !== false);
     if (scripts.size > SCRIPTS_MAX) scripts.delete(scripts.oldest!.key);
   }
+}
+
+/** A pipeline's batch has the name of its first script, but the keys and writes of all. */
+function isCandidate(job: Job<unknown>): boolean {
+  return isWideScript(job) && !job.isReadOnly && !job.isPipelined;
 }

@@ -205,9 +205,12 @@ for (const [error, expected] of [
   t.test(`the snapshot of a script that has never written fails with ${error.code}`, async (t) => {
     const client = await RespClient.connect(cluster, 'a');
     const keys = ['source', ...Array.from({ length: 31 }, (_, i) => `unused${i}`)];
-    const call = () => client.run('EVAL', "return redis.call('get', KEYS[1])", '32', ...keys);
+    const call = () =>
+      client.run('EVAL', `return redis.call('get', KEYS[1]) -- ${error.code}`, '32', ...keys);
     t.equal(await call(), '"old"');
     const snapshots = t.capture(Snapshot.prototype, 'atOneInstant', () => Promise.reject(error));
     t.equal(await call(), expected);
     t.equal(snapshots().length, 1);
+    t.equal(await call(), expected);
+    t.equal(snapshots().length, error.code === 'TOO_LARGE' ? 0 : 1, 'only the size is remembered');
   });
