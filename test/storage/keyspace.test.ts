@@ -5,13 +5,16 @@ import type { Slot } from '../../src/ring/slot.js';
 import {
   CLOCK_KEY,
   CLUSTER_KEY,
+  COMMIT_KEY,
   EngineKey,
   engineKey,
   IDENTITY_KEY,
+  isVitalMetadata,
   keyOfEngineKey,
   SYNC_KEY,
   slotOfEngineKey,
   slotRange,
+  VITAL_KEYS,
 } from '../../src/storage/keyspace.js';
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
@@ -65,4 +68,9 @@ t.test('the metadata keys are what FORMAT.md says', async (t) => {
     'ffff636c6f636b',
     'ffff73796e63',
   ]);
+});
+
+t.test('exactly the vital keys are recognized', async (t) => {
+  const lookalikes = VITAL_KEYS.flatMap((key) => [key.with(0, 0), key.with(-1, 0), key.subarray(0, -1)]);
+  t.strictSame([...VITAL_KEYS, ...lookalikes, COMMIT_KEY].filter(isVitalMetadata), VITAL_KEYS);
 });
