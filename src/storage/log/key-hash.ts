@@ -25,9 +25,9 @@ export class KeyHash {
     let v2 = this.#k0 ^ 0x6c796765;
     let v3 = this.#k1 ^ 0x74656462;
     const end = start + ((length + 3) >>> 2);
-    // The words, then the length, then three rounds for each half of the result.
-    for (let i = start; i < end + 7; i++) {
-      const word = i < end ? words[i]! : i === end ? length : 0;
+    // The words, then the length.
+    for (let i = start; i <= end; i++) {
+      const word = i < end ? words[i]! : length;
       v3 ^= word;
       v0 = (v0 + v1) | 0;
       v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;
@@ -40,8 +40,21 @@ export class KeyHash {
       v1 = ((v1 << 13) | (v1 >>> 19)) ^ v2;
       v2 = (v2 << 16) | (v2 >>> 16);
       v0 ^= word;
-      if (i === end) v2 ^= 0xee;
-      if (i === end + 3) {
+    }
+    v2 ^= 0xee;
+    // Three rounds for each half of the result. One loop for all rounds takes almost twice as long.
+    for (let round = 1; round <= 6; round++) {
+      v0 = (v0 + v1) | 0;
+      v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;
+      v0 = (v0 << 16) | (v0 >>> 16);
+      v2 = (v2 + v3) | 0;
+      v3 = ((v3 << 8) | (v3 >>> 24)) ^ v2;
+      v0 = (v0 + v3) | 0;
+      v3 = ((v3 << 7) | (v3 >>> 25)) ^ v0;
+      v2 = (v2 + v1) | 0;
+      v1 = ((v1 << 13) | (v1 >>> 19)) ^ v2;
+      v2 = (v2 << 16) | (v2 >>> 16);
+      if (round === 3) {
         this.a = v1 ^ v3;
         v1 ^= 0xdd;
       }

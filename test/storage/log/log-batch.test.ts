@@ -1,7 +1,8 @@
-/** What a batch keeps of the memory that it has needed. */
+/** What a batch keeps of the memory that it has needed, and the hashes that it stores. */
 
 import t from 'tap';
 import { equalBytes, viewOf } from '../../../src/base/bytes.js';
+import { KeyHash } from '../../../src/storage/log/key-hash.js';
 import { type BatchOwner, LogBatch } from '../../../src/storage/log/log-batch.js';
 import { copyValue, sumOf } from '../../../src/storage/log/log-entry.js';
 import { fc } from '../../support/fast-check.js';
@@ -39,4 +40,18 @@ t.test('a value is written with its checksum and zero padding at any offset', as
     { numRuns: 1000 },
   );
   t.pass('1,000 values');
+});
+
+t.test('the hash of a key is that of earlier releases', async (t) => {
+  const words = Int32Array.from({ length: 6 }, (_, i) => Math.imul(i, 0x9e3779b1));
+  const hash = new KeyHash(1, -2);
+  for (const [length, ...halves] of [
+    [0, -2013235899, 169377634],
+    [1, -1057775374, -881890406],
+    [4, 1758311132, 146146564],
+    [18, 142263716, -1812791000],
+  ] as const) {
+    hash.of(words, 1, length);
+    t.strictSame([hash.a, hash.b], halves, `${length} bytes`);
+  }
 });
