@@ -81,7 +81,7 @@ export class LoggedVersions {
 
   /** Whether the key has an entry. If so, {@link header} has its version, its expiry and whether it is a tombstone. */
   find({ hashHi, hashLo, bytes, start, length }: KeyRef): boolean {
-    const table = this.#tables[slotOf(hashHi)];
+    const table = this.#tableOf(slotOf(hashHi));
     const at = table === undefined ? -1 : table.find(this.#tagOf(hashLo));
     if (at < 0) return false;
     const { words } = table!;
@@ -97,7 +97,7 @@ export class LoggedVersions {
   /** Whether the key with this hash has this version. The version must identify the key, so a shared one is never found. */
   has(hashHi: number, hashLo: number, time: number, node: number): boolean {
     if (isSharedVersion(node)) return false;
-    const table = this.#tables[slotOf(hashHi)];
+    const table = this.#tableOf(slotOf(hashHi));
     const at = table === undefined ? -1 : table.find(this.#tagOf(hashLo));
     return at >= 0 && table!.words[at + NODE] === (node | 0) && timeAt(table!.words, at) === time;
   }
@@ -128,7 +128,7 @@ export class LoggedVersions {
   delete(hashHi: number, hashLo: number): void {
     const slot = slotOf(hashHi);
     if (this.#isLoading(slot)) this.#load!.changed.add(hashLo | 0);
-    const table = this.#tables[slot];
+    const table = this.#tableOf(slot);
     const at = table === undefined ? -1 : table.find(this.#tagOf(hashLo));
     if (at < 0) return;
     table!.delete(at);
@@ -163,6 +163,11 @@ export class LoggedVersions {
     if (load !== this.#load) return;
     this.#load = undefined;
     if (isComplete) for (let slot = load.first; slot < load.end; slot++) this.unloaded.delete(slot);
+  }
+
+  /** A node whose records all fit in the cache never has an entry, and need not load the slot's. */
+  #tableOf(slot: number): VersionTable | undefined {
+    return this.#tagSeed === 0 ? undefined : this.#tables[slot];
   }
 
   #isLoading(slot: number): boolean {

@@ -39,8 +39,9 @@ class Interval {
     const words = this.#words;
     const changes = this.#changes;
     for (let at = 0; at < this.#changesEnd; at += CHANGE_WORDS) {
-      words[changes[at]! * 2]! ^= changes[at + 1]!;
-      words[changes[at]! * 2 + 1]! ^= changes[at + 2]!;
+      const first = changes[at]! * 2;
+      words[first]! ^= changes[at + 1]!;
+      words[first + 1]! ^= changes[at + 2]!;
     }
     this.#changesEnd = 0;
     return words;

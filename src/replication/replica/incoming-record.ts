@@ -3,7 +3,7 @@
 import { KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import { COMMITTED, CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
-import { isTombstone, recordNode, recordTime } from '../../version/record.js';
+import { isTombstone, recordNodeIn, recordTimeIn } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import { compareVersions } from '../../version/version.js';
 import type { AcceptFacts } from './accept-rule.js';
@@ -32,10 +32,10 @@ export class IncomingRecord implements AcceptFacts {
   }
 
   /** Looks up the stored record. The facts are valid until the replica is called again. */
-  load(key: KeyRef, { bytes, start }: RecordRef, isRepair: boolean, isExchange: boolean): this {
+  load(key: KeyRef, { bytes, view, start }: RecordRef, isRepair: boolean, isExchange: boolean): this {
     const records = this.#records;
-    this.time = recordTime(bytes, start);
-    this.node = recordNode(bytes, start);
+    this.time = recordTimeIn(view, start);
+    this.node = recordNodeIn(view, start);
     // Any other record is read. It may be corrupt, and this one the copy that repairs it.
     const isOverwrite = records.findLogged(key) && records.compareToHeld(this.time, this.node) > 0;
     this.state = isOverwrite ? COMMITTED : records.find(key);
