@@ -116,6 +116,11 @@ export class AdmissionLine {
     return this.#places++;
   }
 
+  /** A cheap test that no client waits. It stays false for a moment after the last has left. */
+  get isIdle(): boolean {
+    return !this.#isCheckScheduled;
+  }
+
   /** Call it when there may be new room. */
   wake(): void {
     if (!this.#isCheckScheduled || this.#scheduledTurns > 0) return;

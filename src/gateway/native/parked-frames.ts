@@ -89,14 +89,16 @@ export class ParkedFrames {
   }
 
   #tryAdd(frame: Frame): boolean {
-    const { admission } = this.#service;
-    const { cache, reads, writes } = admission;
+    const { cache, reads, writes } = this.#service.admission;
     const weight = cache.isPaced ? cache.weigh(growingKeys(frame), frame.bodyLength) : 0;
     const lane = weight > 0 ? cache.lane : frame.type === GET || frame.type === COMMAND ? reads : writes;
-    if (this.count === 0 && lane.admits()) {
-      if (weight > 0) cache.onStarted(weight);
-      return false;
-    }
+    if (this.count > 0 || !lane.admits()) return this.#tryAddTo(lane, weight, frame);
+    if (weight > 0) cache.onStarted(weight);
+    return false;
+  }
+
+  #tryAddTo(lane: Lane, weight: number, frame: Frame): boolean {
+    const { admission } = this.#service;
     const nowMs = this.#clock.monotonicMs();
     const bytes = payloadBytes(frame);
     const isPaced = weight > 0 || this.#pacedWrites > 0;

@@ -160,7 +160,7 @@ export class AcceptRound {
 
   decide(): WriteDecision {
     const decision = this.quorum.decide();
-    return decision === UNKNOWN && (this.#mayRetryPassed || this.#needsNewVote()) ? WAIT : decision;
+    return decision === UNKNOWN && (this.#mayRetryPassed() || this.#needsNewVote()) ? WAIT : decision;
   }
 
   /**
@@ -194,7 +194,7 @@ export class AcceptRound {
   get hasReplicasToRetry(): boolean {
     const states = this.#states;
     return (
-      states.includes(DEFERRED) || states.includes(BLOCKED) || this.#mayRetryPassed || this.#needsNewVote()
+      states.includes(DEFERRED) || states.includes(BLOCKED) || this.#mayRetryPassed() || this.#needsNewVote()
     );
   }
 
@@ -204,7 +204,7 @@ export class AcceptRound {
   }
 
   /** A replica replies differently once the proposer that it promised has released its ballot. */
-  get #mayRetryPassed(): boolean {
+  #mayRetryPassed(): boolean {
     return this.quorum.passed > 0 && !this.#isOverdue() && !this.isCrossing;
   }
 
@@ -219,7 +219,7 @@ export class AcceptRound {
       if (this.#states[i] === BLOCKED) {
         this.quorum.blocked--;
         this.quorum.outstanding++;
-      } else if (this.#states[i] === PASSED && this.#mayRetryPassed) {
+      } else if (this.#states[i] === PASSED && this.#mayRetryPassed()) {
         this.quorum.passed--;
         this.quorum.outstanding++;
       } else if (this.#states[i] === NON_VOTING && this.#needsNewVote()) {

@@ -127,8 +127,21 @@ export class Admission {
     return definite('BUSY', message);
   }
 
-  /** Under overload most requests end here, so this allocates no error object. */
+  /** @returns false after answering a request that is shed. */
   admitUnderLoad(
+    load: LoadLimit,
+    timeoutMs: number,
+    operation: OperationCounts | undefined,
+    responder: Responder,
+    token: number,
+  ): boolean {
+    const { clock, waitedMs } = this.#context;
+    const isCalm = waitedMs < timeoutMs && this.line.isIdle && !load.isOn(clock.monotonicMs());
+    return isCalm || this.#admitOrRefuse(load, timeoutMs, operation, responder, token);
+  }
+
+  /** Under overload most requests end here, so this allocates no error object. */
+  #admitOrRefuse(
     load: LoadLimit,
     timeoutMs: number,
     operation: OperationCounts | undefined,
@@ -138,7 +151,7 @@ export class Admission {
     // Only plain native requests and recovery, which has no operation, can get here without a turn.
     const hasHadTurn =
       operation !== undefined &&
-      (responder.origin !== FROM_FRAME || responder.isAdmitted === true || this.#isServing);
+      (responder.origin !== FROM_FRAME || responder.isAdmitted === true || this.#isServing());
     if (this.#admits(load, timeoutMs, hasHadTurn)) return true;
     if (operation !== undefined) this.#context.meter.onError(operation, responder.origin, 'BUSY', true);
     responder.onError(token, 'BUSY', OVERLOADED, true);
@@ -147,13 +160,13 @@ export class Admission {
 
   /** Decides once for all the reads of a native command, because they may start after its turn. */
   admitCommand(): boolean {
-    if (this.#admits(this.readLoad, this.timeoutOf(0), this.#isServing)) return true;
+    if (this.#admits(this.readLoad, this.timeoutOf(0), this.#isServing())) return true;
     const { meter } = this.#context;
     meter.onError(meter.operations.get, FROM_FRAME, 'BUSY', true);
     return false;
   }
 
-  get #isServing(): boolean {
+  #isServing(): boolean {
     return this.reads.isServing || this.writes.isServing || this.cache.lane.isServing;
   }
 

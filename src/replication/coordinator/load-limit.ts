@@ -69,21 +69,25 @@ export class LoadLimit {
    */
   admits(nowMs: number, timeoutMs: number, waitedMs: number, factor = 1): boolean {
     // With nothing in flight, there is no queue to wait in.
-    const isFree = nowMs >= this.#limitedUntilMs || this.#active === 0;
+    const isFree = !this.isOn(nowMs) || this.#active === 0;
     const isAdmitted = isFree ? waitedMs < timeoutMs : this.#hasRoom(timeoutMs, waitedMs, factor);
     if (!isAdmitted) this.#hasRefused = true;
     return isAdmitted;
   }
 
+  isOn(nowMs: number): boolean {
+    return nowMs < this.#limitedUntilMs;
+  }
+
   /** Whether a request with the default timeout would be refused now, for callers that prefer to apply backpressure. */
   refuses(nowMs: number): boolean {
-    return nowMs < this.#limitedUntilMs && !this.admits(nowMs, this.#roundTrips.requestTimeoutMs, 0);
+    return this.isOn(nowMs) && !this.admits(nowMs, this.#roundTrips.requestTimeoutMs, 0);
   }
 
   /** Whether a client that can wait should do so. */
   isCrowded(nowMs: number): boolean {
     if (this.isFailing(nowMs)) return false;
-    if (this.#active < BURST_MAX || nowMs < this.#limitedUntilMs) return this.refuses(nowMs);
+    if (this.#active < BURST_MAX || this.isOn(nowMs)) return this.refuses(nowMs);
     return !this.#hasRoom(this.#roundTrips.requestTimeoutMs, 0, 1);
   }
 
@@ -98,7 +102,7 @@ export class LoadLimit {
 
   /** Whether requests are slow, and numerous enough to be the cause. */
   isQueueing(nowMs: number): boolean {
-    return nowMs < this.#limitedUntilMs && this.#active >= ADMITTED_MIN;
+    return this.isOn(nowMs) && this.#active >= ADMITTED_MIN;
   }
 
   #isSlow(elapsedMs: number): boolean {
@@ -134,7 +138,7 @@ export class LoadLimit {
     if (this.#completed > 0 || this.#isStalled) {
       const weight = Math.min(1, elapsedMs / RATE_OVER_MS);
       this.#completedPerMs += (this.#completed / elapsedMs - this.#completedPerMs) * weight;
-      const isLimited = nowMs < this.#limitedUntilMs;
+      const isLimited = this.isOn(nowMs);
       const mayBeLoad = isLimited || this.#isStalled || this.#activeMax >= ADMITTED_MIN;
       const isStanding = mayBeLoad && this.#isSlow(this.#fastestMs);
       if (isLimited ? isStanding || this.#hasRefused : isStanding && this.#hadStandingQueue)
