@@ -29,7 +29,7 @@ import {
 } from '../base/bytes.js';
 import { discardBuffer, returnableBuffer } from '../base/returnable-memory.js';
 import { KeyRef } from '../ring/key-ref.js';
-import { RECORD_PREFIX_BYTES, recordNode, recordTime } from '../version/record.js';
+import { RECORD_PREFIX_BYTES, recordNodeIn, recordTimeIn } from '../version/record.js';
 import { isSharedVersion } from '../version/version.js';
 import { HashIndex } from './hash-index.js';
 
@@ -214,8 +214,8 @@ export class RecordCache {
     if (this.#words[(handle >>> 2) + HASH_HI] !== hashHi >>> 0 || this.recordLength(handle) === 0)
       return false;
     const start = this.recordStart(handle);
-    const { bytes } = this;
-    return recordNode(bytes, start) === node && recordTime(bytes, start) === time;
+    const { view } = this;
+    return recordNodeIn(view, start) === node && recordTimeIn(view, start) === time;
   }
 
   /**
