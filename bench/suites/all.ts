@@ -38,7 +38,7 @@ export const allSuite = defineSuite({
   summary: 'the main run of bench/README.md',
   about: `
 Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. On two slow cores, the run takes over three hours.
+fails does not stop the others. The run takes hours.
 Requires redis-server and etcd on the PATH.`,
   epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
   options: {

@@ -71,7 +71,7 @@ export const queueComparison = defineSuite({
   about: `
 Runs BullMQ on a cluster of this build and on one of another, in alternating turns: a worker with a
 high concurrency and with its default of 1, the promotion of delayed jobs, and the addition of a flow.
-Takes up to 15 minutes per cluster size.`,
+Each cluster size has four warm-ups of up to --max-warmup seconds: one per worker and build.`,
   options: OPTIONS,
 
   async run(settings, host) {

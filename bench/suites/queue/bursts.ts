@@ -18,7 +18,7 @@ export const burstsSuite = defineSuite({
   summary: "a job's cost cold, warm and after a pause",
   about: `
 Runs BullMQ on new nodes, again once the CPU time per job is steady, and again after the nodes have been
-idle. The nodes run on the same Node.js as this command. Takes about five minutes.`,
+idle. The nodes run on the same Node.js as this command.`,
   options: {
     Load: {
       concurrency: integer('concurrency', 1, [1, BACKLOG], "the worker's concurrency"),
