@@ -13,20 +13,11 @@ import { VirtualClock } from '../support/virtual-clock.js';
 const MIB = 1024 * 1024;
 const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
 const REDUCER_TRACE = 'Memory reducer:';
-/** Keeps the reducer's delay short when `kvd` restores the default. */
-const SHORT_DELAY = `
-  import v8 from 'node:v8';
-  import { syncBuiltinESMExports } from 'node:module';
-  const set = v8.setFlagsFromString;
-  v8.setFlagsFromString = (flag) => set(flag.replace(/delay-ms=[0-9]+/, 'delay-ms=1'));
-  syncBuiltinESMExports();`;
 
 /** Resolves once the node serves, with a function that returns its output so far. */
 async function startTraced(t: Test, data: string, maxMemory: string): Promise<() => string> {
   const args = [
     process.versions.node.startsWith('20.') ? '--trace-gc-verbose' : '--trace-memory-reducer',
-    '--gc-memory-reducer-start-delay-ms=1',
-    `--import=data:text/javascript,${encodeURIComponent(SHORT_DELAY)}`,
     KVD,
     ...['--name', 'n1', '--listen', await freeAddress(), '--data', data, '--max-memory', maxMemory],
   ];
@@ -77,6 +68,7 @@ if (canKeepCode(0)) {
   t.test('kvd stops the memory reducer, unless its memory limit is small', async (t) => {
     const large = await startTraced(t, `${directory}/large`, '1GiB');
     const small = await startTraced(t, `${directory}/small`, '192MiB');
+    // The large node started first, so its reducer would also run first.
     await until("the small node's reducer runs", () => small().includes(REDUCER_TRACE));
     t.notOk(large().includes(REDUCER_TRACE));
     t.notOk(/unrecognized flag|illegal value/.test(large()));
