@@ -86,21 +86,31 @@ t.test("small nodes and unknown Node.js versions keep V8's defaults", async (t) 
   t.notOk(canKeepCode(0, 99));
 });
 
-t.test('a grown heap is collected once, when the process is idle', async (t) => {
+t.test('a grown heap is collected when the process is idle, and again while it is sparse', async (t) => {
   const clock = new VirtualClock();
-  let [busyMs, bytes, collections] = [0, 0, 0];
-  collectWhenIdle(clock, { busyMs: () => busyMs, bytes: () => bytes, collect: async () => collections++ });
-  const steps: [name: string, busyMs: number, mib: number, collections: number][] = [
+  let [busyMs, bytes, unusedBytes, collections] = [0, 0, 0, 0];
+  collectWhenIdle(clock, {
+    busyMs: () => busyMs,
+    bytes: () => bytes,
+    unusedBytes: () => unusedBytes,
+    collect: async () => collections++,
+  });
+  const steps: [name: string, busyMs: number, mib: number, collections: number, unusedMib?: number][] = [
     ['little growth', 0, 20, 0],
     ['busy', 2000, 100, 0],
     ['idle', 100, 100, 1],
     ['the growth was not garbage', 100, 100, 1],
     ['V8 has collected', 2000, 10, 1],
     ['growth from there', 100, 50, 2],
+    ['sparse, but busy', 2000, 50, 2, 20],
+    ['sparse', 100, 50, 3, 20],
+    ['still sparse', 100, 50, 4, 20],
+    ['collections do not help', 100, 50, 4, 20],
   ];
-  for (const [name, ms, mib, expected] of steps) {
+  for (const [name, ms, mib, expected, unusedMib = 0] of steps) {
     busyMs += ms;
     bytes = mib * MIB;
+    unusedBytes = unusedMib * MIB;
     await clock.advanceAsync(10_000);
     t.equal(collections, expected, name);
   }
