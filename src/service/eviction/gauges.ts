@@ -79,10 +79,14 @@ export class Gauges {
     this.#parts = parts;
   }
 
+  /** The share of the memory budget in use, without short-lived garbage. */
+  get memoryShare(): number {
+    return Math.min(...this.#memoryShares);
+  }
+
   onTick(): void {
     this.#memoryShares = [this.#parts.memory.load.share, ...this.#memoryShares].slice(0, MEMORY_TICKS);
-    this.#isMemoryNear =
-      Math.min(...this.#memoryShares) >= (this.#isMemoryNear ? MEMORY.nearEnds : MEMORY.near);
+    this.#isMemoryNear = this.memoryShare >= (this.#isMemoryNear ? MEMORY.nearEnds : MEMORY.near);
   }
 
   onEvicted(keyBytes: number, bytes: number): void {
@@ -111,12 +115,11 @@ export class Gauges {
     const { engine, memory } = this.#parts;
     const holdsValues = engine.heapBytes !== undefined;
     if (!holdsValues && (engine.indexedPages === undefined || !memory.hasLimit)) return undefined;
-    const share = Math.min(...this.#memoryShares);
     const sizeOf = ({ entries, bytes, dueBytes }: Footprint) =>
       dueBytes + (holdsValues ? entries * HEAP_ENTRY_BYTES + bytes : entries * INDEX_BYTES);
     return {
       resource: 'memory',
-      pressure: this.#pressure('memory', this.#isMemoryNear, share >= MEMORY.over),
+      pressure: this.#pressure('memory', this.#isMemoryNear, this.memoryShare >= MEMORY.over),
       size: sizeOf(live),
       sizeMin: memory.load.budgetBytes * MEMORY.dataMin,
       needsCollection: !holdsValues,

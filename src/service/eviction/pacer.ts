@@ -15,8 +15,6 @@ const MEMORY_USE: Span = [0.78, 0.89];
 const TOMBSTONE_USE: Span = [0.01, 0.08];
 /** About what an eviction holds until its tombstone is collected. */
 const TOMBSTONE_BYTES = 350;
-/** Garbage looks like use, so the lowest reading of this many ticks counts. */
-const MEMORY_TICKS = 3;
 /** The best reachable free space of this many ticks counts. They outlast the warm-up, in which the data has no capacity. */
 const DISK_TICKS = 20;
 /** Without progress for this long, waiting does not help. */
@@ -35,6 +33,8 @@ export interface Progress {
   readonly evicted: number;
   /** The free disk space that a pause of all writes would lead to. */
   readonly reachableReserves: number;
+  /** The share of the memory budget in use. */
+  readonly memoryShare: number;
   readonly isPaused: boolean;
 }
 
@@ -44,7 +44,6 @@ export class Pacer {
   #last = { fill: 0, evicted: 0 };
   /** The pace that the fill and the memory called for at the last tick. */
   #tickPace = 0;
-  #memoryShares: number[] = [];
   #reachableReserves: number[] = [];
   /** The lowest fill to which eviction has come back since it fell behind. */
   #bestFill = Infinity;
@@ -87,7 +86,7 @@ export class Pacer {
     if (isPaused) this.#outlook = 'none';
     else if (fill > 1 && nowMs - this.#exhaustedAtMs.node < STALLED_MS) this.#outlook = 'exhausted';
     else this.#outlook = nowMs - this.#progressAtMs < STALLED_MS ? 'working' : 'none';
-    this.#tickPace = Math.max(this.#fillPace(progress), this.#memoryPace());
+    this.#tickPace = Math.max(this.#fillPace(progress), this.#memoryPace(progress));
     this.#reachableReserves = [progress.reachableReserves, ...this.#reachableReserves].slice(0, DISK_TICKS);
     this.#last = progress;
     this.#publish();
@@ -128,10 +127,9 @@ export class Pacer {
   }
 
   /** Eviction that keeps up can still fill the memory with tombstones. Waiting does not lower any other use. */
-  #memoryPace(): number {
+  #memoryPace({ memoryShare }: Progress): number {
     const { memory, trees } = this.#parts;
-    this.#memoryShares = [memory.load.share, ...this.#memoryShares].slice(0, MEMORY_TICKS);
-    const pace = paceIn(MEMORY_USE, Math.min(...this.#memoryShares));
+    const pace = paceIn(MEMORY_USE, memoryShare);
     if (pace === PACE.free) return pace;
     const { tombstones } = trees.totals;
     return Math.min(pace, paceIn(TOMBSTONE_USE, (tombstones * TOMBSTONE_BYTES) / memory.load.budgetBytes));

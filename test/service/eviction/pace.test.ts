@@ -155,14 +155,20 @@ t.test('a node asks for a slower pace only if that helps', async (t) => {
     const pacer = new Pacer({
       clock: { monotonicMs: () => 0 },
       space: { reportEviction: (notice: { pace: number }) => (asked = notice.pace) },
-      memory: { load: { share, budgetBytes: MIB } },
+      memory: { load: { budgetBytes: MIB } },
       diskWatch: { status: () => undefined },
       trees: { totals: { tombstones: tombstones * SLOT_COUNT } },
       coordinator: { admission: { cache: { refresh: () => {} } } },
     } as never);
     if (isExhausted) pacer.onExhausted('disk');
     for (const [i, fill] of fills.entries())
-      pacer.onTick(i * 500, { fill, evicted: i * perTick, reachableReserves: 3, isPaused });
+      pacer.onTick(i * 500, {
+        fill,
+        evicted: i * perTick,
+        reachableReserves: 3,
+        memoryShare: share,
+        isPaused,
+      });
     t.equal(asked, pace, name);
   }
 });
