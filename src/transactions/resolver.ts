@@ -7,6 +7,8 @@ import { copyOfRange, latin1, latin1Bytes } from '../base/bytes.js';
 import { allOf, PARALLEL } from '../base/key-window.js';
 import { RecencyMap } from '../base/recency-map.js';
 import { provisionalBytes } from '../ops/key-view.js';
+import type { Clock } from '../ports/clock.js';
+import { crashOnAssertion } from '../ports/fatal-assertion.js';
 import type { Running } from './contention/running.js';
 import { heldBytesOf } from './pages/sizes.js';
 import type { CommittedWrites } from './protocol/committed-writes.js';
@@ -33,6 +35,7 @@ interface Outcome {
 
 export class Resolver {
   readonly steps: Steps;
+  readonly #clock: Clock;
   readonly #running: Running;
   readonly #onResolved: () => void;
   /** By transaction and key, so that all requests on a key share the work. */
@@ -46,7 +49,8 @@ export class Resolver {
   #windowSteps = 0;
 
   /** @param onResolved called for each intent that this node removes for another transaction. */
-  constructor(steps: Steps, running: Running, onResolved: () => void) {
+  constructor(clock: Clock, steps: Steps, running: Running, onResolved: () => void) {
+    this.#clock = clock;
     this.steps = steps;
     this.#running = running;
     this.#onResolved = onResolved;
@@ -63,7 +67,7 @@ export class Resolver {
     if (clearing === undefined) {
       clearing = this.#clear(key, holder).finally(() => this.#clearing.delete(name));
       // Its requests may have stopped waiting.
-      clearing.catch(() => {});
+      clearing.catch((error) => crashOnAssertion(this.#clock, error));
       this.#clearing.set(name, clearing);
     }
     return clearing;
@@ -127,7 +131,7 @@ export class Resolver {
     if (!isKnown()) {
       const { size = Infinity } = await this.#sharedOutcomeOf(id);
       // If this fails, the sweeper tries again.
-      if (size <= FEW_WRITES_MAX) this.#finish(id).catch(() => {});
+      if (size <= FEW_WRITES_MAX) this.#finish(id).catch((error) => crashOnAssertion(this.#clock, error));
     }
     await this.#release(key, id, await this.#writeOf(key, id));
   }

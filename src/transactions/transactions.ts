@@ -118,7 +118,7 @@ export class Transactions {
       hashOf: (key) => registers.keyRef(key).hashLo >>> 0,
     });
     steps.onReleased = (id) => contention.running.onReleased(id);
-    const resolver = new Resolver(steps, contention.running, () => counters.resolved++);
+    const resolver = new Resolver(clock, steps, contention.running, () => counters.resolved++);
     const lanes = new Lanes({
       clock,
       random,

@@ -1,6 +1,6 @@
 /** A failed assertion ends the node, even where other errors are retried or sent to a peer. A virtual node fails the test's clock instead. */
-import t from 'tap';
-import { assert } from '../../src/base/errors.js';
+import t, { type Test } from 'tap';
+import { assert, indefinite } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX } from '../../src/base/limits.js';
 import { CALL_FATE } from '../../src/legacy-retries/rpcs.js';
 import { Agreement } from '../../src/membership/agreement.js';
@@ -13,18 +13,23 @@ import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
 import { SLOT_BYTES } from '../../src/storage/keyspace.js';
+import { Forwarder, type Offer } from '../../src/transactions/forwarding/forwarder.js';
 import { Lanes } from '../../src/transactions/protocol/lanes.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
+import { Resolver } from '../../src/transactions/resolver.js';
 import { Batches } from '../../src/transactions/sharing/batches.js';
 import { Series } from '../../src/transactions/sharing/series.js';
 import { readResult } from '../../src/wire/peer-rpc.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
-import { add, bytes, sessionOn } from '../transactions/rig.js';
+import { VirtualClock } from '../support/virtual-clock.js';
+import { add, bytes, get, sessionOn } from '../transactions/rig.js';
 
 const FATAL = { name: 'FatalError', message: 'assertion failed: planted' };
 
+const fail = () => assert(false, 'planted');
+const timeOut = () => Promise.reject(indefinite('QUORUM_TIMEOUT', 'planted'));
 const change = (cluster: Cluster) => cluster.change('a', 'throttle', { bytesPerSecond: 5000 });
 const move = (cluster: Cluster) => cluster.change('a', 'replicas', { replicas: 2, force: true });
 
@@ -53,11 +58,37 @@ function transact(cluster: Cluster): Promise<unknown> {
   return cluster.until(outcome.catch(() => {}));
 }
 
+function loseCommit(cluster: Cluster, t: Test): Promise<unknown> {
+  t.intercept(Steps.prototype, 'commit', { value: timeOut });
+  return transactUnswept(cluster, t);
+}
+
+function leaveIntents(cluster: Cluster, t: Test): Promise<unknown> {
+  t.intercept(Steps.prototype, 'release', { value: timeOut });
+  return transact(cluster);
+}
+
+async function meetIntent(cluster: Cluster, t: Test): Promise<void> {
+  stopSweeper(t);
+  await leaveIntents(cluster, t);
+  await cluster.until(get(sessionOn(cluster, 'a'), 'x').catch(() => {}));
+}
+
+function transactUnswept(cluster: Cluster, t: Test): Promise<unknown> {
+  stopSweeper(t);
+  return transact(cluster);
+}
+
+/** The sweeper would repeat the failed step, and end the node itself. */
+function stopSweeper(t: Test): void {
+  t.intercept(Resolver.prototype, 'sweep', { value: async () => 'busy' });
+}
+
 const CASES: [
   task: string,
   prototype: object,
   method: string,
-  provoke: (cluster: Cluster) => Promise<unknown>,
+  provoke: (cluster: Cluster, t: Test) => Promise<unknown>,
   nodes?: string[],
 ][] = [
   ['a ballot', Agreement.prototype, 'electorate', change],
@@ -71,6 +102,11 @@ const CASES: [
   ["an attempt's lock", Steps.prototype, 'lock', transact, ['a']],
   ["an attempt's series", Series.prototype, 'namePages', transact, ['a']],
   ["an attempt's commit", Steps.prototype, 'commit', transact, ['a']],
+  ["an attempt's abort", Steps.prototype, 'abort', loseCommit, ['a']],
+  ["a lane's deletion", Steps.prototype, 'deleteRecord', transactUnswept, ['a']],
+  ["a reader's resolution of an intent", Resolver.prototype, 'outcomeOf', meetIntent, ['a']],
+  ["a reader's cleanup of a transaction", Resolver.prototype, 'cleanUp', meetIntent, ['a']],
+  ['the transaction sweeper', Resolver.prototype, 'sweep', leaveIntents, ['a']],
   ['replica recovery', RecoveryQuorum.prototype, 'decide', loseDisk],
   [
     'tombstone GC',
@@ -85,15 +121,46 @@ for (const [task, prototype, method, provoke, nodes = ['a', 'b', 'c']] of CASES)
   t.test(`a failed assertion in ${task} ends the node`, async (t) => {
     const cluster = await Cluster.formed({ nodes, options: { tombstoneGraceMs: 1000 } });
     const methods = prototype as Record<string, () => unknown>;
-    const fail = () => assert(false, 'planted');
-    const isAsync = methods[method]!.constructor !== Function;
+    const isAsync = prototype === Steps.prototype || methods[method]!.constructor !== Function;
     t.intercept(methods, method, { value: isAsync ? async () => fail() : fail });
     await t.rejects(
-      provoke(cluster).then(() => cluster.run(30_000)),
+      provoke(cluster, t).then(() => cluster.run(30_000)),
       FATAL,
     );
   });
 }
+
+for (const step of ['offer', 'reply', 'abort'])
+  t.test(`a failed assertion in the ${step} of a forwarded transaction ends the node`, async (t) => {
+    const clock = new VirtualClock();
+    const reach = (name: string) => name === step && fail();
+    const loseReply = async ({ call }: Offer) => {
+      forwarder.onOffer({ call, id: bytes('id'), round: 1, result: bytes('result') });
+      reach('reply');
+      return timeOut();
+    };
+    const send = (_target: unknown, _rpc: unknown, request: Offer) => ({
+      reply: loseReply(request),
+      inquire: async () => 'unknown',
+      close() {},
+    });
+    const forwarder = new Forwarder({
+      clock,
+      random: { u32: () => 0 },
+      counters: { forwarded: 0 },
+      steps: { abort: async () => reach('abort') || timeOut() },
+      inquiries: { open() {}, send },
+    } as never);
+    const job = {
+      keys: new Map(),
+      watched: new Map(),
+      deadline: { check() {}, remainingMs: 1000 },
+      memory: { cover: () => reach('offer') },
+      takeProgramToForward: () => ({ encode: () => bytes('program') }),
+    };
+    await forwarder.run(job as never, [], {} as never).catch(() => {});
+    await t.rejects(clock.advanceAsync(1), FATAL);
+  });
 
 t.test('an oversized key from a peer is refused before it reaches an assertion', async (t) => {
   const cluster = await Cluster.formed();

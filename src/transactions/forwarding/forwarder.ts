@@ -7,6 +7,7 @@ import type { TransactionCounters } from '../../base/counters.js';
 import { assert, indefinite } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import type { Random } from '../../ports/random.js';
 import type { RemotePeer } from '../../replication/peer.js';
@@ -99,7 +100,8 @@ export class Forwarder {
     if (call === undefined) return false;
     try {
       call.job.memory?.cover(offer.result.length);
-    } catch {
+    } catch (error) {
+      crashOnAssertion(this.#parts.clock, error);
       return false;
     }
     call.offer = offer;
@@ -108,7 +110,7 @@ export class Forwarder {
 
   /** Whether the offered run has committed. If not, it never will. @throws KvError, indeterminate. */
   async settle({ id, round }: Offer): Promise<boolean> {
-    const record = await this.steps.abort(id).catch(() => undefined);
+    const record = await this.steps.abort(id).catch((error) => crashOnAssertion(this.#parts.clock, error));
     if (record === undefined)
       throw indefinite('QUORUM_TIMEOUT', 'the node that ran the transaction did not report its commit');
     // If the acceptance was lost, a later round has committed without this transaction.
@@ -155,11 +157,11 @@ export class Forwarder {
     this.#bytesInFlight += bytes;
     try {
       call.sent = inquiries.send(target, FORWARD, request, request.timeoutMs + REQUEST_TIMEOUT_MS_MAX);
-      return await this.#await(
-        call.sent.reply.catch(() => NO_REPLY),
-        call,
-        target,
-      );
+      const reply = call.sent.reply.catch((error) => {
+        crashOnAssertion(clock, error);
+        return NO_REPLY;
+      });
+      return await this.#await(reply, call, target);
     } finally {
       this.#calls.delete(request.call);
       this.#bytesInFlight -= bytes;

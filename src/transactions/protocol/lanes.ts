@@ -6,6 +6,7 @@
 import { copyBytes, latin1, setU32At, u32At, viewOf, writeU64 } from '../../base/bytes.js';
 import { assert } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Random } from '../../ports/random.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import { ID_BYTES, LANE_BYTES, type TransactionId } from './intent.js';
@@ -68,7 +69,7 @@ export class Lanes {
     // A lane whose Begin may still arrive is abandoned.
     this.begin(id, {}).then(
       () => this.#keep(id),
-      () => {},
+      (error) => crashOnAssertion(this.#options.clock, error),
     );
   }
 
@@ -129,6 +130,6 @@ export class Lanes {
   #delete(id: TransactionId): void {
     this.#reserved.delete(latin1(id));
     // The sweeper deletes a record that this fails to.
-    this.#options.steps.deleteRecord(id).catch(() => {});
+    this.#options.steps.deleteRecord(id).catch((error) => crashOnAssertion(this.#options.clock, error));
   }
 }

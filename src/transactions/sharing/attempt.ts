@@ -5,7 +5,7 @@
 
 import { assert, definite, indefinite, type KvError } from '../../base/errors.js';
 import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
-import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
+import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Holder, Steps } from '../protocol/steps.js';
 import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
 import { RunClock } from '../run-clock.js';
@@ -182,7 +182,9 @@ export class Attempt {
 
   /** Learns the outcome of a commit that may have happened, by trying to abort. */
   async settle(series: Series, cause: KvError): Promise<Decision> {
-    const record = await this.steps.abort(this.owner.id).catch(() => undefined);
+    const record = await this.steps
+      .abort(this.owner.id)
+      .catch((error) => crashOnAssertion(this.#parts.clock, error));
     // A missing record proves nothing: another node may have finished the transaction either way.
     if (record === undefined)
       return {
