@@ -34,7 +34,7 @@ export interface LockParts {
 /** Participants that have all their keys wait about this long for those of the others. */
 const STRAGGLER_MS = 400;
 const STRAGGLER_ROUND_TRIPS = 6;
-/** The concurrent steps of an attempt for several requests. Those beyond it start a few at a time, and so share few socket writes. */
+/** The concurrent steps of an attempt for several requests, or for a DEL. Those beyond it start a few at a time, and so share few socket writes. */
 const SHARED_PARALLEL = 4 * PARALLEL;
 /** The large values in flight, once an attempt has more keys than this. */
 const WINDOW_BYTES = 16 * 1024 * 1024;
@@ -263,7 +263,8 @@ export class Locks {
   }
 
   #inWindow(names: readonly string[], step: (name: string) => Promise<unknown>) {
-    const width = this.batch.isShared || this.batch.first.job.isPipelined ? SHARED_PARALLEL : PARALLEL;
+    const { isPipelined, isSplittableDelete } = this.batch.first.job;
+    const width = this.batch.isShared || isPipelined || isSplittableDelete ? SHARED_PARALLEL : PARALLEL;
     if (names.length <= UNWINDOWED_KEYS_MAX) return forEachKey(names, step, width, false);
     const window = new ValueWindow(this.steps.registers, WINDOW_BYTES, width);
     return forEachKey(names, (name) => window.run(name, () => step(name)), width, false);
