@@ -103,6 +103,7 @@ const CASES: [
   ["an attempt's series", Series.prototype, 'namePages', transact, ['a']],
   ["an attempt's commit", Steps.prototype, 'commit', transact, ['a']],
   ["an attempt's abort", Steps.prototype, 'abort', loseCommit, ['a']],
+  ["an attempt's release", Steps.prototype, 'release', transactUnswept, ['a']],
   ["a lane's deletion", Steps.prototype, 'deleteRecord', transactUnswept, ['a']],
   ["a reader's resolution of an intent", Resolver.prototype, 'outcomeOf', meetIntent, ['a']],
   ["a reader's cleanup of a transaction", Resolver.prototype, 'cleanUp', meetIntent, ['a']],

@@ -7,7 +7,7 @@ import { assert, definite, type KvError } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
 import { isPaged } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
-import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
+import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import { OutOfMemory } from '../../ports/worker.js';
 import { EXPIRED, hasExpired } from '../expiry.js';
@@ -169,12 +169,17 @@ export class LargeLocks extends Locks {
     // The window runs these one at a time.
     const slowReleases = slow.map(release);
     this.slowReleases = Promise.all(slowReleases).catch(() => {});
-    let failures = (await first).errors.length;
-    for (const released of slowReleases) await released.catch(() => failures++);
+    let failures = 0;
+    const onFailure = (error: unknown): void => {
+      crashOnAssertion(this.clock, error);
+      failures++;
+    };
+    (await first).errors.forEach(onFailure);
+    for (const released of slowReleases) await released.catch(onFailure);
     for await (const slice of slicesOf(touched, this.#parts.clock)) {
       const { errors } = await this.#inParallel(slice, release);
+      errors.forEach(onFailure);
       if (errors.length === slice.length) return false;
-      failures += errors.length;
     }
     return failures === 0;
   }

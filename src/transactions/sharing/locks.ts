@@ -8,7 +8,7 @@ import { assert } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
-import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
+import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import type { Contention } from '../contention/contention.js';
@@ -158,6 +158,7 @@ export class Locks {
     const release = (name: string) =>
       this.steps.release(this.#touched.get(name) ?? latin1Bytes(name), this.owner.id, writes);
     const { errors } = await this.#inWindow([...this.#touched.keys()], release);
+    for (const error of errors) crashOnAssertion(this.clock, error);
     return errors.length === 0;
   }
 
