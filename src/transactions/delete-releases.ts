@@ -27,7 +27,7 @@ export class DeleteReleases {
   }
 
   async beforeReply(job: Job<unknown>): Promise<void> {
-    const released = Promise.allSettled([job.smallCleanUp, ...job.cleanUps]);
+    const released = job.released();
     // A few releases take one round trip, and those of a large attempt take longer than a count waits.
     const mayBeLate =
       job.keys.size > PARALLEL && job.attemptKind !== 'large' && job.featureLevel >= LATE_RELEASES_LEVEL;

@@ -95,8 +95,7 @@ export class JobLoop {
     };
     const resume = job.hasDefaultTimeout ? deadline.suspend() : undefined;
     // It waits for the release of its own intents, which would each cost a read, and would count as keys.
-    const released = Promise.allSettled([job.smallCleanUp, ...job.cleanUps]);
-    await deadline.wait(released.then(() => listings.load(wanted, checkTime))).finally(resume);
+    await deadline.wait(job.released().then(() => listings.load(wanted, checkTime))).finally(resume);
     return nextRun(job, 'at start', { kind: 'listed', keyCount: listings.keyCount });
   }
 
@@ -115,8 +114,8 @@ export class JobLoop {
   /** An attempt also follows a snapshot that is too large, because a large attempt can drop values. */
   async #readOrWrite(job: Job<unknown>): Promise<JobStep> {
     try {
-      const trial = await definitely(this.#read(job));
-      if (trial.kind !== 'reply' || trial.run.writes.size === 0) return trial;
+      const step = await this.#trialRun(job);
+      if (step !== undefined) return step;
     } catch (error) {
       if (requireKvError(error).code !== 'TOO_LARGE' || job.memory?.mayRetry(error)) throw error;
     }
@@ -130,15 +129,21 @@ export class JobLoop {
     // A large attempt makes the trial itself, with far less memory than a snapshot.
     if (job.room === 'refused' && job.attemptKind === 'large') job.waiveRoom();
     if (job.room === 'refused') {
-      const trial = await definitely(this.#read(job));
-      if (trial.kind !== 'reply' || trial.run.writes.size === 0) return trial;
+      const step = await this.#trialRun(job);
+      if (step !== undefined) return step;
       job.waiveRoom();
     }
     return await this.#parts.writer.run(job);
   }
 
+  /** Runs on a snapshot a job that may write. @returns undefined if it does, and so needs an attempt. */
+  async #trialRun(job: Job<unknown>): Promise<JobStep | undefined> {
+    const step = await definitely(this.#read(job, true));
+    return step.kind === 'reply' && step.run.writes.size > 0 ? undefined : step;
+  }
+
   /** The watches are checked after the reads, so they held at the snapshot's instant too. */
-  async #read(job: Job<unknown>): Promise<JobStep> {
+  async #read(job: Job<unknown>, isTrial = false): Promise<JobStep> {
     const { registers } = this.#parts;
     const names = [...job.keys.keys()];
     const snapshot = await this.#snapshotOf(job);
@@ -156,7 +161,7 @@ export class JobLoop {
     const step = await this.#runOnSnapshot(job, byName, wallMs);
     if (step.kind !== 'reply') return step;
     if (job.room === 'refused') registers.requireRoom(byName, step.run.writes);
-    assert(!job.isReadOnly || step.run.writes.size === 0, 'only a trial run writes on a snapshot');
+    assert(isTrial || step.run.writes.size === 0, 'only a trial run writes on a snapshot');
     return step;
   }
 

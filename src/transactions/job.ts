@@ -192,6 +192,11 @@ export class Job<R> implements JobState {
     return this.#smallCleanUp;
   }
 
+  /** Resolves when all of these cleanups have ended. */
+  released(): Promise<unknown> {
+    return Promise.allSettled([this.#smallCleanUp, ...this.#cleanUps]);
+  }
+
   /** Until then its last attempt may still be running it, even if it has left. */
   get lastDecision(): Promise<unknown> | undefined {
     return this.#lastDecision;
