@@ -4,6 +4,7 @@
  * for the fields.
  */
 import { copyRange, readU64, writeU64 } from '../base/bytes.js';
+import { assert } from '../base/errors.js';
 import { VERSION_BYTES } from '../version/version.js';
 import type { Frame } from './frame.js';
 import { COMPARED, REPLICA_COMPARE, REPLICA_COMPARE_KEYS } from './message-type.js';
@@ -76,9 +77,11 @@ function absenceBytesOf({ count, watermark, keyLengths }: VersionList): number {
 
 /** @returns the bytes written. */
 function writeAbsence({ bytes, view }: Outbox, at: number, versions: VersionList, i: number): number {
-  const length = versions.watermark[i] === NO_WATERMARK ? 0 : versions.keyLengths[i]!;
+  const isAbsent = versions.watermark[i] !== NO_WATERMARK;
+  const length = isAbsent ? versions.keyLengths[i]! : 0;
   bytes[at] = length;
-  if (length === 0) return 1;
+  if (!isAbsent) return 1;
+  assert(length > 0, 'no key is empty, because length 0 marks an entry without a key');
   writeU64(view, at + 1, versions.watermark[i]!);
   copyRange(bytes, at + 1 + WATERMARK_BYTES, versions.keys, i * SHORT_KEY_BYTES, length);
   return 1 + WATERMARK_BYTES + length;
