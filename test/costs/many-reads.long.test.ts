@@ -1,4 +1,4 @@
-/** What a command that only reads 300 keys costs. */
+/** What a command on 300 keys costs. */
 import t from 'tap';
 import { latin1 } from '../../src/base/bytes.js';
 import { BatchedReads } from '../../src/replication/coordinator/batched-reads.js';
@@ -47,7 +47,9 @@ async function countSteps(...words: string[]) {
       },
     }),
   );
-  const reply = await client.run(...words).finally(undo);
+  const reply = await client.run(...words);
+  // Releases may follow the reply.
+  await cluster.run(50).finally(undo);
   return { reply, ...counts };
 }
 
@@ -93,4 +95,16 @@ await t.test('a script needs no attempt from its second call until its first wri
   t.strictSame(await call(), { reply: ':780', reads: 80, attempts: 0 });
   t.strictSame(await call('write'), { reply: ':781', reads: 80 + 79, attempts: 1 });
   for (let i = 0; i < 2; i++) t.strictSame(await call(), { reply: ':781', reads: 80, attempts: 1 });
+});
+
+await t.test('a MULTI and a DEL lock, validate and release each key once', async (t) => {
+  await cluster.until(client.pipeline([['MULTI'], ...STRINGS.map((key) => ['SET', key, 'new'])]));
+  const { reads, updates } = await countSteps('EXEC');
+  t.strictSame({ reads, updates }, { reads: 300, updates: 600 });
+  t.strictSame(await countSteps('DEL', ...STRINGS), {
+    reply: ':300',
+    reads: 300,
+    largestBatch: 128,
+    updates: 600,
+  });
 });
