@@ -156,6 +156,7 @@ export class Transactions {
     this.#writer = new Writer({
       ...parts,
       speculator,
+      coordinator,
       isOutOfMemory: options.isOutOfMemory,
       forwarder: this.#forwarder,
     });

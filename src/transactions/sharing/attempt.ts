@@ -5,6 +5,7 @@
 
 import { assert, definite, indefinite, type KvError } from '../../base/errors.js';
 import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
+import { type EventSink, onKey } from '../../ops/key-events.js';
 import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Holder, Steps } from '../protocol/steps.js';
 import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
@@ -17,6 +18,7 @@ import { SpeculativeSeries, type Speculator } from './speculation.js';
 
 export interface AttemptParts extends LockParts {
   readonly speculator: Speculator;
+  readonly coordinator: { readonly events: EventSink | undefined };
 }
 
 /** What holds for all remaining participants. */
@@ -76,8 +78,10 @@ export class Attempt {
     );
     if (series.writes.size === 0) return { kind: 'committed', series };
     const decision = await this.commit(series);
-    if (decision.kind === 'committed') this.#committed = series.writes;
-    else if (decision.kind === 'unknown') this.#committed = undefined;
+    if (decision.kind === 'committed') {
+      this.#committed = series.writes;
+      this.#publishExpiries();
+    } else if (decision.kind === 'unknown') this.#committed = undefined;
     return decision;
   }
 
@@ -208,6 +212,15 @@ export class Attempt {
   async cleanUp(): Promise<boolean> {
     const writes = this.#committed;
     return writes !== undefined && ((await this.locks.release(writes)) || writes.size === 0);
+  }
+
+  /** They belong to no participant, and precede the events of all. */
+  #publishExpiries(): void {
+    const { expired } = this.locks;
+    if (expired.size === 0) return;
+    this.#parts.coordinator.events?.publish(
+      [...expired].flatMap(([name, { events }]) => onKey(name, events)),
+    );
   }
 
   async #speculate(): Promise<void> {

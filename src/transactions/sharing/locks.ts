@@ -12,7 +12,7 @@ import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.
 import { within } from '../../ports/pause.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import type { Contention } from '../contention/contention.js';
-import { EXPIRED, hasExpired } from '../expiry.js';
+import { EXPIRED, type ExpiredState, hasExpired } from '../expiry.js';
 import type { Job } from '../job.js';
 import { mayExceed } from '../job-state.js';
 import { LimitError } from '../limits.js';
@@ -46,8 +46,8 @@ export class Locks {
   readonly batch: Batch;
   /** The states of the observed keys, and of the locked keys before the lock. All maps are by key in Latin-1. */
   readonly states = new Map<string, FoundKey>();
-  /** The deletes of the keys that expired since. */
-  readonly expired = new Map<string, FoundKey>();
+  /** Those of the states that an expiry has changed since. */
+  readonly expired = new Map<string, ExpiredState>();
   /** Declared keys that get no lock, because a speculative run did not touch them. */
   readonly skipped = new Set<string>();
   /** If set, only these keys get locks, and the others are observed. */
