@@ -21,6 +21,8 @@ export interface BackupCut {
   readonly anyType?: true;
   /** Set if the pages may hold the parts of large collections. */
   readonly parts?: true;
+  /** Set if the pages may hold hashes with field TTLs. */
+  readonly fieldTtls?: true;
 }
 
 export interface BackupPage {
@@ -47,7 +49,7 @@ export function beginBackup(dispatcher: Dispatcher): Promise<RunningBackup> {
   const request: Request = callRequest(
     {
       rpc: stepOf(BACKUP_RPC, 'begin'),
-      body: { op: 'begin', anyType: true, parts: true },
+      body: { op: 'begin', anyType: true, parts: true, fieldTtls: true },
       result: (reply) => runningBackup(dispatcher, request.connection!.node, reply),
     },
     BEGIN_MS_MAX,
@@ -60,7 +62,7 @@ export function beginBackup(dispatcher: Dispatcher): Promise<RunningBackup> {
 function runningBackup(
   dispatcher: Dispatcher,
   node: ClientNode,
-  { backup, anyType, parts, ...cut }: StepReply<typeof BACKUP_RPC, 'begin'>,
+  { backup, anyType, parts, fieldTtls, ...cut }: StepReply<typeof BACKUP_RPC, 'begin'>,
 ): RunningBackup {
   const send = (body: RequestOf<typeof BACKUP_RPC>, timeoutMs: number, signal?: AbortSignal) => {
     const request = callRequest({ rpc: stepOf(BACKUP_RPC, body.op), body }, timeoutMs, signal);
@@ -69,7 +71,7 @@ function runningBackup(
     return dispatcher.run(request);
   };
   return {
-    cut: { ...cut, ...(anyType && { anyType }), ...(parts && { parts }) },
+    cut: { ...cut, ...(anyType && { anyType }), ...(parts && { parts }), ...(fieldTtls && { fieldTtls }) },
     async page(cursor, signal) {
       const reply = await send({ op: 'page', cursor, backup }, PAGE_MS_MAX, signal);
       const { records, cursor: next, progress } = reply as StepReply<typeof BACKUP_RPC, 'page'>;

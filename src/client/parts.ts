@@ -25,6 +25,8 @@ import type { Request } from './transport/request.js';
 /** One version of a collection, which later writes do not change. */
 export interface CollectionParts {
   readonly type: CollectionType;
+  /** Set if the parts are those of a hash with field TTLs. */
+  readonly fieldTtls?: true;
   /** The number of elements. */
   readonly size: number;
   /** The size that counts towards the limit on a collection. */
@@ -43,6 +45,8 @@ export type Parts = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 export interface WritePartsOptions extends SetCollectionOptions {
   /** Makes the upload a write of `kvcli restore`, which gives stored keys in any database. */
   readonly restore?: RestorePosition;
+  /** Whether the parts are those of a hash with field TTLs. */
+  readonly fieldTtls?: boolean | undefined;
 }
 
 type PartsBody = RequestOf<typeof PARTS_RPC>;
@@ -71,18 +75,19 @@ export class PartTransfers {
     checkNames(options, 'get');
     const r = quorumOr(options.r, 'r');
     const [{ found }, node] = await this.#send(
-      { step: 'open', r },
+      { step: 'open', r, fieldTtls: true },
       {
         key: keyBytes(key),
         options,
       },
     );
     if (found === null) return undefined;
-    const { type, size, bytes, version, expiry } = found;
+    const { type, size, bytes, version, expiry, fieldTtls } = found;
     const transfer = { id: found.transfer, node, options };
     this.#keep(transfer);
     return {
       type,
+      ...(fieldTtls && { fieldTtls }),
       size,
       bytes,
       version: { time: version[0], node: version[1] },
@@ -96,11 +101,11 @@ export class PartTransfers {
     key: BytesLike,
     type: CollectionType,
     parts: Parts,
-    { restore, ...options }: WritePartsOptions,
+    { restore, fieldTtls, ...options }: WritePartsOptions,
   ): Promise<Version | null> {
     const fields = collectionOptionFields(options);
     const target = { key: keyBytes(key), options };
-    const [{ transfer: id }, node] = await this.#send({ step: 'create', type, restore }, target);
+    const [{ transfer: id }, node] = await this.#send({ step: 'create', type, restore, fieldTtls }, target);
     const transfer = { id, node, options };
     this.#keep(transfer);
     try {

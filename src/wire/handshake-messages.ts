@@ -9,12 +9,13 @@ const text = s.lenient(s.string);
 const epoch = s.integer(0, 0xffffffff);
 const features = s.fallback(s.validItems(s.string), []);
 
-/** The client knows the code `WRONG_TYPE`, the type `stream`, replies in pieces, and the reply `tooLong`. */
+/** The client knows the code `WRONG_TYPE`, the type `stream`, replies in pieces, the reply `tooLong`, and timed hashes. */
 export const CLIENT_HELLO = s.map({
   collections: s.flag,
   streams: s.flag,
   pieces: s.flag,
   longWrites: s.flag,
+  fieldTtls: s.flag,
 });
 
 /** Read only from a HELLO that has a password. */

@@ -110,7 +110,10 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
   }
 
   async getAny(key: BytesLike): Promise<AnyEntry<Version | null> | null> {
-    const get = this.#log.add({ key: this.#beforeStep(key, 'read'), op: 'get', anyType: true }, 'read');
+    const get = this.#log.add(
+      { key: this.#beforeStep(key, 'read'), op: 'get', anyType: true, fieldTtls: true },
+      'read',
+    );
     const { entry, version } = await this.#resultOf(get, (result) => s.parse(GET_RESULT, result));
     if (entry === null) return null;
     const value = decodeValue(entry.value, entry.isCollection === true);

@@ -11,6 +11,8 @@ export interface StoreLimits {
   readonly anyType: boolean;
   /** Set if it allows streams, and uploads in parts. */
   readonly parts?: true;
+  /** Set if it allows TTLs on hash fields. */
+  readonly fieldTtls?: true;
   readonly collectionBytesMax: number | undefined;
   /** The node's clock, in ms since 1970. */
   readonly nowMs: number | undefined;
@@ -25,6 +27,6 @@ export function limitsRequest(): Request {
 }
 
 function limitsOf({ limits = {} }: ReplyOf<typeof LIMITS_RPC>): StoreLimits {
-  const { anyType = false, parts, collectionBytesMax, nowMs } = limits;
-  return { anyType, ...(parts && { parts }), collectionBytesMax, nowMs };
+  const { anyType = false, parts, fieldTtls, collectionBytesMax, nowMs } = limits;
+  return { anyType, ...(parts && { parts }), ...(fieldTtls && { fieldTtls }), collectionBytesMax, nowMs };
 }

@@ -46,6 +46,7 @@ const HELLO_BODY = {
   streams: true,
   pieces: true,
   longWrites: true,
+  fieldTtls: true,
 } satisfies Infer<typeof CLIENT_HELLO> & Body;
 
 /** The contents of a node's WELCOME. */

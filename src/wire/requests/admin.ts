@@ -54,6 +54,7 @@ export const LIMITS_RPC = {
       s.map({
         anyType: s.flag,
         parts: s.flag,
+        fieldTtls: s.flag,
         collectionBytesMax: s.lenient(s.integer(1)),
         nowMs: s.lenient(s.count),
       }),

@@ -10,7 +10,7 @@ export const BACKUP_RPC = {
   type: BACKUP,
   request: s.steps(
     {
-      begin: { anyType: s.flag, parts: s.flag },
+      begin: { anyType: s.flag, parts: s.flag, fieldTtls: s.flag },
       page: { backup, cursor: s.lenient(s.bytes) },
       keep: { backup },
       end: { backup, isComplete: s.flag },
@@ -26,6 +26,7 @@ export const BACKUP_RPC = {
       pauseMs: s.number,
       anyType: s.flag,
       parts: s.flag,
+      fieldTtls: s.flag,
     }),
     /** Only an explicit null ends the backup: a missing cursor must not make a part of it look complete. */
     page: s.map({

@@ -19,9 +19,9 @@ export type RestorePosition = s.Infer<typeof restore>;
 export const PARTS_RPC = {
   type: PARTS,
   request: s.steps({
-    open: { r: s.optional(s.count) },
+    open: { r: s.optional(s.count), fieldTtls: s.flag },
     read: { transfer, section: s.count, rank: s.count },
-    create: { type, restore: s.optional(restore) },
+    create: { type, restore: s.optional(restore), fieldTtls: s.flag },
     add: { transfer, index: s.count, part: s.bytes },
     seal: { transfer },
     commit: { transfer, options: s.opaqueMap },
@@ -31,9 +31,11 @@ export const PARTS_RPC = {
   }),
   replies: {
     open: s.map({
-      found: s.nullable(s.map({ transfer, type, size: s.count, bytes: s.count, version, expiry: s.count })),
+      found: s.nullable(
+        s.map({ transfer, type, size: s.count, bytes: s.count, version, expiry: s.count, fieldTtls: s.flag }),
+      ),
     }),
-    /** An empty section has no part. `next` is null at the end of the section. */
+    /** There is no empty part. `next` is null at the end of the section. */
     read: s.map({ part: s.optional(s.bytes), next: s.nullable(s.count) }),
     create: s.map({ transfer }),
     add: s.empty,
