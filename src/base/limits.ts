@@ -70,6 +70,8 @@ export const TRANSACTION_SECONDS_DEFAULT = 600;
 
 /** Latest expiry, in milliseconds since 1970: the year 2109, after the packed clock ends in 2089. */
 export const EXPIRY_MS_MAX = 2 ** 42;
+/** Latest expiry of a hash field. It is Redis's limit, so that every hash can be imported. */
+export const FIELD_DEADLINE_MS_MAX = 2 ** 46 - 1;
 /** A smaller timestamp would be in 1973 or earlier, and is almost certainly a current time in seconds. */
 export const TIMESTAMP_MS_MIN = 100_000_000_000;
 

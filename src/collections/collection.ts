@@ -7,7 +7,7 @@
 import { assert, definite, requireKvError } from '../base/errors.js';
 import { VALUE_BYTES_MAX } from '../base/limits.js';
 import { spend } from '../base/work-meter.js';
-import { Entries, type Section } from './entries.js';
+import { EMPTY_SECTION, Entries, type Section } from './entries.js';
 import {
   directoryBytes,
   flatLength,
@@ -17,19 +17,25 @@ import {
   sectionOfRun,
   writeSections,
 } from './flat.js';
+import { Deadlines, PURGE_ALL } from './hash/deadlines.js';
+import { decodeFieldState, FIELD_STATE_BYTES, type FieldState, HASH_SECTION } from './hash/layout.js';
 import type { SectionEditor } from './section-editor.js';
 import { plain } from './strings.js';
+import type { Leaf } from './tree/leaf.js';
 import type { NamedPage, PageName, PageSource } from './tree/page-source.js';
-import { isTreeEncoding, lengthOfTree } from './tree/root.js';
+import { isTreeEncoding, lengthOfTree, tailOf } from './tree/root.js';
 import { Tree } from './tree/tree.js';
 import type { TreeEntries } from './tree/tree-entries.js';
 import {
   type CollectionType,
   collectionTypeOf,
+  HASH_CODE,
   shapesOf,
+  TIMED_HASH_CODE,
   VALUE_TYPES,
   type ValueType,
   WIDTHS,
+  widthsOf,
 } from './types.js';
 
 export { type CollectionType, VALUE_TYPES, type ValueType, WIDTHS };
@@ -74,7 +80,11 @@ export class Collection {
   }
 
   static of(type: CollectionType, sections: readonly Section[]): Collection {
-    const collection = new Collection(VALUE_TYPES.indexOf(type), flatLength(sections), false);
+    return Collection.flat(VALUE_TYPES.indexOf(type), sections);
+  }
+
+  private static flat(code: number, sections: readonly Section[]): Collection {
+    const collection = new Collection(code, flatLength(sections), false);
     collection.#sections = sections;
     return collection;
   }
@@ -84,16 +94,26 @@ export class Collection {
     return collectionTypeOf(this.#code);
   }
 
-  /** The number of elements. */
+  /** The number of elements, without hidden fields. */
   get size(): number {
-    return (this.isPaged ? this.#tree().tops : this.sections)[0]!.count;
+    return (this.isPaged ? this.#tree().tops : this.sections)[0]!.count - (this.fieldState?.hiddenCount ?? 0);
+  }
+
+  /** Undefined unless it is a timed hash, with its contents. It reads no page, and does not count as work. */
+  get fieldState(): FieldState | undefined {
+    if (this.#code !== TIMED_HASH_CODE || this.length <= FIELD_STATE_BYTES) return undefined;
+    const top = this.#decodedTree?.tops[HASH_SECTION.state] as Leaf | undefined;
+    const page = this.#sections?.[HASH_SECTION.state]?.pages[0];
+    return decodeFieldState(
+      top?.keyAt(0, FIELD_STATE_BYTES) ?? page?.first() ?? tailOf(this.#encoded!, FIELD_STATE_BYTES),
+    );
   }
 
   /** Those of a flat collection. */
   get sections(): readonly Section[] {
     if (this.#sections === undefined) {
       assert(!this.isPaged, 'only a flat collection has flat sections');
-      this.#sections = readSections(this.#encoded!, WIDTHS[this.type]);
+      this.#sections = readSections(this.#encoded!, widthsOf(this.#code));
       for (const { pages } of this.#sections) spend(directoryBytes(pages.length));
     }
     return this.#sections;
@@ -116,15 +136,38 @@ export class Collection {
 
   open(section: number): SectionEditor {
     if (this.isPaged) return this.#tree().open(section);
-    return new Entries(this.sections[section]!, WIDTHS[this.type][section]!);
+    return new Entries(this.sections[section]!, widthsOf(this.#code)[section]!);
   }
 
   /** The current contents of the editors that {@link open} has returned, by section. Other sections stay. @throws PagesMissing */
   withEdits(editors: readonly (SectionEditor | undefined)[]): Collection {
-    if (!this.isPaged) return Collection.of(this.type, sealed(this.sections, editors as Entries[]));
+    if (!this.isPaged) return Collection.flat(this.#code, sealed(this.sections, editors as Entries[]));
     const tree = this.#tree().withTops(sealed(this.#tree().tops, editors as TreeEntries[]));
     const edited = this.#withTree(tree, flatLengthMax(tree.tops));
     return 2 * edited.length <= FLAT_PAGES_MAX * (tree.source?.pageBytes ?? 0) ? edited.#flatten() : edited;
+  }
+
+  /** For a hash's editor: the same first section under the other code. New sections are empty. */
+  recoded(code: number): Collection {
+    if (!this.isPaged)
+      return Collection.flat(
+        code,
+        widthsOf(code).map((_, i) => this.sections[i] ?? EMPTY_SECTION),
+      );
+    const tree = this.#tree().reshape(code, shapesOf(code));
+    return this.#withTree(tree, flatLengthMax(tree.tops), code);
+  }
+
+  /**
+   * The value as it may leave the cluster. A timed hash becomes flat and loses its hidden fields. Any other value stays.
+   * @throws like {@link encode}
+   */
+  exported(withTtls: boolean): Collection {
+    const state = this.fieldState;
+    if (state === undefined) return this;
+    const flat = this.isPaged ? this.#flattenWithin(VALUE_BYTES_MAX) : this;
+    const visible = state.hiddenCount === 0 ? flat : flat.#purged(state);
+    return withTtls && state.nextMs > 0 ? visible : visible.recoded(HASH_CODE);
   }
 
   /** The same contents, with pages read from `source`. */
@@ -197,25 +240,36 @@ export class Collection {
   }
 
   #tree(): Tree {
-    this.#decodedTree ??= Tree.decode(this.#encoded!, shapesOf(this.type));
+    this.#decodedTree ??= Tree.decode(this.#encoded!, shapesOf(this.#code));
     return this.#decodedTree;
   }
 
-  #withTree(tree: Tree, length = this.length): Collection {
-    const collection = new Collection(this.#code, length, true);
+  #withTree(tree: Tree, length = this.length, code = this.#code): Collection {
+    const collection = new Collection(code, length, true);
     collection.#decodedTree = tree;
     return collection;
   }
 
   /** Bypasses {@link sections}, which could exhaust the work meter. */
   #buildTree(source: PageSource): Tree {
-    const sections = this.#sections ?? readSections(this.#encoded!, WIDTHS[this.type]);
-    return Tree.build({ code: this.#code, shapes: shapesOf(this.type), source }, sections.map(runsOfSection));
+    const sections = this.#sections ?? readSections(this.#encoded!, widthsOf(this.#code));
+    return Tree.build(
+      { code: this.#code, shapes: shapesOf(this.#code), source },
+      sections.map(runsOfSection),
+    );
+  }
+
+  #purged(state: FieldState): Collection {
+    const editors = this.sections.map((_, section) => this.open(section));
+    const deadlines = new Deadlines((section) => editors[section]!, state);
+    deadlines.purge(PURGE_ALL);
+    deadlines.seal();
+    return this.withEdits(editors);
   }
 
   #flatten(): Collection {
-    const sections = WIDTHS[this.type].map((width, i) => sectionOfRun(this.#tree().open(i).run(), width));
-    return Collection.of(this.type, sections);
+    const sections = widthsOf(this.#code).map((width, i) => sectionOfRun(this.#tree().open(i).run(), width));
+    return Collection.flat(this.#code, sections);
   }
 
   #flattenWithin(bytesMax: number): Collection {

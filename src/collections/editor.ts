@@ -26,7 +26,7 @@ export abstract class Editor {
   declare protected readonly entries: SectionEditor;
   /** Those that have been opened. */
   declare protected readonly sections: (SectionEditor | undefined)[];
-  declare private readonly from: Collection;
+  declare private from: Collection;
 
   /** @param from must have this type. */
   constructor(type: CollectionType, from = EMPTY.get(type)!) {
@@ -38,6 +38,11 @@ export abstract class Editor {
   }
 
   get size(): number {
+    return this.entries.count;
+  }
+
+  /** The size, plus the hidden fields of a hash. */
+  get rankCount(): number {
     return this.entries.count;
   }
 
@@ -94,6 +99,12 @@ export abstract class Editor {
     return this.entries;
   }
 
+  /** Keeps the first section, and replaces the others with the empty ones of this code. */
+  protected recode(code: number): void {
+    this.from = this.from.recoded(code);
+    this.sections.length = 1;
+  }
+
   /** Opens a section on first use. Most commands on a stream need two of its six. */
   protected section(index: number): SectionEditor {
     this.sections[index] ??= this.from.open(index);
@@ -112,9 +123,14 @@ export abstract class NamedEditor extends Editor {
     if (names.length > 1) this.entries.prefetch(names);
   }
 
-  /** The names with these ranks, each followed by its value if the type has one. See {@link piecesOf}. */
-  pieces(ranks: readonly [number, number] = [0, this.size], bytesMax?: number): Iterable<string[]> {
+  /** The names with these ranks, each followed by its value if the type has one, hidden or not. See {@link piecesOf}. */
+  pieces(ranks: readonly [number, number] = [0, this.rankCount], bytesMax?: number): Iterable<string[]> {
     return piecesOf(this.entries, ranks, bytesMax);
+  }
+
+  /** It may be that of a hidden field. */
+  nameAt(rank: number): string {
+    return this.entries.slice(rank, rank + 1)[0]!;
   }
 
   countNamesBelow(name: string): number {

@@ -2,37 +2,12 @@
 import { EntryRun, piecesOf, Sorter } from './bulk.js';
 import { Collection, type CollectionType } from './collection.js';
 import { Editor, NamedEditor } from './editor.js';
+import { HashEditor } from './hash/editor.js';
 import { SCORE_BYTES, scoreIn, scoreKey } from './score-key.js';
 import type { SectionEditor } from './section-editor.js';
 import { StreamEditor } from './stream/editor.js';
 
-/** Entries of a field and its value, sorted by field. */
-export class HashEditor extends NamedEditor {
-  constructor(from?: Collection) {
-    super('hash', from);
-  }
-
-  get(field: string): string | undefined {
-    return this.entries.get(field);
-  }
-
-  /** @returns whether the field is new. */
-  set(field: string, value: string): boolean {
-    return this.entries.put([field, value]);
-  }
-
-  delete(field: string): boolean {
-    return this.entries.delete(field);
-  }
-
-  /** The fields with ranks in [from, to), and their values. */
-  pairs(from?: number, to?: number): [field: string, value: string][] {
-    const strings = this.entries.slice(from, to);
-    const pairs: [string, string][] = [];
-    for (let i = 0; i < strings.length; i += 2) pairs.push([strings[i]!, strings[i + 1]!]);
-    return pairs;
-  }
-}
+export { HashEditor };
 
 /** Sorted members. */
 export class SetEditor extends NamedEditor {

@@ -78,6 +78,10 @@ export class Entries implements SectionEditor {
 
   forgetReads(): void {}
 
+  countKeysWithin(keys: readonly string[]): number {
+    return keys.length;
+  }
+
   // By rank.
 
   slice(from = 0, to = this.count): string[] {

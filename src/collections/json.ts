@@ -7,14 +7,18 @@
  *     { "type": "stream", "value": { "entries": [] } } see `stream/to-json.ts`
  *
  * If any string is not UTF-8, all are in base64, and the field is named `valueBase64`.
+ * A timed hash also has `"fieldExpiresAt": { "field": 1900000000000 }`, whose names are encoded like those of the value.
  */
 
+import { FIELD_DEADLINE_MS_MAX } from '../base/limits.js';
 import { jsonBytes } from '../base/text-bytes.js';
 import { spend } from '../base/work-meter.js';
 import { type Collection, type CollectionType, isCollection, type Value } from './collection.js';
 import type { Editor } from './editor.js';
 import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
+import { HASH_SECTION, isDeadline } from './hash/layout.js';
 import { asBase64, asText, type Conversion, invalid, isUtf8, parseString } from './json-strings.js';
+import { decodeNumber } from './number-key.js';
 import { orderedObject } from './ordered-object.js';
 import { parseCollection } from './parse.js';
 import { SCORE_BYTES } from './score-key.js';
@@ -26,14 +30,16 @@ export type CollectionContents =
   | Readonly<Record<string, string | number>>
   | StreamContents;
 
-export type CollectionJson = { readonly type: CollectionType } & (
-  | { readonly value: CollectionContents }
-  | { readonly valueBase64: CollectionContents }
-);
+export type CollectionJson = {
+  readonly type: CollectionType;
+  /** The deadlines of the hash fields that have TTLs, in Unix ms. */
+  readonly fieldExpiresAt?: Readonly<Record<string, number>>;
+} & ({ readonly value: CollectionContents } | { readonly valueBase64: CollectionContents });
 
 /** Strings have one character per byte. */
 type Element = readonly [name: string] | readonly [name: string, value: string | number];
 
+const NAME_SHOWN_MAX = 64;
 const ELEMENT_STEPS = 20;
 const PIECE_BYTES = 32 * 1024;
 const INFINITIES: ReadonlyMap<unknown, number> = new Map([
@@ -58,10 +64,11 @@ export function printableJson(collection: Collection, isBase64 = false): Collect
 }
 
 function toJson(
-  collection: Collection,
+  stored: Collection,
   isBase64: boolean,
   objectOf: (pairs: [string, string | number][]) => CollectionContents,
 ): CollectionJson {
+  const collection = stored.exported(true);
   const { type, size } = collection;
   if (type === 'stream') return JSON.parse(`{${[...streamPieces(collection, isBase64)].join('')}}`);
   const elements = elementsOf(collection, 0, size);
@@ -69,13 +76,18 @@ function toJson(
     hasPairs(type)
       ? objectOf(elements.map(([name, value]) => [convert(name), scalarJson(value!, convert)]))
       : elements.map(([name]) => convert(name));
+  const deadlines = (convert: Conversion) =>
+    collection.fieldState && {
+      fieldExpiresAt: Object.fromEntries([...deadlineRuns(collection, convert)].flat()),
+    };
   return !isBase64 && elements.every(isText)
-    ? { type, value: contents(asText) }
-    : { type, valueBase64: contents(asBase64) };
+    ? { type, value: contents(asText), ...deadlines(asText) }
+    : { type, valueBase64: contents(asBase64), ...deadlines(asBase64) };
 }
 
 /** The fields of {@link collectionToJson} as JSON text without braces, a few elements at a time. Some pieces are empty. */
-export function* collectionJsonPieces(collection: Collection): Generator<string> {
+export function* collectionJsonPieces(stored: Collection): Generator<string> {
+  const collection = stored.exported(true);
   const { type, size } = collection;
   if (type === 'stream') return yield* streamPieces(collection, false);
   const count = Math.ceil((PIECE_BYTES * size) / collection.length);
@@ -94,15 +106,31 @@ export function* collectionJsonPieces(collection: Collection): Generator<string>
     yield `${at === 0 ? '' : ','}${texts.join()}`;
   }
   yield hasPairs(type) ? '}' : ']';
+  if (collection.fieldState === undefined) return;
+  let before = ',"fieldExpiresAt":{';
+  for (const run of deadlineRuns(collection, convert)) {
+    yield before + run.map(([name, deadlineMs]) => `${JSON.stringify(name)}:${deadlineMs}`).join();
+    before = ',';
+  }
+  yield '}';
 }
 
 /**
  * @param contents the parsed `value` or, with `isBase64`, `valueBase64`.
  * @throws KvError `BAD_REQUEST` that names the cause.
  */
-export function collectionFromJson(type: CollectionType, contents: unknown, isBase64: boolean): Collection {
+export function collectionFromJson(
+  type: CollectionType,
+  contents: unknown,
+  isBase64: boolean,
+  fieldExpiresAt?: unknown,
+): Collection {
+  if (fieldExpiresAt !== undefined && type !== 'hash')
+    throw invalid(`only a hash can have "fieldExpiresAt", not a ${type}`);
   if (type === 'stream') return parseCollection(streamFromJson(contents, isBase64).encode());
-  const collection = editorOf(type, contents, (text) => parseString(text, isBase64)).seal();
+  const editor = editorOf(type, contents, (text) => parseString(text, isBase64));
+  if (fieldExpiresAt !== undefined) setDeadlines(editor as HashEditor, fieldExpiresAt, isBase64);
+  const collection = editor.seal();
   if (collection === undefined) throw invalid(`a ${type} must have at least one element`);
   return collection;
 }
@@ -151,6 +179,17 @@ function* runsOf(collection: Collection, section: number): Generator<string[]> {
   }
 }
 
+function* deadlineRuns(
+  hash: Collection,
+  convert: Conversion,
+): Generator<[name: string, deadlineMs: number][]> {
+  for (const strings of runsOf(hash, HASH_SECTION.byField)) {
+    const length = strings.length / 2;
+    spend(length * ELEMENT_STEPS);
+    yield Array.from({ length }, (_, i) => [convert(strings[2 * i]!), decodeNumber(strings[2 * i + 1]!)]);
+  }
+}
+
 function elementsOf(collection: Collection, from: number, to: number): readonly Element[] {
   const { type } = collection;
   spend((to - from) * ELEMENT_STEPS);
@@ -194,6 +233,21 @@ function editorOf(type: CollectionType, contents: unknown, convert: (text: unkno
     else sortedSet.set(convert(name), scoreOf(value));
   }
   return type === 'hash' ? hash : sortedSet;
+}
+
+function setDeadlines(hash: HashEditor, deadlines: unknown, isBase64: boolean): void {
+  if (typeof deadlines !== 'object' || deadlines === null || Array.isArray(deadlines))
+    throw invalid('"fieldExpiresAt" must be an object');
+  for (const [name, deadlineMs] of Object.entries(deadlines)) {
+    if (!isDeadline(deadlineMs))
+      throw invalid(
+        `a time in "fieldExpiresAt" must be an integer from 1 to ${FIELD_DEADLINE_MS_MAX}, in ms since 1970`,
+      );
+    if (!hash.setDeadline(parseString(name, isBase64), deadlineMs))
+      throw invalid(
+        `"fieldExpiresAt" names ${JSON.stringify(name.slice(0, NAME_SHOWN_MAX))}, which is no field of the hash`,
+      );
+  }
 }
 
 function scoreOf(value: unknown): number {

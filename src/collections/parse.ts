@@ -1,21 +1,23 @@
 /** Validates the encoding of a collection that comes from outside the cluster, as in an import or a restore. */
 
-import { Collection, WIDTHS } from './collection.js';
+import { Collection } from './collection.js';
 import { Entries, isFragmented } from './entries.js';
+import { encodeFieldState, parseDeadline, withNothingHidden } from './hash/layout.js';
 import { isOversized } from './page.js';
 import { isScoreKey } from './score-key.js';
 import { StreamCheck } from './stream/check.js';
 import { malformed } from './strings.js';
+import { TIMED_HASH_CODE, widthsOf } from './types.js';
 
 /** The result refers to `bytes`. @throws KvError `BAD_REQUEST` */
 export function parseCollection(bytes: Uint8Array): Collection {
   const collection = Collection.decode(bytes);
   if (collection.isPaged) throw malformed('a directory is incomplete');
-  const { type, size, sections } = collection;
-  if (size === 0 && type !== 'stream') throw malformed('it is empty');
+  const { type, sections } = collection;
+  if (sections[0]!.count === 0 && type !== 'stream') throw malformed('it is empty');
   if (sections.some(isFragmented)) throw malformed('it has too many pages');
   if (sections.some(({ pages }) => pages.some(isOversized))) throw malformed('a page is too large');
-  const decoded = WIDTHS[type].map((width, i) => {
+  const decoded = widthsOf(bytes[0]!).map((width, i) => {
     const entries = new Entries(sections[i]!, width);
     const strings = entries.slice();
     for (let at = width; type !== 'list' && at < strings.length; at += width)
@@ -23,6 +25,7 @@ export function parseCollection(bytes: Uint8Array): Collection {
     return { entries, strings };
   });
   if (type === 'zset') requireSameMembers(decoded[0]!.strings, decoded[1]!.entries);
+  if (bytes[0] === TIMED_HASH_CODE) requireDeadlines(decoded.map(({ entries }) => entries));
   if (type === 'stream') {
     const check = new StreamCheck();
     for (const [section, { strings }] of decoded.entries()) check.add(section, strings);
@@ -38,4 +41,20 @@ function requireSameMembers(byMember: readonly string[], byScore: Entries): void
     if (!isScoreKey(key)) throw malformed('a score is invalid');
     if (byScore.get(key + byMember[at]!) === undefined) throw malformed('its two sections differ');
   }
+}
+
+/** Hidden fields never leave a cluster, so none may enter one. */
+function requireDeadlines([values, byField, byDeadline, state]: readonly Entries[]): void {
+  if (byField!.count === 0) throw malformed('no field has a deadline');
+  const strings = byField!.slice();
+  let [nextMs, areSame] = [Number.POSITIVE_INFINITY, byField!.count === byDeadline!.count];
+  for (let at = 0; at < strings.length; at += 2) {
+    const [field, deadline] = [strings[at]!, strings[at + 1]!];
+    nextMs = Math.min(nextMs, parseDeadline(deadline));
+    if (values!.get(field) === undefined) throw malformed('a deadline has no field');
+    areSame &&= byDeadline!.get(deadline + field) !== undefined;
+  }
+  if (!areSame) throw malformed('its two sections of deadlines differ');
+  if (state!.count !== 1 || state!.slice()[0] !== encodeFieldState(withNothingHidden(nextMs)))
+    throw malformed('its state differs from its deadlines');
 }

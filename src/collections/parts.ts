@@ -1,23 +1,47 @@
 /** A collection of any size is transferred in parts. Each is `u8 type · u8 section · strings`: consecutive entries of one section. */
 import { spend, spendOnScan } from '../base/work-meter.js';
 import type { Collection } from './collection.js';
+import { HashEditor } from './hash/editor.js';
+import { HASH_SECTION, timedValue } from './hash/layout.js';
+import type { SectionEditor, Width } from './section-editor.js';
 import { bytesOf, malformed, plain, readStrings, writeStrings } from './strings.js';
-import { type CollectionType, collectionTypeOf, VALUE_TYPES, WIDTHS } from './types.js';
+import { type CollectionType, codeOf, collectionTypeOf, TIMED_HASH_CODE, WIDTHS } from './types.js';
 
 export const PART_HEADER_BYTES = 2;
 const STEPS_PER_STRING = 4;
+/** Each field with its `timedValue`, and then each `deadlineKey`. */
+const TIMED_WIDTHS: readonly Width[] = [2, 1];
 
 export interface Part {
   readonly type: CollectionType;
+  /** It belongs to a timed hash. */
+  readonly hasTtls: boolean;
   /** Counted from 0. */
   readonly section: number;
   /** Those of all entries, in Latin-1. */
   readonly strings: string[];
 }
 
-export function encodePart(type: CollectionType, section: number, strings: readonly string[]): Uint8Array {
+export function partWidths(type: CollectionType, hasTtls: boolean): readonly Width[] {
+  return codeOf(type, hasTtls) === TIMED_HASH_CODE ? TIMED_WIDTHS : WIDTHS[type];
+}
+
+/** The number of ranks in each section of {@link readPart}. It reads no page. */
+export function partCounts(collection: Collection, withTtls: boolean): number[] {
+  const counts = WIDTHS[collection.type].map((_, section) => collection.open(section).count);
+  const state = withTtls ? collection.fieldState : undefined;
+  if (state !== undefined) counts.push(collection.open(HASH_SECTION.byDeadline).count - state.hiddenCount);
+  return counts;
+}
+
+export function encodePart(
+  type: CollectionType,
+  section: number,
+  strings: readonly string[],
+  hasTtls = false,
+): Uint8Array {
   const part = Buffer.allocUnsafe(PART_HEADER_BYTES + bytesOf(strings));
-  part[0] = VALUE_TYPES.indexOf(type);
+  part[0] = codeOf(type, hasTtls);
   part[1] = section;
   writeStrings(part, PART_HEADER_BYTES, strings);
   return plain(part);
@@ -27,16 +51,19 @@ export function encodePart(type: CollectionType, section: number, strings: reado
 export function decodePart(bytes: Uint8Array): Part {
   if (bytes.length < PART_HEADER_BYTES) throw malformed('a part is incomplete');
   const [type, section] = [collectionTypeOf(bytes[0]!), bytes[1]!];
-  const width = WIDTHS[type][section];
+  const hasTtls = bytes[0] === TIMED_HASH_CODE;
+  const width = partWidths(type, hasTtls)[section];
   if (width === undefined) throw malformed(`a ${type} has no section ${section}`);
   spendOnScan(bytes.length);
   const strings = readStrings(bytes, PART_HEADER_BYTES, bytes.length, []);
   if (strings.length % width !== 0) throw malformed('a part ends within an entry');
-  return { type, section, strings };
+  return { type, hasTtls, section, strings };
 }
 
 /**
- * Entries from a rank on, of at most `bytesMax` together. There is at least one, unless the section ends before that rank.
+ * Entries from a rank on, of at most `bytesMax` together, not counting deadlines. It covers at least one rank, unless the section ends
+ * earlier. `count` is the number of ranks, and so includes the hidden fields that the part omits.
+ * @param withTtls otherwise, a timed hash has the parts of a plain one.
  * @throws PagesMissing
  */
 export function readPart(
@@ -44,13 +71,32 @@ export function readPart(
   section: number,
   fromRank: number,
   bytesMax: number,
+  withTtls = false,
 ): { part: Uint8Array; count: number } {
-  const { type } = collection;
-  const [entries, width] = [collection.open(section), WIDTHS[type][section]!];
-  const strings =
-    fromRank < entries.count ? entries.slice(fromRank, entries.endWithin(fromRank, bytesMax)) : [];
+  const { type, fieldState } = collection;
+  const hasTtls = withTtls && fieldState !== undefined;
+  const width = partWidths(type, hasTtls)[section]!;
+  let strings =
+    hasTtls && section > 0
+      ? stringsWithin(
+          collection.open(HASH_SECTION.byDeadline),
+          width,
+          fieldState.hiddenCount + fromRank,
+          bytesMax,
+        )
+      : stringsWithin(collection.open(section), width, fromRank, bytesMax);
+  const count = strings.length / width;
+  if (fieldState !== undefined && section === 0)
+    strings = new HashEditor(collection)
+      .rowsOf(strings)
+      .flatMap(([field, value, deadlineMs]) => [field, hasTtls ? timedValue(value, deadlineMs) : value]);
+  return { part: encodePart(type, section, strings, hasTtls), count };
+}
+
+function stringsWithin(entries: SectionEditor, width: Width, from: number, bytesMax: number): string[] {
+  const strings = from < entries.count ? entries.slice(from, entries.endWithin(from, bytesMax)) : [];
   spend(strings.length * STEPS_PER_STRING);
   for (let bytes = bytesOf(strings); bytes > bytesMax && strings.length > width; )
     bytes -= bytesOf(strings.splice(-width));
-  return { part: encodePart(type, section, strings), count: strings.length / width };
+  return strings;
 }

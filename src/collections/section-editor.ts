@@ -12,6 +12,8 @@ export type Entry = readonly string[];
 export interface SectionShape {
   readonly width: Width;
   readonly isSorted: boolean;
+  /** It has one short entry, which must be readable without a page, whatever the page size. */
+  readonly staysInRoot: boolean;
 }
 
 /**
@@ -57,6 +59,8 @@ export interface SectionEditor {
   delete(key: string): boolean;
   /** The number of entries whose key is below this one. */
   countBelow(key: string): number;
+  /** How many of the first keys lie in leaves that have at most `bytesMax` together: at least one. It reads no leaf. */
+  countKeysWithin(keys: readonly string[], bytesMax: number): number;
   /** Like {@link prefetchRanks}. */
   prefetch(keys: Iterable<string>): void;
 }

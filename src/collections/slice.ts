@@ -2,12 +2,15 @@
 import { Collection, type CollectionType, WIDTHS } from './collection.js';
 import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
 import { EMPTY_SECTION } from './entries.js';
+import type { FieldRow } from './hash/editor.js';
+import { splitTimedValue } from './hash/layout.js';
 import { decodePart, readPart } from './parts.js';
 import { SCORE_BYTES, scoreIn } from './score-key.js';
 import { FragmentBuilder, ROW_SECTIONS } from './stream/fragment.js';
 import { SECTION } from './stream/layout.js';
 
 const SLICE_BYTES_MAX = 64 * 1024;
+const SEARCH_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The sections that users see, in their order: a sorted set by score. The others derive from them. */
 export function shownSections(type: CollectionType): readonly number[] {
@@ -31,6 +34,8 @@ export function sliceOf(collection: Collection, offset: number, count: number): 
       .addAll(SECTION.groups, read(SECTION.groups, 0))
       .addAll(SECTION.entries, read(SECTION.entries, offset, count))
       .seal();
+  if (offset < collection.size && collection.fieldState !== undefined)
+    return hashOfRows(rowsFrom(new HashEditor(collection), offset, count));
   if (offset < collection.size)
     return collectionOfEntries(type, read(shownSections(type)[0]!, offset, count));
   return Collection.of(
@@ -39,19 +44,55 @@ export function sliceOf(collection: Collection, offset: number, count: number): 
   );
 }
 
-/** @param strings entries of one of the {@link shownSections}; at least one. @param section which one, in a stream. */
+/** @param offset counts visible fields, and is below their number. */
+function rowsFrom(hash: HashEditor, offset: number, count: number): FieldRow[] {
+  const rows: FieldRow[] = [];
+  let [skipped, bytes] = [hash.countHiddenBefore(offset), 0];
+  // The reads grow, so that a long run of hidden fields takes few rounds of loading.
+  for (let from = offset, readBytes = SLICE_BYTES_MAX; from < hash.rankCount; readBytes *= 2) {
+    const to = hash.endWithin(from, Math.min(readBytes, SEARCH_BYTES_MAX));
+    for (const row of hash.rows(from, to)) {
+      if (skipped-- > 0) continue;
+      bytes += row[0].length + row[1].length;
+      if (bytes > SLICE_BYTES_MAX && rows.length > 0) return rows;
+      if (rows.push(row) === count) return rows;
+    }
+    hash.forgetReads();
+    from = to;
+  }
+  return rows;
+}
+
+function hashOfRows(rows: readonly FieldRow[]): Collection {
+  const hash = new HashEditor();
+  for (const [field, value, deadlineMs] of rows) {
+    hash.set(field, value);
+    if (deadlineMs > 0) hash.setDeadline(field, deadlineMs);
+  }
+  return hash.seal()!;
+}
+
+/**
+ * @param strings entries of one of the {@link shownSections}; at least one.
+ * @param section which one, in a stream.
+ * @param hasTtls they come from a part of a timed hash.
+ */
 export function collectionOfEntries(
   type: CollectionType,
   strings: readonly string[],
   section = 0,
+  hasTtls = false,
 ): Collection {
   switch (type) {
     case 'stream':
       return new FragmentBuilder().addAll(section, strings).seal();
     case 'hash': {
-      const hash = new HashEditor();
-      for (let i = 0; i < strings.length; i += 2) hash.set(strings[i]!, strings[i + 1]!);
-      return hash.seal()!;
+      const rows: FieldRow[] = [];
+      for (let i = 0; i < strings.length; i += 2)
+        rows.push(
+          hasTtls ? [strings[i]!, ...splitTimedValue(strings[i + 1]!)] : [strings[i]!, strings[i + 1]!, 0],
+        );
+      return hashOfRows(rows);
     }
     case 'zset': {
       const sortedSet = new SortedSetEditor();

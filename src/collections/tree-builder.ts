@@ -2,8 +2,16 @@
 
 import { spend, spendOnScan } from '../base/work-meter.js';
 import { flatLengthMax } from './flat.js';
+import {
+  deadlineKey,
+  encodeFieldState,
+  HASH_SECTION,
+  splitTimedValue,
+  withNothingHidden,
+} from './hash/layout.js';
 import { MultisetHash } from './multiset-hash.js';
-import { decodePart, PART_HEADER_BYTES } from './parts.js';
+import { encodeNumber } from './number-key.js';
+import { decodePart, encodePart, PART_HEADER_BYTES } from './parts.js';
 import { isScoreKey } from './score-key.js';
 import { requireEntrySize, type SectionShape } from './section-editor.js';
 import { StreamCheck } from './stream/check.js';
@@ -11,7 +19,7 @@ import { malformed } from './strings.js';
 import { Appender } from './tree/appender.js';
 import type { NamedPage, PageSource } from './tree/page-source.js';
 import { encodeRoot } from './tree/root.js';
-import { type CollectionType, shapesOf, VALUE_TYPES } from './types.js';
+import { type CollectionType, codeOf, shapesOf } from './types.js';
 
 interface OpenSection extends SectionShape {
   readonly appender: Appender;
@@ -24,19 +32,26 @@ const STEPS_PER_STRING = 20;
 
 export class TreeBuilder {
   readonly #type: CollectionType;
+  readonly #code: number;
   readonly #sections: readonly OpenSection[];
   readonly #finished: NamedPage[] = [];
   /** Compares the sections that index each other. */
   readonly #balances: MultisetHash;
   readonly #streamCheck: StreamCheck | undefined;
   #section = 0;
+  /** The earliest deadline so far, or 0. */
+  #nextMs = 0;
 
-  /** @param seed a random u32, which the sender of the parts must not know. */
-  constructor(type: CollectionType, source: PageSource, seed: number) {
+  /**
+   * @param seed a random u32, which the sender of the parts must not know.
+   * @param hasTtls the parts are those of a timed hash. If no field has a TTL after all, the result is a plain one.
+   */
+  constructor(type: CollectionType, source: PageSource, seed: number, hasTtls = false) {
+    this.#code = codeOf(type, hasTtls);
     this.#type = type;
     this.#balances = new MultisetHash(seed);
     this.#streamCheck = type === 'stream' ? new StreamCheck(this.#balances) : undefined;
-    this.#sections = shapesOf(type).map((shape) => ({
+    this.#sections = shapesOf(this.#code).map((shape) => ({
       ...shape,
       appender: new Appender(shape, source, (page) => this.#finished.push(page)),
       count: 0,
@@ -55,19 +70,20 @@ export class TreeBuilder {
    * @throws KvError
    */
   add(part: Uint8Array): NamedPage[] {
-    const { type, section: index, strings } = decodePart(part);
+    const { type, hasTtls, section: index, strings } = decodePart(part);
     if (type !== this.#type) throw malformed(`a part of a ${type} is among those of a ${this.#type}`);
+    if (part[0] !== this.#code) throw malformed('parts with and without field TTLs are mixed');
     if (index < this.#section) throw malformed('its sections are out of order');
-    spend(strings.length * STEPS_PER_STRING);
+    spend(strings.length * STEPS_PER_STRING * (hasTtls ? 2 : 1));
     spendOnScan(part.length);
     this.#streamCheck?.add(index, strings);
     this.#section = index;
-    const section = this.#sections[index]!;
-    for (let at = 0; at < strings.length; at += section.width)
-      this.#check(section, strings.slice(at, at + section.width));
-    section.count += strings.length / section.width;
-    section.bytes += part.length - PART_HEADER_BYTES;
-    section.appender.add(part.subarray(PART_HEADER_BYTES));
+    if (!hasTtls) this.#append(index, strings, part);
+    else if (index === 0) this.#addTimedValues(strings);
+    else {
+      for (const key of strings) this.#balances.add(key, -1);
+      this.#append(HASH_SECTION.byDeadline, strings, part);
+    }
     return this.#finished.splice(0);
   }
 
@@ -76,8 +92,34 @@ export class TreeBuilder {
     if (this.#streamCheck !== undefined) this.#streamCheck.finish();
     else if (this.#sections[0]!.count === 0) throw malformed('it is empty');
     else if (!this.#balances.areZero) throw malformed('its two sections differ');
-    const tops = this.#sections.map(({ appender }) => appender.finish());
-    return { pages: this.#finished.splice(0), root: encodeRoot(VALUE_TYPES.indexOf(this.#type), tops) };
+    if (this.#nextMs > 0)
+      this.#append(HASH_SECTION.state, [encodeFieldState(withNothingHidden(this.#nextMs))]);
+    const code = codeOf(this.#type, this.#nextMs > 0);
+    const tops = shapesOf(code).map((_, i) => this.#sections[i]!.appender.finish());
+    return { pages: this.#finished.splice(0), root: encodeRoot(code, tops) };
+  }
+
+  #addTimedValues(strings: readonly string[]): void {
+    const [values, deadlines]: [string[], string[]] = [[], []];
+    for (let at = 0; at < strings.length; at += 2) {
+      const [field, [value, deadlineMs]] = [strings[at]!, splitTimedValue(strings[at + 1]!)];
+      values.push(field, value);
+      if (deadlineMs === 0) continue;
+      deadlines.push(field, encodeNumber(deadlineMs));
+      this.#balances.add(deadlineKey(deadlineMs, field), 1);
+      this.#nextMs = Math.min(this.#nextMs || deadlineMs, deadlineMs);
+    }
+    this.#append(HASH_SECTION.values, values);
+    this.#append(HASH_SECTION.byField, deadlines);
+  }
+
+  #append(index: number, strings: readonly string[], part = encodePart(this.#type, index, strings)): void {
+    const section = this.#sections[index]!;
+    for (let at = 0; at < strings.length; at += section.width)
+      this.#check(section, strings.slice(at, at + section.width));
+    section.count += strings.length / section.width;
+    section.bytes += part.length - PART_HEADER_BYTES;
+    section.appender.add(part.subarray(PART_HEADER_BYTES));
   }
 
   #check(section: OpenSection, entry: readonly string[]): void {

@@ -1,4 +1,5 @@
 /** The types of values, and the sections of each type of collection. */
+import { HASH_SECTION } from './hash/layout.js';
 import type { SectionShape, Width } from './section-editor.js';
 import { malformed } from './strings.js';
 
@@ -16,13 +17,32 @@ export const WIDTHS: Readonly<Record<CollectionType, readonly Width[]>> = {
   stream: [2, 2, 2, 2, 2, 1],
 };
 
+export const HASH_CODE = 1;
+/** A hash in which some field has a TTL. Its type is `hash` too. */
+export const TIMED_HASH_CODE = 6;
+const TIMED_HASH_WIDTHS: readonly Width[] = [2, 2, 1, 1];
+
 /** @throws KvError */
 export function collectionTypeOf(code: number): CollectionType {
-  const type = VALUE_TYPES[code];
+  const type = code === TIMED_HASH_CODE ? 'hash' : VALUE_TYPES[code];
   if (type === undefined || type === 'string') throw malformed(`unknown type ${code}`);
   return type;
 }
 
-export function shapesOf(type: CollectionType): SectionShape[] {
-  return WIDTHS[type].map((width) => ({ width, isSorted: type !== 'list' }));
+/** @param hasTtls counts only for a hash. */
+export function codeOf(type: CollectionType, hasTtls: boolean): number {
+  return hasTtls && type === 'hash' ? TIMED_HASH_CODE : VALUE_TYPES.indexOf(type);
+}
+
+/** @throws KvError */
+export function widthsOf(code: number): readonly Width[] {
+  return code === TIMED_HASH_CODE ? TIMED_HASH_WIDTHS : WIDTHS[collectionTypeOf(code)];
+}
+
+/** @throws KvError */
+export function shapesOf(code: number): SectionShape[] {
+  return widthsOf(code).map((width, section) => {
+    const staysInRoot = code === TIMED_HASH_CODE && section === HASH_SECTION.state;
+    return { width, isSorted: !staysInRoot && collectionTypeOf(code) !== 'list', staysInRoot };
+  });
 }

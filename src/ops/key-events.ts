@@ -10,7 +10,7 @@ export const EVENTS_BY_CLASS = {
   $: ['set', 'setrange', 'incrby', 'incrbyfloat', 'append', 'setbit', 'pfadd'],
   l: ['lpush', 'rpush', 'lpop', 'rpop', 'linsert', 'lset', 'lrem', 'ltrim', 'sortstore'],
   s: ['sadd', 'srem', 'spop', 'sinterstore', 'sunionstore', 'sdiffstore'],
-  h: ['hset', 'hincrby', 'hincrbyfloat', 'hdel'],
+  h: ['hset', 'hincrby', 'hincrbyfloat', 'hdel', 'hexpire', 'hpersist', 'hexpired'],
   z: [
     'zadd',
     'zincr',

@@ -1,7 +1,7 @@
 /**
  * A record is one version of a key. Storage, replica messages and the cache share one layout, so records are copied and never re-encoded:
  *
- *     u32 crc · u64 time · u32 node · u8 flags · [u64 expiry] · [mark] · [kept version] · [u16 length · receipts] · value
+ *     u32 crc · u64 time · u32 node · u8 flags · [u64 expiry · [u64 next deadline]] · [mark] · [kept version] · [u16 length · receipts] · value
  *
  * This module is the only one that knows the offsets and flags. Accessors take the buffer and the offset of the record in it, and
  * allocate nothing unless they return an object.
@@ -26,18 +26,22 @@ import {
 import { crc32 } from '../base/crc32.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
 import { decodeValue, type Value } from '../collections/collection.js';
+import type { FieldState } from '../collections/hash/layout.js';
 import { EXPIRED_BIT, VERSION_BYTES, VERSION_TIME_MAX, type Version } from './version.js';
 
 const TIME_OFFSET = 4;
 const NODE_OFFSET = 12;
 const FLAGS_OFFSET = 16;
 const EXPIRY_OFFSET = 17;
+const NEXT_FIELD_OFFSET = 25;
 
 export const RECORD_CRC_BYTES = TIME_OFFSET;
 /** Size of the header without an expiry. No record is shorter. */
 export const RECORD_HEADER_BYTES = 17;
 /** Size of the header with an expiry. */
-export const RECORD_HEADER_BYTES_MAX = 25;
+const EXPIRING_HEADER_BYTES = 25;
+/** Size of the header of a timed hash. */
+export const RECORD_HEADER_BYTES_MAX = 33;
 /** Covers the header and the mark. */
 export const RECORD_PREFIX_BYTES = RECORD_HEADER_BYTES_MAX + VERSION_BYTES;
 
@@ -59,6 +63,14 @@ const FLAGS_OF_SECTIONS = FLAG_MARK | FLAG_KEPT_VERSION | FLAG_RECEIPTS;
 const FLAGS_TRANSIENT = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL;
 const FLAGS_KNOWN =
   FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL | FLAG_COLLECTION | FLAG_ROOT | FLAGS_OF_SECTIONS;
+/**
+ * No flag is left for a timed hash, so from feature level 9 on it sets {@link FLAG_EXPIRY}, and one of these as the expiry's top byte.
+ * The key's own expiry may then be 0, and the next deadline of a field follows it.
+ */
+const TIMED = 0x80;
+const TIMED_WITH_HIDDEN = 0xc0;
+const FLAGS_OF_TIMED_HASH = FLAG_EXPIRY | FLAG_COLLECTION;
+const EXPIRY_HIGH_MASK = 0xffffff;
 const RECEIPTS_LENGTH_BYTES = 2;
 /** In the node of a mark. No issued version has it. */
 const LASTING_BIT = EXPIRED_BIT;
@@ -137,13 +149,50 @@ export function isAbsent(bytes: Uint8Array, start: number, length: number): bool
   return length === 0 || isTombstone(bytes, start);
 }
 
-export function hasExpiry(bytes: Uint8Array, start = 0): boolean {
+/** Whether the key, or any of its fields, has a TTL. */
+export function hasDueTime(bytes: Uint8Array, start = 0): boolean {
   return (bytes[start + FLAGS_OFFSET]! & FLAG_EXPIRY) !== 0;
 }
 
-/** Milliseconds since 1970, or 0 if the record does not expire. */
+/** Whether the key itself has a TTL. */
+export function hasExpiry(bytes: Uint8Array, start = 0): boolean {
+  return (
+    hasDueTime(bytes, start) && (bytes[start + EXPIRY_OFFSET] === 0 || recordExpiryMs(bytes, start) !== 0)
+  );
+}
+
+/** Milliseconds since 1970, or 0 if the key does not expire. */
 export function recordExpiryMs(bytes: Uint8Array, start = 0): number {
-  return hasExpiry(bytes, start) ? u64At(bytes, start + EXPIRY_OFFSET) : 0;
+  if (!hasDueTime(bytes, start)) return 0;
+  const at = start + EXPIRY_OFFSET;
+  if (!hasFieldTtls(bytes, start)) return u64At(bytes, at);
+  return (u32At(bytes, at) & EXPIRY_HIGH_MASK) * 2 ** 32 + u32At(bytes, at + 4);
+}
+
+/** Whether the value is a timed hash. */
+export function hasFieldTtls(bytes: Uint8Array, start = 0): boolean {
+  if ((bytes[start + FLAGS_OFFSET]! & FLAGS_OF_TIMED_HASH) !== FLAGS_OF_TIMED_HASH) return false;
+  const top = bytes[start + EXPIRY_OFFSET];
+  return top === TIMED || top === TIMED_WITH_HIDDEN;
+}
+
+/** The earliest deadline of a visible field, or 0. */
+export function recordNextFieldMs(bytes: Uint8Array, start = 0): number {
+  return hasFieldTtls(bytes, start) ? u64At(bytes, start + NEXT_FIELD_OFFSET) : 0;
+}
+
+/** Whether a visible field has a deadline up to the cutoff. */
+export function hasDueFields(bytes: Uint8Array, start: number, cutoffMs: number): boolean {
+  const nextMs = recordNextFieldMs(bytes, start);
+  return nextMs > 0 && nextMs <= cutoffMs;
+}
+
+/** When the key or the first of its fields expires, or 0. It is 1 while hidden fields wait to be purged. */
+export function recordDueMs(bytes: Uint8Array, start = 0): number {
+  const expiryMs = recordExpiryMs(bytes, start);
+  if (!hasFieldTtls(bytes, start)) return expiryMs;
+  if (bytes[start + EXPIRY_OFFSET] === TIMED_WITH_HIDDEN) return 1;
+  return Math.min(recordNextFieldMs(bytes, start), expiryMs || EXPIRY_MS_MAX);
 }
 
 /** Whether the record has a value whose expiry `nowMs` has reached. */
@@ -153,7 +202,8 @@ export function isExpired(bytes: Uint8Array, start: number, nowMs: number): bool
 
 /** Size of this record's header, including the CRC and the expiry. */
 export function headerBytes(bytes: Uint8Array, start = 0): number {
-  return hasExpiry(bytes, start) ? RECORD_HEADER_BYTES_MAX : RECORD_HEADER_BYTES;
+  if (!hasDueTime(bytes, start)) return RECORD_HEADER_BYTES;
+  return hasFieldTtls(bytes, start) ? RECORD_HEADER_BYTES_MAX : EXPIRING_HEADER_BYTES;
 }
 
 export function isProvisional(bytes: Uint8Array, start = 0): boolean {
@@ -271,10 +321,19 @@ export function copySummary(target: Uint8Array, at: number, bytes: Uint8Array, s
   if (holdsCollection(bytes, start)) target[at + length] = bytes[valueStart(bytes, start)]!;
 }
 
-/** Copies the header as clients receive it: without the CRC and the collection flag, and with any kept version, to `target` at `at`. */
+/** The size of what {@link copyClientHeader} writes. */
+export function clientHeaderBytes(bytes: Uint8Array, start: number): number {
+  return (hasExpiry(bytes, start) ? EXPIRING_HEADER_BYTES : RECORD_HEADER_BYTES) - RECORD_CRC_BYTES;
+}
+
+/** Copies the header as clients receive it: without the CRC and what describes a collection, and with any kept version, to `target` at `at`. */
 export function copyClientHeader(target: Uint8Array, at: number, bytes: Uint8Array, start: number): void {
-  copyRange(target, at, bytes, start + RECORD_CRC_BYTES, headerBytes(bytes, start) - RECORD_CRC_BYTES);
+  copyRange(target, at, bytes, start + RECORD_CRC_BYTES, clientHeaderBytes(bytes, start));
   target[at + FLAGS_OFFSET - RECORD_CRC_BYTES]! &= ~(FLAGS_OF_SECTIONS | FLAG_COLLECTION | FLAG_ROOT);
+  if (hasFieldTtls(bytes, start)) {
+    if (hasExpiry(bytes, start)) target[at + EXPIRY_OFFSET - RECORD_CRC_BYTES] = 0;
+    else target[at + FLAGS_OFFSET - RECORD_CRC_BYTES]! &= ~FLAG_EXPIRY;
+  }
   const kept = recordKeptVersion(bytes, start);
   if (kept !== undefined) writeVersion(viewOf(target), at, kept);
 }
@@ -309,10 +368,11 @@ function fitsFlags(bytes: Uint8Array, start: number, length: number): boolean {
   if ((bytes[start + FLAGS_OFFSET]! & ~FLAGS_KNOWN) !== 0) return false;
   const valueLength = start + length - valueStart(bytes, start);
   if (valueLength < 0 || (valueLength > 0 && isTombstone(bytes, start))) return false;
-  if (isProvisional(bytes, start) && (isTombstone(bytes, start) || hasExpiry(bytes, start))) return false;
+  if (isProvisional(bytes, start) && (isTombstone(bytes, start) || hasDueTime(bytes, start))) return false;
   if (holdsCollection(bytes, start) && (isTombstone(bytes, start) || isProvisional(bytes, start)))
     return false;
   if (holdsRoot(bytes, start) && !holdsCollection(bytes, start) && !isProvisional(bytes, start)) return false;
+  if (hasFieldTtls(bytes, start) && recordDueMs(bytes, start) === 0) return false;
   return recordExpiryMs(bytes, start) <= EXPIRY_MS_MAX;
 }
 
@@ -330,8 +390,10 @@ export function recordBytes(
   expiryMs: number,
   receipts?: ByteSlice,
   fields?: TransactionFields,
+  fieldState?: FieldState,
 ): number {
-  const header = expiryMs === 0 ? RECORD_HEADER_BYTES : RECORD_HEADER_BYTES_MAX;
+  const untimed = expiryMs === 0 ? RECORD_HEADER_BYTES : EXPIRING_HEADER_BYTES;
+  const header = fieldState === undefined ? untimed : RECORD_HEADER_BYTES_MAX;
   const versions = (fields?.mark === undefined ? 0 : 1) + (fields?.keptVersion === undefined ? 0 : 1);
   return (
     header +
@@ -351,10 +413,12 @@ export function writeHeader(
   expiryMs: number,
   receipts?: ByteSlice,
   fields?: TransactionFields,
+  fieldState?: FieldState,
 ): number {
   const flags = (tombstone ? FLAG_TOMBSTONE : 0) | (expiryMs === 0 ? 0 : FLAG_EXPIRY);
   bytes[start + FLAGS_OFFSET] = flags | (receipts === undefined ? 0 : FLAG_RECEIPTS);
-  if (expiryMs !== 0) writeU64(view, start + EXPIRY_OFFSET, expiryMs);
+  if (fieldState !== undefined) writeTimedExpiry({ bytes, view, start }, expiryMs, fieldState);
+  else if (expiryMs !== 0) writeU64(view, start + EXPIRY_OFFSET, expiryMs);
   if (fields !== undefined) writeTransactionFields(bytes, view, start, fields);
   if (receipts !== undefined) {
     const at = receiptsStart(bytes, start);
@@ -362,6 +426,17 @@ export function writeHeader(
     copyBetween(view, at, receipts.view, receipts.start, receipts.length);
   }
   return valueStart(bytes, start);
+}
+
+function writeTimedExpiry(
+  { bytes, view, start }: Omit<ByteSlice, 'length'>,
+  expiryMs: number,
+  state: FieldState,
+): void {
+  bytes[start + FLAGS_OFFSET]! |= FLAGS_OF_TIMED_HASH;
+  writeU64(view, start + EXPIRY_OFFSET, expiryMs);
+  bytes[start + EXPIRY_OFFSET] = state.hiddenCount > 0 ? TIMED_WITH_HIDDEN : TIMED;
+  writeU64(view, start + NEXT_FIELD_OFFSET, state.nextMs);
 }
 
 function writeTransactionFields(

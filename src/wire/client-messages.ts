@@ -7,7 +7,7 @@
  */
 
 import { copyRange, readU64, writeU64 } from '../base/bytes.js';
-import { copyClientHeader, headerBytes, RECORD_CRC_BYTES, valueStart } from '../version/record.js';
+import { clientHeaderBytes, copyClientHeader, valueStart } from '../version/record.js';
 import { VERSION_BYTES } from '../version/version.js';
 import type { Frame } from './frame.js';
 import {
@@ -144,7 +144,7 @@ export function writeValue(
   noValue: boolean,
   typeCode = 0,
 ): void {
-  const head = headerBytes(record, from) - RECORD_CRC_BYTES;
+  const head = clientHeaderBytes(record, from);
   const valueFrom = valueStart(record, from);
   const valueLength = noValue ? 0 : from + length - valueFrom;
   const flags = (noValue ? FLAG_NO_VALUE : 0) | (typeCode << TYPE_SHIFT);

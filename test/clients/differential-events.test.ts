@@ -30,8 +30,11 @@ const KEY_CASES = cases(`
   sadd @k a; sadd @k2 a; smove @k @k2 a; smove @k2 @k a; spop @k 5
   zadd @k 1 a; zadd @k 1 a; zincrby @k 0 a; zadd @k incr 1 a; zunionstore @k 1 @absent`);
 
-/** Redis sends `restore` for a command that Quoral lacks, and evicts by another policy. Tests on virtual clusters cover both. */
-const NOT_COMPARED = ['restore', 'evicted'];
+/**
+ * Redis 7.0 sends `restore` for a command that Quoral lacks, has no TTLs on fields, and evicts by another policy. Tests on virtual
+ * clusters cover these.
+ */
+const NOT_COMPARED = ['restore', 'hexpire', 'hpersist', 'hexpired', 'evicted'];
 
 /** The messages up to a marker, or up to `last`. */
 async function messagesOf(listener: RespClient, last: string): Promise<string[]> {

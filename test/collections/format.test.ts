@@ -83,7 +83,7 @@ t.test('each rule of the format is checked', async (t) => {
     `03 00000001 01 0000000b 0161 08${score} 00000001 01 0000000a 09${other}61`;
   const cases: [hex: string, problem: string][] = [
     ['', 'unknown type 0'],
-    ['06 00000000', 'unknown type 6'],
+    ['07 00000000', 'unknown type 7'],
     ['02 00000000', 'it is empty'],
     ['02 0000', 'a directory is incomplete'],
     ['02 ffffffff 01 00000002 0161', 'a directory is incomplete'],

@@ -89,7 +89,7 @@ t.test('a record is replaced, in place when its size is the same', async (t) => 
 
 t.test('an oversized record replaces the cached one with its header', async (t) => {
   const cache = new RecordCache({ bytes: 4096, recordBytesMax: RECORD_PREFIX_BYTES });
-  const long = 'the first thirty-seven bytes, and what follows them';
+  const long = 'the first forty-five bytes of a record, and what follows them';
   t.ok(put(cache, keyOf('a'), bytesOf('short'), 1, 0));
   t.equal(put(cache, keyOf('a'), bytesOf(long), 2, 0), false);
   t.equal(shown(cache, keyOf('a')), long.slice(0, RECORD_PREFIX_BYTES));

@@ -11,7 +11,6 @@ import {
   isExpired,
   isRecordShape,
   RECORD_HEADER_BYTES,
-  RECORD_HEADER_BYTES_MAX,
   type RecordFields,
   receiptsStart,
   recordBytes,
@@ -197,7 +196,7 @@ t.test('the shape is judged within the window only', async () => {
       const whole = isRecordShape(bytes, before, record.length);
       // One byte more is a longer value of a live record, but no tombstone has any.
       const longer = after === 0 || isRecordShape(bytes, before, record.length + 1) === isLive;
-      const header = made.expiryMs === 0 ? RECORD_HEADER_BYTES : RECORD_HEADER_BYTES_MAX;
+      const header = RECORD_HEADER_BYTES + (made.expiryMs === 0 ? 0 : 8);
       return whole && longer && !isRecordShape(bytes, before, header - 1);
     }),
   );

@@ -2,6 +2,7 @@
 import { latin1Bytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { spend } from '../../base/work-meter.js';
+import { decodeNumber, encodeNumber, NUMBER_BYTES } from '../number-key.js';
 import type { Entry } from '../section-editor.js';
 import { bytesOf, lengthAt, malformed, varintBytes, writeStrings } from '../strings.js';
 import { ID_BYTES, type StreamId } from './id.js';
@@ -52,7 +53,6 @@ export interface Pending {
 /** Each pending entry repeats the names of its group and its consumer. */
 const NAME_BYTES_MAX = 1024;
 const NAME_LENGTH_BYTES = 2;
-const NUMBER_BYTES = 8;
 const UNKNOWN = '\xff'.repeat(NUMBER_BYTES);
 const DECODE_STEPS = 40;
 const FIELD_STEPS = 6;
@@ -170,19 +170,8 @@ function checkName(name: string): string {
   throw definite('BAD_REQUEST', `the name of a group or a consumer may have at most ${NAME_BYTES_MAX} bytes`);
 }
 
-/** A counter stops at the largest safe integer. */
-function encodeNumber(value: number): string {
-  const safe = Math.min(value, Number.MAX_SAFE_INTEGER);
-  return encodeU32(safe / 2 ** 32) + encodeU32(safe);
-}
-
-function encodeU32(word: number): string {
-  return String.fromCharCode(word >>> 24, (word >>> 16) & 0xff, (word >>> 8) & 0xff, word & 0xff);
-}
-
 function numberAt(text: string, at: number): number {
-  let value = 0;
-  for (let i = 0; i < NUMBER_BYTES; i++) value = 256 * value + text.charCodeAt(at + i);
+  const value = decodeNumber(text, at);
   requireValid(Number.isSafeInteger(value), 'number');
   return value;
 }

@@ -50,7 +50,8 @@ export class Appender {
 
   /** @returns the top node. */
   finish(): Node {
-    const fitsRoot = HEIGHT_BYTES + this.#rest.length <= topLengthMax(0, this.#source.pageBytes);
+    const fitsRoot =
+      this.#shape.staysInRoot || HEIGHT_BYTES + this.#rest.length <= topLengthMax(0, this.#source.pageBytes);
     if (this.#levels.length === 0 && fitsRoot) return Leaf.decode(leafPage(this.#rest), this.#shape.width);
     this.#finishLeaf(this.#rest, this.#restCount);
     for (let level = 0; ; level++) {

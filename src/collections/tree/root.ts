@@ -33,6 +33,11 @@ export function lengthOfTree(bytes: Uint8Array): number {
   return u32At(bytes, FLAT_LENGTH_AT);
 }
 
+/** The last bytes of the last section, in Latin-1. In a tree, that section must be a leaf in the root. */
+export function tailOf(encoded: Uint8Array, length: number): string {
+  return latin1(encoded, encoded.length - (isTreeEncoding(encoded) ? LENGTH_BYTES : 0) - length, length);
+}
+
 export function rootLength(tops: readonly Node[]): number {
   return tops.reduce((sum, { length }) => sum + LENGTH_BYTES + length, HEADER_BYTES + LENGTH_BYTES);
 }

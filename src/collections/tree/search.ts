@@ -99,6 +99,34 @@ export function countWithin(reader: NodeReader, top: Node, bytesMax: number): nu
   return node && count;
 }
 
+/** How many of the first keys lie in leaves that have at most `bytesMax` together: at least one. The result is wrong if a page is missing. */
+export function countKeysWithin(
+  reader: NodeReader,
+  top: Node,
+  keys: readonly string[],
+  bytesMax: number,
+): number {
+  if (top.bytes <= bytesMax) return keys.length;
+  const leaves = new Set<unknown>();
+  let bytes = 0;
+  for (const [count, key] of keys.entries()) {
+    spend(top.height * LEVEL_STEPS + key.length / SCANNED_BYTES_PER_STEP);
+    for (let node: Node | undefined = top; node instanceof Inner; ) {
+      const index = childIndexOf(reader, node, key);
+      if (index === undefined) break;
+      if (node.height === 1) {
+        const leaf = node.pageAt(index);
+        if (!leaves.has(leaf)) bytes += node.bytesAt(index);
+        leaves.add(leaf);
+        break;
+      }
+      node = reader.child(node, index);
+    }
+    if (bytes > bytesMax) return Math.max(1, count);
+  }
+  return keys.length;
+}
+
 /**
  * How many entries at one end of the ranks [from, to) lie in leaves that have at most `bytesMax` together. The first leaf always counts.
  * It reads only inner pages of that range. The result is wrong if one is missing.

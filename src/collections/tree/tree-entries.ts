@@ -14,6 +14,7 @@ import type { NodeReader } from './node-reader.js';
 import {
   bytesBefore,
   countAtEnd,
+  countKeysWithin,
   countWithin,
   leavesIn,
   type Path,
@@ -176,6 +177,10 @@ export class TreeEntries implements SectionEditor {
     return rankOf(this.#search(key));
   }
 
+  countKeysWithin(keys: readonly string[], bytesMax: number): number {
+    return this.#require(countKeysWithin(this.#reader, this.#top, keys, bytesMax));
+  }
+
   prefetch(keys: Iterable<string>): void {
     if (this.#reader.source.blocks) return;
     let path: Path<Leaf> | undefined;
@@ -249,6 +254,7 @@ export class TreeEntries implements SectionEditor {
 
   /** Adds levels while the top is too large for the root, and removes those that are no longer needed. */
   #fitTop(node: Node, rule: SplitRule): Node {
+    if (this.#shape.staysInRoot) return node;
     let top = node;
     while (top.length > topLengthMax(top.height, rule.pageBytes)) {
       const parent = this.#own(new Inner(top.height + 1));

@@ -8,6 +8,7 @@ import type { SectionShape } from '../section-editor.js';
 import { malformed, plain } from '../strings.js';
 import { Appender } from './appender.js';
 import { childOf, Inner } from './inner.js';
+import { Leaf } from './leaf.js';
 import type { Node } from './node.js';
 import { decodeNode, NodeReader, type PagesByName } from './node-reader.js';
 import type { NamedPage, PageName, PageSource } from './page-source.js';
@@ -149,6 +150,12 @@ export class Tree {
 
   withTops(tops: readonly Node[]): Tree {
     return new Tree(this.#context, this.#fresh, undefined, tops);
+  }
+
+  /** Drops the last sections, or adds empty ones. */
+  reshape(code: number, shapes: readonly SectionShape[]): Tree {
+    const tops = shapes.map(({ width }, i) => this.tops[i] ?? new Leaf(width));
+    return new Tree({ code, shapes, source: this.source }, this.#fresh, undefined, tops);
   }
 
   /** Encodes and names the drafts of a bound tree. */

@@ -66,6 +66,8 @@ export const CACHE_PACE_LEVEL = 9;
 export const ABSTENTION_LEVEL = 9;
 /** Members handle REPLICA_COMPARE_KEYS. */
 export const COMPARE_KEYS_LEVEL = 9;
+/** The fields of a hash may have TTLs. An older release could read neither such a value nor its record's header. */
+export const FIELD_TTLS_LEVEL = 9;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = ABSENCE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

@@ -55,14 +55,13 @@ export class OwnRecord extends RecordRef {
     const { value, expiryMs } = state;
     if (!isCollection(value))
       return this.build(value, 0, value?.length ?? 0, value === undefined ? 0 : expiryMs, receipts, state);
-    if (value.isPaged) {
-      const root = value.recordValue();
-      this.build(root, 0, root.length, expiryMs, receipts, state);
-      return flagAsCollection(this, true);
-    }
-    this.reserve(recordBytes(value.length, expiryMs, receipts, state));
-    value.encodeTo(this.bytes, writeHeader(this, false, expiryMs, receipts, state));
-    flagAsCollection(this);
+    const { fieldState, isPaged } = value;
+    const root = isPaged ? value.recordValue() : undefined;
+    this.reserve(recordBytes((root ?? value).length, expiryMs, receipts, state, fieldState));
+    const at = writeHeader(this, false, expiryMs, receipts, state, fieldState);
+    if (root === undefined) value.encodeTo(this.bytes, at);
+    else this.bytes.set(root, at);
+    flagAsCollection(this, isPaged);
   }
 
   /** Writes the version and the checksum, which covers the low half of the key's hash. */

@@ -2,9 +2,14 @@
 
 import { FLAT_COLLECTION_BYTES_MAX_DEFAULT, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { parseCollection } from '../../collections/parse.js';
-import { VALUE_TYPES } from '../../collections/types.js';
+import { TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
 import { type Availability, requireFeature } from '../../membership/availability.js';
-import { COLLECTIONS_LEVEL, PAGES_LEVEL, STREAMS_LEVEL } from '../../membership/config/feature-level.js';
+import {
+  COLLECTIONS_LEVEL,
+  FIELD_TTLS_LEVEL,
+  PAGES_LEVEL,
+  STREAMS_LEVEL,
+} from '../../membership/config/feature-level.js';
 import type { CollectionCommand } from '../../ops/collections/command.js';
 import { requireArity } from '../../ops/collections/operations.js';
 import { type RunSettings, requireWholeSize } from '../../ops/collections/workspace.js';
@@ -47,6 +52,15 @@ export class Collections {
     return this.#options.placement().featureLevel >= PAGES_LEVEL;
   }
 
+  get hasFieldTtls(): boolean {
+    return this.#options.placement().featureLevel >= FIELD_TTLS_LEVEL;
+  }
+
+  /** @throws KvError if older nodes may still be members. */
+  requireFieldTtls(): void {
+    requireFeature('TTLs on hash fields', FIELD_TTLS_LEVEL, this.#options.placement());
+  }
+
   /** For one run of a command. @throws KvError if it writes, and older nodes may still be members. */
   settingsFor({
     access,
@@ -84,6 +98,7 @@ export class Collections {
 
   /** @throws KvError if the encoding is malformed, or older nodes may still be members. */
   requireStorable(encoded: Uint8Array): void {
+    if (encoded[0] === TIMED_HASH_CODE) this.requireFieldTtls();
     this.#requireLevel(VALUE_TYPES[encoded[0] ?? 0]);
     parseCollection(encoded);
   }

@@ -4,7 +4,7 @@ import { varintBytes, writeLength, writeStrings } from '../../collections/string
 import { Appender } from '../../collections/tree/appender.js';
 import type { NamedPage, PageSource } from '../../collections/tree/page-source.js';
 import { encodeRoot } from '../../collections/tree/root.js';
-import { shapesOf, VALUE_TYPES } from '../../collections/types.js';
+import { HASH_CODE, shapesOf } from '../../collections/types.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Writes } from './transaction-record.js';
 import { listEntries, type TreeEntry } from './tree-format.js';
@@ -29,7 +29,7 @@ export interface TreeSink {
 export async function writeTree(writes: Writes, sink: TreeSink, packedBytesMax: number): Promise<Uint8Array> {
   const { pageBytes } = sink.source;
   const pages: NamedPage[] = [];
-  const appender = new Appender(shapesOf('hash')[0]!, sink.source, (page) => pages.push(page));
+  const appender = new Appender(shapesOf(HASH_CODE)[0]!, sink.source, (page) => pages.push(page));
   const slice: TreeEntry[] = [];
   let sliceBytes = 0;
   const append = (): void => {
@@ -46,7 +46,7 @@ export async function writeTree(writes: Writes, sink: TreeSink, packedBytesMax: 
   };
   await listEntries(writes, { chunkBytes: PAGES_PER_CHUNK * pageBytes, packedBytesMax }, add, sink.clock);
   append();
-  const root = encodeRoot(VALUE_TYPES.indexOf('hash'), [appender.finish()]);
+  const root = encodeRoot(HASH_CODE, [appender.finish()]);
   await sink.put(pages);
   return root;
 }
