@@ -127,7 +127,7 @@ export function composeService(context: ServiceContext) {
   const storedBytes = () => ports.engine.use?.liveBytes;
   const isOptional = options.authOptional;
   const bytesMax = options.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
-  const collections = new Collections({ bytesMax, random, placement });
+  const collections = new Collections({ bytesMax, clock, random, placement });
   const { memory } = coordinator;
   const isFlushing = () => coordinator.flushFences.isFlushing;
   const tracking = new Tracking({ clock, memory, transactions, subscriptions, placement, isFlushing });

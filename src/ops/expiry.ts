@@ -27,7 +27,7 @@ export const EXPIRE: OperationType<
     return { expiry, if: conditions as ExpiryCondition[] };
   },
   apply({ expiry, if: conditions = [] }, { value, expiryMs }, nowMs) {
-    if (value === undefined || !conditions.every((each) => holds(each, expiryMs, expiry)))
+    if (value === undefined || !conditions.every((each) => holdsForExpiry(each, expiryMs, expiry)))
       return { result: { done: false } };
     return { next: expiry <= nowMs ? ABSENT : { value, expiryMs: expiry }, result: { done: true } };
   },
@@ -45,7 +45,8 @@ export const PERSIST: OperationType<NoArgs, Done> = {
   },
 };
 
-function holds(condition: ExpiryCondition, current: number, wanted: number): boolean {
+/** @param current 0 for no expiry. */
+export function holdsForExpiry(condition: ExpiryCondition, current: number, wanted: number): boolean {
   if (condition === 'NX') return current === 0;
   if (condition === 'XX') return current !== 0;
   // A key without an expiry counts as expiring infinitely late.

@@ -4,7 +4,7 @@
  */
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
+import { REDIS_7_EXAMPLES } from '../support/collection-examples.js';
 import { RealCluster } from '../support/real-cluster.js';
 import {
   ARITY_CASES,
@@ -36,7 +36,7 @@ import { fieldsOf, itemsOf, PROTOCOLS, type Protocol, textOf } from './suite/tab
 import { testWith } from './tools.js';
 
 const GROUPS_PER_SEED = 400;
-const NAMES = [...COLLECTION_COMMANDS.values()].map(({ name }) => name);
+const NAMES = REDIS_7_EXAMPLES.map(({ command }) => command.name);
 
 await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) => {
   // One node gives the same replies as three, for a third of the CPU time.

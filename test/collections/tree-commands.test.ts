@@ -9,6 +9,7 @@ import {
   geoCommands,
   randomCommand,
 } from '../clients/differential/collections/random-commands.js';
+import { REDIS_7_EXAMPLES } from '../support/collection-examples.js';
 import { longTest } from '../support/long-test.js';
 import { CommandRunner } from './command-runner.js';
 import { loading } from './page-shelf.js';
@@ -42,7 +43,7 @@ longTest('a tree replies like a flat collection', async (t) => {
     assert.deepEqual(contentsOf(paged), contentsOf(flat));
   }
   t.strictSame(
-    [...COLLECTION_COMMANDS.values()].filter(({ name, group }) => group !== 'stream' && !onTrees.has(name)),
+    REDIS_7_EXAMPLES.filter(({ command: { name, group } }) => group !== 'stream' && !onTrees.has(name)),
     [],
   );
 });

@@ -11,6 +11,9 @@ import type { CollectionCommand } from '../../src/ops/collections/command.js';
 const LINES = `
   hset k a 5, hmset k a 5, hsetnx k z 5, hget k a, hmget k a z, hgetall k, hkeys k, hvals k, hlen k, hexists k a, hstrlen k a
   hdel k a, hincrby k a 2, hincrbyfloat k a 0.5, hrandfield k, hscan k 0
+  hexpire k 9999 fields 1 a, hpexpire k 9999999 fields 1 a, hexpireat k 4000000000 fields 1 a, hpexpireat k 4000000000000 fields 1 a
+  httl k fields 1 a, hpttl k fields 1 a, hexpiretime k fields 1 a, hpexpiretime k fields 1 a, hpersist k fields 1 a
+  hgetex k exat 4000000000 fields 1 a, hsetex k exat 4000000000 fields 1 a 5, hgetdel k fields 1 a
   sadd k z, srem k a, scard k, sismember k a, smismember k a z, smembers k, spop k 9, srandmember k, sscan k 0, smove k other a
   sinter k other, sinterstore other k, sunion k other, sunionstore other k, sdiff k other, sdiffstore other k, sintercard 2 k other
   zadd k 5 z, zincrby k 5 a, zrem k a, zcard k, zscore k a, zmscore k a z, zrank k a, zrevrank k a, zpopmin k, zpopmax k
@@ -45,6 +48,9 @@ export const COLLECTION_EXAMPLES: readonly CollectionExample[] = [...COLLECTION_
     return { command, line, args: line.slice(command.name.length + 1).split(' ') };
   },
 );
+
+/** Those that the differential tests can send to Redis 7.0. */
+export const REDIS_7_EXAMPLES = COLLECTION_EXAMPLES.filter(({ command }) => command.since <= '7.0.0');
 
 export const SMALL_COLLECTIONS: readonly Collection[] = [
   collectionFromJson('hash', { a: '1', b: '2' }, false),

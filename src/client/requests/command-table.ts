@@ -4,12 +4,12 @@
  */
 
 export const READ_COMMANDS: ReadonlySet<string> = new Set(
-  `hget hmget hgetall hkeys hvals hlen hexists hstrlen hrandfield hscan scard sismember smismember
-  smembers srandmember sscan sinter sunion sdiff sintercard zcard zscore zmscore zrank zrevrank
-  zrandmember zscan zrange zrevrange zrangebyscore zrevrangebyscore zrangebylex zrevrangebylex zcount
-  zlexcount zunion zinter zdiff zintercard llen lindex lrange lpos xlen xrange xrevrange xread xpending
-  xinfo|stream xinfo|groups xinfo|consumers geodist geohash geopos geosearch georadius_ro
-  georadiusbymember_ro`.split(/\s+/),
+  `hget hmget hgetall hkeys hvals hlen hexists hstrlen hrandfield hscan httl hpttl hexpiretime
+  hpexpiretime scard sismember smismember smembers srandmember sscan sinter sunion sdiff sintercard
+  zcard zscore zmscore zrank zrevrank zrandmember zscan zrange zrevrange zrangebyscore zrevrangebyscore
+  zrangebylex zrevrangebylex zcount zlexcount zunion zinter zdiff zintercard llen lindex lrange lpos
+  xlen xrange xrevrange xread xpending xinfo|stream xinfo|groups xinfo|consumers geodist geohash geopos
+  geosearch georadius_ro georadiusbymember_ro`.split(/\s+/),
 );
 
 export const SEVERAL_KEYS = new Map<

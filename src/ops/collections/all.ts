@@ -3,6 +3,7 @@
 import { BLOCKING_POP_COMMANDS } from './blocking-pops.js';
 import type { CollectionCommand } from './command.js';
 import { GEO_COMMANDS } from './geo/commands.js';
+import { HASH_EXPIRY_COMMANDS } from './hash-expiry.js';
 import { HASH_COMMANDS } from './hashes.js';
 import { LIST_COMMANDS } from './lists.js';
 import { SET_COMMANDS } from './sets.js';
@@ -20,6 +21,7 @@ import { STREAM_COMMANDS } from './streams.js';
 export const COLLECTION_COMMANDS: ReadonlyMap<unknown, CollectionCommand> = new Map(
   [
     ...HASH_COMMANDS,
+    ...HASH_EXPIRY_COMMANDS,
     ...SET_COMMANDS,
     ...SORTED_SET_COMMANDS,
     ...SORTED_SET_RANGE_COMMANDS,

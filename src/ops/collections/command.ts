@@ -1,6 +1,7 @@
 /**
  * The definition of a command on collections. The operation table, the Redis command table, the library's table and the
- * access rules are derived from these definitions. Names, arities, replies and error texts are those of Redis 7.0.
+ * access rules are derived from these definitions. Names, arities, replies and error texts are those of Redis 7.0,
+ * or of Redis 8 for later commands.
  */
 
 import { assert } from '../../base/errors.js';

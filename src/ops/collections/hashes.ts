@@ -6,7 +6,7 @@ import { badArgument, wrongArity } from './arguments.js';
 import { inGroup } from './command.js';
 import { type RankedRows, rangeReply } from './long-replies.js';
 import { OK, pairsReply, type Reply } from './reply.js';
-import { parseSample, sample } from './sampling.js';
+import { parseSample, sampleFields } from './sampling.js';
 import { SCAN_SYNTAX, scan } from './scanning.js';
 import type { Workspace } from './workspace.js';
 
@@ -159,7 +159,7 @@ export const HASH_COMMANDS = inGroup('hash', [
     summary: 'Deletes fields. Returns how many existed.',
     run: ([key, ...fields], keys) => {
       const hash = keys.open(key!, 'hash');
-      hash.prefetch(fields);
+      hash.prefetchEdits(fields);
       return fields.filter((field) => hash.delete(field)).length;
     },
   },
@@ -214,7 +214,7 @@ export const HASH_COMMANDS = inGroup('hash', [
 function setFields(name: string, args: readonly string[], keys: Workspace): number {
   if (args.length % 2 === 0) throw wrongArity(name);
   const hash = keys.open(args[0]!, 'hash');
-  if (args.length > 3 && hash.isPaged) hash.prefetch(args.filter((_, i) => i % 2 === 1));
+  if (args.length > 3 && hash.isPaged) hash.prefetchEdits(args.filter((_, i) => i % 2 === 1));
   let added = 0;
   for (let i = 1; i < args.length; i += 2) if (hash.set(args[i]!, args[i + 1]!)) added++;
   keys.notify(args[0]!, 'hset');
@@ -229,7 +229,7 @@ function incrementField([key, field, increment]: readonly string[], keys: Worksp
   if (current === undefined) throw badArgument('hash value is not an integer');
   const sum = current + addend;
   if (!isInt64(sum)) throw badArgument('increment or decrement would overflow');
-  hash.set(field!, String(sum));
+  hash.set(field!, String(sum), true);
   keys.notify(key!, 'hincrby');
   return sum;
 }
@@ -245,7 +245,7 @@ function addToField([key, field, increment]: readonly string[], keys: Workspace)
   if (current === undefined) throw badArgument('hash value is not a float');
   if (current === 'infinite') throw badArgument('increment would produce NaN or Infinity');
   const sum = formatDecimal(addDecimals(current, addend));
-  hash.set(field!, sum);
+  hash.set(field!, sum, true);
   return sum;
 }
 
@@ -254,11 +254,7 @@ function randomFields([key, ...args]: readonly string[], keys: Workspace): Reply
   const hash = keys.open(key!, 'hash');
   if (options !== undefined && options.count >= hash.size)
     return rangeReply(keys, key!, options.hasOption ? { ...PAIRS, shape: 'pairs' } : FIELDS);
-  const pairs = sample(
-    { editor: hash, slice: (from, to) => hash.pairs(from, to) },
-    options?.count ?? 1,
-    keys.random,
-  );
+  const pairs = sampleFields(hash, options?.count ?? 1, keys.random);
   if (options === undefined) return pairs[0]?.[0];
   return options.hasOption ? pairsReply(pairs) : pairs.map(([field]) => field);
 }

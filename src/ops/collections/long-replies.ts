@@ -32,7 +32,7 @@ export interface Selection {
 
 type Piece = [rows: Reply, rest: Selection | undefined];
 
-/** @param selection by default, all elements. */
+/** @param selection by default, all elements. A hash takes none, because its hidden fields have ranks but no rows. */
 export function rangeReply<Type extends CollectionType>(
   keys: Workspace,
   key: string,
@@ -40,13 +40,13 @@ export function rangeReply<Type extends CollectionType>(
   selection?: Selection,
 ): Reply {
   const editor = keys.open(key, rows.type);
-  const all = selection ?? { ranks: [0, editor.size] };
+  const all = selection ?? { ranks: [0, editor.rankCount] };
   const [from, to] = all.ranks;
   const shape = SHAPES[rows.shape];
   const pieceBytes = keys.pieceBytes ?? PIECE_BYTES_DEFAULT;
   if (!editor.isPaged || editor.countAtEnd(all.ranks, pieceBytes, all.isReversed) === to - from)
     return shape.whole(readRows(editor, rows, all));
-  const header = shape.header(to - from);
+  const header = shape.header(selection === undefined ? editor.size : to - from);
   if (keys.pieceBytes !== undefined) {
     const piece = (later: Workspace, left: Selection, before: Reply): Reply => {
       const [reply, rest] = takePiece(later.open(key, rows.type), rows, left, pieceBytes);

@@ -158,6 +158,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         bytesMax: requireInteger(body, 'bytesMax', 0, COLLECTION_BYTES_MAX),
         seed: requireInteger(body, 'seed', 0),
         expiry: expiryField(body, nowMs),
+        ...(body.ttlLeadMs !== undefined && { ttlLeadMs: requireInteger(body, 'ttlLeadMs', 0) }),
         ...packedField(body),
       };
     },

@@ -66,9 +66,13 @@ function readPage<T extends NamedEditor>(
   const from = editor.countNamesBelow(bound);
   const to = Math.min(from + count, editor.endWithin(from, PAGE_BYTES_MAX));
   const elements = read(editor, [from, to + 1]);
-  if (to >= editor.size) return [LAST_CURSOR, elements];
-  const next = elements.pop()![0]!;
-  const nextBound = separatorBetween(elements.at(-1)![0]!, next);
+  if (to >= editor.rankCount) return [LAST_CURSOR, elements];
+  // The elements lack the hidden fields of a hash.
+  const nameAt = (rank: number) =>
+    elements.length > to - from ? elements[rank - from]![0]! : editor.nameAt(rank);
+  const next = nameAt(to);
+  const nextBound = separatorBetween(nameAt(to - 1), next);
+  if (elements.at(-1)?.[0] === next) elements.pop();
   return [TEXTUAL + Buffer.from(nextBound, 'latin1').toString('base64url'), elements];
 }
 

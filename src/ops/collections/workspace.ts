@@ -22,6 +22,8 @@ export type RunSettings = {
   readonly bytesMax: number;
   /** For the commands that choose elements at random. */
   readonly seed: number;
+  /** A field's new TTL starts this much later, while the cluster time is in doubt (`src/docs/time.md`). */
+  readonly ttlLeadMs?: number | undefined;
 };
 
 /** Makes the next piece of a reply (`long-replies.ts`) from the state that the command has read. It is pure, like the command. */
@@ -55,6 +57,10 @@ export class Workspace {
     this.nowMs = Math.floor(nowMs);
     this.#load = load;
     this.#settings = settings;
+  }
+
+  get ttlStartMs(): number {
+    return this.nowMs + (this.#settings.ttlLeadMs ?? 0);
   }
 
   get random(): SeededRandom {

@@ -11,9 +11,9 @@ const NAMES = `
   cluster|getslotmigrations cluster|meet cluster|migrateslots cluster|migration cluster|myshardid cluster|replicas
   cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|slaves
   cluster|slot-stats cluster|syncslots commandlog commandlog|get commandlog|help commandlog|len commandlog|reset
-  command|getkeysandflags delex delifeq digest dump failover function|dump function|restore hexpire hexpireat
-  hexpiretime hgetdel hgetex hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop hpersist
-  hpexpire hpexpireat hpexpiretime hpttl hsetex httl increx lastsave lolwut memory|doctor memory|malloc-stats
+  command|getkeysandflags delex delifeq digest dump failover function|dump function|restore
+  hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop
+  increx lastsave lolwut memory|doctor memory|malloc-stats
   memory|purge memory|stats migrate module module|help module|list module|load module|loadex module|unload
   msetex object|freq object|idletime object|refcount pfdebug pfselftest psync replconf replicaof restore
   restore-asking save script|debug script|show slaveof stralgo sync trimslots vadd vcard vdim vemb vgetattr vinfo

@@ -15,6 +15,7 @@ import { requireArity } from '../../ops/collections/operations.js';
 import { type RunSettings, requireWholeSize } from '../../ops/collections/workspace.js';
 import type { SetArgs } from '../../ops/keys.js';
 import type { Operation } from '../../ops/table.js';
+import type { ClusterClock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { type Handles, ScanHandles } from './scan-handles.js';
 
@@ -22,6 +23,7 @@ export type CommandOperation = Extract<Operation, { readonly op: 'readCollection
 
 export interface CollectionsOptions {
   readonly bytesMax: number;
+  readonly clock: Pick<ClusterClock, 'doubtMs'>;
   readonly random: Random;
   readonly placement: () => Availability;
   readonly scanHandles?: Handles;
@@ -65,9 +67,16 @@ export class Collections {
   settingsFor({
     access,
     group,
-  }: Pick<CollectionCommand, 'access'> & { readonly group: string }): RunSettings {
+    featureLevel,
+  }: Pick<CollectionCommand, 'access'> & {
+    readonly group: string;
+    readonly featureLevel?: number;
+  }): RunSettings {
     if (access !== 'read') this.#requireLevel(group);
-    return { bytesMax: this.bytesMax, seed: this.#options.random.u32() };
+    const settings = { bytesMax: this.bytesMax, seed: this.#options.random.u32() };
+    if (featureLevel !== FIELD_TTLS_LEVEL || group !== 'hash' || access === 'read') return settings;
+    this.requireFieldTtls();
+    return { bytesMax: settings.bytesMax, seed: settings.seed, ttlLeadMs: this.#options.clock.doubtMs };
   }
 
   /**

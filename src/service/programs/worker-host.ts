@@ -75,6 +75,7 @@ function serviceOf(program: WorkerInput, random: Random, node: NodeServices): Om
     checks: new KeyChecks(access, origin !== FROM_REDIS, settings),
     collections: new Collections({
       bytesMax: settings.collectionBytesMax,
+      clock: settings,
       random,
       placement: () => settings.placement,
       scanHandles: { issue: node.issueHandle, resolve: node.resolveHandle },

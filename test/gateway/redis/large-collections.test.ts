@@ -65,6 +65,7 @@ t.test('a limit that needs pages waits for their feature level', async (t) => {
   for (const [configured, featureLevel, expected] of cases) {
     const placement = () => ({ epoch: 1, featureLevel });
     const collections = new Collections({
+      clock: { doubtMs: 0 },
       bytesMax: configured * MIB,
       random: new SeededRandom(1),
       placement,

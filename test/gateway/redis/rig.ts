@@ -222,6 +222,7 @@ export class Rig {
       settings: { get: () => '' } as never,
       executor,
       collections: new Collections({
+        clock: this.clock,
         bytesMax: COLLECTION_BYTES_MAX_DEFAULT,
         random: new SeededRandom(1),
         placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),

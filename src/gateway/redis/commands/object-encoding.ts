@@ -23,7 +23,8 @@ export function encodingOf(value: Value): string {
   const isSmall = !lacksContents(value) && value.size <= COMPACT_MAX[value.type];
   switch (value.type) {
     case 'hash':
-      return isSmall && areShort(new HashEditor(value).pairs().flat()) ? 'listpack' : 'hashtable';
+      if (!isSmall || !areShort(new HashEditor(value).pairs().flat())) return 'hashtable';
+      return value.fieldState === undefined ? 'listpack' : 'listpackex';
     case 'set':
       return isSmall && new SetEditor(value).members().every(isInteger) ? 'intset' : 'hashtable';
     case 'zset':

@@ -2,7 +2,7 @@
  * Commands with their options, their edge cases and their errors. A case is one or more commands, separated by `;`. It has
  * its own keys: `@name` starts with the contents in {@link FIXTURES}, or is absent. The keys are compared afterwards.
  */
-import { COLLECTION_EXAMPLES } from '../../../support/collection-examples.js';
+import { REDIS_7_EXAMPLES } from '../../../support/collection-examples.js';
 import { STREAM_FIXTURES } from './stream-cases.js';
 
 const MAX = '9223372036854775807';
@@ -139,12 +139,12 @@ function withKeys(line: string, key: string, other: string): string {
 }
 
 /** Each command on its own type. */
-export const EXAMPLE_CASES = COLLECTION_EXAMPLES.map(({ command, line }) =>
+export const EXAMPLE_CASES = REDIS_7_EXAMPLES.map(({ command, line }) =>
   withKeys(line, OF_GROUP[command.group], command.group === 'hash' ? '@x' : `${OF_GROUP[command.group]}2`),
 );
 
 /** Each command with too few and too many arguments. */
-export const ARITY_CASES = COLLECTION_EXAMPLES.flatMap(({ command: { name, arity } }) =>
+export const ARITY_CASES = REDIS_7_EXAMPLES.flatMap(({ command: { name, arity } }) =>
   (arity > 0 ? [arity - 2, arity] : [-arity - 2]).map((count) =>
     [...name.split('|'), ...Array(count).fill(1)].join(' '),
   ),
@@ -164,7 +164,7 @@ const ON_STRINGS_AND_KEYS = cases(`
 
 /** Each command on each type, in each of its key positions; and the commands on strings and keys on each collection. */
 export const TYPE_CASES = [
-  ...COLLECTION_EXAMPLES.flatMap(({ command, line }) =>
+  ...REDIS_7_EXAMPLES.flatMap(({ command, line }) =>
     ALL_TYPES.flatMap((key) => [
       withKeys(line, key, '@y'),
       ...(command.keys === undefined ? [] : [withKeys(line, OF_GROUP[command.group], key)]),
