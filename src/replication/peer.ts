@@ -61,6 +61,8 @@ export interface Responder extends Requester {
   readonly account?: MemoryAccount | undefined;
   /** The place of the reply among those of its client, if they have an order. */
   readonly replyIndex?: number | undefined;
+  /** Set once the read has met due fields. It ignores later deadlines, which could otherwise starve it. */
+  readonly fieldCutoffMs?: number | undefined;
   /** The record that the read returns, which may be a tombstone; `length` is 0 if the key has no record. */
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void;
   /** Receives a provisional record in place of {@link onRead}. Without it, the read waits until the intent is resolved. */

@@ -200,6 +200,11 @@ export function isExpired(bytes: Uint8Array, start: number, nowMs: number): bool
   return hasExpiry(bytes, start) && !isTombstone(bytes, start) && recordExpiryMs(bytes, start) <= nowMs;
 }
 
+/** Whether an expiry, of the key or of fields, must be committed before the record is returned. */
+export function needsExpiry(bytes: Uint8Array, start: number, nowMs: number): boolean {
+  return hasDueTime(bytes, start) && (isExpired(bytes, start, nowMs) || hasDueFields(bytes, start, nowMs));
+}
+
 /** Size of this record's header, including the CRC and the expiry. */
 export function headerBytes(bytes: Uint8Array, start = 0): number {
   if (!hasDueTime(bytes, start)) return RECORD_HEADER_BYTES;

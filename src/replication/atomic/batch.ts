@@ -8,6 +8,8 @@ import { assert, type ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { isPaged } from '../../collections/collection.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
+import { areFieldsDue } from '../../ops/field-expiry.js';
+import type { KeyEvent } from '../../ops/key-events.js';
 import {
   type FoundKey,
   fillsProposal,
@@ -21,6 +23,7 @@ import type { Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import type { RequestId } from '../../wire/request-id.js';
 import type { Responder } from '../peer.js';
+import { FieldExpiry } from './due-fields.js';
 import { type AtomicOperation, GAVE_UP } from './operation.js';
 import { FAILED, REPLIED, REPLY_DROPPED, type Receipt } from './receipts/receipt-codec.js';
 import type { ReceiptTable } from './receipts/receipt-table.js';
@@ -29,6 +32,8 @@ export interface WaitingOperation {
   readonly operation: AtomicOperation;
   /** Monotonic. */
   readonly deadlineMs: number;
+  /** Set once it has given way to an expiry. It ignores later deadlines of fields, which could otherwise starve it. */
+  fieldCutoffMs?: number;
 }
 
 /** The queue that a batch came from. */
@@ -82,6 +87,8 @@ export class VoidRun {
 /** How an operation is answered in place of `onDone`. */
 type OtherReply = (operation: AtomicOperation) => void;
 
+type Attempted = KeyState | KvError | PagesMissing | typeof POSTPONED | undefined;
+
 const NO_BYTES = new Uint8Array(0);
 export const OVERDUE = 'the atomic operation timed out';
 
@@ -93,6 +100,8 @@ export class AtomicBatch implements Responder {
   #otherReplies: Map<AtomicOperation, OtherReply> | undefined;
   /** The inputs of the last run, if it was long and changed nothing. */
   #unchanged: { readonly base: Version; readonly waiting: readonly WaitingOperation[] } | undefined;
+  /** The events of the fields that the last run has expired. */
+  fieldEvents: readonly KeyEvent[] | undefined;
   readonly owner: BatchOwner;
 
   constructor(waiting: readonly WaitingOperation[], owner: BatchOwner) {
@@ -147,6 +156,7 @@ export class AtomicBatch implements Responder {
 
   #runAll(step: Step): KeyState | VoidRun | undefined {
     this.#otherReplies = undefined;
+    this.fieldEvents = undefined;
     let isCut = false;
     let voided: VoidRun | undefined;
     const view = new KeyView(step.pages.bind(step.found), step.next);
@@ -163,7 +173,7 @@ export class AtomicBatch implements Responder {
         continue;
       }
       isCut ||= mustEndBefore(operation, view.changed);
-      const result = isCut ? POSTPONED : attempt(operation, found, step, this.owner);
+      const result = isCut ? POSTPONED : this.#expireAndAttempt(waiting, view, step);
       if (result === POSTPONED) {
         isCut = true;
         this.#replyOtherwise(operation, () => this.owner.onPostponed(waiting));
@@ -175,6 +185,27 @@ export class AtomicBatch implements Responder {
       } else this.#record(operation, result, view, step);
     }
     return voided ?? view.changed;
+  }
+
+  /**
+   * If the expiry fails or must wait, so does the operation. Hidden fields alone cause no write, or no condition on the version could
+   * hold until all were purged.
+   */
+  #expireAndAttempt(waiting: WaitingOperation, view: KeyView, step: Step): Attempted {
+    const { operation, fieldCutoffMs = step.nowMs } = waiting;
+    if (operation.seesIntents !== true && areFieldsDue(view.found, fieldCutoffMs)) {
+      const expiry = new FieldExpiry(fieldCutoffMs, step.noRoom !== undefined);
+      const state = attempt(expiry, view.found, step, this.owner);
+      if (state === POSTPONED || state instanceof PagesMissing || state instanceof KvError) return state;
+      view.write(state);
+      this.fieldEvents = [...(this.fieldEvents ?? []), ...expiry.events];
+      // The expiry commits alone, or the state that the operation finds would share its version with the next.
+      if (operation.wantsFoundVersion === true) {
+        waiting.fieldCutoffMs = fieldCutoffMs;
+        return POSTPONED;
+      }
+    }
+    return attempt(operation, view.found, step, this.owner);
   }
 
   #record(
@@ -290,7 +321,7 @@ function attempt(
   found: FoundKey,
   step: Step,
   { work, ticket }: BatchOwner,
-): KeyState | KvError | PagesMissing | typeof POSTPONED | undefined {
+): Attempted {
   if (exceedsBound(step.next.time, operation.timeMax ?? 0)) return TOO_LATE;
   try {
     const apply = () => operation.apply(found, step.nowMs);

@@ -39,6 +39,8 @@ export interface AtomicOperation {
   readonly wantsFoundVersion?: boolean;
   /** {@link apply} handles a provisional state. Any other operation waits until the key's intent is resolved. */
   readonly seesIntents?: boolean;
+  /** Answers the operation in place of that wait. */
+  onIntent?(): void;
   /** {@link apply} runs within the work budget, which may move it and the operations behind it to a later batch. */
   readonly isPaced?: boolean;
   /** A paced one fails with {@link GAVE_UP} instead of holding the event loop for long. */

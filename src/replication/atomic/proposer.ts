@@ -26,8 +26,10 @@
  * The main path comes first below; then void runs (`batch-pages.ts`), lost attempts ({@link Attempts}), slot moves ({@link decideCrossing}) and timeouts.
  * The batch deduplicates requests by the record's receipts, and a {@link LegacyCheck} those of older clients.
  */
+import { latin1 } from '../../base/bytes.js';
 import type { ErrorCode } from '../../base/errors.js';
 import { majority, quorumOf } from '../../membership/config/cluster-config.js';
+import { onKey } from '../../ops/key-events.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Version } from '../../version/version.js';
@@ -246,6 +248,8 @@ export class Proposer extends Request {
   #succeed(version: Version, isFast: boolean): void {
     const { clock, meter } = this.context;
     meter.operations.atomic.quorumWaits.record(clock.monotonicMs() - this.startMs);
+    const { fieldEvents } = this.#batch;
+    if (fieldEvents !== undefined) this.context.events?.publish(onKey(latin1(this.key.key()), fieldEvents));
     this.#batch.succeed(version, isFast);
     this.finish();
   }

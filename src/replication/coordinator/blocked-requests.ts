@@ -1,12 +1,14 @@
 /**
  * Reads and atomic operations that found a transaction's intent on their key. They have had no effect, and start again
  * once the intent is resolved, so that no client ever receives one. `transactions/` decides when.
+ *
+ * A read that found due fields in a hash starts again too, once it has had their expiry committed (`src/docs/field-ttls.md`).
  */
 import { copyBytes } from '../../base/bytes.js';
-import { asKvError, definite, type KvError } from '../../base/errors.js';
+import { asKvError, definite, type ErrorCode, type KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { Requester } from '../../scheduling/memory/account.js';
+import { isPatient, type Requester } from '../../scheduling/memory/account.js';
 import { recordValue } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import type { AtomicOperation } from '../atomic/operation.js';
@@ -14,6 +16,8 @@ import type { Responder } from '../peer.js';
 
 /** A read quorum: the default R, or a majority if that is more. */
 export const AT_LEAST_MAJORITY = -1;
+
+const EXPIRY_FAILED = 'the hash has expired fields, which a majority must remove before it is read';
 
 /** One blocked request's wait. It lasts through all the intents that the request meets. */
 export interface IntentWait {
@@ -58,28 +62,56 @@ export class BlockedRequests {
     token: number,
   ): void {
     const own = key.copy();
-    // A single replica may keep a resolved intent until it is repaired.
-    const quorum = r > 1 ? r : AT_LEAST_MAJORITY;
-    const { clock } = this.#options;
-    const sinceMs = clock.monotonicMs();
-    const onElapsed = () => responder.onElapsed?.(clock.monotonicMs() - sinceMs, 'get', own);
+    const onElapsed = this.#stopwatch(own, responder);
     const restart: Restart = (timeoutMs, done) =>
-      this.#options.read(own, quorum, timeoutMs, readStandIn(responder, onElapsed, done), token);
-    this.#serve(
-      own,
-      copyBytes(recordValue(bytes, start, length)),
-      deadlineMs,
-      responder,
-      restart,
-      (error) => {
-        this.#options.onReadFailed(responder, error);
-        onElapsed();
-        responder.onError(token, error.code, error.message, true);
-      },
+      this.#options.read(own, rereadQuorum(r), timeoutMs, readStandIn(responder, onElapsed, done), token);
+    this.#serve(own, copyBytes(recordValue(bytes, start, length)), deadlineMs, responder, restart, (error) =>
+      this.#failRead(responder, token, onElapsed, error),
     );
   }
 
+  /** The next read does not rely on the commit: if that met an intent or a conflict, the read may come here again. */
+  addDueRead(key: KeyRef, r: number, deadlineMs: number, responder: Responder, token: number): void {
+    const { clock, execute, read } = this.#options;
+    const own = key.copy();
+    const onElapsed = this.#stopwatch(own, responder);
+    const isFirst = responder.fieldCutoffMs === undefined;
+    const standIn = isFirst ? withFieldCutoff(responder, onElapsed, clock.wallMs()) : responder;
+    const fail = (code: ErrorCode, cause: string): void =>
+      this.#failRead(responder, token, onElapsed, definite(code, `${EXPIRY_FAILED}: ${cause}`));
+    const inTime = (start: (timeoutMs: number) => void): void => {
+      const leftMs = deadlineMs - clock.monotonicMs();
+      if (isFirst && isPatient(responder)) start(0);
+      else if (leftMs > 0) start(leftMs);
+      else fail('QUORUM_TIMEOUT', 'the read timed out');
+    };
+    const readAgain = () => inTime((timeoutMs) => read(own, rereadQuorum(r), timeoutMs, standIn, token));
+    const commit: AtomicOperation = {
+      requester: responder,
+      isTransactionStep: responder.isTransactionStep === true,
+      apply: () => undefined,
+      onIntent: readAgain,
+      onDone: readAgain,
+      onError: (code, message) => (code === 'QUORUM_CONTESTED' ? readAgain() : fail(code, message)),
+    };
+    inTime((timeoutMs) => execute(own, commit, timeoutMs));
+  }
+
+  /** @returns a function that reports the time from now on to the responder. */
+  #stopwatch(key: KeyRef, responder: Responder): () => void {
+    const { clock } = this.#options;
+    const sinceMs = clock.monotonicMs();
+    return () => responder.onElapsed?.(clock.monotonicMs() - sinceMs, 'get', key);
+  }
+
+  #failRead(responder: Responder, token: number, onElapsed: () => void, error: KvError): void {
+    this.#options.onReadFailed(responder, error);
+    onElapsed();
+    responder.onError(token, error.code, error.message, true);
+  }
+
   addOperation(key: KeyRef, intent: Uint8Array, deadlineMs: number, operation: AtomicOperation): void {
+    if (operation.onIntent !== undefined) return operation.onIntent();
     const onNextIntent = this.#restarted.get(operation);
     if (onNextIntent !== undefined) return onNextIntent(intent);
     const own = key.copy();
@@ -124,6 +156,24 @@ export class BlockedRequests {
   }
 }
 
+/** A single replica may keep a resolved intent, or due fields, until it is repaired. */
+function rereadQuorum(r: number): number {
+  return r > 1 ? r : AT_LEAST_MAJORITY;
+}
+
+function withFieldCutoff(responder: Responder, onElapsed: () => void, fieldCutoffMs: number): Responder {
+  return {
+    ...readStandIn(responder, onElapsed, () => {}),
+    fieldCutoffMs,
+    isAdmitted: true,
+    isTransactionStep: responder.isTransactionStep === true,
+    isPatient: responder.isPatient,
+    isForwarded: responder.isForwarded,
+    onIntent: responder.onIntent?.bind(responder),
+    onWatermark: responder.onWatermark?.bind(responder),
+  };
+}
+
 function readStandIn(
   responder: Responder,
   onElapsed: () => void,
@@ -133,6 +183,7 @@ function readStandIn(
     origin: responder.origin,
     account: responder.account,
     replyIndex: responder.replyIndex,
+    fieldCutoffMs: responder.fieldCutoffMs,
     onIntent: (_token, bytes, start, length) => done(copyBytes(recordValue(bytes, start, length))),
     onRead(token, bytes, start, length) {
       onElapsed();

@@ -9,7 +9,7 @@
 import { COMPARE_KEYS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { isExpired, isProvisional, isTombstone, recordNode, recordTime } from '../../version/record.js';
+import { isProvisional, isTombstone, needsExpiry, recordNode, recordTime } from '../../version/record.js';
 import { type RecordBytes, RecordRef } from '../../version/record-ref.js';
 import { isSharedVersion } from '../../version/version.js';
 import {
@@ -129,7 +129,7 @@ export class Comparison implements InFlight {
     this.#isLookingUp = false;
   }
 
-  /** Only an individual read waits for an intent, or expires a record. */
+  /** Only an individual read waits for an intent, or expires a record or its fields. */
   #tryKeep(i: number): boolean {
     const held = this.#held;
     const key = this.#keyOf(i);
@@ -142,7 +142,7 @@ export class Comparison implements InFlight {
     const { bytes, start } = held.record;
     const node = recordNode(bytes, start);
     let watermark = NO_WATERMARK;
-    if (isExpired(bytes, start, this.#clock.wallMs())) return false;
+    if (needsExpiry(bytes, start, this.#clock.wallMs())) return false;
     if (isProvisional(bytes, start)) {
       if (responder.onIntent === undefined) return false;
     } else if (isTombstone(bytes, start)) {
@@ -202,7 +202,7 @@ export class Comparison implements InFlight {
         nowMs < this.#startMs[i]! + this.#timeoutMs[i]! &&
         (isMissing ||
           (held.findVersion(named.hashHi[i]!, named.hashLo[i]!, named.time[i]!, named.node[i]!) &&
-            !isExpired(record.bytes, record.start, wallMs) &&
+            !needsExpiry(record.bytes, record.start, wallMs) &&
             mayCopyNow(this.#responders[i]!, record.length)));
       if (!canRespond) {
         this.#fallBack(i, !isAgreed);

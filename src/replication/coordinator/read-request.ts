@@ -10,6 +10,8 @@ import { WITNESS_LEVEL } from '../../membership/config/feature-level.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import {
   expiredForm,
+  hasDueFields,
+  hasFieldTtls,
   isExpired,
   isProvisional,
   isTombstone,
@@ -493,6 +495,8 @@ export class ReadRequest extends Request {
     if (isMissing && this.memory.account !== undefined) this.memory.account.expectedRecordBytes = 0;
     const { bytes, start, length } = this.#record;
     if (!isMissing && this.#purpose === 'read' && isProvisional(bytes, start)) this.#onIntent();
+    else if (!isMissing && hasFieldTtls(bytes, start) && this.#mustExpireFields())
+      this.context.blocked.addDueRead(this.key, this.#r, this.deadlineMs, this.responder!, this.token);
     else {
       const isAbsent = isMissing || isTombstone(bytes, start);
       this.countSuccess(isAbsent);
@@ -500,6 +504,12 @@ export class ReadRequest extends Request {
       this.responder!.onRead(this.token, bytes, start, isMissing ? 0 : length);
     }
     this.finish();
+  }
+
+  /** The commit goes by the clock, so a cutoff must follow a clock that steps back. */
+  #mustExpireFields(): boolean {
+    const cutoffMs = Math.min(this.responder!.fieldCutoffMs ?? Infinity, this.context.clock.wallMs());
+    return this.#purpose === 'read' && hasDueFields(this.#record.bytes, this.#record.start, cutoffMs);
   }
 
   #onIntent(): void {

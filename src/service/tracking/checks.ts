@@ -5,6 +5,7 @@
 
 import { latin1Bytes } from '../../base/bytes.js';
 import { requireKvError } from '../../base/errors.js';
+import { wakeMsOf } from '../../ops/field-expiry.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import { isAbove, type Version } from '../../version/version.js';
@@ -59,6 +60,7 @@ interface Check<Entry> {
 interface Found {
   readonly version: Version;
   readonly expiryMs: number;
+  readonly wakeMs: number;
   /** The record has been rewritten under its old version. */
   readonly isKept: boolean;
   readonly hasContents: boolean;
@@ -166,6 +168,7 @@ export class Checks<Entry extends CheckedKey> {
       .read(latin1Bytes(entry.key), (state) => ({
         version: state.version,
         expiryMs: state.expiryMs,
+        wakeMs: wakeMsOf(state),
         isKept: state.keptVersion !== undefined,
         hasContents: entry.contents !== undefined && contentsOf(state) === entry.contents,
       }))
@@ -185,7 +188,7 @@ export class Checks<Entry extends CheckedKey> {
     if (found.hasContents) entry.version = found.version;
     entry.contents = undefined;
     entry.expiryMs = found.expiryMs;
-    this.#expiries.set(entry, this.#onExpired);
+    this.#expiries.set(entry, found.wakeMs, this.#onExpired);
     this.#owner.onChecked(entry, found.version, isRenewed);
     if (wanted !== undefined) this.request(entry, wanted);
   }

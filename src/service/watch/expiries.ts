@@ -1,4 +1,4 @@
-/** Reports watched keys when their expiry passes, because no replica stores anything at that moment. A binary heap with one timer. */
+/** Reports watched keys when they or their fields expire, because no replica stores anything at that moment. A binary heap with one timer. */
 import type { Clock, Timer } from '../../ports/clock.js';
 
 /** The wall clock may jump, so the timer checks it at least this often. */
@@ -6,8 +6,6 @@ const TIMER_MS_MAX = 500;
 
 export interface Expiring {
   readonly key: string;
-  /** 0 for none. */
-  readonly expiryMs: number;
   /** −1 while it is not in the heap. */
   heapIndex: number;
 }
@@ -27,11 +25,11 @@ export class Expiries {
     this.#clock = clock;
   }
 
-  /** Replaces the entry's previous expiry. */
-  set(entry: Expiring, onExpired: (key: string) => void): void {
+  /** Replaces the entry's previous expiry. @param atMs 0 for none. */
+  set(entry: Expiring, atMs: number, onExpired: (key: string) => void): void {
     this.delete(entry);
-    if (entry.expiryMs === 0) return;
-    this.#settle({ atMs: entry.expiryMs, entry, onExpired }, this.#heap.length);
+    if (atMs === 0) return;
+    this.#settle({ atMs, entry, onExpired }, this.#heap.length);
     if (entry.heapIndex === 0) this.#arm();
   }
 

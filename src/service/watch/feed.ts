@@ -16,6 +16,7 @@ import {
   type ValueType,
   withoutContents,
 } from '../../collections/collection.js';
+import { wakeMsOf } from '../../ops/field-expiry.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import type { Subscriptions, TargetListener } from '../../replication/watch/subscriptions.js';
 import type { Target } from '../../replication/watch/target-index.js';
@@ -140,10 +141,12 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
       : state;
   }
 
-  #copyOf({ version, expiryMs, value }: FoundKey): ReadState {
+  #copyOf(found: FoundKey): ReadState {
+    const { version, expiryMs, value } = found;
     return {
       version,
       expiryMs,
+      wakeMs: wakeMsOf(found),
       outline: value && outlineOf(value),
       value: value && this.#valueWatchers > 0 ? copyValue(value) : undefined,
       valueBytes: value === undefined ? 0 : sentBytesOf(value),
@@ -160,7 +163,7 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
     // A lease's renewal changes only the expiry, and is no event.
     entry.expiryMs = state.expiryMs;
     if (state.value !== undefined) values.set(entry, state.value);
-    expiries.set(entry, this.#onExpired);
+    expiries.set(entry, state.wakeMs, this.#onExpired);
     const reachedSeq = this.#deliver();
     if (entry.seq <= reachedSeq) values.delete(entry);
   }

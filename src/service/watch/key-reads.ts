@@ -26,7 +26,10 @@ interface Request {
   readonly failingSinceMs: number;
 }
 
-export type ReadState = Pick<Entry, 'version' | 'expiryMs' | 'outline' | 'value' | 'valueBytes'>;
+export interface ReadState extends Pick<Entry, 'version' | 'expiryMs' | 'outline' | 'value' | 'valueBytes'> {
+  /** When the key or its next field expires; 0 for never. */
+  readonly wakeMs: number;
+}
 
 export interface KeyReader {
   read(key: string): Promise<ReadState>;

@@ -44,7 +44,7 @@ t.test('each key expires once, at its last expiry, and no timer remains', async 
   for (let step = 0; step < 1000; step++) {
     const entry = entries[random.below(entries.length)]!;
     entry.expiryMs = random.below(5) === 0 ? 0 : clock.wallMs() + 1 + random.below(3000);
-    expiries.set(entry, (key) => fired.push([key, clock.wallMs()]));
+    expiries.set(entry, entry.expiryMs, (key) => fired.push([key, clock.wallMs()]));
   }
   await clock.advanceAsync(3001);
   t.strictSame(

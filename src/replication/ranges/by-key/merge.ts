@@ -1,6 +1,6 @@
 /** Merges a quorum's runs, and decides what they prove about each key. It does no I/O. */
 import { spend } from '../../../base/work-meter.js';
-import { isExpired, isProvisional, isTombstone, recordNode, recordTime } from '../../../version/record.js';
+import { isProvisional, isTombstone, needsExpiry, recordNode, recordTime } from '../../../version/record.js';
 import { compareVersions } from '../../../version/version.js';
 import type { ListQuorum, Runs } from './list-quorum.js';
 import { isPassed, precedes, type RunEntry } from './run.js';
@@ -50,7 +50,7 @@ export class KeyVotes {
   needsRead(nowMs: number): boolean {
     if (this.newest === undefined || !this.isUnanimous()) return true;
     const { bytes, start } = this.newest;
-    return isProvisional(bytes, start) || isExpired(bytes, start, nowMs);
+    return isProvisional(bytes, start) || needsExpiry(bytes, start, nowMs);
   }
 
   /** A watch may skip only such a key, because an uncommitted tombstone can hide a committed value. */

@@ -12,6 +12,7 @@
  *
  * A page has no provisional records: it leaves out transaction records, and reads the keys with intents (`scan-reads.ts`). It also reads
  * a deleted or expired key on which the replicas disagree. Otherwise a later read could find a value that the scan has omitted.
+ * A hash with due fields is read too, which commits their expiry.
  */
 
 import { compareBytes } from '../../../base/bytes.js';
@@ -22,6 +23,7 @@ import type { KeyState } from '../../../ops/key-view.js';
 import type { Clock } from '../../../ports/clock.js';
 import { idOfEngineKey, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
 import {
+  hasDueFields,
   holdsCollection,
   isProvisional,
   isTombstone,
@@ -114,11 +116,15 @@ export async function scanPage(request: ScanPageRequest, context: ScanContext): 
   const dead = context.isPinned ? [] : merged.filter(([, record]) => !isLive(record, nowMs));
   const disputed = disputedAmong(dead, collected);
   // The read needs a majority, which a scan with a low R may lack.
-  for (const entry of disputed) {
-    const slot = slotOfEngineKey(entry[0]);
-    if (quorum.votesOn(slot, runs) < quorum.majorityOf(slot)) disputed.delete(entry);
-  }
-  const isUnsettled = (entry: ScanRangeEntry): boolean => isProvisional(entry[1]) || disputed.has(entry);
+  const hasMajority = ([engineKey]: ScanRangeEntry): boolean => {
+    const slot = slotOfEngineKey(engineKey);
+    return quorum.votesOn(slot, runs) >= quorum.majorityOf(slot);
+  };
+  for (const entry of disputed) if (!hasMajority(entry)) disputed.delete(entry);
+  const isDue = (entry: ScanRangeEntry): boolean =>
+    hasDueFields(entry[1], 0, nowMs) && isLive(entry[1], nowMs) && (request.values || hasMajority(entry));
+  const isUnsettled = (entry: ScanRangeEntry): boolean =>
+    isProvisional(entry[1]) || disputed.has(entry) || isDue(entry);
   const kept = merged.filter(
     (entry) =>
       (isUnsettled(entry) ? !isSkipped(request, entry[0]) : isLive(entry[1], nowMs)) &&

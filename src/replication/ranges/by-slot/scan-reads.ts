@@ -1,8 +1,8 @@
-/** Reads the keys whose states a scan's runs leave open: those with an intent or an unfinished delete. The work per page is bounded. */
+/** Reads the keys whose states a scan's runs leave open: those with an intent, due fields or an unfinished delete. The work per page is bounded. */
 import { asKvError, definite } from '../../../base/errors.js';
 import type { KeyState } from '../../../ops/key-view.js';
 import { keyOfEngineKey } from '../../../storage/keyspace.js';
-import { isProvisional } from '../../../version/record.js';
+import { hasFieldTtls, isProvisional } from '../../../version/record.js';
 import { formatKey } from '../../coordinator/request.js';
 import type { ScanRangeEntry } from '../../replica/scan-range.js';
 
@@ -36,14 +36,16 @@ export async function readKeys(
       bytes += state.value?.length ?? 0;
     } catch (error) {
       const { code, message } = asKvError(error);
-      const why = isProvisional(entry[1])
-        ? 'which a transaction has locked'
-        : 'on which its replicas disagree';
-      throw definite(code, `cannot scan past ${formatKey(key)}, ${why}: ${message}`);
+      throw definite(code, `cannot scan past ${formatKey(key)}, ${whyRead(entry[1])}: ${message}`);
     }
   };
   const count = Math.min(entries.length, PAGE_INTENTS_MAX);
   for (let at = 0; at < count && bytes <= bytesMax; at += IN_FLIGHT_MAX)
     await Promise.all(entries.slice(at, at + IN_FLIGHT_MAX).map(resolveOne));
   return states;
+}
+
+function whyRead(record: Uint8Array): string {
+  if (isProvisional(record)) return 'which a transaction has locked';
+  return hasFieldTtls(record, 0) ? 'whose fields have TTLs' : 'on which its replicas disagree';
 }
