@@ -18,11 +18,15 @@ const APPLICATIONS = new Map<string, Toolchain>([
   ['redisson', JAVA],
   ['cacheops', PYTHON],
   ['channels', PYTHON],
+  ['redis-py', PYTHON],
   ['bull', NODE],
   ['rueidis', GO],
   ['symfony', PHP],
   ['rails', RUBY],
 ]);
+
+/** The options that the manual asks for. */
+const NODE_OPTIONS = new Map([['redis-py', ['--redis-hello-server', 'redis']]]);
 
 const words = process.argv.slice(2);
 const isAgainstRedis = words.includes('--redis');
@@ -41,7 +45,9 @@ for (const [name, toolchain] of APPLICATIONS) {
     const missing = tools.filter((tool) => !isInstalled(tool));
     if (missing.length > 0) throw new Error(`install ${missing.join(' and ')} to run ${name}`);
     const folder = await install(t, name, toolchain);
-    const { addresses } = await (isAgainstRedis ? startRedis(t) : RealCluster.start(t, 3));
+    const { addresses } = await (isAgainstRedis
+      ? startRedis(t)
+      : RealCluster.start(t, 3, NODE_OPTIONS.get(name)));
     const program = toolchain.start(t, folder, [addresses[0]!, addresses.at(-1)!]);
     // A program that hangs is ended, and its earlier checks are still reported.
     await program.result(RUN_MS_MAX).catch(() => program.end());

@@ -4,9 +4,11 @@ import static applications.Checks.*;
 import static java.util.concurrent.TimeUnit.*;
 
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.*;
 import org.redisson.Redisson;
 import org.redisson.api.*;
+import org.redisson.api.listener.MapExpiredListener;
 import org.redisson.api.listener.SetObjectListener;
 import org.redisson.api.map.event.*;
 import org.redisson.api.options.ClientSideCachingOptions;
@@ -45,6 +47,28 @@ final class Caches {
       for (int i = 0; i < 10; i++) map.fastPut(i, i);
       equal(second.getMapCache("bounded").size(), 3);
     });
+    check("native map cache: only the entries with a TTL expire", () -> {
+      RMapCacheNative<String, String> map = first.getMapCacheNative("native"), other = second.getMapCacheNative("native");
+      map.put("long", "one", Duration.ofHours(1));
+      map.put("plain", "two");
+      map.fastPut("short", "three", Duration.ofMillis(300));
+      map.putAll(Map.of("a", "four", "b", "five"), Duration.ofMillis(300));
+      becomes(other::size, 2);
+      equal(other.readAllMap(), Map.of("long", "one", "plain", "two"));
+      equal(other.putIfAbsent("short", "six", Duration.ofHours(1)), null);
+      equal(map.putIfAbsent("short", "seven", Duration.ofHours(1)), "six");
+    });
+    check("native map cache: TTLs are read, changed and cleared", () -> {
+      RMapCacheNative<String, String> map = first.getMapCacheNative("ttls"), other = second.getMapCacheNative("ttls");
+      map.put("key", "one", Duration.ofHours(1));
+      equal(Math.round(other.remainTimeToLive("key") / 60_000.0), 60L);
+      equal(other.expireEntryIfGreater("key", Duration.ofMinutes(1)), false);
+      equal(other.expireEntryIfLess("key", Duration.ofMinutes(1)), true);
+      equal(map.clearExpire("key"), true);
+      equal(other.remainTimeToLive("key"), -1L);
+      equal(map.expireEntry("key", Duration.ofMillis(100)), true);
+      becomes(other::isExists, false);
+    });
     check("local cached map: a write invalidates the other instance", () -> {
       var map = first.getLocalCachedMap(LocalCachedMapOptions.name("local"));
       var other = second.getLocalCachedMap(LocalCachedMapOptions.name("local"));
@@ -64,7 +88,7 @@ final class Caches {
       becomes(cached::get, "two");
       client.shutdown();
     });
-    // Last, because it changes a setting.
+    // These come last, because they need a setting.
     check("object listeners get keyspace notifications", () -> {
       first.getRedisNodes(RedisNodes.SINGLE).getInstance().setConfig("notify-keyspace-events", "KEA");
       var events = new LinkedBlockingQueue<String>();
@@ -79,6 +103,12 @@ final class Caches {
       bucket.set("two", Duration.ofSeconds(1));
       equal(next(events), "set");
       equal(next(events), "expired");
+    });
+    check("native map cache: a listener hears of an expiry that nobody reads", () -> {
+      var events = new LinkedBlockingQueue<String>();
+      second.getMapCacheNative("heard").addListener((MapExpiredListener) name -> events.add(name));
+      first.getMapCacheNative("heard").put("key", "one", Duration.ofMillis(300));
+      equal(next(events), "heard");
     });
   }
 }
