@@ -180,6 +180,11 @@ const TABLE = {
     fallback: 'node',
     help: "whose clients Redis CLIENT LIST shows: node or cluster (for BullMQ's getWorkers)",
   }),
+  /** The `server` field of HELLO's reply. */
+  redisHelloServer: option(oneOf('name', ['quoral', 'redis']), {
+    fallback: 'quoral',
+    help: 'server name in the reply to HELLO: quoral, or redis (for client-side caching in redis-py and Jedis)',
+  }),
   /** The service name that Redis clients in Sentinel mode ask for. */
   sentinelName: option(NAME, {
     fallback: 'mymaster',

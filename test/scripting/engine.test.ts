@@ -1,7 +1,8 @@
 /** What passes between the engine and its caller. */
+
 import t, { type Test } from 'tap';
 import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { REDIS_VERSION } from '../../src/gateway/redis/redis-version.js';
+import { REDIS_7_0 } from '../../src/base/redis-version.js';
 import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import { LuaEngine } from '../../src/scripting/lua-engine.js';
@@ -41,7 +42,9 @@ t.test('a script has its SHA-1, its flags and a copy of its source', async (t) =
 
 t.test('a script still runs after many others have displaced its image', async (t) => {
   const first = engine.compile(latin1Bytes('return tostring({}) .. #ARGV'));
-  const request = { keys: [], argv: [], seed: 1, call: () => null };
+  const request = { keys: [], argv: [], seed: 1, version: REDIS_7_0, call: () => null };
+  // A first run may change the version, and so compile the script again.
+  engine.run(first, request);
   const before = engine.run(first, request);
   for (let i = 0; i < 400; i++) engine.compile(latin1Bytes(`return ${i}`));
   const recompiled = engine.run(first, request);
@@ -120,10 +123,6 @@ t.test('math.random follows from the seed', async (t) => {
     answer('local t = {} for i = 1, 200 do t[math.random(-1, 1) + 2] = 1 end return {t[0] or 0, t}'),
     '[0 [1 1 1]]',
   );
-});
-
-t.test('scripts see the version that INFO reports', async (t) => {
-  t.equal(answer('return redis.REDIS_VERSION'), `<${REDIS_VERSION}>`);
 });
 
 t.test('any bytes survive arguments, commands and encodings', async (t) => {

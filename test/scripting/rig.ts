@@ -1,5 +1,7 @@
 /** Runs Lua source in the engine, with canned commands, and shows replies as one line of text. */
+
 import { latin1, latin1Bytes } from '../../src/base/bytes.js';
+import { REDIS_7_0 } from '../../src/base/redis-version.js';
 import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import { LuaEngine } from '../../src/scripting/lua-engine.js';
@@ -46,6 +48,7 @@ export function run(source: string, request: Partial<RunRequest> = {}): RunResul
     keys: [],
     argv: [],
     seed: 1,
+    version: REDIS_7_0,
     call: cannedCall,
     ...request,
   });

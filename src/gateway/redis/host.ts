@@ -14,6 +14,8 @@ export interface RedisHost extends GatewayHost {
   /** The modes that a connection starts in. */
   readonly pipelineMode: PipelineMode;
   readonly multiKeyMode: MultiKeyMode;
+  /** The `server` field of HELLO's reply. */
+  readonly helloServer: string;
   /** The name under which Sentinel clients ask for a master. */
   readonly sentinelName: string;
   readonly commonMaster: CommonMaster;

@@ -171,6 +171,7 @@ export class Inbound {
       parseLegacyId: parts.legacy.parseId,
       hasPublicMetrics: options.publicMetrics,
       scripts: this.#options.scripts,
+      helloServer: options.redisHelloServer,
       sentinelName: options.sentinelName,
       commonMaster: new CommonMaster({
         clock,

@@ -1,5 +1,7 @@
 /** The `redis` table, with the messages of Redis 7.0. */
+
 import { writeLatin1 } from '../../base/bytes.js';
+import type { RedisVersion } from '../../base/redis-version.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { RequestArguments } from '../../wire/resp/request-arguments.js';
 import { TYPE } from '../interpreter/c-api.js';
@@ -145,11 +147,13 @@ export const REDIS: Library = {
   // Outside of Redis's debugger, these two do nothing there either.
   breakpoint: (lua) => returnValue(lua, false),
   debug: () => 0,
-  REDIS_VERSION: '7.0.15',
-  REDIS_VERSION_NUM: 0x07_00_0f,
   ...LOG_LEVELS,
   ...REPLICATION,
 };
+
+export function versionFields({ text, number }: RedisVersion): Library {
+  return { REDIS_VERSION: text, REDIS_VERSION_NUM: number };
+}
 
 function isUpTo(x: number, max: number): boolean {
   return Math.trunc(x) >= 0 && Math.trunc(x) <= max;

@@ -28,7 +28,7 @@ const registerFunction: HostFunction = (lua, { registered }) => {
 
 /** The `redis` table for the top level of a function library. */
 export const REDIS_WHILE_LOADING: Library = {
-  ...Object.fromEntries(Object.entries(REDIS).filter(([name]) => /^(log$|LOG_|REDIS_VERSION)/.test(name))),
+  ...Object.fromEntries(Object.entries(REDIS).filter(([name]) => /^(log$|LOG_)/.test(name))),
   register_function: registerFunction,
 };
 

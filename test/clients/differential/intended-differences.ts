@@ -158,7 +158,8 @@ export const TOLERANCES: readonly Tolerance[] = [
   },
   {
     name: 'who answers HELLO',
-    reason: 'A node says `quoral`, and each server numbers its own connections; everything else is the same.',
+    reason:
+      'A node says `quoral` and 7.4.0, and each server numbers its own connections; everything else is the same.',
     commands: ['hello'],
     isSame: (redis, quoral) =>
       redis.kind === quoral.kind && show(withoutIdentity(redis)) === show(withoutIdentity(quoral)),
@@ -298,7 +299,7 @@ function pageOf(reply: Reply): { cursor: string; keys: readonly string[] } | und
 
 function withoutIdentity(reply: Reply): Reply {
   if (reply.kind !== 'map' && reply.kind !== 'array') return reply;
-  const isOwn = (i: number) => i % 2 === 1 && /^"(server|id)"$/.test(show(reply.items[i - 1]!));
+  const isOwn = (i: number) => i % 2 === 1 && /^"(server|version|id)"$/.test(show(reply.items[i - 1]!));
   const items = reply.items.map((item, i): Reply => (isOwn(i) ? { kind: 'null', text: '_' } : item));
   return { kind: reply.kind, items };
 }

@@ -184,6 +184,7 @@ export class Rig {
         this.service.work,
         { peers: () => [], stragglers: new Stragglers(this.clock, new RoundTrips()) },
       ),
+      helloServer: 'quoral',
       sentinelName: 'mymaster',
       clusterClients: {} as never,
       commonMaster: {} as never,

@@ -1,4 +1,5 @@
 /** FCALL, FCALL_RO and FUNCTION. Like the commands of `scripts.ts`, each uses the libraries in its `prepare` step. */
+
 import { latin1Bytes } from '../../../base/bytes.js';
 import { Glob } from '../../../base/glob.js';
 import { spend } from '../../../base/work-meter.js';
@@ -10,6 +11,7 @@ import { errorArgumentAt, keywordAt } from '../arguments.js';
 import { ReplyError } from '../errors.js';
 import type { Command, Session } from '../execution/command-context.js';
 import { type Prepared, preparing } from '../execution/preparation.js';
+import { redisVersionAt } from '../redis-version.js';
 import { OK, type Reply } from '../replies.js';
 import { containerCommand, helpCommand } from './container.js';
 import { kill, parseArguments, preparedScript, replying, scriptCallFields } from './scripts.js';
@@ -126,7 +128,7 @@ async function load({ host, store }: Session, args: RequestArguments): Promise<P
   for (let i = 2; i < last; i++)
     if (keywordAt(args, i) !== 'REPLACE')
       throw new ReplyError(`ERR Unknown option given: ${shownAt(args, i)}`);
-  const library = await host.scripts.libraryOf(args.view(last));
+  const library = await host.scripts.libraryOf(args.view(last), redisVersionAt(host.service.featureLevel));
   store.access.audit('function|load', { library: library.name });
   await host.service.functions.add(library, last > 2);
   return replying((reply) => reply.text(library.name));

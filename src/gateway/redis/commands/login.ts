@@ -8,7 +8,7 @@ import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.
 import { CLIENT_NAME_ERROR, isFieldText } from '../clients/client-text.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import type { CommandContext } from '../execution/command-context.js';
-import { REDIS_VERSION, SERVER_NAME } from '../redis-version.js';
+import { redisVersionAt } from '../redis-version.js';
 import { OK } from '../replies.js';
 
 const NO_PASSWORD =
@@ -63,13 +63,13 @@ function applyOptions(context: CommandContext, args: RequestArguments, from: num
 }
 
 function finishHello(context: CommandContext, protocol: 2 | 3): void {
-  const { session } = context;
+  const { host, session } = context;
   if (!session.store.access.isLoggedIn) return context.fail(HELLO_NEEDS_LOGIN);
   session.protocol = protocol;
   context.reply((reply) =>
     reply.value({
-      server: SERVER_NAME,
-      version: REDIS_VERSION,
+      server: host.helloServer,
+      version: redisVersionAt(host.service.featureLevel).text,
       proto: protocol,
       id: session.id,
       ...(session.sentinelAddress === undefined

@@ -88,6 +88,7 @@ function sessionOf(service: WorkerService, engine: LuaEngine, protocol: 2 | 3): 
       clock: { doubtMs: settings.doubtMs },
       scripts: { engine },
       service: {
+        featureLevel: settings.placement.featureLevel,
         collections,
         pubsub,
         work: { limits: settings.workLimits },

@@ -8,6 +8,7 @@ import { ScriptLimitError } from '../../../scripting/limits.js';
 import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { ReplyError } from '../errors.js';
+import { redisVersionAt } from '../redis-version.js';
 import { bytesOfReply, errorReply, type Reply } from '../replies.js';
 import { LuaSteps } from '../scripts/lua-steps.js';
 import type { Session, ViewRequest } from './command-context.js';
@@ -36,8 +37,9 @@ export function scriptRequest(
   const hasNoWrites = script.flags?.has('no-writes');
   if (isReadOnlyCall && hasNoWrites === false) throw new ReplyError(MAY_WRITE);
   const isReadOnly = isReadOnlyCall || hasNoWrites === true;
-  const { random, scripts } = session.host;
+  const { random, scripts, service } = session.host;
   const { engine } = scripts;
+  const version = redisVersionAt(service.featureLevel);
   const seed = random.u32();
   const calls = new ScriptCalls(session, isReadOnly);
   const guesses = new ScriptGuesses();
@@ -60,7 +62,7 @@ export function scriptRequest(
     };
     // As in Redis, a SELECT lasts only until the end of the script.
     const result = view.inDatabase(view.database, () =>
-      engine.run(script, { keys, argv, seed, stepsMax: lua.stepsMax, call }),
+      engine.run(script, { keys, argv, seed, version, stepsMax: lua.stepsMax, call }),
     );
     guesses.end(discovery, result.outcome);
     return result;
