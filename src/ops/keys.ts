@@ -34,6 +34,8 @@ export type Entry = {
 
 export type AnyType = {
   readonly anyType?: boolean | undefined;
+  /** Without it, the entry of a timed hash is an ordinary hash. */
+  readonly fieldTtls?: boolean;
   /** Of a collection with more bytes, the entry has only the type. */
   readonly contentsMax?: number;
 };
@@ -126,17 +128,21 @@ export const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done
 /** A copy of the key's value; null if it is absent. @throws KvError `WRONG_TYPE` */
 export function entryOf(
   { value, expiryMs }: FoundKey,
-  { anyType, contentsMax = Number.POSITIVE_INFINITY }: AnyType,
+  { anyType, fieldTtls = false, contentsMax = Number.POSITIVE_INFINITY }: AnyType,
 ): Entry | null {
   if (value === undefined) return null;
   if (isCollection(value) && anyType !== true) throw wrongType();
   if (isCollection(value) && value.length > contentsMax)
     return { value: encodeValue(withoutContents(value)), expiry: expiryMs, isCollection: true };
   // A tree pays for its own encoding, unless it is refused for its size.
-  const flattened = isPaged(value) ? value.encode() : undefined;
+  const flattened = isPaged(value) ? value.exported(fieldTtls).encode() : undefined;
   spendOnCopy(value.length);
   if (!isCollection(value)) return { value: copyBytes(value), expiry: expiryMs };
-  return { value: copyBytes(flattened ?? value.encode()), expiry: expiryMs, isCollection: true };
+  return {
+    value: copyBytes(flattened ?? value.exported(fieldTtls).encode()),
+    expiry: expiryMs,
+    isCollection: true,
+  };
 }
 
 export function pairOf({ time, node }: Version): VersionPair {

@@ -85,6 +85,7 @@ export function parseOperation(body: Body, nowMs: number): Operation {
     op: body.op,
     get: body.get === true || undefined,
     anyType: body.anyType === true || undefined,
+    ...(body.fieldTtls === true && { fieldTtls: true }),
     ...(typeof body.contentsMax === 'number' && { contentsMax: body.contentsMax }),
     ...type.parse(body, nowMs),
   } as Operation;

@@ -9,20 +9,25 @@ export type GivenCollection =
   | CollectionJson
   | Collection
   | { readonly type: 'set' | 'list'; readonly value: Iterable<string> & object }
-  | { readonly type: 'hash'; readonly value: Iterable<readonly [string, string]> }
+  | {
+      readonly type: 'hash';
+      readonly value: Iterable<readonly [string, string]>;
+      readonly fieldExpiresAt?: Readonly<Record<string, number>>;
+    }
   | { readonly type: 'zset'; readonly value: Iterable<readonly [string, number]> };
 
 /** @throws KvError `BAD_REQUEST` */
 export function collectionOf(given: GivenCollection): Collection {
   if (given instanceof Collection) return given;
-  const { type, value, valueBase64 } = Object(given) as Record<string, unknown>;
+  const { type, value, valueBase64, fieldExpiresAt } = Object(given) as Record<string, unknown>;
   const known = VALUE_TYPES.find((name) => name === type);
   if (known === undefined || known === 'string' || (value === undefined) === (valueBase64 === undefined))
     throw definite(
       'BAD_REQUEST',
       'a collection must be { type, value }, with the type hash, set, zset, list or stream',
     );
-  return collectionFromJson(known, jsonOf(known, value ?? valueBase64), value === undefined);
+  const deadlines = jsonOf('hash', fieldExpiresAt);
+  return collectionFromJson(known, jsonOf(known, value ?? valueBase64), value === undefined, deadlines);
 }
 
 /** Leaves invalid contents for `collectionFromJson` to report. */

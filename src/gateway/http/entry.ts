@@ -11,7 +11,7 @@ import { valueFields } from './json-pieces.js';
 import { HttpError } from './problem.js';
 
 /** The operation that reads a value of any type. */
-export const GET_ANY = { op: 'get', anyType: true } as const;
+export const GET_ANY = { op: 'get', anyType: true, fieldTtls: true } as const;
 
 /** How much of a collection is read. */
 type ContentsLimit = Pick<AnyType, 'contentsMax'> & SliceArgs;

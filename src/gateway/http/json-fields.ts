@@ -17,7 +17,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 export const KEY_FIELDS = ['key', 'keyBase64'];
 export const VALUE_FIELDS = ['value', 'valueBase64'];
-export const TYPED_VALUE_FIELDS = ['type', ...VALUE_FIELDS];
+export const TYPED_VALUE_FIELDS = ['type', ...VALUE_FIELDS, 'fieldExpiresAt'];
 export const EXPIRY_FIELDS = ['ttl', 'expiresAt'];
 
 export function invalid(message: string): KvError {
@@ -69,12 +69,14 @@ export function typedValueIn(fields: Fields, collectionBytesMax: number): Value 
   const type = VALUE_TYPES.find((each) => each === name);
   if (type === undefined)
     throw invalid(`"type" is ${shown(name)}, but must be one of ${VALUE_TYPES.join(', ')}`);
-  return type === 'string' ? valueIn(fields) : collectionIn(fields, type, collectionBytesMax);
+  if (type !== 'string') return collectionIn(fields, type, collectionBytesMax);
+  if (fields.fieldExpiresAt !== undefined) throw invalid('only a hash can have "fieldExpiresAt"');
+  return valueIn(fields);
 }
 
 /** Building a collection far above the limit would block the node for seconds, so it is refused first. */
 export function collectionIn(
-  { value, valueBase64 }: Fields,
+  { value, valueBase64, fieldExpiresAt }: Fields,
   type: CollectionType,
   bytesMax: number,
 ): Collection {
@@ -82,7 +84,7 @@ export function collectionIn(
     throw invalid('specify either "value" or "valueBase64"');
   const [contents, isBase64] = [value ?? valueBase64, value === undefined];
   requireWholeSize(encodedBytesMin(type, contents, isBase64), bytesMax, true);
-  return collectionFromJson(type, contents, isBase64);
+  return collectionFromJson(type, contents, isBase64, fieldExpiresAt);
 }
 
 /** The TTL in ms, or the expiry time in ms since 1970. Each is 0 if not given. */

@@ -1,6 +1,6 @@
 /** JSON Schema building blocks for the OpenAPI document. */
 
-import { KEY_BYTES_MAX } from '../../base/limits.js';
+import { FIELD_DEADLINE_MS_MAX, KEY_BYTES_MAX } from '../../base/limits.js';
 import { VALUE_TYPES } from '../../collections/collection.js';
 
 export type Schema = Readonly<Record<string, unknown>>;
@@ -42,6 +42,10 @@ export const TYPED_VALUE: Readonly<Record<string, Schema>> = {
   'type?': VALUE_TYPE,
   'value?': stringOrCollection(TEXT),
   'valueBase64?': stringOrCollection(BASE64),
+  'fieldExpiresAt?': {
+    type: 'object',
+    additionalProperties: { type: 'integer', minimum: 1, maximum: FIELD_DEADLINE_MS_MAX },
+  },
 };
 
 function stringOrCollection(string: Schema): Schema {

@@ -1,24 +1,36 @@
-/** A GET of a value of any type. Most records go to the client as they are, but that of a paged collection has only its root. */
+/**
+ * A GET of a value of any type. Most records go to the client as they are, but that of a paged collection has only its root, and
+ * that of a timed hash may still have expired fields.
+ */
 import { copyBytes, wholeOf } from '../../base/bytes.js';
 import { requireKvError } from '../../base/errors.js';
+import { TIMED_HASH_CODE } from '../../collections/types.js';
 import type { Entry } from '../../ops/keys.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Responder } from '../../service/session.js';
-import { encodeRecord, flagAsCollection, holdsRoot } from '../../version/record.js';
+import {
+  encodeRecord,
+  flagAsCollection,
+  holdsCollection,
+  holdsRoot,
+  valueStart,
+} from '../../version/record.js';
 import type { Version } from '../../version/version.js';
 import type { NativeCall } from './call.js';
+import type { ClientFeatures } from './older-clients.js';
 
 const NO_RECORD = new Uint8Array(0);
 
-/** Like `store.get`, but the responder never receives a root. */
+/** Like `store.get`, but the responder receives only values that the client can decode. */
 export function getAnyType(
   { store, context }: NativeCall,
   { key, r, timeoutMs, token }: { key: KeyRef; r: number; timeoutMs: number; token: number },
+  { fieldTtls = false }: ClientFeatures,
   responder: Responder,
 ): void {
   const copy = copyBytes(key.key());
   const readWhole = () =>
-    store.execute(copy, { op: 'get', anyType: true }, { context, r, timeoutMs }).then(
+    store.execute(copy, { op: 'get', anyType: true, fieldTtls }, { context, r, timeoutMs }).then(
       ({ result, version }) => {
         const record = result.entry === null ? NO_RECORD : flatRecord(result.entry, version);
         responder.onRead(token, record, 0, record.length);
@@ -32,7 +44,7 @@ export function getAnyType(
     origin: responder.origin,
     isPatient: context.isPatient,
     onRead(_token, bytes, start, length) {
-      if (length > 0 && holdsRoot(bytes, start))
+      if (length > 0 && (holdsRoot(bytes, start) || holdsTimedHash(bytes, start)))
         Promise.resolve().then(readWhole).catch(store.faults.onFault);
       else responder.onRead(token, bytes, start, length);
     },
@@ -41,6 +53,10 @@ export function getAnyType(
     onElapsed: (...elapsed) => responder.onElapsed?.(...elapsed),
   };
   store.get(key, r, timeoutMs, first, token);
+}
+
+function holdsTimedHash(bytes: Uint8Array, start: number): boolean {
+  return holdsCollection(bytes, start) && bytes[valueStart(bytes, start)] === TIMED_HASH_CODE;
 }
 
 /** Clients receive no CRC, so the record needs no valid one. */

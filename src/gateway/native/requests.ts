@@ -48,6 +48,7 @@ import { command } from './command.js';
 import { evaluate } from './eval.js';
 import { list } from './list.js';
 import { longWrite, needsTransaction, whenToGiveUp } from './long-writes.js';
+import type { ClientFeatures } from './older-clients.js';
 import { operationFrom } from './operations.js';
 import { publish } from './publish.js';
 import { traceBody } from './request-trace.js';
@@ -78,9 +79,7 @@ export interface NativeRequest extends NativeCall {
   readonly arrivedMs: number;
   /** What a wait for admission has left of the `budget` in the body. */
   readonly budgetMs?: number | undefined;
-  readonly knowsStreams: boolean;
-  readonly knowsPieces: boolean;
-  readonly knowsLongWrites: boolean;
+  readonly knows: ClientFeatures;
 }
 
 /** The operations that a CHANGE request may name. */
@@ -107,9 +106,9 @@ type Handler = (request: NativeRequest) => Promise<Body>;
 export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
   serve(EVAL_RPC, (request, call) => evaluate(call, request)),
   serve(POST_RPC, (request, { host, store }) => publish(host, store, request)),
-  serve(COMMAND_RPC, (request, call) => command(call, request, call.knowsPieces)),
-  serve(SCAN_RPC, (request, call) => scan(call, request, call.knowsStreams)),
-  serve(LIST_RPC, (request, call) => list(call, request)),
+  serve(COMMAND_RPC, (request, call) => command(call, request, call.knows.pieces === true)),
+  serve(SCAN_RPC, (request, call) => scan(call, request, call.knows)),
+  serve(LIST_RPC, (request, call) => list(call, request, call.knows)),
   serve(SPACE_RPC, (request, { store }) => store.space(request)),
   serve(OWNERS_RPC, (_request, { store, frame }) => store.owners(copyBytes(frame.key()))),
   serve(RING_RPC, ring),
@@ -173,8 +172,16 @@ async function ring(
 ): Promise<ReplyOf<typeof RING_RPC> & ReplyOf<typeof LIMITS_RPC>> {
   const reply = await store.ring();
   if (limits !== true) return reply;
-  const { isEnabled: anyType, mayPage: parts, bytesMax: collectionBytesMax } = host.service.collections;
-  return { ...reply, limits: { anyType, parts, collectionBytesMax, nowMs: Math.floor(host.clock.wallMs()) } };
+  const {
+    isEnabled: anyType,
+    mayPage: parts,
+    hasFieldTtls: fieldTtls,
+    bytesMax: collectionBytesMax,
+  } = host.service.collections;
+  return {
+    ...reply,
+    limits: { anyType, parts, fieldTtls, collectionBytesMax, nowMs: Math.floor(host.clock.wallMs()) },
+  };
 }
 
 async function status({ overview }: RequestOf<typeof STATUS_RPC>, { store }: NativeRequest): Promise<Body> {
@@ -183,7 +190,7 @@ async function status({ overview }: RequestOf<typeof STATUS_RPC>, { store }: Nat
 }
 
 async function change(call: NativeRequest): Promise<Body> {
-  const { host, store, context, frame, arrivedMs, knowsLongWrites } = call;
+  const { host, store, context, frame, arrivedMs, knows } = call;
   const [key, body] = [frame.key(), tracedBody(call)];
   if (!CHANGE_OPERATIONS.has(body.op)) throw unknownOperation(body);
   const operation = operationFrom(host, body);
@@ -194,7 +201,7 @@ async function change(call: NativeRequest): Promise<Body> {
   );
   const { budget = 0, request, redirect, long } = fields;
   const mayBeLong =
-    knowsLongWrites && operation.op === 'changeCollection' && !hasLegacyId && store.hasLargeTransactions;
+    knows.longWrites && operation.op === 'changeCollection' && !hasLegacyId && store.hasLargeTransactions;
   if (mayBeLong && long === true && request === undefined)
     return longWrite(call, { key: copyBytes(key), operation }, budget);
   const legacy = hasLegacyId ? host.parseLegacyId(body, key, arrivedMs, budget) : undefined;
@@ -224,7 +231,11 @@ async function backup({ store, context, frame }: NativeRequest): Promise<Body> {
   const [backups, request] = [store.backups(), requestIn(frame, BACKUP_RPC)];
   switch (request.op) {
     case 'begin':
-      return backups.begin({ anyType: request.anyType === true, parts: request.parts === true });
+      return backups.begin({
+        anyType: request.anyType === true,
+        parts: request.parts === true,
+        fieldTtls: request.fieldTtls === true,
+      });
     case 'page': {
       const { cursor } = request;
       if (cursor !== undefined && !isPartCursor(cursor) && !isCursor(cursor))

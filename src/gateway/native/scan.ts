@@ -3,19 +3,20 @@ import { definite } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { encodeValue } from '../../collections/collection.js';
 import { lacksContents } from '../../collections/omitted.js';
+import { isTimedHash } from '../../service/execution/whole-values.js';
 import { isCursor } from '../../service/scan/cursor.js';
 import type { ScanPageEntry } from '../../service/scan/pages.js';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
 import type { SCAN_RPC, ScanItem } from '../../wire/requests/list.js';
 import type { NativeCall } from './call.js';
-import { streamRefusal } from './older-clients.js';
+import { type ClientFeatures, streamRefusal, valueFor } from './older-clients.js';
 
 type ScanBody = RequestOf<typeof SCAN_RPC>;
 
 export async function scan(
   { store, context }: NativeCall,
   request: ScanBody,
-  knowsStreams: boolean,
+  knows: ClientFeatures,
 ): Promise<ReplyOf<typeof SCAN_RPC>> {
   const {
     cursor,
@@ -33,11 +34,14 @@ export async function scan(
     { cursor, prefix, limit, values, r, takesUnreadable, inAnyDatabase },
     context,
   );
-  if (request.anyType === true && !knowsStreams && page.entries.some(({ type }) => type === 'stream'))
+  if (request.anyType === true && !knows.streams && page.entries.some(({ type }) => type === 'stream'))
     throw streamRefusal();
+  // This is how kvcli exports, and its copy would keep the fields for good.
+  if (inAnyDatabase && values && !knows.fieldTtls && page.entries.some(({ value }) => isTimedHash(value)))
+    throw definite('WRONG_TYPE', 'a hash has TTLs on its fields; upgrade this client to export them');
   return {
     cursor: page.cursor ?? null,
-    entries: page.entries.map((entry) => scanItem(entry, request)),
+    entries: page.entries.map((entry) => scanItem(entry, request, knows)),
     unreadable: page.unreadable.length === 0 ? undefined : page.unreadable,
   };
 }
@@ -46,6 +50,7 @@ export async function scan(
 function scanItem(
   { key, expiryMs, type, value }: ScanPageEntry,
   { values: hasValues, anyType, takesTooLarge }: ScanBody,
+  knows: ClientFeatures,
 ): ScanItem {
   if (anyType === true && lacksContents(value)) {
     if (takesTooLarge === true) return [key, expiryMs, null, type];
@@ -55,7 +60,7 @@ function scanItem(
     );
   }
   if (type !== 'string' && anyType === true)
-    return [key, expiryMs, hasValues ? encodeValue(value) : null, type];
+    return [key, expiryMs, hasValues ? encodeValue(valueFor(knows, value)) : null, type];
   if (!hasValues) return [key, expiryMs];
   if (type === 'string') return [key, expiryMs, encodeValue(value)];
   throw definite('WRONG_TYPE', `the scan found a ${type}, whose value is not a string`);

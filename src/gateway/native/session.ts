@@ -9,7 +9,7 @@ import { toBytes } from '../../base/bytes.js';
 import { definite, type ErrorCode, OVERLOADED, requireKvError, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME, type Operation } from '../../base/origin.js';
-import { VALUE_TYPES } from '../../collections/collection.js';
+import { TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
 import type { Clock } from '../../ports/clock.js';
 import { ttlStartMs } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -69,7 +69,7 @@ import type { NativeCall } from './call.js';
 import { block, command } from './command.js';
 import { CountedResponder } from './counted-responder.js';
 import { feedFrame } from './monitored.js';
-import { streamRefusal } from './older-clients.js';
+import { type ClientFeatures, streamRefusal } from './older-clients.js';
 import { ParkedFrames } from './parked-frames.js';
 import { newTrace } from './request-trace.js';
 import { NATIVE_REQUESTS, type NativeHost, tracedRequest } from './requests.js';
@@ -120,11 +120,7 @@ export class NativeSession implements FrameConsumer, Responder {
   /** The client has closed its side of the connection. */
   #hasEnded = false;
   #isShuttingDown = false;
-  /** The client's HELLO said that it knows the code `WRONG_TYPE`. */
-  #knowsCollections = false;
-  #knowsStreams = false;
-  #knowsPieces = false;
-  #knowsLongWrites = false;
+  #knows: ClientFeatures = {};
   #heldSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(channel: FrameConnection, host: NativeHost, faults: FaultBoundary, onOtherFrame: OtherFrames) {
@@ -256,7 +252,7 @@ export class NativeSession implements FrameConsumer, Responder {
     if (this.#refuseWithoutLogin(frame)) return;
     const isWatch = frame.type === WATCH;
     this.#streams ??= isWatch
-      ? new NativeWatches(this.channel, this.#store, this.#clock, this.memory, this.#knowsStreams)
+      ? new NativeWatches(this.channel, this.#store, this.#clock, this.memory, this.#knows)
       : new NativeSubscriptions(this.#host, this.channel.outbox, this.#store, this.memory);
     if (isWatch && this.#streams instanceof NativeWatches) this.#streams.onWatch(frame);
     else if (!isWatch && this.#streams instanceof NativeSubscriptions) this.#streams.onSubscribe(frame);
@@ -305,9 +301,7 @@ export class NativeSession implements FrameConsumer, Responder {
         trace,
         arrivedMs,
         budgetMs,
-        knowsStreams: this.#knowsStreams,
-        knowsPieces: this.#knowsPieces,
-        knowsLongWrites: this.#knowsLongWrites,
+        knows: this.#knows,
       }),
     );
   }
@@ -318,16 +312,7 @@ export class NativeSession implements FrameConsumer, Responder {
    */
   logIn(id: number, hello: Body, welcome: () => void): void {
     const { access, channel } = this;
-    const {
-      collections = false,
-      streams = false,
-      pieces = false,
-      longWrites = false,
-    } = parse(CLIENT_HELLO, hello)!;
-    this.#knowsCollections = collections;
-    this.#knowsStreams = streams;
-    this.#knowsPieces = pieces;
-    this.#knowsLongWrites = longWrites;
+    this.#knows = parse(CLIENT_HELLO, hello)!;
     if (hello.password === undefined) {
       const problem = access.loginProblem();
       return problem === undefined ? welcome() : channel.refuse(id, problem);
@@ -428,9 +413,9 @@ export class NativeSession implements FrameConsumer, Responder {
     const { outbox } = this.channel;
     if (isAbsent(bytes, start, length)) writeAbsent(outbox, id);
     else {
-      const typeCode = holdsCollection(bytes, start) ? bytes[valueStart(bytes, start)]! : 0;
+      const typeCode = holdsCollection(bytes, start) ? typeCodeOf(bytes[valueStart(bytes, start)]!) : 0;
       if ((flags & FLAG_ANY_TYPE) !== 0) {
-        if (this.#knowsStreams || VALUE_TYPES[typeCode] !== 'stream')
+        if (this.#knows.streams || VALUE_TYPES[typeCode] !== 'stream')
           writeValue(outbox, id, bytes, start, length, noValue, typeCode);
         else this.#writeError(id, 'WRONG_TYPE', streamRefusal().message, true);
       } else if (typeCode === 0 || noValue) writeValue(outbox, id, bytes, start, length, noValue);
@@ -452,7 +437,7 @@ export class NativeSession implements FrameConsumer, Responder {
   /** A client that does not know `WRONG_TYPE` would report an internal error, after trying other nodes. */
   #writeError(id: number, code: ErrorCode, message: string, definite: boolean): void {
     const { outbox } = this.channel;
-    if (code !== 'WRONG_TYPE' || this.#knowsCollections) writeError(outbox, id, code, message, definite);
+    if (code !== 'WRONG_TYPE' || this.#knows.collections) writeError(outbox, id, code, message, definite);
     else writeError(outbox, id, 'BAD_REQUEST', `${message}; ${UPGRADE_ADVICE}`, definite);
   }
 
@@ -470,7 +455,8 @@ export class NativeSession implements FrameConsumer, Responder {
     const r = readQuorumField(frame);
     const timeoutMs = readTimeoutField(frame);
     const call = this.#callOf(frame);
-    if (flags === FLAG_ANY_TYPE) getAnyType(call, { key: this.#key, r, timeoutMs, token }, call.gets);
+    if (flags === FLAG_ANY_TYPE)
+      getAnyType(call, { key: this.#key, r, timeoutMs, token }, this.#knows, call.gets);
     else this.#store.get(this.#key, r, timeoutMs, call.gets, token);
   }
 
@@ -585,4 +571,9 @@ export class NativeSession implements FrameConsumer, Responder {
       this.#resumeIfIdle();
     });
   }
+}
+
+/** Only its encoding distinguishes a timed hash from an ordinary one. */
+function typeCodeOf(encodingCode: number): number {
+  return encodingCode === TIMED_HASH_CODE ? VALUE_TYPES.indexOf('hash') : encodingCode;
 }

@@ -14,6 +14,7 @@ import { KEY_BYTES_MAX, requireKey } from '../../base/limits.js';
 import { typeOf, type Value } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
+import { isTimedHash } from '../../service/execution/whole-values.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Watch, WatchEvent, WatchTarget } from '../../service/watch/events.js';
 import { type Body, encodeBody, writeBody } from '../../wire/body.js';
@@ -25,7 +26,7 @@ import type { RequestOf } from '../../wire/requests/client-rpc.js';
 import { WATCH_REQUEST } from '../../wire/requests/messaging.js';
 import { CONNECTION_WATCHES_MAX, stateBody } from '../../wire/watch-event.js';
 import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../connection-memory.js';
-import { streamRefusal } from './older-clients.js';
+import { type ClientFeatures, streamRefusal, valueFor } from './older-clients.js';
 import { requestIn } from './requests.js';
 
 /** Well below the amount at which the session stops reading requests. */
@@ -35,6 +36,8 @@ const HELD_BYTES_MAX = 32 * 1024 * 1024;
 
 /** The body of the event with each large value. A value belongs to one state of one key, which all its watchers share. */
 const largeBodies = new WeakMap<Value, Uint8Array>();
+/** Likewise for a timed hash, as older clients get it. */
+const largeBodiesWithoutTtls = new WeakMap<Value, Uint8Array>();
 /** Keeps a value alive while its body is unsent, so that a watcher that joins meanwhile gets the same one. */
 const valuesOfBodies = new WeakMap<Uint8Array, Value>();
 
@@ -56,7 +59,7 @@ export class NativeWatches {
   readonly #clock: Clock;
   readonly #streams = new Map<number, Stream>();
   readonly #memory: ConnectionMemory;
-  readonly #knowsStreamType: boolean;
+  readonly #knows: ClientFeatures;
   readonly #held: HeldEvents;
   readonly #suspended = new Set<Stream>();
   /** The reopened watch that has had no event yet. If all were reopened at once, most would be suspended again. */
@@ -70,9 +73,9 @@ export class NativeWatches {
     store: ServiceSession,
     clock: Clock,
     memory: ConnectionMemory,
-    knowsStreamType: boolean,
+    knows: ClientFeatures,
   ) {
-    this.#knowsStreamType = knowsStreamType;
+    this.#knows = knows;
     this.#memory = memory;
     this.#held = new HeldEvents(memory.account);
     this.#channel = channel;
@@ -180,7 +183,7 @@ export class NativeWatches {
   }
 
   #onEvent(stream: Stream, event: WatchEvent): boolean {
-    if (!this.#knowsStreamType && event.kind === 'state' && event.value && typeOf(event.value) === 'stream') {
+    if (!this.#knows.streams && event.kind === 'state' && event.value && typeOf(event.value) === 'stream') {
       this.#end(stream.id, streamRefusal());
       return false;
     }
@@ -194,16 +197,19 @@ export class NativeWatches {
 
   /** @returns whether the watch has credit left. */
   #send(stream: Stream, event: WatchEvent): boolean {
+    const value = event.kind === 'state' ? event.value : undefined;
     const body = (): Body =>
-      event.kind === 'state' ? stateBody(event, stream.hasValues) : { kind: event.kind };
+      event.kind === 'state'
+        ? stateBody({ ...event, value: value && valueFor(this.#knows, value) }, stream.hasValues)
+        : { kind: event.kind };
     const { outbox } = this.#channel;
     const start = outbox.writtenBytes;
-    const value = event.kind === 'state' ? event.value : undefined;
     if (value === undefined || value.length <= COPIED_EVENT_BYTES_MAX)
       writeBody(outbox, EVENT, stream.id, body());
     else {
-      const encoded = largeBodies.get(value) ?? encodeBody(body());
-      largeBodies.set(value, encoded);
+      const bodies = isTimedHash(value) && !this.#knows.fieldTtls ? largeBodiesWithoutTtls : largeBodies;
+      const encoded = bodies.get(value) ?? encodeBody(body());
+      bodies.set(value, encoded);
       valuesOfBodies.set(encoded, value);
       outbox.begin(EVENT, 0, stream.id, 0, encoded.length, encoded.length);
       this.#memory.sendEvent(encoded);

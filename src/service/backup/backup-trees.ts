@@ -20,6 +20,7 @@ import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import { after, engineKey } from '../../storage/keyspace.js';
 import type { NewPages } from '../../transactions/protocol/transaction-record.js';
 import { type BackupRecord, isStreamOrPart } from '../../wire/backup-records.js';
+import { isTimedHash, needsFlattening } from '../execution/whole-values.js';
 import { PinnedCollection, type PinnedContext } from '../reads/pinned-collection.js';
 
 export interface BackupTreesOptions {
@@ -28,6 +29,7 @@ export interface BackupTreesOptions {
   readonly placement: ScanPlacement;
   /** Whether the client's file can hold parts and streams. */
   readonly takesParts: boolean;
+  readonly takesFieldTtls: boolean;
   /** The pages of a key's collection that are in the record of a transaction. */
   readonly newPagesOf: (key: Uint8Array) => NewPages | undefined;
 }
@@ -63,9 +65,11 @@ export class BackupTrees {
 
   /** Call it only with the backup's latest page. @throws KvError */
   async recordsOf({ entries, cursor }: ScanPage, payer: Payer): Promise<RecordsPage> {
-    const { takesParts, context } = this.#options;
+    const { takesParts, takesFieldTtls, context } = this.#options;
     if (!takesParts && entries.some(isStreamOrPart))
       throw definite('BAD_REQUEST', 'this kvcli is too old to back up streams; upgrade kvcli');
+    if (!takesFieldTtls && entries.some(({ value }) => isTimedHash(value)))
+      throw definite('BAD_REQUEST', 'this kvcli is too old to back up TTLs on hash fields; upgrade kvcli');
     const flatBytesMax = takesParts ? FLAT_PAGES_MAX * context.coordinator.pages.pageBytes : VALUE_BYTES_MAX;
     const at = entries.findIndex(({ value }) => isPaged(value) && value.length > flatBytesMax);
     const record = entries[at];
@@ -97,7 +101,7 @@ export class BackupTrees {
   }
 
   async #flatten(records: readonly BackupRecord[], payer: Payer): Promise<readonly BackupRecord[]> {
-    const trees = records.filter(({ value }) => isPaged(value));
+    const trees = records.filter(({ value }) => needsFlattening(value));
     if (trees.length === 0) return records;
     return new ResultMemory(payer).run(async (memory) => {
       memory.cover(trees.reduce((sum, { value }) => sum + value.length, 0));
@@ -136,7 +140,7 @@ export function pinnedInCut(
 ): PinnedCollection {
   const key = context.coordinator.pages.keyRef(keyBytes);
   const members = placement.owners(slotOf(key.hashHi)).map(({ name }) => name);
-  return new PinnedCollection(context, key, collection, members, { newPages });
+  return new PinnedCollection(context, key, collection, members, { newPages, withTtls: true });
 }
 
 /** The first section with entries from this one on; −1 if there is none. */

@@ -6,7 +6,7 @@
 import { compareBytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
 import { Collection } from '../../collections/collection.js';
-import { COLLECTIONS_LEVEL, PAGES_LEVEL } from '../../membership/config/feature-level.js';
+import { COLLECTIONS_LEVEL, FIELD_TTLS_LEVEL, PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import { randomId } from '../../ports/random-id.js';
 import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.js';
 import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limits.js';
@@ -73,10 +73,11 @@ export class Backups implements BackupMembers {
     this.#reads = reads;
   }
 
-  /** @param takes whether the client can store collections and keys of databases other than 0, and the parts of collections. */
+  /** @param takes whether the client can store collections and keys of databases other than 0, parts, and field TTLs. */
   async begin(takes: {
     readonly anyType: boolean;
     readonly parts: boolean;
+    readonly fieldTtls: boolean;
   }): Promise<StepReply<typeof BACKUP_RPC, 'begin'>> {
     const { state, coordinator, clock } = this.#parts;
     const { placement } = coordinator;
@@ -86,6 +87,7 @@ export class Backups implements BackupMembers {
     const cut = await new CutAttempt(id, placement, this, clock, coordinator).run();
     const anyType = takes.anyType && coordinator.placement.featureLevel >= COLLECTIONS_LEVEL;
     const parts = anyType && takes.parts && coordinator.placement.featureLevel >= PAGES_LEVEL;
+    const fieldTtls = parts && takes.fieldTtls && coordinator.placement.featureLevel >= FIELD_TTLS_LEVEL;
     const members: Map<string, RangeMember> = new Map(
       cut.names.map((name) => [name, this.#scanMember(name, () => members.has(name))] as const),
     );
@@ -117,6 +119,7 @@ export class Backups implements BackupMembers {
         context: this.#parts,
         placement: views.placement,
         takesParts: parts,
+        takesFieldTtls: fieldTtls,
         newPagesOf,
       }),
       cursor,
@@ -137,6 +140,7 @@ export class Backups implements BackupMembers {
       pauseMs,
       ...(anyType && { anyType }),
       ...(parts && { parts }),
+      ...(fieldTtls && { fieldTtls }),
     };
   }
 

@@ -5,7 +5,8 @@
 
 import { type ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_FRAME } from '../../base/origin.js';
-import { type Collection, isCollection } from '../../collections/collection.js';
+import { type Collection, isCollection, type Value } from '../../collections/collection.js';
+import { HashEditor } from '../../collections/editors.js';
 import type { Responder } from '../../replication/peer.js';
 import type { BackupRecord } from '../../wire/backup-records.js';
 import { RESTORE_WRITE_MS } from '../../wire/restore-timing.js';
@@ -93,7 +94,7 @@ class RecordWriter implements Responder {
       if (this.#inFlight > 0 && (coordinator.isFull || coordinator.isOverloaded)) return;
       const index = this.#next++;
       const { key, value, expiryMs } = this.#records[index]!;
-      if (expiryMs !== 0 && expiryMs <= nowMs) {
+      if ((expiryMs !== 0 && expiryMs <= nowMs) || haveAllFieldsExpired(value, nowMs)) {
         this.#expiredIndexes.push(index);
         continue;
       }
@@ -151,4 +152,9 @@ class RecordWriter implements Responder {
     this.#inFlight--;
     this.proceed();
   }
+}
+
+function haveAllFieldsExpired(value: Value, nowMs: number): boolean {
+  if (!isCollection(value) || value.fieldState === undefined || value.fieldState.nextMs > nowMs) return false;
+  return new HashEditor(value).rows().every(([, , deadlineMs]) => deadlineMs !== 0 && deadlineMs <= nowMs);
 }

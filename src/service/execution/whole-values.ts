@@ -1,6 +1,6 @@
-/** Turns the paged collections that scans, listings and watches find into values that a client can receive. */
+/** Turns the collections that scans, listings and watches find into values that a client can receive. */
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { Collection, type Value, withoutContents } from '../../collections/collection.js';
+import { Collection, isCollection, type Value, withoutContents } from '../../collections/collection.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 
 export type WholeValueParts = Pick<Coordinator, 'pages' | 'work'>;
@@ -10,19 +10,28 @@ export function sentBytesOf({ length }: Value): number {
   return length > VALUE_BYTES_MAX ? 0 : length;
 }
 
+/** Whether the stored form must not leave the cluster, because it refers to pages or still has expired fields. */
+export function needsFlattening(value: Value | undefined): value is Collection {
+  return isCollection(value) && (value.isPaged || (value.fieldState?.hiddenCount ?? 0) > 0);
+}
+
+export function isTimedHash(value: Value | undefined): boolean {
+  return isCollection(value) && value.fieldState !== undefined;
+}
+
 /**
- * The flat form of a paged collection, or only its type if it exceeds a frame.
+ * The flat form of a collection without its expired fields, or only its type if it exceeds a frame.
  * @param key its stored key.
  * @throws KvError, such as `PagesGone`.
  */
 export async function flatten(
   { pages, work }: WholeValueParts,
   key: Uint8Array,
-  tree: Collection,
+  stored: Collection,
 ): Promise<Value> {
-  if (sentBytesOf(tree) === 0) return withoutContents(tree);
+  if (sentBytesOf(stored) === 0) return withoutContents(stored);
   return pages.using((scope) => {
-    const bound = tree.bind(scope.source(key));
-    return scope.run(() => work.run(() => Collection.decode(bound.encode())));
+    const bound = stored.bind(scope.source(key));
+    return scope.run(() => work.run(() => Collection.decode(bound.exported(true).encode())));
   });
 }

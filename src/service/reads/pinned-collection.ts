@@ -4,8 +4,8 @@
  */
 
 import { definite } from '../../base/errors.js';
-import { type Collection, WIDTHS } from '../../collections/collection.js';
-import { readPart } from '../../collections/parts.js';
+import type { Collection } from '../../collections/collection.js';
+import { partCounts, readPart } from '../../collections/parts.js';
 import type { PageName, PageRef } from '../../collections/tree/page-source.js';
 import { rootRefs } from '../../collections/tree/refs.js';
 import type { Peers } from '../../links/peers.js';
@@ -26,9 +26,10 @@ export interface PinnedContext extends Parts<'pages'> {
   readonly self: { readonly name: string };
 }
 
-/** Where pages are, besides on the members. */
-interface OtherSources {
-  /** Those that only the record of a transaction has. */
+interface PinnedOptions {
+  /** Whether the parts and the encoding of a timed hash have its TTLs. */
+  readonly withTtls?: boolean;
+  /** The pages that only the record of a transaction has. */
   readonly newPages?: NewPages | undefined;
   /** Selects the pages that use this node's cache. */
   readonly isCached?: (ref: PageRef) => boolean;
@@ -41,6 +42,7 @@ export class PinnedCollection {
   readonly collection: Collection;
   readonly #context: PinnedContext;
   readonly #key: KeyRef;
+  readonly #withTtls: boolean;
   readonly #members: readonly string[];
   readonly #newPages: NewPages | undefined;
   readonly #isCached: (ref: PageRef) => boolean;
@@ -50,19 +52,20 @@ export class PinnedCollection {
     key: KeyRef,
     collection: Collection,
     members: readonly string[],
-    { newPages, isCached = () => false }: OtherSources = {},
+    { newPages, isCached = () => false, withTtls = false }: PinnedOptions = {},
   ) {
     this.#isCached = isCached;
     this.#newPages = newPages;
     this.collection = collection;
     this.#context = context;
     this.#key = key;
+    this.#withTtls = withTtls;
     this.#members = members;
   }
 
-  /** The number of entries in each section. */
+  /** The number of ranks in each section of the parts. Expired fields have ranks, but are in no part. */
   get counts(): number[] {
-    return WIDTHS[this.collection.type].map((_, section) => this.collection.open(section).count);
+    return partCounts(this.collection, this.#withTtls);
   }
 
   /** `next` is the rank of the following part, or null at the end of the section. @throws KvError */
@@ -76,7 +79,7 @@ export class PinnedCollection {
       throw definite('BAD_REQUEST', `the collection has no entry ${rank} in section ${section}`);
     const bytesMax = PAGES_PER_PART * this.#context.coordinator.pages.pageBytes;
     const { part, count } = await new ResultMemory(payer).run(async (memory) => {
-      const read = await this.evaluate((bound) => readPart(bound, section, rank, bytesMax));
+      const read = await this.evaluate((bound) => readPart(bound, section, rank, bytesMax, this.#withTtls));
       memory.cover(read.part.length);
       return read;
     });
@@ -85,7 +88,7 @@ export class PinnedCollection {
 
   /** The flat encoding. The caller reserves its memory. @throws KvError */
   encode(): Promise<Uint8Array> {
-    return this.evaluate((bound) => bound.encode());
+    return this.evaluate((bound) => bound.exported(this.#withTtls).encode());
   }
 
   /** Whether the members store the root's children. A write replaces one of them, so a sweep before the pin is likely to show here. */

@@ -5,11 +5,10 @@
 
 import { storedKey } from '../../base/databases.js';
 import { allOf } from '../../base/key-window.js';
-import { isPaged } from '../../collections/collection.js';
 import type { ScanPage, ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
 import type { Payer } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
-import { flatten, sentBytesOf, type WholeValueParts } from '../execution/whole-values.js';
+import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../execution/whole-values.js';
 import { shouldReadAgain } from '../reads/rereads.js';
 
 export class PageValues {
@@ -32,7 +31,7 @@ export class PageValues {
         const bytes = page.entries.reduce((sum, { key, value }) => sum + key.length + sentBytesOf(value), 0);
         this.#expectedBytes = Math.max(bytes, expected >> 1);
         memory.cover(bytes);
-        if (!page.entries.some(({ value }) => isPaged(value))) return page;
+        if (!page.entries.some(({ value }) => needsFlattening(value))) return page;
         try {
           return { ...page, entries: await allOf(page.entries, (entry) => this.#whole(entry, database)) };
         } catch (error) {
@@ -44,7 +43,7 @@ export class PageValues {
 
   async #whole(entry: ScanPageEntry, database: number): Promise<ScanPageEntry> {
     const { key, value } = entry;
-    return isPaged(value)
+    return needsFlattening(value)
       ? { ...entry, value: await flatten(this.#parts, storedKey(database, key), value) }
       : entry;
   }

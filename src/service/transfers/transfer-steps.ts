@@ -6,6 +6,7 @@ import { COLLECTION_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.
 import type { Origin } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { copyValue, isCollection } from '../../collections/collection.js';
+import { PART_HEADER_BYTES } from '../../collections/parts.js';
 import type { PageSource } from '../../collections/tree/page-source.js';
 import { TreeBuilder } from '../../collections/tree-builder.js';
 import { requireFeature } from '../../membership/availability.js';
@@ -90,7 +91,7 @@ export class TransferSteps {
     throw definite('BAD_REQUEST', `this transfer has no step "${request.step}"`);
   }
 
-  async #open(key: Uint8Array, { r = 0 }: Step<'open'>): Promise<Reply<'open'>> {
+  async #open(key: Uint8Array, { r = 0, fieldTtls = false }: Step<'open'>): Promise<Reply<'open'>> {
     this.#authorize(key, false);
     const transfer = this.#begin(key);
     try {
@@ -101,8 +102,12 @@ export class TransferSteps {
       const { id, tree } = transfer;
       this.#table.keepUpTo(transfer, value.recordValue().length);
       if (value.isPaged) tree.pin(value.recordValue());
-      transfer.download = new PinnedCollection(this.#table.context, transfer.key, value, [...tree.members]);
-      return { found: { transfer: id, type, size, bytes, version: pairOf(version), expiry } };
+      const withTtls = fieldTtls && value.fieldState !== undefined;
+      transfer.download = new PinnedCollection(this.#table.context, transfer.key, value, [...tree.members], {
+        withTtls,
+      });
+      const found = { transfer: id, type, size, bytes, version: pairOf(version), expiry };
+      return { found: withTtls ? { ...found, fieldTtls } : found };
     } finally {
       if (transfer.download === undefined) this.#table.end(transfer);
     }
@@ -120,7 +125,10 @@ export class TransferSteps {
   }
 
   async #read(download: PinnedCollection, { section, rank }: Step<'read'>): Promise<Reply<'read'>> {
-    return download.counts[section] === 0 ? { next: null } : download.part(section, rank, this.#context);
+    if (download.counts[section] === 0) return { next: null };
+    const { part, next } = await download.part(section, rank, this.#context);
+    // All its fields may have expired, and older clients expect an entry in every part.
+    return part.length === PART_HEADER_BYTES ? { next } : { part, next };
   }
 
   /** The command was authorized when it took effect, like one whose reply is still in a socket. */
@@ -133,14 +141,16 @@ export class TransferSteps {
     return { reply: await stream.next(this.#context), more: !stream.isComplete };
   }
 
-  #create(key: Uint8Array, { type, restore }: Step<'create'>): Reply<'create'> {
+  #create(key: Uint8Array, { type, restore, fieldTtls = false }: Step<'create'>): Reply<'create'> {
     const { coordinator, random } = this.#table.context;
     this.#authorize(key, true, restore);
     requireFeature('uploads of large collections', PAGES_LEVEL, coordinator.placement);
+    if (fieldTtls && type !== 'hash') throw definite('BAD_REQUEST', `a ${type} cannot have field TTLs`);
+    if (fieldTtls) this.#backend.collections.requireFieldTtls();
     const transfer = this.#begin(key);
     transfer.restore = restore;
     transfer.upload = new Upload({
-      builder: new TreeBuilder(type, namingSource(coordinator.pages, transfer.key), random.u32()),
+      builder: new TreeBuilder(type, namingSource(coordinator.pages, transfer.key), random.u32(), fieldTtls),
       tree: transfer.tree,
       work: coordinator.work,
       // A backup may come from a cluster with a higher limit.

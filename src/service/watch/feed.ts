@@ -10,7 +10,6 @@ import { latin1Bytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import {
   copyValue,
-  isPaged,
   typeOf,
   type Value,
   type ValueType,
@@ -22,7 +21,7 @@ import type { Subscriptions, TargetListener } from '../../replication/watch/subs
 import type { Target } from '../../replication/watch/target-index.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import { isAbove, NO_VERSION, type Version } from '../../version/version.js';
-import { flatten, sentBytesOf, type WholeValueParts } from '../execution/whole-values.js';
+import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../execution/whole-values.js';
 import type { Expiries } from './expiries.js';
 import { type KeyReader, KeyReads, type ReadState, type ReadTurns } from './key-reads.js';
 import { FAILING_MS_MAX, FEED_BYTES, type WatchLimits } from './limits.js';
@@ -136,7 +135,7 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
   async read(key: string): Promise<ReadState> {
     const stored = latin1Bytes(key);
     const state = await this.#context.transactions.read(stored, (found) => this.#copyOf(found));
-    return isPaged(state.value)
+    return needsFlattening(state.value)
       ? { ...state, value: await flatten(this.#context, stored, state.value) }
       : state;
   }
