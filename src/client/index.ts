@@ -32,6 +32,11 @@ export { type KeyFailure, KvBatchError } from './batch.js';
 export type { Elements, ExpiryOptions } from './collections/arguments.js';
 export type { CommandArguments } from './collections/command-methods.js';
 export type { ElementScanOptions } from './collections/element-scan.js';
+export type {
+  FieldExpiryOptions,
+  HashExpireOptions,
+  HashSetExpiringOptions,
+} from './collections/field-commands.js';
 export type { HashFields } from './collections/hash-methods.js';
 export type {
   ListDeleteOptions,

@@ -39,6 +39,11 @@ const MISTAKES: [Calls, RegExp][] = [
   [(c) => c.hashSet('k', 'f', 'v', { ttlMs: 0 }), /^BAD_REQUEST: ttlMs must be/],
   [(c) => c.hashSet('k', {}, { ttlMs: 1 }), /^BAD_REQUEST: a write with an expiry needs/],
   [(c) => c.listPush('k', [], { ttlMs: 1 }), /^BAD_REQUEST: a write with an expiry needs/],
+  [(c) => c.hashExpire('k', 'f', 5 as never), /^BAD_REQUEST: specify when the fields expire/],
+  [(c) => c.hashSetExpiring('k', { f: 1 }, null as never), /^BAD_REQUEST: specify when the fields expire/],
+  [(c) => c.hashSetExpiring('k', { f: 1 }, { ttlMs: 1, keepExpiry: true }), /^BAD_REQUEST: .*not both/],
+  [(c) => c.hashSetExpiring('k', { f: 1 }, { ttlMs: 1, if: 'NX' as never }), /^BAD_REQUEST: if must be/],
+  [(c) => c.hashGetAndExpire('k', 'f', { ttlMs: 1, if: 'GT' } as never), /^BAD_REQUEST: unknown option/],
   [(c) => c.command('SADD'), /^BAD_REQUEST: wrong number of arguments/],
   [(c) => c.command('ZUNION', 3, 'a'), /^BAD_REQUEST: syntax error/],
   [(c) => c.listPush('k', Array(1_000_001).fill('')), /^TOO_LARGE: the command has 1000002 arguments/],
@@ -91,6 +96,25 @@ for (const [way, run] of Object.entries(WAYS)) {
     t.equal(await run((c) => c.setAdd(s, '', { ttlMs: 500 })), 0);
     await cluster.run(600);
     t.strictSame(await run(async (c) => [await c.hashGetAll(key), await c.setLength(s)]), [{}, 0]);
+  });
+
+  t.test(`${way}: the TTL of a field affects neither the key nor other fields`, async (t) => {
+    const key = `online ${way}`;
+    const results = await run(async (c) => [
+      await c.hashSetExpiring(key, { a: 1, b: 1, c: 1, d: 1 }, { ttlMs: 500 }),
+      await c.hashSetExpiring(key, { a: 2 }, { keepExpiry: true, if: 'present' }),
+      await c.hashPersist(key, ['b', 'q']),
+      await c.hashExpire(key, ['b', 'c'], { ttlMs: 600_000, if: 'XX' }),
+      await c.hashGetAndExpire(key, 'd', { ttlMs: 120_000 }),
+    ]);
+    t.strictSame(results, [true, true, 1, 1, '1']);
+    await cluster.run(600);
+    const ttls = (await run((c) => c.hashTtlMany(key, [...'abcd']))) as (number | null)[];
+    t.strictSame(
+      ttls.map((ms) => ms && Math.round(ms / 60_000)),
+      [null, Infinity, 10, 2],
+    );
+    t.equal(await see(kv.ttl(key)), Infinity);
   });
 
   t.test(`${way}: mistakes fail definitely, and name the cause`, async (t) => {

@@ -7,10 +7,39 @@ import { listOf, type Pairs, pairsOf } from '../requests/iterables.js';
 import { isBytesLike } from '../requests/operations.js';
 import { EXPIRY, type ExpiryOptions, numberOf, on, onEach, oneOrMany } from './arguments.js';
 import { CommandMethods } from './command-methods.js';
-import { arrayOf, asBoolean, asBytes, asBytesPairs, asNumber, asRecord, asText, orNull } from './results.js';
+import {
+  expireCommand,
+  expiryFlags,
+  type FieldExpiryOptions,
+  type HashExpireOptions,
+  type HashSetExpiringOptions,
+  onFields,
+  setExpiringCommand,
+} from './field-commands.js';
+import {
+  arrayOf,
+  asBoolean,
+  asBytes,
+  asBytesPairs,
+  asNumber,
+  asRecord,
+  asText,
+  type Converter,
+  firstOf,
+  orNull,
+} from './results.js';
 
 /** Fields and their values: an object, a Map, or an array of pairs. */
 export type HashFields = Pairs<BytesLike, CommandArgument>;
+
+const NO_FIELD = -2;
+const NO_TTL = -1;
+
+const asChangedCount: Converter<number> = (reply) => arrayOf(asBoolean)(reply).filter(Boolean).length;
+const asTtl: Converter<number | null> = (reply) => {
+  const ttlMs = asNumber(reply);
+  return ttlMs === NO_FIELD ? null : ttlMs === NO_TTL ? Number.POSITIVE_INFINITY : ttlMs;
+};
 
 export abstract class HashMethods<Read extends object, Write extends object> extends CommandMethods<Read> {
   /** Reads a field of a hash as text; null if it is absent. */
@@ -79,7 +108,7 @@ export abstract class HashMethods<Read extends object, Write extends object> ext
 
   /**
    * Sets one field of a hash or several, and optionally the key's expiry, in one step. Resolves with the number of fields
-   * that are new.
+   * that are new. The fields lose their own TTLs; see {@link hashSetExpiring}.
    *
    * `await kv.hashSet('session:7', { name: 'Ada', visits: 1 }, { ttlMs: 60_000 })`
    */
@@ -151,5 +180,74 @@ export abstract class HashMethods<Read extends object, Write extends object> ext
       options,
       EXPIRY,
     );
+  }
+
+  /** Deletes a field of a hash, and resolves with its value as text; null if it was absent. */
+  hashGetAndDelete(key: BytesLike, field: BytesLike, options?: Write): Promise<string | null> {
+    return this.call(() => onFields('hgetdel', key, [field]), firstOf(orNull(asText)), options);
+  }
+
+  /** Like {@link hashGetAndDelete}, but returns bytes. */
+  hashGetAndDeleteBuffer(key: BytesLike, field: BytesLike, options?: Write): Promise<Uint8Array | null> {
+    return this.call(() => onFields('hgetdel', key, [field]), firstOf(orNull(asBytes)), options);
+  }
+
+  /**
+   * Sets fields of a hash and their own TTLs, in one step. Resolves with false if there are none, or the `if` condition is not met.
+   *
+   * `await kv.hashSetExpiring('online', { ada: 'desk' }, { ttlMs: 30_000 })`
+   */
+  hashSetExpiring(
+    key: BytesLike,
+    fields: HashFields,
+    options: Write & HashSetExpiringOptions,
+  ): Promise<boolean> {
+    const build = () => setExpiringCommand(key, pairsOf(fields, 'field', 'value'), options);
+    return this.call(build, asBoolean, options, [...EXPIRY, 'keepExpiry', 'if']);
+  }
+
+  /** Sets the TTL of one field of a hash, or of several. Resolves with the number that exist and meet the `if` condition. */
+  hashExpire(
+    key: BytesLike,
+    fields: BytesLike | Iterable<BytesLike>,
+    options: Write & HashExpireOptions,
+  ): Promise<number> {
+    const build = () => expireCommand(key, oneOrMany(fields), options);
+    return this.call(build, asChangedCount, options, [...EXPIRY, 'if']);
+  }
+
+  /** Removes the TTL of one field of a hash, or of several. Resolves with the number that had one. */
+  hashPersist(key: BytesLike, fields: BytesLike | Iterable<BytesLike>, options?: Write): Promise<number> {
+    return this.call(() => onFields('hpersist', key, oneOrMany(fields)), asChangedCount, options);
+  }
+
+  /** Reads a field of a hash as text and sets its TTL, in one step; null if it is absent. */
+  hashGetAndExpire(
+    key: BytesLike,
+    field: BytesLike,
+    options: Write & FieldExpiryOptions,
+  ): Promise<string | null> {
+    const build = () => onFields('hgetex', key, [field], expiryFlags(options));
+    return this.call(build, firstOf(orNull(asText)), options, EXPIRY);
+  }
+
+  /** Like {@link hashGetAndExpire}, but returns bytes. */
+  hashGetAndExpireBuffer(
+    key: BytesLike,
+    field: BytesLike,
+    options: Write & FieldExpiryOptions,
+  ): Promise<Uint8Array | null> {
+    const build = () => onFields('hgetex', key, [field], expiryFlags(options));
+    return this.call(build, firstOf(orNull(asBytes)), options, EXPIRY);
+  }
+
+  /** The time until a field of a hash expires, in ms; Infinity if it has no TTL of its own, and null if it is absent. */
+  hashTtl(key: BytesLike, field: BytesLike, options?: Read): Promise<number | null> {
+    return this.call(() => onFields('hpttl', key, [field]), firstOf(asTtl), options);
+  }
+
+  /** Like {@link hashTtl}, for several fields in one step. */
+  hashTtlMany(key: BytesLike, fields: Iterable<BytesLike>, options?: Read): Promise<(number | null)[]> {
+    return this.call(() => onFields('hpttl', key, listOf(fields)), arrayOf(asTtl), options);
   }
 }

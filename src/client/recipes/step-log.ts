@@ -26,6 +26,14 @@ export interface LoggedStep {
 
 type Results = ReadonlyMap<LoggedStep, Body>;
 
+/** They can set a deadline that passes before the commit, and the key ends with its last field. */
+const FIELD_DEADLINE_COMMANDS: ReadonlySet<unknown> = new Set([
+  'hexpireat',
+  'hpexpireat',
+  'hsetex',
+  'hgetex',
+]);
+
 export class StepLog {
   readonly #preview: (steps: readonly Step[]) => Promise<Preview>;
   readonly #writes = new Set<LoggedStep>();
@@ -102,7 +110,8 @@ export class StepLog {
 }
 
 /** A TTL counts from the arrival of the commit, which may then wait for locks. */
-function mayExpireByCommit({ expiry, ttl }: Step): boolean {
+function mayExpireByCommit({ expiry, ttl, command }: Step): boolean {
+  if (FIELD_DEADLINE_COMMANDS.has(command)) return true;
   return expiry !== undefined || (typeof ttl === 'number' && ttl <= REQUEST_TIMEOUT_MS_MAX);
 }
 

@@ -31,7 +31,7 @@ export const CONFLICTING_EXPIRY = 'specify keepExpiry or an expiry, not both';
 const INT64_MAX = 2n ** 63n - 1n;
 const NODE_MAX = 0xffffffff;
 const { replies } = CHANGE_RPC;
-const EXPIRY_CONDITIONS: readonly unknown[] = ['NX', 'XX', 'GT', 'LT'];
+export const EXPIRY_CONDITIONS: readonly string[] = ['NX', 'XX', 'GT', 'LT'];
 
 /** The arguments common to all atomic operations. */
 export interface AtomicTarget {

@@ -32,6 +32,8 @@ export interface GivenCommand {
   readonly args: readonly CommandArgument[];
   /** It names no element, so it is not sent, and its reply is {@link EMPTY_REPLY}. */
   readonly isEmpty?: boolean;
+  /** An expiry in its options is that of the fields, and is already among the arguments. */
+  readonly isOnFields?: boolean;
   /** For `ifAbsent`: the error that counts as {@link EMPTY_REPLY}. */
   readonly existsError?: Reason | undefined;
 }
@@ -83,7 +85,8 @@ export function checkCommand(given: GivenCommand, options: object, ownOptions?: 
   const [name, args] = withSubcommand(given.name.toLowerCase(), given.args.map(argumentBytes));
   const [isRead, isEmpty] = [READ_COMMANDS.has(name), given.isEmpty === true];
   checkNames(options, isRead ? 'get' : 'add', ownOptions);
-  const expiry = ownOptions?.includes('ttlMs') ? expiryFields(options) : undefined;
+  const expiry =
+    ownOptions?.includes('ttlMs') && given.isOnFields !== true ? expiryFields(options) : undefined;
   if (expiry !== undefined && (isEmpty || isRead))
     throw definite(
       'BAD_REQUEST',
