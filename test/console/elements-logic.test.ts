@@ -30,6 +30,11 @@ t.test('a slice of each type yields its elements in order', async (t) => {
   const elements = (slice: object) => elementsOfSlice(bytes(JSON.stringify(slice)), 5);
   const names = (slice: object) => elements(slice).map(({ name }) => Buffer.from(name!).toString('latin1'));
   t.strictSame(names({ type: 'hash', value: { 9: '', 10: '' } }), ['10', '9']);
+  const timed = elements({ type: 'hash', value: { a: '', constructor: '' }, fieldExpiresAt: { a: 7 } });
+  t.strictSame(
+    timed.map(({ expiresAtMs }) => expiresAtMs),
+    [7, undefined],
+  );
   t.strictSame(names({ type: 'zset', value: { 1: 0, 9: '-inf', 10: '-inf' } }), ['10', '9', '1']);
   t.strictSame(names({ type: 'set', valueBase64: ['/w=='] }), ['\xff']);
   t.strictSame(elements({ type: 'list', value: ['a'] }), [{ rank: 5, value: bytes('a') }]);

@@ -102,6 +102,26 @@ await consoleTest(t, 'elements of collections', { count: 1, isSecure: true }, as
     t.ok(await hasTtl('hash'));
   });
 
+  await t.test('a field gets a TTL, keeps it through an edit, and loses it again', async (t) => {
+    const deadlines = () => redis('HPEXPIRETIME online FIELDS 2 ada grace') as Promise<number[]>;
+    await open('hash', { ada: 'desk', grace: 'lab' }, 'online');
+    await keys.button('Expire field ada').click();
+    await keys.field('Duration').fill('10m');
+    await keys.button('Set TTL').click();
+    await page.getByRole('row', { name: /^ada desk in (9|10)/ }).waitFor();
+    await rig.screenshot(page, 'elements-field-ttl');
+    const [deadline] = await deadlines();
+    await keys.edit('field ada', 'Value', 'away');
+    await keys.shows('Saved.');
+    t.strictSame([await redis('HGET online ada'), await deadlines()], ['away', [deadline, -1]]);
+    await page.getByRole('row', { name: /^ada away/ }).waitFor();
+    await keys.button('Expire field ada').click();
+    await keys.select('TTL').selectOption('Never expire');
+    await keys.button('Remove TTL').click();
+    await keys.startsWith(['ada away', 'grace lab']);
+    t.strictSame([await deadlines(), await hasTtl('online')], [[-1, -1], true]);
+  });
+
   await t.test('a set keeps its TTL when its only member is replaced, and merges no members', async (t) => {
     await open('set', ['a']);
     await keys.edit('member a', 'Member', 'b');

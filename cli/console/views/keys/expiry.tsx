@@ -1,4 +1,4 @@
-/** Shows and chooses when a key expires. */
+/** Shows and chooses when a key or a field expires. */
 import { useEffect, useState } from 'preact/hooks';
 import { poll } from '../../api/poll.js';
 import { formatDuration } from '../../format.js';

@@ -18,7 +18,12 @@ export function expiryQueryOf(
 ): Parsed<ExpiryQuery> {
   if (mode === 'keep' && expiresAtMs !== undefined) return { value: { expires_at: expiresAtMs } };
   if (mode !== 'after') return { value: {} };
+  const { value, problem } = parseTtlMs(duration);
+  return problem === undefined ? { value: { ttl: `${value}ms` } } : { problem };
+}
+
+export function parseTtlMs(duration: string): Parsed<number> {
   const ttlMs = durationMs(duration.replace(/(?<=\d) +(?=[a-z])/, ''), 's');
   if (ttlMs === undefined) return { problem: 'Enter a duration such as 90s, 10m, 2h or 7d.' };
-  return { value: { ttl: `${ttlMs}ms` } };
+  return { value: ttlMs };
 }

@@ -1,4 +1,4 @@
-/** The dialogs that edit or delete one element. After a conflict they stay open, keep the user's text, and show what happened. */
+/** The dialogs that edit, expire or delete one element. After a conflict they stay open, keep the user's text, and show what happened. */
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Redis } from '../../../api/redis.js';
@@ -9,7 +9,9 @@ import { TextField } from '../../../ui/field.js';
 import { Notice } from '../../../ui/states.js';
 import { bytesOfDraft, draftOf, EDITABLE_BYTES_MAX } from '../draft.js';
 import { DraftFields } from '../draft-fields.js';
+import { TtlFields } from '../expiry.js';
 import { KeyName } from '../key-name.js';
+import { parseTtlMs, type TtlChoice } from '../ttl-choice.js';
 import { ValueView } from '../value-view.js';
 import { type Change, OUTCOME, type Target } from './changes.js';
 import { Excerpt, titleOf } from './excerpt.js';
@@ -91,6 +93,33 @@ function Editor(props: ChangeProps & { title: ComponentChildren; bytes: Uint8Arr
       ) : (
         <DraftFields {...field} rows={6} draft={draft} onDraft={onDraft} onProblem={setProblem} />
       )}
+      {conflict}
+    </ConfirmDialog>
+  );
+}
+
+export function TtlDialog(props: ChangeProps) {
+  const { kind, target, onDone, onClose } = props;
+  const { attempt, obstacle, conflict } = useChange(props, kind.expire!, 'Not changed');
+  const [choice, setChoice] = useState<TtlChoice>({ mode: 'after', duration: '1h' });
+  const ttlMs = choice.mode === 'after' ? parseTtlMs(choice.duration) : undefined;
+  const onConfirm = async () => {
+    const outcome = await attempt(new TextEncoder().encode(`${ttlMs?.value ?? ''}`));
+    return outcome === OUTCOME.done ? onDone(ttlMs ? 'TTL set.' : 'TTL removed.') : 'stay-open';
+  };
+  return (
+    <ConfirmDialog
+      title={`Change the TTL of this ${kind.noun}`}
+      confirmLabel={ttlMs ? 'Set TTL' : 'Remove TTL'}
+      disabledReason={obstacle ?? ttlMs?.problem}
+      onConfirm={onConfirm}
+      onClose={onClose}
+    >
+      <p>
+        When <KeyName name={titleOf(target.element)} /> expires, it is deleted. The other {kind.nouns} and the
+        TTL of the key stay as they are.
+      </p>
+      <TtlFields choice={choice} onChoice={setChoice} error={ttlMs?.problem} />
       {conflict}
     </ConfirmDialog>
   );

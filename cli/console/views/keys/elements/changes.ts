@@ -21,10 +21,21 @@ export interface Change {
 /** SREM and XDEL reply with the first two by themselves. */
 export const OUTCOME = { gone: 0, done: 1, shifted: 2, duplicate: 3 } as const;
 
-export const SET_FIELD = ifValueIsSame('hget', 'hset', 'name, new');
-export const DELETE_FIELD = ifValueIsSame('hget', 'hdel', 'name');
-export const SET_SCORE = ifValueIsSame('zscore', 'zadd', 'new, name');
-export const DELETE_SCORED = ifValueIsSame('zscore', 'zrem', 'name');
+/** HSET would remove the field's TTL, and HSETEX does not work until all nodes know it. */
+const WRITE_FIELD = `
+if redis.call('hpexpiretime', key, 'FIELDS', 1, name)[1] < 0 then redis.call('hset', key, name, new)
+else redis.call('hsetex', key, 'KEEPTTL', 'FIELDS', 1, name, new) end`;
+
+const WRITE_FIELD_TTL = `
+if new == '' then redis.call('hpersist', key, 'FIELDS', 1, name)
+else redis.call('hpexpire', key, new, 'FIELDS', 1, name) end`;
+
+export const SET_FIELD = ifValueIsSame('hget', ['hset', 'hpexpiretime'], WRITE_FIELD);
+/** The replacement is the TTL in ms, or empty for none. */
+export const SET_FIELD_TTL = ifValueIsSame('hget', ['hpexpire', 'hpersist'], WRITE_FIELD_TTL);
+export const DELETE_FIELD = ifValueIsSame('hget', ['hdel'], "redis.call('hdel', key, name)");
+export const SET_SCORE = ifValueIsSame('zscore', ['zadd'], "redis.call('zadd', key, new, name)");
+export const DELETE_SCORED = ifValueIsSame('zscore', ['zrem'], "redis.call('zrem', key, name)");
 export const DELETE_MEMBER = byName('srem');
 export const DELETE_ENTRY = byName('xdel');
 
@@ -66,15 +77,15 @@ function byName(command: string): Change {
   return { permissions: [command], command: ({ key, element }) => [command, key, element.name!] };
 }
 
-function ifValueIsSame(read: string, write: string, writeArguments: string): Change {
+function ifValueIsSame(read: string, permissions: readonly string[], write: string): Change {
   const script = `
 local key, name, seen, new = KEYS[1], unpack(ARGV)
 local current = redis.call('${read}', key, name)
 if current ~= seen then return current or ${OUTCOME.gone} end
-redis.call('${write}', key, ${writeArguments})
+${write}
 return ${OUTCOME.done}`;
   return {
-    permissions: [write, read, 'eval'],
+    permissions: [...permissions, read, 'eval'],
     command: ({ key, element }, value) => ['EVAL', script, 1, key, element.name!, element.value!, value],
   };
 }

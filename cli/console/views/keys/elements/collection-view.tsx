@@ -14,7 +14,7 @@ import { Empty, ErrorState, Loading } from '../../../ui/states.js';
 import type { Entry } from '../key-requests.js';
 import { usePlace } from '../place.js';
 import { AddDialog } from './add-dialog.js';
-import { DeleteDialog, EditDialog } from './change-dialogs.js';
+import { DeleteDialog, EditDialog, TtlDialog } from './change-dialogs.js';
 import type { Target } from './changes.js';
 import { type Action, ElementTable } from './element-table.js';
 import { KINDS } from './kinds.js';
@@ -40,12 +40,16 @@ export function CollectionView({ bytes: key, entry: { type }, onChanged }: Colle
   const { db } = usePlace();
   const identity = useIdentity();
   const lookupDenial = denialOfAction(identity, `look up ${kind.nouns}`, kind.permissions);
-  const changes = (['edit', 'delete'] as const).filter((change) => kind[change] !== undefined);
+  const changes = (['edit', 'expire', 'delete'] as const).filter((change) => kind[change] !== undefined);
   const denials = changes.map((change) =>
     denialOfAction(identity, `${change} ${kind.nouns}`, kind[change]!.permissions),
   );
   const addDenial = denialOfAction(identity, `add ${kind.nouns}`, kind.add.permissions);
-  const reasons = [lookupDenial, addDenial, ...denials].filter(Boolean).join(' ');
+  const ttlDenial =
+    kind.expire && lookupDenial === undefined
+      ? denialOfAction(identity, 'see the TTLs of fields', ['hpexpiretime'])
+      : undefined;
+  const reasons = [lookupDenial, ttlDenial, addDenial, ...denials].filter(Boolean).join(' ');
 
   const [position, setPosition] = useState<Position>(() => firstQuery(kind));
   const { start, isReverse, trail = [] } = position;
@@ -54,7 +58,11 @@ export function CollectionView({ bytes: key, entry: { type }, onChanged }: Colle
     data: page,
     error,
     reload,
-  } = useResource((signal) => read({ redis: new Redis(db, signal), key, type, isReverse }), [position]);
+  } = useResource(
+    (signal) =>
+      read({ redis: new Redis(db, signal), key, type, isReverse, mayReadTtls: ttlDenial === undefined }),
+    [position],
+  );
   const [dialog, setDialog] = useState<{ action: Action; target: Target } | { action: 'add' }>();
   const [outcome, setOutcome] = useState<string>();
   const box = useRef<HTMLDivElement>(null);
@@ -148,6 +156,7 @@ export function CollectionView({ bytes: key, entry: { type }, onChanged }: Colle
       )}
       {dialog?.action === 'add' && <AddDialog {...changeProps} bytes={key} />}
       {dialog?.action === 'edit' && <EditDialog {...changeProps} target={dialog.target} />}
+      {dialog?.action === 'expire' && <TtlDialog {...changeProps} target={dialog.target} />}
       {dialog?.action === 'delete' && <DeleteDialog {...changeProps} target={dialog.target} />}
     </div>
   );

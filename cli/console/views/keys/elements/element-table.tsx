@@ -5,23 +5,25 @@ import { formatCount } from '../../../format.js';
 import { Button } from '../../../ui/button.js';
 import { Icon } from '../../../ui/icon.js';
 import { type Column, Table } from '../../../ui/table.js';
+import { TimeLeft } from '../expiry.js';
 import type { Element } from './element.js';
 import { Excerpt, excerptOf, titleOf } from './excerpt.js';
 import { timeOfId } from './inputs.js';
 import type { Kind } from './kinds.js';
 
-export type Action = 'view' | 'edit' | 'delete';
+export type Action = 'view' | 'edit' | 'expire' | 'delete';
 
 interface ElementTableProps {
   readonly kind: Kind;
   readonly elements: readonly Element[];
   /** Those that the user may make. */
-  readonly changes: readonly ('edit' | 'delete')[];
+  readonly changes: readonly Exclude<Action, 'view'>[];
   readonly onAction: (action: Action, element: Element) => void;
 }
 
 const BUTTONS = {
   edit: { label: 'Edit', icon: 'edit' },
+  expire: { label: 'Expire', icon: 'clock' },
   delete: { label: 'Delete', icon: 'trash' },
 } as const;
 const SHOWN_FIELDS_MAX = 6;
@@ -69,6 +71,12 @@ export function ElementTable({ kind, elements, changes, onAction }: ElementTable
       (element) =>
         element.name === undefined ? opener(element, element.value!) : <Excerpt bytes={element.value!} />,
       hasScores,
+    ),
+    ...column(
+      elements.some(({ expiresAtMs }) => expiresAtMs !== undefined) ? 'Expires' : undefined,
+      ({ expiresAtMs }) =>
+        expiresAtMs === undefined ? <span class="muted">–</span> : <TimeLeft expiresAtMs={expiresAtMs} />,
+      true,
     ),
     ...column(labels.fields, ({ fields }) => <EntryFields fields={fields!} />),
     ...column(changes.length > 0 ? 'Actions' : undefined, buttons, true),

@@ -8,6 +8,8 @@ export interface Element {
   readonly name?: Uint8Array;
   /** The value in a hash or list, or the score in a sorted set. */
   readonly value?: Uint8Array;
+  /** When the field of a hash expires, if it has a TTL. */
+  readonly expiresAtMs?: number | undefined;
   /** The index in a list, or the rank in a sorted set. */
   readonly rank?: number | undefined;
   /** The names and values in a stream's entry, alternating. */
@@ -24,7 +26,7 @@ export interface ElementPage {
 
 /** The elements in the JSON form of a slice that starts at the rank `offset`. */
 export function elementsOfSlice(json: Uint8Array, offset: number): Element[] {
-  const { type, value, valueBase64 } = JSON.parse(textOf(json)!);
+  const { type, value, valueBase64, fieldExpiresAt = {} } = JSON.parse(textOf(json)!);
   const contents = value ?? valueBase64;
   const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
   const bytes = value === undefined ? fromBase64 : utf8;
@@ -36,11 +38,12 @@ export function elementsOfSlice(json: Uint8Array, offset: number): Element[] {
       name: utf8(id),
       fields: fields.map(bytes),
     }));
+  const deadlines = new Map(Object.entries<number>(fieldExpiresAt));
   // JavaScript moves an object's numeric names to the front, so the order must be restored.
   const byName = Object.entries(contents)
-    .map(([name, item]) => ({ name: bytes(name), text: String(item) }))
+    .map(([name, item]) => ({ name: bytes(name), text: String(item), expiresAtMs: deadlines.get(name) }))
     .sort((a, b) => compareBytes(a.name, b.name));
-  if (type === 'hash') return byName.map(({ name, text }) => ({ name, value: bytes(text) }));
+  if (type === 'hash') return byName.map(({ text, ...field }) => ({ ...field, value: bytes(text) }));
   const score = (text: string) => Number(text.replace('inf', 'Infinity'));
   return byName
     .sort((a, b) => score(a.text) - score(b.text) || 0)

@@ -33,6 +33,8 @@ export interface Kind {
   readonly add: additions.Addition;
   /** Replaces the value, or the name of an element without one. */
   readonly edit?: changes.Change;
+  /** Sets or removes the element's own TTL. */
+  readonly expire?: changes.Change;
   readonly delete: changes.Change;
 }
 
@@ -52,6 +54,7 @@ export const KINDS: Readonly<Record<CollectionType, Kind>> = {
     lookups: BY_NAME,
     add: additions.ADD_FIELD,
     edit: changes.SET_FIELD,
+    expire: changes.SET_FIELD_TTL,
     delete: changes.DELETE_FIELD,
   },
   set: {

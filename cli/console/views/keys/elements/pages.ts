@@ -11,6 +11,7 @@ export interface Source {
   readonly key: Uint8Array;
   readonly type: string;
   readonly isReverse: boolean;
+  readonly mayReadTtls: boolean;
 }
 
 /** Reads the current elements at some place in a collection. */
@@ -27,7 +28,10 @@ const [STAR, BACKSLASH] = [0x2a, 0x5c];
 /** Names are sorted, so this starts at the prefix and reads nothing else. */
 export function withPrefix(prefix: Uint8Array, cursor = cursorAt(prefix)): PageReader {
   return async (source) => {
-    const step = await scan(source, cursor, ['COUNT', PAGE_ELEMENTS + 1]);
+    let step = await scan(source, cursor, ['COUNT', PAGE_ELEMENTS + 1]);
+    // Expired fields count towards COUNT until the cluster has purged them.
+    while (step.elements.length === 0 && step.cursor !== undefined)
+      step = await scan(source, step.cursor, ['COUNT', SEARCH_STEP_ELEMENTS]);
     const found = step.elements.filter(({ name }) => equalBytes(name!.subarray(0, prefix.length), prefix));
     const rest = found.length === step.elements.length ? step.cursor : undefined;
     return pageOfScan(source, found, rest, (next) => withPrefix(prefix, next));
@@ -136,7 +140,7 @@ async function scan({ redis, key, type }: Source, cursor: string, options: Comma
 
 /** @param rest the cursor after `found`, unless the scan is complete. */
 async function pageOfScan(
-  { redis, key, type }: Source,
+  { redis, key, type, mayReadTtls }: Source,
   found: readonly Element[],
   rest: string | undefined,
   resume: (cursor: string) => PageReader,
@@ -145,10 +149,23 @@ async function pageOfScan(
   const cursor = found.length > PAGE_ELEMENTS ? cursorAt(found[PAGE_ELEMENTS]!.name!) : rest;
   const ranks =
     type === 'zset' ? await redis.runAll<number | null>(shown.map(({ name }) => ['ZRANK', key, name!])) : [];
+  const deadlines = type === 'hash' && mayReadTtls ? await deadlinesOf(redis, key, shown) : [];
   return {
-    elements: shown.map((element, i) => ({ ...element, rank: ranks[i] ?? undefined })),
+    elements: shown.map((element, i) => ({
+      ...element,
+      rank: ranks[i] ?? undefined,
+      expiresAtMs: deadlines[i],
+    })),
     next: cursor === undefined ? undefined : resume(cursor),
   };
+}
+
+async function deadlinesOf(redis: Redis, key: Uint8Array, fields: readonly Element[]) {
+  if (fields.length === 0) return [];
+  const names = fields.map(({ name }) => name!);
+  const times = await redis.run<number[]>('HPEXPIRETIME', key, 'FIELDS', names.length, ...names);
+  // A field that has gone since the scan (-2) is shown as expired.
+  return times.map((time) => (time === -1 ? undefined : time === -2 ? Date.now() : time));
 }
 
 /** The textual cursor of `src/ops/collections/scanning.ts` that starts at a name. */
