@@ -9,8 +9,7 @@ local loaded = redis.REDIS_VERSION
 redis.register_function('version', function() return loaded end)`;
 
 t.test('the version follows the feature level, also in loaded scripts', async (t) => {
-  let featureLevelMax = 8;
-  const cluster = await Cluster.formed({ optionsOf: (name) => (name === 'c' ? { featureLevelMax } : {}) });
+  const cluster = await Cluster.formed({ optionsOf: (name) => (name === 'c' ? { featureLevelMax: 8 } : {}) });
   const client = await RespClient.connect(cluster, 'a');
   const reports = async (version: string, number: number) => {
     t.matchStrict(await client.run('HELLO'), new RegExp(`"server", "quoral", "version", "${version}"`));
@@ -20,7 +19,7 @@ t.test('the version follows the feature level, also in loaded scripts', async (t
   };
   await client.run('FUNCTION', 'LOAD', LIBRARY);
   await reports('7.0.15', 458767);
-  featureLevelMax = 9;
+  cluster.machine('c').options = { ...cluster.machine('c').options, featureLevelMax: 9 };
   await cluster.restart('c');
   await cluster.eventually(
     async () => (await client.run('HSETEX', 'h', 'EX', '9', 'FIELDS', '1', 'f', 'v')) === ':1',
