@@ -106,7 +106,7 @@ final class Caches {
     });
     check("native map cache: a listener hears of an expiry that nobody reads", () -> {
       var events = new LinkedBlockingQueue<String>();
-      second.getMapCacheNative("heard").addListener((MapExpiredListener) name -> events.add(name));
+      second.getMapCacheNative("heard").addListener((MapExpiredListener) (name, field) -> events.add(name));
       first.getMapCacheNative("heard").put("key", "one", Duration.ofMillis(300));
       equal(next(events), "heard");
     });
