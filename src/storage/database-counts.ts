@@ -5,7 +5,7 @@
 import { viewOf } from '../base/bytes.js';
 import { DATABASE_COUNT } from '../base/databases.js';
 import { SLOT_COUNT } from '../ring/slot.js';
-import { hasExpiry, isTombstone } from '../version/record.js';
+import { hasDueTime, isTombstone } from '../version/record.js';
 
 /** A table has two u32 per slot: the records that are not tombstones, and those with an expiry. */
 export const SLOT_COUNTS_BYTES = 8;
@@ -29,7 +29,7 @@ export class DatabaseCounts {
     }
     const at = slot * SLOT_COUNTS_BYTES;
     if (!isTombstone(bytes, start)) table.setUint32(at, table.getUint32(at) + change);
-    if (hasExpiry(bytes, start)) table.setUint32(at + 4, table.getUint32(at + 4) + change);
+    if (hasDueTime(bytes, start)) table.setUint32(at + 4, table.getUint32(at + 4) + change);
   }
 
   clear(slot: number): void {

@@ -5,13 +5,17 @@
  * The index may lack keys: after a restart, and beyond its memory bound. It knows when it does, and the caller then
  * reads the slot, which also refills the index (`replication/tombstones/slot-survey.ts`). An entry may be stale, so the
  * caller checks each record before it acts.
+ *
+ * A hash with field TTLs is an expiring record too. Its entry is *marked* while its fields are due before the key itself.
  */
 import type { KeyRef } from '../ring/key-ref.js';
-import { SLOT_COUNT, slotOf } from '../ring/slot.js';
+import { SLOT_COUNT, type Slot, slotOf } from '../ring/slot.js';
 import {
-  hasExpiry,
+  hasDueTime,
+  hasFieldTtls,
   isTombstone,
   isTransient,
+  recordDueMs,
   recordExpiryMs,
   recordNode,
   recordTime,
@@ -30,6 +34,8 @@ const TABLE_BYTES_MIN = 16 * 1024;
 const TABLE_BYTES_PER_RECORD = 8;
 /** The bound once a queue has used up its budget, so that deletes do not cause a shortage of memory or make one worse. */
 const TABLE_BYTES_SHORT = 1024;
+/** Marks an entry's node. Only the version of a tombstone has this bit. */
+const FIELDS_MARK = EXPIRED_BIT;
 
 /** One kind of record, in all slots. */
 export class DueQueue {
@@ -73,16 +79,17 @@ export class DueQueue {
     return this.#tables.reduce((sum, table) => sum + (table?.liveBytes ?? 0), 0);
   }
 
-  /** Whether the key's record is of this kind; undefined if it must be read. */
-  has(key: KeyRef): boolean | undefined {
+  /** Whether the key's record is of this kind; undefined if it must be read, as when its node has one of `unsureBits`. */
+  has(key: KeyRef, unsureBits: number): boolean | undefined {
     const slot = slotOf(key.hashHi);
-    if (this.#tables[slot]?.has(key)) return true;
+    const node = this.#tables[slot]?.nodeOf(key);
+    if (node !== undefined) return (node & unsureBits) === 0 ? true : undefined;
     return this.#covers(slot, Infinity) ? false : undefined;
   }
 
   /** The number of the slot's keys that are due at or before `limit`; undefined if the slot must be read. */
-  countDue(slot: number, limit: number): number | undefined {
-    return this.#covers(slot, limit) ? (this.#tables[slot]?.countDue(limit) ?? 0) : undefined;
+  countDue(slot: number, limit: number, skippedBits = 0): number | undefined {
+    return this.#covers(slot, limit) ? (this.#tables[slot]?.countDue(limit, skippedBits) ?? 0) : undefined;
   }
 
   /** The keys that {@link countDue} counts. */
@@ -168,6 +175,8 @@ export class DueIndex {
   /** Per slot, identifies the latest fill. */
   readonly #fills = new Float64Array(SLOT_COUNT);
   #lastFill = 0;
+  /** By slot, a lower bound on the due times of marked entries, including those that the table has left out. */
+  readonly #fieldsDueMs = new Map<Slot, number>();
 
   constructor(trees: SlotTrees) {
     this.tombstones = new DueQueue(
@@ -184,6 +193,34 @@ export class DueIndex {
 
   get bytes(): number {
     return this.tombstones.bytes + this.expiring.bytes;
+  }
+
+  /** Whether the key itself has a TTL; undefined if its record must be read. */
+  hasKeyTtl(key: KeyRef): boolean | undefined {
+    return this.expiring.has(key, FIELDS_MARK);
+  }
+
+  /** The number of keys that expire by `untilMs`, without the marked ones; undefined if the slot must be read. */
+  countExpired(slot: number, untilMs: number): number | undefined {
+    return this.expiring.countDue(slot, untilMs, FIELDS_MARK);
+  }
+
+  /** The keys that {@link countExpired} counts. */
+  listExpired(slot: number, untilMs: number): DueKey[] | undefined {
+    return this.expiring.listDue(slot, untilMs)?.filter(({ node }) => (node & FIELDS_MARK) === 0);
+  }
+
+  /** The slots that may have due or hidden fields. After a restart, a slot appears once the expiry of keys has refilled it. */
+  slotsWithDueFields(untilMs: number): Slot[] {
+    return [...this.#fieldsDueMs].filter(([, dueMs]) => dueMs <= untilMs).map(([slot]) => slot);
+  }
+
+  /** The hashes with due or hidden fields; undefined if the slot must be read. */
+  listDueFields(slot: Slot, untilMs: number): DueKey[] | undefined {
+    const all = this.expiring.countDue(slot, untilMs);
+    if (all === undefined) return undefined;
+    if (all === this.countExpired(slot, untilMs)) return [];
+    return this.expiring.listDue(slot, untilMs)!.filter(({ node }) => (node & FIELDS_MARK) !== 0);
   }
 
   /** Replaces one record with another, as `SlotTrees.replace` does, and after it. */
@@ -207,7 +244,7 @@ export class DueIndex {
     if (from !== to) from?.delete(key);
     if (to === undefined) return;
     const node = recordNode(newBytes, newStart);
-    to.set(key, dueOf(newBytes, newStart), node);
+    to.set(key, dueOf(newBytes, newStart), this.#markedNode(key, newBytes, newStart));
     // An expired form was counted with its TTL. An evicted value may have had none.
     const isCounted = (node & EXPIRED_BIT) !== 0 && (from !== undefined || oldStart < 0);
     if (from !== to && !isCounted) this.workCaused += to === this.expiring ? 2 : 1;
@@ -217,7 +254,7 @@ export class DueIndex {
   correct(key: KeyRef, bytes: Uint8Array, start: number): void {
     this.tombstones.delete(key);
     this.expiring.delete(key);
-    this.#queueOf(bytes, start)?.set(key, dueOf(bytes, start), recordNode(bytes, start));
+    this.#queueOf(bytes, start)?.set(key, dueOf(bytes, start), this.#markedNode(key, bytes, start));
   }
 
   /**
@@ -225,6 +262,7 @@ export class DueIndex {
    * @returns the argument for {@link finishFilling}.
    */
   beginFilling(slot: number): number {
+    this.#fieldsDueMs.delete(slot as Slot);
     this.tombstones.beginFilling(slot);
     this.expiring.beginFilling(slot);
     this.#fills[slot] = ++this.#lastFill;
@@ -232,7 +270,7 @@ export class DueIndex {
   }
 
   fill(key: KeyRef, record: Uint8Array): void {
-    this.#queueOf(record, 0)?.fill(key, dueOf(record, 0), recordNode(record));
+    this.#queueOf(record, 0)?.fill(key, dueOf(record, 0), this.#markedNode(key, record, 0));
   }
 
   /** Does nothing if another fill has begun since, or the index was forgotten. */
@@ -249,14 +287,30 @@ export class DueIndex {
     this.expiring.forgetAll();
   }
 
+  /** The node for the record's entry. A mark also lowers the slot's bound. */
+  #markedNode(key: KeyRef, bytes: Uint8Array, start: number): number {
+    const node = recordNode(bytes, start);
+    if (!isDueByFields(bytes, start, Infinity)) return node;
+    const slot = slotOf(key.hashHi);
+    this.#fieldsDueMs.set(slot, Math.min(this.#fieldsDueMs.get(slot) ?? Infinity, recordDueMs(bytes, start)));
+    return (node | FIELDS_MARK) >>> 0;
+  }
+
   #queueOf(bytes: Uint8Array, start: number): DueQueue | undefined {
     if (start < 0) return undefined;
     if (isTombstone(bytes, start)) return this.tombstones;
-    return hasExpiry(bytes, start) ? this.expiring : undefined;
+    return hasDueTime(bytes, start) ? this.expiring : undefined;
   }
 }
 
 /** The time at which a tombstone or an expiring record is due in its queue. */
 export function dueOf(bytes: Uint8Array, start: number): number {
-  return isTombstone(bytes, start) ? recordTime(bytes, start) : recordExpiryMs(bytes, start);
+  return isTombstone(bytes, start) ? recordTime(bytes, start) : recordDueMs(bytes, start);
+}
+
+/** Whether the record's entry is marked, and due by `untilMs`. */
+export function isDueByFields(bytes: Uint8Array, start: number, untilMs: number): boolean {
+  if (!hasFieldTtls(bytes, start)) return false;
+  const dueMs = recordDueMs(bytes, start);
+  return dueMs <= untilMs && dueMs !== recordExpiryMs(bytes, start);
 }

@@ -117,6 +117,12 @@ export class DueTable implements MovableTable {
     return this.#find(key) >= 0;
   }
 
+  /** Undefined if the key has no entry. */
+  nodeOf(key: KeyRef): number | undefined {
+    const index = this.#find(key);
+    return index < 0 ? undefined : this.#views.entries[index * ENTRY_WORDS + NODE];
+  }
+
   delete(key: KeyRef): void {
     let hole = this.#find(key);
     if (hole < 0) return;
@@ -135,15 +141,15 @@ export class DueTable implements MovableTable {
     if (blockBytesFor(this.size, this.#keyBytes) <= this.#blockBytes * SHRINK_AT) this.#rebuild(0);
   }
 
-  /** The number of keys due at or before `limit`. */
-  countDue(limit: number): number {
+  /** The number of keys due at or before `limit`. @param skippedBits leaves out the entries with one of these in their node. */
+  countDue(limit: number, skippedBits = 0): number {
     if (this.#earliest > limit) return 0;
     let count = 0;
     let earliest = Infinity;
     for (let index = this.#first; index < this.#first + this.#capacity; index++) {
       if (this.#views.entries[index * ENTRY_WORDS + KEY_AT] === 0) continue;
       const due = this.#views.floats[index * ENTRY_FLOATS]!;
-      if (due <= limit) count++;
+      if (due <= limit && (this.#views.entries[index * ENTRY_WORDS + NODE]! & skippedBits) === 0) count++;
       if (due < earliest) earliest = due;
     }
     this.#earliest = earliest;

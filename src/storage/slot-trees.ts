@@ -15,11 +15,11 @@ import { assert } from '../base/errors.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import { SLOT_COUNT, slotOf } from '../ring/slot.js';
 import {
-  hasExpiry,
+  hasDueTime,
   headerOf,
   isTombstone,
   isTransient,
-  recordExpiryMs,
+  recordDueMs,
   recordNode,
   recordTimeHigh,
   recordTimeLow,
@@ -400,13 +400,13 @@ export class SlotTrees {
     newStart: number,
     database: number,
   ): void {
-    if (newStart >= 0 && hasExpiry(newBytes, newStart)) this.#trackExpiry(slot, newBytes, newStart);
+    if (newStart >= 0 && hasDueTime(newBytes, newStart)) this.#trackExpiry(slot, newBytes, newStart);
     // An overwrite that changes no count need not load the slot's counts.
     const hasSameCounts =
       oldStart >= 0 &&
       newStart >= 0 &&
       isTombstone(oldBytes, oldStart) === isTombstone(newBytes, newStart) &&
-      hasExpiry(oldBytes, oldStart) === hasExpiry(newBytes, newStart);
+      hasDueTime(oldBytes, oldStart) === hasDueTime(newBytes, newStart);
     if (hasSameCounts) return;
     if (oldStart >= 0) this.#count(slot, oldBytes, oldStart, database, -1);
     if (newStart >= 0) this.#count(slot, newBytes, newStart, database, 1);
@@ -417,7 +417,7 @@ export class SlotTrees {
     if (this.#page(slot) === undefined) this.#newPage(slot);
     if (isTombstone(bytes, start)) this.#counts.addTombstones(slot, change);
     else this.#counts.addLive(slot, change);
-    if (hasExpiry(bytes, start)) this.#counts.addExpiring(slot, change);
+    if (hasDueTime(bytes, start)) this.#counts.addExpiring(slot, change);
     if (database !== 0) this.databases.count(database, slot, bytes, start, change);
   }
 
@@ -474,7 +474,7 @@ export class SlotTrees {
   }
 
   #trackExpiry(slot: number, bytes: Uint8Array, start: number): void {
-    const expiryMs = recordExpiryMs(bytes, start);
+    const expiryMs = recordDueMs(bytes, start);
     if (expiryMs < this.#lowestExpiryMs[slot]!) this.#lowestExpiryMs[slot] = expiryMs;
   }
 

@@ -1,5 +1,6 @@
 /** Nodes with the log engine on small simulated disks: they fill up, keep serving, reclaim space and resume. */
 import t from 'tap';
+import { storedFields, timed } from '../replication/field-expiry/rig.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import type { LogDisk } from '../support/log-disk.js';
@@ -158,4 +159,21 @@ t.test('restarts leave no growing number of files', async (t) => {
   }
   await cluster.run(15_000);
   t.ok(diskOf(cluster).dataFiles <= 5, `${diskOf(cluster).dataFiles} files`);
+});
+
+t.test('on a full disk, a read hides due fields, and the sweep purges one step per pass', async (t) => {
+  const cluster = await clusterOf(['a']);
+  const redis = await RespClient.connect(cluster, 'a');
+  const stored = () => storedFields(cluster, 'a', 'h');
+  await redis.lines('HSET h kept v', 'HSET flat kept v', timed('flat', 10_000), timed('h', 10_000, 3000));
+  const dueMs = cluster.clock.wallMs() + 10_000;
+  while (cluster.clock.wallMs() < dueMs) {
+    await fill(cluster, `${cluster.clock.wallMs()}:`, 1000);
+    await cluster.run(200);
+  }
+  t.matchStrict(await redis.run('HSET', 'flat', 'new', 'v'), /disk/);
+  t.strictSame(await redis.lines('HLEN flat', 'HLEN h'), [':1', ':1']);
+  const states = new Set<string>();
+  await cluster.eventually(() => states.add(stored()).has('1'));
+  t.strictSame([...states], ['1+3000', '1+1976', '1+952', '1']);
 });

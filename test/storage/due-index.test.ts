@@ -1,4 +1,5 @@
 import t from 'tap';
+import { wholeOf } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
 import { DueIndex, DueQueue } from '../../src/storage/due-index.js';
@@ -6,7 +7,7 @@ import { DueTable } from '../../src/storage/due-table.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
 import { TableMemory } from '../../src/storage/table-memory.js';
 import { YoungHashes } from '../../src/storage/young-hashes.js';
-import { encodeRecord, recordTime } from '../../src/version/record.js';
+import { encodeRecord, RECORD_HEADER_BYTES_MAX, recordTime, writeHeader } from '../../src/version/record.js';
 import { fc } from '../support/fast-check.js';
 import { longTest } from '../support/long-test.js';
 
@@ -181,6 +182,31 @@ t.test('a key moves between the queues as its record changes', async (t) => {
   t.strictSame(counts(), [0, 1]);
   put(1, recordOf(4));
   t.strictSame(counts(), [0, 0]);
+});
+
+t.test('a timed hash is listed for its fields or for its own TTL, whichever is due first', async (t) => {
+  for (const [expiryMs, nextMs, hiddenCount, expected] of [
+    [0, 100, 0, [0, 1, undefined]],
+    [0, 900, 0, [0, 0, undefined]],
+    [0, 0, 1, [0, 1, undefined]],
+    [200, 100, 0, [0, 1, undefined]],
+    [100, 200, 0, [1, 0, true]],
+    [100, 100, 0, [1, 0, true]],
+  ] as const)
+    for (const isIndexed of [true, false]) {
+      const { index, put, refill } = slot();
+      const header = wholeOf(new Uint8Array(RECORD_HEADER_BYTES_MAX));
+      writeHeader(header, false, expiryMs, undefined, undefined, {
+        horizonMs: hiddenCount,
+        hiddenCount,
+        nextMs,
+      });
+      put(1, header.bytes, isIndexed);
+      if (!isIndexed) refill();
+      const hashes = index.slotsWithDueFields(500).flatMap((each) => index.listDueFields(each, 500)!);
+      t.strictSame([index.countExpired(0, 500), hashes.length, index.hasKeyTtl(keyOf(1))], expected);
+      t.equal(index.listExpired(0, 500)?.length, expected[0]);
+    }
 });
 
 t.test('the index does not answer for records that it has not seen, until it is refilled', async (t) => {

@@ -53,7 +53,7 @@ export interface AtomicOperation {
   /** It is queued on a full node too. */
   readonly isTransactionStep?: boolean;
   /** It does not count as a use of its key. */
-  readonly isEviction?: boolean;
+  readonly isBackground?: boolean;
   /** The result is an intent whose transaction checks for itself that the replicas have room. */
   readonly skipsRoomCheck?: boolean;
   /**

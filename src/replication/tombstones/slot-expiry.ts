@@ -37,7 +37,7 @@ export class SlotExpiry {
   async expire(slots: readonly Slot[], untilMs: readonly number[]): Promise<number> {
     const { dueIndex, work } = this.#options;
     const limits = new Map(slots.map((slot, i) => [slot, untilMs[i]!]));
-    const indexed = slots.map((slot, i) => dueIndex.expiring.listDue(slot, untilMs[i]!));
+    const indexed = slots.map((slot, i) => dueIndex.listExpired(slot, untilMs[i]!));
     const read = await surveySlots(
       this.#options,
       slots.filter((_, i) => indexed[i] === undefined),

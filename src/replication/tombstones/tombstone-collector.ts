@@ -38,6 +38,7 @@ import {
   type ReplicaPeer,
 } from '../peer.js';
 import { DueWork } from './due-work.js';
+import { FieldSweep } from './field-sweep.js';
 import { Horizon } from './horizon.js';
 import { collectionRound, expiryRound, type Round } from './rounds.js';
 import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE, EXPIRE_SLOTS, SLOTS_PER_ROUND } from './rpcs.js';
@@ -87,6 +88,7 @@ export class TombstoneCollector {
   readonly #options: TombstoneCollectorOptions;
   readonly #collection: SlotCollection;
   readonly #expiry: SlotExpiry;
+  readonly #fields: FieldSweep;
   /** Per slot, the monotonic time of the next attempt to collect it. */
   readonly #backoffUntilMs = new Float64Array(SLOT_COUNT);
   #nextPassMs = 0;
@@ -101,11 +103,20 @@ export class TombstoneCollector {
     this.#options = options;
     this.#collection = new SlotCollection({ ...options, work });
     this.#expiry = new SlotExpiry({ ...options, work });
+    this.#fields = new FieldSweep({
+      ...options,
+      untilMs: () => this.#expiredUntilMs(),
+      maySweep: (slot) => {
+        const { placement } = options.coordinator;
+        return leads(placement, slot) && hasLiveMajority(placement.owners(slot));
+      },
+    });
     this.horizon = new Horizon(options.clock, options.hybridClock, options.graceMs);
   }
 
   onTick(nowMs: number): void {
     this.horizon.onTick(nowMs);
+    this.#fields.onTick(nowMs);
     if (nowMs < this.#nextPassMs) return;
     this.#collection.onTick(nowMs);
     const { state, committer, log } = this.#options;
@@ -124,7 +135,7 @@ export class TombstoneCollector {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await this.#pass;
+    await Promise.all([this.#pass, this.#fields.stop()]);
   }
 
   status(): NodeStatus['tombstones'] {
@@ -178,11 +189,9 @@ export class TombstoneCollector {
     this.#waitsFor = '';
     for (let slot = 0 as Slot; slot < SLOT_COUNT; slot++) {
       if (trees.tombstonesIn(slot) + trees.expiringIn(slot) === 0 || !trees.isBuilt(slot)) continue;
-      const owners = placement.owners(slot);
-      if (owners.find((owner) => owner.isLive && !isBehind(placement, owner, slot))?.isSelf !== true)
-        continue;
+      if (!leads(placement, slot)) continue;
       const records = trees.recordsIn(slot);
-      const expired = dueIndex.expiring.countDue(slot, untilMs) ?? records;
+      const expired = dueIndex.countExpired(slot, untilMs) ?? records;
       const mayCollect =
         horizon > 0 && nowMs >= this.#backoffUntilMs[slot]! && !this.#collection.isDeferred(slot, horizon);
       const old = mayCollect ? (dueIndex.tombstones.countDue(slot, horizon) ?? records) : 0;
@@ -261,6 +270,12 @@ function awaitedOwner(placement: Placement, slot: Slot): ReplicaPeer | undefined
   const [owners, collectors] = [placement.owners(slot), collectorsOf(placement, slot)];
   const needed = collectors.length >= majority(owners.length) ? collectors : owners;
   return needed.find((owner) => !owner.isLive || isBehind(placement, owner, slot));
+}
+
+function leads(placement: Placement, slot: Slot): boolean {
+  return (
+    placement.owners(slot).find((owner) => owner.isLive && !isBehind(placement, owner, slot))?.isSelf === true
+  );
 }
 
 function hasLiveMajority(owners: readonly ReplicaPeer[]): boolean {

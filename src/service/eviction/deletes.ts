@@ -131,7 +131,7 @@ export class Deletes {
     return new Promise((resolve) => {
       let isDeleted = false;
       const operation: AtomicOperation = {
-        isEviction: true,
+        isBackground: true,
         seesIntents: true,
         apply: (found) => {
           isDeleted = this.isUnchanged(victim, found);

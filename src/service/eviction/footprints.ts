@@ -54,7 +54,7 @@ export async function costsOf(
   const costs = new Map<KeyRef, number>();
   const unknown: KeyRef[] = [];
   for (const key of keys) {
-    const hasTtl = parts.dueIndex.expiring.has(key);
+    const hasTtl = parts.dueIndex.hasKeyTtl(key);
     const isEvictable = cache.mayEvict(key, 0) || hasTtl;
     if (isEvictable === false) continue;
     const bytes = measure.countsKeys ? 0 : indexedBytesOf(parts, key);

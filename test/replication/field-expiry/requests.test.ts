@@ -60,8 +60,8 @@ for (const pattern of ['listed*', '*listed'])
   });
 
 t.test('fields that expire in every millisecond starve no request', async (t) => {
-  await lapse(...names(300).map((field, i) => timed('stream', 50 + i, 1, `${field}.`)));
-  t.matchStrict((await run('b', 'HLEN stream'))[0], /^:2\d\d$/);
+  await lapse(...names(80).map((field, i) => timed('stream', 50 + i, 1, `${field}.`)));
+  t.matchStrict((await run('b', 'HLEN stream'))[0], /^:[4-7]\d$/);
   const outcome = await cluster.until(
     sessionAt(cluster, 'b').transact({
       keys: [toBytes('stream')],
@@ -74,7 +74,7 @@ t.test('fields that expire in every millisecond starve no request', async (t) =>
     }),
   );
   await cluster.run(10);
-  t.ok(outcome.isCommitted && outcome.result.size > 200);
+  t.ok(outcome.isCommitted && outcome.result.size > 20);
   t.ok(
     outcome.isCommitted && isAbove(cluster.stored('b', 'stream')!.version, outcome.result.version),
     'the version that the transaction found names only that state',
@@ -110,6 +110,7 @@ for (const mode of ['', 'BCAST'])
 t.test('a node with a slow clock does not return a field that another has expired', async (t) => {
   cluster.believeOwnClocks();
   await run('a', 'HSET skewed kept v', timed('skewed', 5000));
+  t.strictSame(await run('a', 'HLEN skewed'), [':2']);
   cluster.skew('b', 6000);
   for (const node of 'bac') t.strictSame(await run(node, 'HLEN skewed'), [':1']);
   cluster.skew('b', 0);

@@ -5,7 +5,7 @@ import { foundByRead } from '../../../src/ops/key-view.js';
 import { hasFieldTtls } from '../../../src/version/record.js';
 import { show } from '../../clients/resp-reply.js';
 import { notifyingCluster } from '../../service/events/rig.js';
-import type { ClusterOptions } from '../../support/cluster.js';
+import type { Cluster, ClusterOptions } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 
 export const names = (count: number, prefix = 'f') =>
@@ -14,6 +14,14 @@ export const names = (count: number, prefix = 'f') =>
 /** The command that sets this many fields with a TTL. */
 export function timed(key: string, ttlMs: number, count = 1, prefix = 'f'): string {
   return `HSETEX ${key} PX ${ttlMs} FIELDS ${count} ${names(count, prefix).join(' v ')} v`;
+}
+
+/** What a node's disk holds: `absent`, or the number of visible fields, and that of hidden ones if any field has a TTL. */
+export function storedFields(cluster: Cluster, node: string, key: string): string {
+  const record = cluster.storedBytes(node, key) ?? new Uint8Array(0);
+  const { value } = foundByRead(record, 0, record.length);
+  if (!isCollection(value)) return 'absent';
+  return hasFieldTtls(record, 0) ? `${value.size}+${value.fieldState!.hiddenCount}` : `${value.size}`;
 }
 
 export async function expiryRig(options: ClusterOptions = {}) {
@@ -28,17 +36,10 @@ export async function expiryRig(options: ClusterOptions = {}) {
     client.close();
     return replies.map((reply) => show(reply!));
   };
-  /** What a node's disk holds: `absent`, or the number of visible fields, and that of hidden ones if any field has a TTL. */
-  const stored = (node: string, key: string): string => {
-    const record = cluster.storedBytes(node, key) ?? new Uint8Array(0);
-    const { value } = foundByRead(record, 0, record.length);
-    if (!isCollection(value)) return 'absent';
-    return hasFieldTtls(record, 0) ? `${value.size}+${value.fieldState!.hiddenCount}` : `${value.size}`;
-  };
   return {
     cluster,
     send,
-    stored,
+    stored: (node: string, key: string) => storedFields(cluster, node, key),
     run: (node: string, ...lines: string[]) => cluster.until(send(node, ...lines)),
     /** Leaves out the events that set fields and TTLs. */
     events: async (ms = 50) => (await eventsAfter(ms)).filter((event) => !/^(hset|h?expire) /.test(event)),

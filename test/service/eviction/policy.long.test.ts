@@ -91,6 +91,17 @@ t.test(
   },
 );
 
+t.test('TTLs on its fields neither make a hash volatile nor hide its own TTL', async (t) => {
+  const cache = await sized('a', '0:c:*,volatile,size=64kb');
+  const [lasting, volatile] = [named('c:', 100), named('c:v', 3)];
+  const write = (key: string) => ['HSETEX', key, 'EX', '1000', 'FIELDS', '1', 'f', VALUE];
+  await cache.send(lasting.map(write));
+  await cache.cluster.run(1000);
+  await cache.send(volatile.flatMap((key) => [write(key), ['EXPIRE', key, '9000']]));
+  await cache.cluster.run(10_000);
+  t.strictSame(await cache.missing([...lasting, ...volatile]), volatile);
+});
+
 for (const [limit, diskBytes, patterns] of [
   ['disk', 8 * MIB, '0:c:*'],
   ['size', 1024 * MIB, '0:c:*,size=5mb'],

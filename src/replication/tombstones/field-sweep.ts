@@ -1,0 +1,173 @@
+/**
+ * Expires the hash fields that no request meets, and purges hidden ones (`src/docs/field-ttls.md`). Each step is an atomic operation,
+ * so a second leader or a stale replica only wastes work. A hash whose step fails stays due, and the next pass finds it again.
+ */
+import { messageOf } from '../../base/errors.js';
+import { isCollection } from '../../collections/collection.js';
+import { expireFields, hasHiddenFields } from '../../ops/field-expiry.js';
+import type { Clock } from '../../ports/clock.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import type { Log } from '../../ports/log.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import { type Slot, slotOf } from '../../ring/slot.js';
+import { isDueByFields } from '../../storage/due-index.js';
+import type { DueKey } from '../../storage/due-table.js';
+import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { needsExpiry } from '../../version/record.js';
+import type { AtomicOperation } from '../atomic/operation.js';
+import { hasShortage } from '../coordinator/room.js';
+import type { Coordinator } from '../coordinator.js';
+import { DueWork, type DueWorkParts } from './due-work.js';
+import { type SurveyParts, surveySlots } from './slot-survey.js';
+
+interface FieldSweepOptions extends DueWorkParts, Omit<SurveyParts, 'work'> {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly coordinator: Coordinator;
+  /** Whether this node leads the slot, and a majority of its replicas is live. */
+  readonly maySweep: (slot: Slot) => boolean;
+  /** The time up to which fields are due; 0 while the time is unknown. */
+  readonly untilMs: () => number;
+}
+
+const PASS_INTERVAL_MS = 1000;
+/** How many hashes have their fields expired together, and how many are purged together. */
+const EXPIRIES_MAX = 64;
+const PURGES_MAX = 2;
+const PURGE = { fields: 1024, bytes: 256 * 1024 };
+/** The most hashes that a pass purges repeatedly. */
+const BACKLOG_MAX = 1024;
+/** To the scheduler, an atomic operation counts as this many written records. */
+const WRITES_PER_STEP = 8;
+
+export class FieldSweep {
+  readonly #options: FieldSweepOptions;
+  readonly #work: DueWork;
+  #nextPassMs = 0;
+  #pass: Promise<void> | undefined;
+  #isStopped = false;
+  /** Ends the wait for the steps in flight. */
+  #interrupt = (): void => {};
+
+  constructor(options: FieldSweepOptions) {
+    this.#options = options;
+    this.#work = new DueWork(options);
+  }
+
+  onTick(nowMs: number): void {
+    const { dueIndex, committer, untilMs, clock, log } = this.#options;
+    if (nowMs < this.#nextPassMs || this.#pass !== undefined || committer.isFailed) return;
+    this.#nextPassMs = nowMs + PASS_INTERVAL_MS;
+    const slots = dueIndex.slotsWithDueFields(untilMs());
+    if (slots.length === 0) return;
+    this.#pass = this.#runPass(slots)
+      .catch((error) => {
+        crashOnAssertion(clock, error);
+        log.debug('field expiry pass failed', { error: messageOf(error) });
+      })
+      .finally(() => {
+        this.#pass = undefined;
+      });
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#interrupt();
+    await this.#pass;
+  }
+
+  /** All due fields expire first, so that no event waits for another hash's purge. */
+  async #runPass(slots: readonly Slot[]): Promise<void> {
+    const { clock, coordinator, dueIndex, untilMs } = this.#options;
+    const backlog: KeyRef[] = [];
+    let due: DueKey[] = [];
+    for (const [i, slot] of slots.entries()) {
+      if (this.#maySweep(slot))
+        due = due.concat(dueIndex.listDueFields(slot, untilMs()) ?? (await this.#survey(slot)));
+      while (due.length >= (i === slots.length - 1 ? 1 : EXPIRIES_MAX))
+        for (const key of await this.#expire(due.splice(0, EXPIRIES_MAX)))
+          if (backlog.length < BACKLOG_MAX) backlog.push(key.copy());
+    }
+    for (let unserved = backlog.length; backlog.length > 0; unserved -= PURGES_MAX) {
+      if (unserved <= 0 && clock.monotonicMs() >= this.#nextPassMs) return;
+      // A purge writes new pages long before the old ones are freed.
+      for (const key of await this.#runSteps(backlog.splice(0, PURGES_MAX), true))
+        if (!hasShortage(coordinator.placement.owners(slotOf(key.hashHi)))) backlog.push(key);
+    }
+  }
+
+  #maySweep(slot: Slot): boolean {
+    return !this.#isStopped && this.#options.untilMs() > 0 && this.#options.maySweep(slot);
+  }
+
+  async #survey(slot: Slot): Promise<DueKey[]> {
+    const untilMs = this.#options.untilMs();
+    const parts = { ...this.#options, work: this.#work };
+    const found = await surveySlots(parts, [slot], (_, record) => isDueByFields(record, 0, untilMs));
+    return found.get(slot) ?? [];
+  }
+
+  /** Checks each key's local record first, because its entry may be stale. @returns the hashes that have hidden fields. */
+  async #expire(keys: readonly DueKey[]): Promise<KeyRef[]> {
+    const { store } = this.#options;
+    const untilMs = this.#options.untilMs();
+    const due: KeyRef[] = [];
+    const hidden: KeyRef[] = [];
+    await this.#work.run(keys, (key) => {
+      const state = store.findVersion(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
+      if (state === MISSING || state === CORRUPT || !isDueByFields(store.bytes, store.start, untilMs))
+        return false;
+      (needsExpiry(store.bytes, store.start, untilMs) ? due : hidden).push(key);
+      return true;
+    });
+    return hidden.concat(await this.#runSteps(due, false));
+  }
+
+  /** @returns the hashes whose step has succeeded, and has left hidden fields. */
+  async #runSteps(given: readonly KeyRef[], purges: boolean): Promise<KeyRef[]> {
+    const { coordinator, scheduler } = this.#options;
+    const keys = given.filter((key) => this.#maySweep(slotOf(key.hashHi)));
+    if (keys.length === 0) return [];
+    const steps = await new Promise<StepResult[]>((resolve, reject) => {
+      this.#interrupt = () => resolve([]);
+      const runAll = () => Promise.all(keys.map((key) => runStep(coordinator, key, purges)));
+      coordinator.withHeadroom(keys.length, runAll).then(resolve, reject);
+    });
+    const bytes = steps.reduce((sum, step) => sum + step.bytes, 0);
+    const work = { written: steps.length * WRITES_PER_STEP, bytes };
+    await (purges ? scheduler.turn('collection', work) : this.#work.chargeKeys(steps.length, work));
+    return keys.filter((_, i) => steps[i]?.hasBacklog);
+  }
+}
+
+interface StepResult {
+  readonly hasBacklog: boolean;
+  /** About the size of what the step has written. */
+  readonly bytes: number;
+}
+
+const NO_EFFECT: StepResult = { hasBacklog: false, bytes: 0 };
+
+/** The batch expires the due fields before it applies the step. */
+function runStep(coordinator: Coordinator, key: KeyRef, purges: boolean): Promise<StepResult> {
+  return new Promise((resolve) => {
+    let result = NO_EFFECT;
+    const operation: AtomicOperation = {
+      isPaced: true,
+      isBackground: true,
+      skipsRoomCheck: true,
+      apply(found) {
+        const next = purges ? expireFields(found, 0, PURGE)?.next : undefined;
+        const { value } = next ?? found;
+        result = isCollection(value)
+          ? { hasBacklog: hasHiddenFields(next ?? found), bytes: value.freshBytes }
+          : NO_EFFECT;
+        return next;
+      },
+      onDone: () => resolve(result),
+      onIntent: () => resolve(NO_EFFECT),
+      onError: () => resolve(NO_EFFECT),
+    };
+    coordinator.executeAtomic(key, operation, coordinator.roundTrips.requestTimeoutMs);
+  });
+}
