@@ -10,6 +10,7 @@ import { arrayField, type Body, stringField } from '../wire/body.js';
 import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.js';
 import { COUNT_BITS, FIND_BIT, GET_BIT, SET_BIT } from './bits.js';
 import { CHANGE_COLLECTION, READ_COLLECTION, SET_COLLECTION } from './collections/operations.js';
+import { COMPARE_AND_DELETE, COMPARE_AND_SET } from './comparisons.js';
 import { EXPIRE, PERSIST } from './expiry.js';
 import { ADD_DISTINCT, COUNT_DISTINCT } from './hyperloglog/operations.js';
 import { eventsOfChange } from './key-events.js';
@@ -30,6 +31,8 @@ const TABLE = {
   describe: DESCRIBE,
   set: SET,
   delete: DELETE,
+  compareAndSet: onString(COMPARE_AND_SET),
+  compareAndDelete: COMPARE_AND_DELETE,
   expire: EXPIRE,
   persist: PERSIST,
   setLeased: SET_LEASED,
@@ -132,6 +135,7 @@ export function featureLevelFor(operation: Body): number {
 /** They may add data. Whether a collection command does is part of its definition. */
 export const GROWING_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName>([
   'set',
+  'compareAndSet',
   'setCollection',
   'setLeased',
   'increment',

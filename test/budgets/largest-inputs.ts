@@ -34,7 +34,7 @@ const COSTLIEST = `
   set k V get, setnx new V, setex k 9 V, psetex k 9000 V, getset k V, quoral set k V W 1, echo V, ping V
   publish c V, spublish c V, keys ${PATTERN}, scan 0 match ${PATTERN} count 1000, pubsub channels ${PATTERN}
   eval return(string.rep('x',${VALUE.length})) 0, eval_ro return(redis.call('get',KEYS[1])) 1 k, command docs, command info
-  function list withcode
+  function list withcode, delex k ifeq V, delifeq k V
   hrandfield k -${ELEMENTS} withvalues, srandmember k -${ELEMENTS}, zrandmember k -${ELEMENTS} withscores
   hscan k 0 match ${PATTERN} count ${ELEMENTS}, sscan k 0 match ${PATTERN} count ${ELEMENTS}, zscan k 0 match ${PATTERN} count ${ELEMENTS}
   spop k 1000, lpop k 1000, rpop k 1000, zpopmin k 1000, zpopmax k 1000, zmpop 2 other k min count 1000, lmpop 2 other k left count 1000

@@ -22,8 +22,9 @@ const ROUNDS = Number(process.env.QUORAL_DIFFERENTIAL_ROUNDS ?? inFull(300, 60))
 const COMMANDS_PER_ROUND = 40;
 /** The commands that Redis 7.0 also has outside Sentinel mode. */
 const SHARED = COMMANDS.all()
+  .filter(({ since }) => Number.parseFloat(since) <= 7)
   .map(({ permission }) => permission.name)
-  .filter((name) => !/^(quoral|sentinel|client\|(setinfo|no-touch))/.test(name));
+  .filter((name) => !/^(quoral|sentinel)/.test(name));
 const PATTERNS = ['key:*', 'key:1*', 'key:?', 'key:[12]?', '*1', 'float:*', 'key:3', '?', '\\[*', 'k*'];
 /** Redis lets a user with only write access to a key run these. A node requires read access. */
 const DESCRIBES_KEY = /^(exists|touch|type|strlen|watch|object|memory)$/i;

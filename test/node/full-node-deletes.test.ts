@@ -27,6 +27,7 @@ t.test('during an outage, deletes add no record and no hint to full nodes', asyn
     ['DEL ?'],
     ['UNLINK ?'],
     ['GETDEL ?'],
+    ['DELEX ? IFNE v'],
     ['EXPIRE ? 0'],
     ['HDEL ? field'],
     ['SET ? v PXAT 1'],

@@ -28,6 +28,8 @@ const field = fc.record({
 });
 const FIELDS = {
   value: bytes,
+  operand: bytes,
+  differs: fc.boolean(),
   elements: fc.array(bytes, { maxLength: 3 }),
   by: fc.integer().map(String),
   ttl: integer,

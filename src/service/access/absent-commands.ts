@@ -11,7 +11,7 @@ const NAMES = `
   cluster|getslotmigrations cluster|meet cluster|migrateslots cluster|migration cluster|myshardid cluster|replicas
   cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|slaves
   cluster|slot-stats cluster|syncslots commandlog commandlog|get commandlog|help commandlog|len commandlog|reset
-  command|getkeysandflags delex delifeq digest dump failover function|dump function|restore
+  command|getkeysandflags digest dump failover function|dump function|restore
   hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop
   increx lastsave lolwut memory|doctor memory|malloc-stats
   memory|purge memory|stats migrate module module|help module|list module|load module|loadex module|unload

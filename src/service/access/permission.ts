@@ -120,6 +120,8 @@ export const OF_OPERATION: Readonly<
   setLeased: SET,
   renew: SET,
   delete: DEL,
+  compareAndSet: SET,
+  compareAndDelete: permission('delex', 'write', 'string', 'fast'),
   expire: permission('pexpireat', 'keyspace', 'write', 'fast'),
   persist: permission('persist', 'keyspace', 'write', 'fast'),
   increment: permission('incrby', 'write', 'string', 'fast'),

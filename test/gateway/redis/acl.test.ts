@@ -86,6 +86,16 @@ t.test('a write-only user learns no value', async (t) => {
   t.equal((await client.lines('MULTI', 'SET w 1 BAD', 'EXEC'))[2], '[-ERR syntax error]');
 });
 
+t.test('a comparison needs read access', async (t) => {
+  const client = await rig.user('guesser', '%W~* +@all');
+  for (const line of ['SET w 1 ifeq 1', 'SET w 1 EX 9 IFNE 1', 'DELEX w IFNE 1', 'DELIFEQ w 1']) {
+    t.strictSame(await client.lines(line, 'MULTI', line, 'DISCARD'), [NO_KEY, '+OK', NO_KEY, '+OK'], line);
+    t.matchStrict(await client.lines(`EVAL return(redis.pcall(unpack(ARGV))) 0 ${line}`), [/can't access/]);
+    t.matchStrict(await admin.lines(`ACL DRYRUN guesser ${line}`), [/no permissions/]);
+  }
+  t.strictSame(await client.lines('SET w ifeq', 'DELEX w'), ['+OK', ':1']);
+});
+
 t.test('EXEC checks the queued commands again', async (t) => {
   const client = await rig.user('ann', '~a:* +@all');
   await client.lines('MULTI', 'SET a:1 changed', 'GET a:1', 'TIME');

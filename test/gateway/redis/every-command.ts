@@ -43,7 +43,7 @@ export const WRITES = examples(`
   set k 2, setnx new 2, setex k 9 2, psetex k 9000 2, getset k 2, mset k 2, incr k, decr k, incrby k 2, decrby k 2
   incrbyfloat k 2, append k 2, setrange k 0 2, getdel k, getex k persist, setbit k 0 1, bitfield k set u8 0 1
   del k, unlink k, expire k 9, pexpire k 9, expireat k 9, pexpireat k 9, persist k, flushall, flushdb
-  move k 1, swapdb 0 1, function delete lib, function flush
+  delex k ifeq 1, delifeq k 1, move k 1, swapdb 0 1, function delete lib, function flush
   pfadd new a, pfmerge new, sort new store k, georadius new 0 0 1 m store k, georadiusbymember new a 1 m store k
   msetnx new 2, rename k new, renamenx k new, copy k new, bitop not new k, quoral set k 2 W 1`).concat(
   onCollections(false),

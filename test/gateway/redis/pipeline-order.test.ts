@@ -116,11 +116,14 @@ const FENCED: Record<string, readonly string[]> = {
   'a release waits for earlier commands': [
     'SET n 1 | DEL l; GET a',
     'GET n | UNLINK l | GETDEL m',
+    'GET n | DELEX l IFEQ t | DELIFEQ m t',
     'DEL a | DEL l | DEL m',
   ],
   'some commands are both': [
     'GETSET l 1',
     'SET l 1 GET',
+    'SET l 1 ifeq nx',
+    'SET l 1 PX 9 IFNE t',
     'WATCH l',
     'EXEC',
     'MSET l 1',

@@ -8,6 +8,7 @@ import { BIT_COMMANDS } from './bits.js';
 import { CLIENT_COMMANDS } from './client.js';
 import { CLUSTER_COMMANDS } from './cluster.js';
 import { COLLECTION_TYPE_COMMANDS } from './collections.js';
+import { CONDITIONAL_DELETES } from './comparisons.js';
 import { CONFIG_COMMANDS } from './config.js';
 import { CONNECTION_COMMANDS } from './connection.js';
 import { COPY_COMMANDS } from './copy.js';
@@ -35,6 +36,7 @@ export const COMMANDS = compileCommands([
   ...SET_COMMANDS,
   ...STRING_COMMANDS,
   ...READ_MODIFY_WRITE_COMMANDS,
+  ...CONDITIONAL_DELETES,
   ...BIT_COMMANDS,
   BITOP,
   ...BIT_FIELD_COMMANDS,

@@ -1,5 +1,5 @@
 /**
- * SET and its variants. A SET that does not depend on the previous value is a plain write. NX, XX, GET and KEEPTTL make
+ * SET and its variants. A SET that does not depend on the previous value is a plain write. A condition, GET or KEEPTTL makes
  * it an atomic operation.
  */
 
@@ -12,6 +12,7 @@ import type { Fence } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { replyBefore, replyDone } from '../replies.js';
+import { COMPARISON_KEYWORDS, COMPARISON_SYNTAX, comparisonAt, isComparisonAt } from './comparisons.js';
 
 const FAST_WRITE = ['write', 'denyoom', 'fast'] as const;
 export const EXPIRY_SYNTAX =
@@ -20,7 +21,7 @@ export const EXPIRY_SYNTAX =
 export const SET_COMMANDS: readonly Command[] = [
   {
     name: 'set',
-    syntax: `key value [condition: NX|XX] [GET] [expiration: ${EXPIRY_SYNTAX} | KEEPTTL]`,
+    syntax: `key value [condition: NX | XX | ${COMPARISON_SYNTAX}] [GET] [expiration: ${EXPIRY_SYNTAX} | KEEPTTL]`,
     flags: ['write', 'denyoom'],
     group: 'string',
     summary: 'Sets the value of a key, optionally with a TTL or a condition.',
@@ -57,10 +58,11 @@ export const SET_COMMANDS: readonly Command[] = [
   },
 ];
 
-/** SET with NX is SETNX, and SET with GET is GETSET. */
+/** SET with NX is SETNX, and SET with GET is GETSET. A comparison can take a lock or hand it over. */
 function fenceOfSet(args: RequestArguments): Fence | undefined {
   let fence: Fence | undefined;
   for (let i = 3; i < args.count; i++) {
+    if (isComparisonAt(args, i)) return 'both';
     if (args.length(i) > 'GET'.length) continue;
     const keyword = keywordAt(args, i);
     if (keyword === 'GET') return 'both';
@@ -69,10 +71,11 @@ function fenceOfSet(args: RequestArguments): Fence | undefined {
   return fence;
 }
 
-/** The GET option returns the previous value. */
+/** The GET option returns the previous value, and a comparison lets the user test guesses of it. */
 function keyAccessOfSet(args: RequestArguments, keyIndex: number): KeyAccess {
   for (let i = keyIndex + 2; i < args.count; i++)
-    if (args.length(i) === 'GET'.length && keywordAt(args, i) === 'GET') return READ_WRITE;
+    if (isComparisonAt(args, i) || (args.length(i) === 'GET'.length && keywordAt(args, i) === 'GET'))
+      return READ_WRITE;
   return WRITE;
 }
 
@@ -111,32 +114,38 @@ export function set(
   if (options === undefined) return context.fail(SYNTAX_ERROR);
   const expiryMs = expiryFrom(context, args, options);
   if (typeof expiryMs === 'string') return context.fail(expiryMs);
-  const { keywords } = options;
+  const { keywords, comparisonIndex } = options;
+  const comparison = comparisonIndex === 0 ? undefined : comparisonAt(args, comparisonIndex);
+  if (typeof comparison === 'string') return context.fail(comparison);
   const isGet = keywords.includes('GET');
   const condition = keywords.includes('NX') ? 'absent' : keywords.includes('XX') ? 'present' : undefined;
-  if (condition === undefined && !isGet && !keywords.includes('KEEPTTL')) {
+  if (condition === undefined && comparison === undefined && !isGet && !keywords.includes('KEEPTTL')) {
     if (expiryMs > 0 && expiryMs <= context.nowMs) return context.put(undefined, 0, 0, 0, w);
     return context.put(args.bytes, args.start(value), args.length(value), expiryMs, w);
   }
   if (w !== undefined) return context.fail(NEEDS_MAJORITY);
-  const operation = {
+  const write = {
     op: 'set',
     value: transientCopy(args.view(value)),
     expiry: expiryMs || undefined,
     keepExpiry: keywords.includes('KEEPTTL'),
     if: condition,
   } as const;
+  const operation =
+    comparison === undefined ? write : ({ ...write, ...comparison, op: 'compareAndSet' } as const);
   if (isGet) context.execute({ ...operation, get: true }, replyBefore);
   else context.execute(operation, (reply, { done }) => (done ? reply.status('OK') : reply.nil()));
 }
 
-const NEEDS_MAJORITY = 'ERR NX, XX, GET and KEEPTTL always use a majority quorum; omit W';
+const NEEDS_MAJORITY = 'ERR NX, XX, IFEQ, IFNE, GET and KEEPTTL always use a majority quorum; omit W';
 
 /** The parsed options, with the argument index of the expiry value. */
 export interface Options {
   readonly keywords: readonly string[];
   readonly expiry: ExpiryUnit | undefined;
   readonly numberIndex: number;
+  /** The index of a keyword such as IFEQ, or 0. */
+  readonly comparisonIndex: number;
 }
 
 interface ExpiryUnit {
@@ -154,6 +163,7 @@ const EXPIRY_UNITS: ReadonlyMap<string, ExpiryUnit> = new Map([
 const SET_KEYWORDS: ReadonlyMap<string, string> = new Map([
   ['NX', 'condition'],
   ['XX', 'condition'],
+  ...COMPARISON_KEYWORDS.map((keyword) => [keyword, 'condition'] as const),
   ['GET', 'get'],
   ['KEEPTTL', 'expiry'],
 ]);
@@ -161,7 +171,7 @@ const SET_KEYWORDS: ReadonlyMap<string, string> = new Map([
 /**
  * Parses options as Redis does: the last occurrence of a repeated option wins, and mutually exclusive options are a
  * syntax error.
- * @param known maps each keyword that takes no value to its group.
+ * @param known maps each keyword to its group, except those that take an expiry time.
  * @returns undefined for a syntax error.
  */
 export function optionsOf(
@@ -173,6 +183,7 @@ export function optionsOf(
   const keywords: string[] = [];
   let expiry: ExpiryUnit | undefined;
   let numberIndex = 0;
+  let comparisonIndex = 0;
   for (let i = from; i < end; i++) {
     const keyword = keywordAt(args, i);
     const unit = EXPIRY_UNITS.get(keyword);
@@ -181,12 +192,15 @@ export function optionsOf(
       if (group === undefined || keywords.some((other) => groupOf(other, known) === group)) return undefined;
       keywords.push(keyword);
     }
-    if (unit === undefined) continue;
+    if (unit === undefined && !COMPARISON_KEYWORDS.includes(keyword)) continue;
     if (i + 1 === end) return undefined;
-    expiry = unit;
-    numberIndex = ++i;
+    if (unit === undefined) comparisonIndex = i++;
+    else {
+      expiry = unit;
+      numberIndex = ++i;
+    }
   }
-  return { keywords, expiry, numberIndex };
+  return { keywords, expiry, numberIndex, comparisonIndex };
 }
 
 function groupOf(keyword: string, known: ReadonlyMap<string, string>): string | undefined {

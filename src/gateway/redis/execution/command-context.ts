@@ -73,6 +73,8 @@ export interface KeyActions {
   put(value: Uint8Array | undefined, start: number, length: number, expiryMs: number, w?: number): void;
   /** Executes an operation on the key. */
   execute<const O extends Operation>(operation: O, reply: ReplyTo<ResultOf<O>>): void;
+  /** Like {@link execute}, but `onResult` must reply, and so may also fail. */
+  perform<const O extends Operation>(operation: O, onResult: (result: ResultOf<O>) => void): void;
   /** Executes a command on the collection at the key, and sends its reply. A read with {@link CommandContext.pieceBytes} may stream it. */
   executeOnCollection(operation: CommandOperation): void;
   /** Fails if the key holds a collection. Otherwise `onResult` must reply. */

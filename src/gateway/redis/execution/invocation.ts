@@ -122,15 +122,19 @@ export class Invocation implements CommandContext {
     this.#runner.put(this, value, start, length, expiryMs, w ?? this.session.store.w);
   }
 
+  perform<const O extends Operation>(operation: O, onResult: (result: ResultOf<O>) => void): void {
+    this.#runner.perform(this, this.#exchange.key.key(), operation, onResult);
+  }
+
   execute<const O extends Operation>(operation: O, reply: ReplyTo<ResultOf<O>>): void {
-    this.#runner.perform(this, this.#exchange.key.key(), operation, (result) => {
+    this.perform(operation, (result) => {
       reply(this.#exchange.beginReply(), result);
       this.#exchange.endReply(false);
     });
   }
 
   executeOnCollection(operation: CommandOperation): void {
-    this.#runner.perform(this, this.#exchange.key.key(), operation, ({ reply, stream }: ReadResult) => {
+    this.perform(operation, ({ reply, stream }: ReadResult) => {
       if (stream !== undefined) return this.#exchange.stream!(stream);
       this.#exchange.beginReply().raw(reply);
       this.#exchange.endReply(false);
@@ -138,7 +142,7 @@ export class Invocation implements CommandContext {
   }
 
   describeString(onResult: (result: ResultOf<{ op: 'describe' }>) => void): void {
-    this.#runner.perform(this, this.#exchange.key.key(), { op: 'describe' }, (result) =>
+    this.perform({ op: 'describe' }, (result) =>
       result.type === undefined ? onResult(result) : this.fail(WRONG_TYPE),
     );
   }

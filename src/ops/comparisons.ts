@@ -1,0 +1,49 @@
+/**
+ * Writes that depend on a string's current value. They are not options of `set` and `delete`, because an older node ignores unknown
+ * fields, and would write unconditionally.
+ */
+import { definite } from '../base/errors.js';
+import { spendOnCopy } from '../base/work-meter.js';
+import { isCollection } from '../collections/collection.js';
+import { type Body, bytesField } from '../wire/body.js';
+import { ABSENT } from './key-view.js';
+import { SET, type SetArgs } from './keys.js';
+import type { Done, OperationType, StringOperation } from './operation-type.js';
+
+const COMPARISONS_LEVEL = 9;
+
+/** The value must equal `operand`, or with `differs` must not. An absent key differs from every value. */
+export type Comparison = { readonly operand: Uint8Array; readonly differs: boolean };
+
+export const COMPARE_AND_SET: StringOperation<SetArgs & Comparison, Done> = {
+  ...SET,
+  featureLevel: COMPARISONS_LEVEL,
+  parse: (body, nowMs) => ({ ...SET.parse(body, nowMs), ...comparisonIn(body) }),
+  apply: (args, found, nowMs) =>
+    isMet(args, found.value) ? SET.apply(args, found, nowMs) : { result: { done: false } },
+};
+
+/** A collection is kept, and reported in the result, because DELEX and DELIFEQ have different errors for it. */
+export const COMPARE_AND_DELETE: OperationType<Comparison, Done & { readonly isCollection?: true }> = {
+  access: 'write',
+  events: () => [],
+  featureLevel: COMPARISONS_LEVEL,
+  parse: comparisonIn,
+  apply(comparison, { value }) {
+    if (isCollection(value)) return { result: { done: false, isCollection: true } };
+    const done = value !== undefined && isMet(comparison, value);
+    return { next: done ? ABSENT : undefined, result: { done } };
+  },
+};
+
+function isMet({ operand, differs }: Comparison, value: Uint8Array | undefined): boolean {
+  if (value?.length !== operand.length) return differs;
+  spendOnCopy(value.length);
+  return (Buffer.compare(value, operand) !== 0) === differs;
+}
+
+function comparisonIn(body: Body): Comparison {
+  const operand = bytesField(body, 'operand');
+  if (operand === undefined) throw definite('BAD_REQUEST', 'operand must be bytes');
+  return { operand, differs: body.differs === true };
+}
