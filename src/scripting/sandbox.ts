@@ -8,6 +8,7 @@ import { BIT } from './libraries/bit.js';
 import { CMSGPACK } from './libraries/cmsgpack.js';
 import { decodeJson } from './libraries/json-decoder.js';
 import { encodeJson } from './libraries/json-encoder.js';
+import { pushInitialSettings, SETTING_FUNCTIONS } from './libraries/json-settings.js';
 import {
   type HostFunction,
   type Library,
@@ -28,8 +29,17 @@ const LIBRARIES: Readonly<Record<string, Library>> = {
   bit: BIT,
   cmsgpack: CMSGPACK,
   struct: STRUCT,
-  cjson: { encode: encodeJson, decode: decodeJson, null: NULL_POINTER },
 };
+
+const CJSON: Library = {
+  encode: encodeJson,
+  decode: decodeJson,
+  ...SETTING_FUNCTIONS,
+  null: NULL_POINTER,
+  _NAME: 'cjson',
+  _VERSION: '2.1.0',
+};
+const NEW_CJSON_STEPS = 500;
 
 /** The cost of calling from Lua into the host. */
 const HOST_CALL_STEPS = 30;
@@ -125,6 +135,8 @@ export class Sandbox {
       this.#fill(lua, library);
       lua.setField(GLOBALS, name);
     }
+    this.#newCjson(lua);
+    lua.setField(GLOBALS, 'cjson');
     // Each run replaces these.
     for (const name of ['KEYS', 'ARGV']) {
       lua.pushBoolean(false);
@@ -135,15 +147,26 @@ export class Sandbox {
     api.lua_setmetatable(state, GLOBALS);
   }
 
-  /** Sets fields of the last table. */
-  #fill(lua: LuaStack, library: Library): void {
+  /** `cjson.new`: pushes a `cjson` table with its own settings. */
+  readonly #newCjson = (lua: LuaStack): number => {
+    this.#machine.charge(NEW_CJSON_STEPS);
+    pushInitialSettings(lua);
+    const settings = lua.top;
+    lua.pushTable();
+    this.#fill(lua, { ...CJSON, new: this.#newCjson }, settings);
+    lua.replace(settings);
+    return 1;
+  };
+
+  /** Sets fields of the last table. @param upvalue the index of a value that its functions share. */
+  #fill(lua: LuaStack, library: Library, upvalue?: number): void {
     const table = lua.top;
     for (const [name, field] of Object.entries(library)) {
       if (field === undefined) lua.pushNil();
       else if (field === NULL_POINTER) lua.api.lua_pushlightuserdata(lua.state, 0);
       else if (typeof field === 'number') lua.pushNumber(field);
       else if (typeof field === 'string') lua.pushText(field);
-      else if (typeof field === 'function') this.#pushFunction(lua, field);
+      else if (typeof field === 'function') this.#pushFunction(lua, field, upvalue);
       else this.#pushFunction(lua, this.#wrapped(lua, name, field.wrap));
       lua.setField(table, name);
     }
@@ -158,7 +181,7 @@ export class Sandbox {
     return (caller) => wrap(caller, original);
   }
 
-  #pushFunction(lua: LuaStack, host: HostFunction): void {
+  #pushFunction(lua: LuaStack, host: HostFunction, upvalue?: number): void {
     const pointer =
       this.#pointers.get(host) ??
       this.#machine.addFunction((state) => {
@@ -166,6 +189,7 @@ export class Sandbox {
         return host(new LuaStack(this.#machine, state, this.#scratch), this.run!);
       });
     this.#pointers.set(host, pointer);
-    lua.api.lua_pushcclosure(lua.state, pointer, 0);
+    if (upvalue !== undefined) lua.pushCopy(upvalue);
+    lua.api.lua_pushcclosure(lua.state, pointer, upvalue === undefined ? 0 : 1);
   }
 }

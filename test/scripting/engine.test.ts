@@ -139,6 +139,12 @@ t.test('any number reaches a command without loss', async (t) => {
   });
 });
 
+t.test('cjson preserves empty arrays on request, like Redis 8', async (t) => {
+  const recode = `return cjson.encode(cjson.decode('[[],{},[1]]'))`;
+  t.equal(answer(`cjson.decode_array_with_array_mt(true) ${recode}`), '<[[],{},[1]]>');
+  t.equal(answer(recode), '<[{},{},[1]]>');
+});
+
 t.test('cjson preserves any JSON document without empty arrays and long numbers', async (t) => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(

@@ -53,6 +53,8 @@ const LONG: Case[] = [
     `local s = string.rep('a', 1e6) while true do redis.call('echo', s) end`,
     `local s, t = string.rep('a', 1e6), {} for i = 1, 1e4 do t[i] = s end return t`,
     `local s = '[' .. string.rep('1,', 1e4) .. '1]' while true do cjson.decode(s) end`,
+    'while true do cjson.new().encode_sparse_array(true, 1, 1) end',
+    'cjson.encode_sparse_array(false, 0) return cjson.encode({[2^40] = 1})',
     `${EXPLOSION} return t`,
     `${EXPLOSION} return cjson.encode(t)`,
     'local t = {} for i = 1, 9 do t[i] = t end return cmsgpack.pack(t)',
@@ -78,6 +80,15 @@ t.test("a script's own error is no limit, whatever it says", async (t) => {
     `coroutine.wrap(function() error('undo stack overflow') end)()`,
   ])
     t.equal(run(script).outcome, 'raised', script);
+});
+
+t.test('cjson nests at most 2,000 deep, whatever its settings', async (t) => {
+  const unlimited = 'cjson.encode_max_depth(1e9) cjson.decode_max_depth(1e9)';
+  t.matchStrict(answer(`${unlimited} local t = {} t.t = t cjson.encode(t)`), /excessive nesting \(2001\)/);
+  t.matchStrict(
+    answer(`${unlimited} cjson.decode(string.rep('{"t":', 3000))`),
+    /nested data structures \(2001\)/,
+  );
 });
 
 t.test('restoring a large script is charged', async (t) => {

@@ -104,6 +104,14 @@ const PROPERTIES: [script: string, argv: fc.Arbitrary<string[]>][] = [
   ],
   ['return cjson.encode(cjson.decode(ARGV[1]))', fc.tuple(joined(...JSON_PIECES))],
   [
+    'local j = cjson.new() j.encode_number_precision(ARGV[2] % 16) return j.encode(ARGV[1] + 0)',
+    fc.tuple(numberText, integerText),
+  ],
+  [
+    'local j = cjson.new() j.decode_invalid_numbers(false) return j.encode(j.decode(ARGV[1]))',
+    fc.tuple(joined(...'- + 0 1 x . e inf NaN ['.split(' '))),
+  ],
+  [
     'return cmsgpack.pack(cmsgpack.unpack(ARGV[1]))',
     fc.tuple(json.map((value) => Buffer.from(encode(value)).toString('latin1'))),
   ],

@@ -224,6 +224,51 @@ export const REDIS_ANSWERS: Readonly<Record<string, readonly [script: string, an
       '-ERR user_script:1: Found too many nested data structures (1001) at character 1001 @1',
     ],
   ],
+  // Redis would keep a change of the global table for the later scripts.
+  'cjson settings': [
+    [
+      'return {cjson._NAME, cjson._VERSION, cjson.encode_max_depth(), cjson.decode_max_depth(), cjson.encode_sparse_array()}',
+      '[<cjson> <2.1.0> 1000 1000 null 2 10]',
+    ],
+    [
+      "local j = cjson.new() return {j.encode_keep_buffer(), j.encode_keep_buffer('off'), j.encode_keep_buffer(nil), cjson.encode_keep_buffer()}",
+      '[1 null null 1]',
+    ],
+    ['local j = cjson.new() j.encode_number_precision(1) return j.encode({2.5, 35, 1/3})', '<[2,4e+01,0.3]>'],
+    [
+      'local j = cjson.new() j.encode_sparse_array(true, nil, 3) return j.encode({{[3]=1}, {[4]=1}})',
+      '<[[null,null,1],{"4":1}]>',
+    ],
+    ['local j = cjson.new() j.encode_sparse_array(false, 0, 0) return j.encode({[3]=1})', '<[null,null,1]>'],
+    [
+      "local j = cjson.new() return {j.encode_invalid_numbers(true), j.encode(-1/0), j.encode_invalid_numbers('null'), j.encode({0/0})}",
+      '[1 <-inf> <null> <[null]>]',
+    ],
+    [
+      'local j = cjson.new() j.encode_max_depth(1) j.encode({{}})',
+      '-ERR user_script:1: Cannot serialise, excessive nesting (2) @1',
+    ],
+    [
+      "local j = cjson.new() j.decode_max_depth(1) j.decode('[[]]')",
+      '-ERR user_script:1: Found too many nested data structures (2) at character 2 @1',
+    ],
+    [
+      "local j = cjson.new() j.decode_invalid_numbers(false) j.decode('[-0.5,01]')",
+      '-ERR user_script:1: Expected value but found invalid number at character 7 @1',
+    ],
+    [
+      'cjson.encode_number_precision(15)',
+      "-ERR user_script:1: bad argument #1 to 'encode_number_precision' (expected integer between 1 and 14) @1",
+    ],
+    [
+      "cjson.encode_keep_buffer('null')",
+      "-ERR user_script:1: bad argument #1 to 'encode_keep_buffer' (invalid option 'null') @1",
+    ],
+    [
+      'cjson.encode_max_depth(1, 2)',
+      "-ERR user_script:1: bad argument #2 to 'encode_max_depth' (found too many arguments) @1",
+    ],
+  ],
   bit: [
     [
       'return {bit.tobit(2^32 + 5), bit.tobit(2.5), bit.band(7, 6, 12), bit.bor(1, 2), bit.bxor(1, 3), bit.bnot(0)}',

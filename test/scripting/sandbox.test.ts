@@ -6,7 +6,7 @@ import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { Machine } from '../../src/scripting/interpreter/machine.js';
 import { Sandbox } from '../../src/scripting/sandbox.js';
 import { collectGarbage } from '../support/collect-garbage.js';
-import { answer, run } from './rig.js';
+import { answer, engine, run, show } from './rig.js';
 
 t.test('these are all the globals', async (t) => {
   t.equal(
@@ -26,10 +26,10 @@ t.test('bytecode is neither produced nor loaded', async (t) => {
 
 t.test('nothing that a script changes is there in the next run', async (t) => {
   const observe = `{rawget(_G, 'x') or 0, type(string.len), ('a'):upper(), type(redis.call), type(getmetatable(_G)), math.pi,
-    collectgarbage('setpause', 200), tostring({}), gcinfo(), math.random(1e9), redis.call('get', 'k') == false}`;
+    collectgarbage('setpause', 200), tostring({}), gcinfo(), math.random(1e9), redis.call('get', 'k') == false, cjson.encode(1/3)}`;
   const script = `local seen = ${observe}
     rawset(_G, 'x', 1) string.len = nil getmetatable('').__index = {} math.pi = 0 math.randomseed(9) redis.setresp(3)
-    redis = nil setmetatable(_G, nil) collectgarbage('setpause', 1) collectgarbage('stop')
+    redis = nil setmetatable(_G, nil) collectgarbage('setpause', 1) collectgarbage('stop') cjson.encode_number_precision(2)
     if ARGV[1] == 'raise' then error('x') elseif ARGV[1] == 'stop' then string.rep('x', 1e9) end
     return seen`;
   const [first, other] = [run(script), answer(`return ${observe}`)];
@@ -43,6 +43,18 @@ t.test('nothing that a script changes is there in the next run', async (t) => {
     t.strictSame(run(script), first, `the same script, after a ${ending}`);
     t.equal(answer(`return ${observe}`), other, `another script, after a ${ending}`);
   }
+});
+
+t.test("each call of a function starts with the cjson settings of its library's top level", async (t) => {
+  const source = latin1Bytes(`#!lua name=lib
+    cjson.encode_number_precision(3)
+    redis.register_function('f', function() return {cjson.encode(1/3), cjson.encode_number_precision(1)} end)`);
+  const script = { sha: engine.shaOf(source), source, flags: undefined, functionName: 'f' };
+  const call = () => show(engine.run(script, { keys: [], argv: [], seed: 1, call: () => null }).reply);
+  t.strictSame(
+    [call(), answer('return cjson.encode(1/3)'), call()],
+    ['[<0.333> 1]', '<0.33333333333333>', '[<0.333> 1]'],
+  );
 });
 
 t.test('restoring an image erases the heap and the C stack, and at last returns grown memory', async (t) => {

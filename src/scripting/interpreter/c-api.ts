@@ -9,11 +9,14 @@ const FUNCTIONS = [
   'lua_error',
   'lua_gc',
   'lua_getinfo',
+  'lua_getmetatable',
   'lua_getstack',
   'lua_gettop',
   'lua_insert',
   'lua_isnumber',
+  'lua_newuserdata',
   'lua_next',
+  'lua_objlen',
   'lua_pcall',
   'lua_pushboolean',
   'lua_pushcclosure',
@@ -33,6 +36,7 @@ const FUNCTIONS = [
   'lua_tocfunction',
   'lua_tolstring',
   'lua_tonumber',
+  'lua_touserdata',
   'lua_type',
   'lua_typename',
   'luaL_argerror',
@@ -78,6 +82,9 @@ export const TYPE = {
 
 /** The stack index of the table of globals. */
 export const GLOBALS = -10002;
+
+/** The stack index of the running C function's first upvalue. */
+export const UPVALUE = GLOBALS - 1;
 
 /** The stack index of a table that only the host can reach. */
 export const REGISTRY = -10000;

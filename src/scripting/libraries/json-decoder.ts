@@ -1,6 +1,6 @@
-/** `cjson.decode`, with the messages of Lua CJSON 2.1. Like it, the decoder also accepts hexadecimal numbers, `inf` and `nan`. */
+/** `cjson.decode`, with the messages of Lua CJSON 2.1. Like it, the decoder by default accepts hexadecimal numbers, `inf` and `nan`. */
 import type { LuaStack } from '../interpreter/lua-stack.js';
-import { JSON_DEPTH_MAX } from './json-encoder.js';
+import { ARRAY_MARK, JSON_DEPTH_MAX, OFF, ON, SETTING, settingOf } from './json-settings.js';
 import type { HostFunction } from './library.js';
 import { Output } from './output.js';
 
@@ -29,6 +29,8 @@ const ESCAPES: Readonly<Record<string, string>> = {
   t: '\t',
 };
 const NUMBER = /[-+]?(?:0x[\da-f]+|(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?|inf(?:inity)?|nan)/iy;
+/** What CJSON calls an invalid number, apart from those that do not start like a number at all. */
+const INVALID_NUMBER = /^-?(?:0[x\d]|[in])/i;
 /** One code unit that is no surrogate, or a surrogate pair. */
 const UNICODE_ESCAPE =
   /\\u((?![dD][89a-fA-F])[\da-fA-F]{4})|\\u([dD][89abAB][\da-fA-F]{2})\\u([dD][c-fC-F][\da-fA-F]{2})/y;
@@ -47,6 +49,9 @@ export const decodeJson: HostFunction = (lua) => {
 class JsonDecoder {
   readonly #lua: LuaStack;
   readonly #text: string;
+  readonly #depthMax: number;
+  readonly #isStrict: boolean;
+  readonly #marksArrays: boolean;
   #at = 0;
   /** CJSON's name for the current token, or for what is wrong with it. Reading a scalar token pushes its value. */
   #token = '';
@@ -55,6 +60,9 @@ class JsonDecoder {
   constructor(lua: LuaStack, text: string) {
     this.#lua = lua;
     this.#text = text;
+    this.#depthMax = Math.min(JSON_DEPTH_MAX, settingOf(lua, SETTING.decodeDepth));
+    this.#isStrict = settingOf(lua, SETTING.decodesInvalidNumbers) === OFF;
+    this.#marksArrays = settingOf(lua, SETTING.marksArrays) === ON;
   }
 
   pushDocument(): void {
@@ -68,7 +76,7 @@ class JsonDecoder {
     const token = this.#token;
     if (token === 'T_STRING' || token === 'T_NUMBER' || token === 'T_BOOLEAN' || token === 'T_NULL') return;
     if (token !== 'T_OBJ_BEGIN' && token !== 'T_ARR_BEGIN') this.#expected('value');
-    if (depth === JSON_DEPTH_MAX)
+    if (depth === this.#depthMax)
       this.#lua.raise(`Found too many nested data structures (${depth + 1}) at character ${this.#at}`);
     this.#lua.descend(depth);
     this.#lua.pushTable();
@@ -87,7 +95,17 @@ class JsonDecoder {
     } while (this.#hasMore('T_OBJ_END', 'comma or object end'));
   }
 
+  #markAsArray(): void {
+    const lua = this.#lua;
+    lua.machine.charge(TOKEN_STEPS);
+    lua.pushTable();
+    lua.pushBoolean(true);
+    lua.setField(-2, ARRAY_MARK);
+    lua.api.lua_setmetatable(lua.state, -2);
+  }
+
   #fillArray(depth: number): void {
+    if (this.#marksArrays) this.#markAsArray();
     if (this.#advance() === 'T_ARR_END') return;
     let position = 1;
     do {
@@ -140,6 +158,10 @@ class JsonDecoder {
   }
 
   #readNumber(first: string): string {
+    if (this.#isStrict) {
+      if (!/[-\d]/.test(first)) return 'invalid token';
+      if (INVALID_NUMBER.test(this.#text.slice(this.#at, this.#at + '-0x'.length))) return 'invalid number';
+    }
     NUMBER.lastIndex = this.#at;
     const [text] = NUMBER.exec(this.#text) ?? [];
     const isSigned = first === '-' || first === '+';

@@ -1,16 +1,12 @@
-/** `cjson.encode`, with the output and the messages of Lua CJSON 2.1 at its default settings. Strings are bytes, not Unicode. */
+/** `cjson.encode`, with the output and the messages of Lua CJSON 2.1. Strings are bytes, not Unicode. */
 import { TYPE } from '../interpreter/c-api.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
+import { ARRAY_MARK, AS_NULL, JSON_DEPTH_MAX, OFF, SETTING, settingOf } from './json-settings.js';
 import type { HostFunction } from './library.js';
 import { formatGeneral, formattingSteps } from './numbers.js';
 import { Output } from './output.js';
 import { integerKeys } from './table-keys.js';
 
-export const JSON_DEPTH_MAX = 1000;
-
-const NUMBER_DIGITS = 14;
-/** An array longer than this must have at least half of its entries. */
-const SPARSE_LENGTH_MAX = 10;
 const VALUE_STEPS = 15;
 const ESCAPE_STEPS = 4;
 
@@ -69,18 +65,25 @@ function writeString(lua: LuaStack, output: Output, index: number): void {
 
 function writeNumber(lua: LuaStack, output: Output, index: number): void {
   const x = lua.number(index);
-  if (!Number.isFinite(x)) refuse(lua, index, 'must not be NaN or Inf');
-  lua.machine.charge(formattingSteps(x));
-  output.text(formatGeneral(x, NUMBER_DIGITS));
+  if (!Number.isFinite(x)) {
+    const mode = settingOf(lua, SETTING.encodesInvalidNumbers);
+    if (mode === OFF) refuse(lua, index, 'must not be NaN or Inf');
+    if (mode === AS_NULL) return output.text('null');
+  }
+  const precision = settingOf(lua, SETTING.precision);
+  lua.machine.charge(formattingSteps(x, precision));
+  output.text(formatGeneral(x, precision));
 }
 
 function writeTable(lua: LuaStack, output: Output, depth: number): void {
-  if (depth > JSON_DEPTH_MAX) lua.raise(`Cannot serialise, excessive nesting (${depth})`);
+  if (depth > Math.min(JSON_DEPTH_MAX, settingOf(lua, SETTING.encodeDepth)))
+    lua.raise(`Cannot serialise, excessive nesting (${depth})`);
   lua.descend(depth);
   const length = arrayLength(lua);
-  if (length === 0) return writeObject(lua, output, depth);
+  if (length === undefined) return writeObject(lua, output, depth);
+  output.text('[');
   for (let position = 1; position <= length; position++) {
-    output.text(position === 1 ? '[' : ',');
+    if (position > 1) output.text(',');
     lua.pushItem(-1, position);
     writeValue(lua, output, depth);
     lua.pop();
@@ -110,11 +113,24 @@ function writeKey(lua: LuaStack, output: Output): void {
   output.text('"');
 }
 
-/** The largest key of the last table if all its keys are positive integers, or else zero. */
-function arrayLength(lua: LuaStack): number {
+/** The length of the last table; undefined if it is to be written as an object. */
+function arrayLength(lua: LuaStack): number | undefined {
+  if (isMarkedAsArray(lua)) return lua.api.lua_objlen(lua.state, -1);
   const { count, largest } = integerKeys(lua) ?? { count: 0, largest: 0 };
-  if (largest > SPARSE_LENGTH_MAX && largest > 2 * count) refuse(lua, -1, 'excessively sparse array');
-  return largest;
+  if (count === 0) return undefined;
+  const ratio = settingOf(lua, SETTING.sparseRatio);
+  if (ratio === 0 || largest <= ratio * count || largest <= settingOf(lua, SETTING.sparseSafeLength))
+    return largest;
+  if (settingOf(lua, SETTING.convertsSparse) === OFF) refuse(lua, -1, 'excessively sparse array');
+  return undefined;
+}
+
+function isMarkedAsArray(lua: LuaStack): boolean {
+  if (lua.api.lua_getmetatable(lua.state, -1) === 0) return false;
+  lua.pushField(lua.top, ARRAY_MARK);
+  const isMarked = lua.boolean(-1);
+  lua.pop(2);
+  return isMarked;
 }
 
 function refuse(lua: LuaStack, index: number, reason: string): never {

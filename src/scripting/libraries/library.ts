@@ -3,7 +3,7 @@ import type { SeededRandom } from '../../base/seeded-random.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
 import type { RegisteredFunction, RunRequest } from '../script.js';
 
-/** The only state that library functions may keep. Each run gets a new one. */
+/** The only state that library functions may keep outside Lua's memory. Each run gets a new one. */
 export interface RunState {
   readonly request: RunRequest;
   readonly sha1Hex: (bytes: Uint8Array) => string;

@@ -18,8 +18,8 @@ export function toUint64(x: number): bigint {
 }
 
 /** The steps that {@link formatGeneral} costs. */
-export function formattingSteps(x: number): number {
-  return Number.isInteger(x) && Math.abs(x) < 1e14 ? 20 : 600;
+export function formattingSteps(x: number, precision = 14): number {
+  return Number.isInteger(x) && Math.abs(x) < POWERS_OF_TEN[precision]! ? 20 : 600;
 }
 
 /** C's `%.{precision}g`. @param precision at most 17. */
