@@ -5,7 +5,7 @@
 import t, { type Test } from 'tap';
 import { encodeCommand, RespClient } from './resp-client.js';
 import { show } from './resp-reply.js';
-import { startServers } from './servers.js';
+import { IS_AGAINST_REDIS, startServers } from './servers.js';
 import { runTool, Tool, type ToolRun, testWith } from './tools.js';
 
 const PIPED_KEYS = 5000;
@@ -36,6 +36,7 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
       [['--no-raw', 'TTL', 'one:a'], '(integer) -1'],
       [['--csv', 'MGET', 'one:a', 'one:nothing'], '"1",NULL'],
       [['--json', 'MGET', 'one:a', 'one:nothing'], '["1",null]'],
+      [['--no-raw', 'MODULE', 'LIST'], '(empty array)'],
       [['-r', '3', 'PING'], 'PONG\nPONG\nPONG'],
       [['-n', '0', 'PING'], 'PONG'],
       [['-c', 'GET', 'one:a'], '1'],
@@ -178,6 +179,13 @@ testWith(t, ['redis-cli'], 'redis-cli', async (t) => {
     t.equal(memory.code, 0);
     t.matchStrict(memory.stdout, /Sampled 150 keys in the keyspace!/);
     t.matchStrict(memory.stdout, /Biggest string found '"big:1\d\d"' has \d+ bytes/);
+  });
+
+  await t.test('--hotkeys names the tool to use instead', async (t) => {
+    await says(t, 'SET', 'hot', '1');
+    const { code, stderr } = await cli(t, ['--hotkeys']);
+    t.equal(code, 1);
+    t.matchStrict(stderr, IS_AGAINST_REDIS ? /LFU/ : /kvcli top --by key/);
   });
 
   await testWith(t, ['stdbuf'], '--stat prints repeatedly', async (t) => {

@@ -19,22 +19,22 @@ export const COMMAND_NAMES: ReadonlySet<string> = new Set(
   hset hsetex hsetnx hstrlen httl hvals incr incrby incrbyfloat info keys latency latency|doctor
   latency|graph latency|help latency|histogram latency|history latency|latest latency|reset lcs lindex
   linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset ltrim memory memory|help
-  memory|usage mget monitor move mset msetnx multi object object|encoding object|help persist pexpire
-  pexpireat pexpiretime pfadd pfcount pfmerge ping psetex psubscribe pttl publish pubsub
-  pubsub|channels pubsub|help pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub
-  punsubscribe quit quoral quoral|get quoral|help quoral|level quoral|multikey quoral|owners
-  quoral|pipeline quoral|set quoral|status quoral|tracking randomkey readonly readwrite rename renamenx
-  reset role rpop rpoplpush rpush rpushx sadd scan scard script script|exists script|flush script|help
-  script|kill script|load sdiff sdiffstore select sentinel sentinel|get-master-addr-by-name
-  sentinel|help sentinel|master sentinel|masters sentinel|replicas sentinel|sentinels sentinel|slaves
-  set setbit setex setnx setrange shutdown sinter sintercard sinterstore sismember slowlog slowlog|get
-  slowlog|help slowlog|len slowlog|reset smembers smismember smove sort sort_ro spop spublish
-  srandmember srem sscan ssubscribe strlen subscribe substr sunion sunionstore sunsubscribe swapdb time
-  touch ttl type unlink unsubscribe unwatch wait watch xack xadd xautoclaim xclaim xdel xgroup
-  xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|help xgroup|setid xinfo
-  xinfo|consumers xinfo|groups xinfo|help xinfo|stream xlen xpending xrange xread xreadgroup xrevrange
-  xsetid xtrim zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount zmpop
-  zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem
-  zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank
-  zscan zscore zunion zunionstore`.split(/\s+/),
+  memory|usage mget module module|help module|list monitor move mset msetnx multi object
+  object|encoding object|freq object|help object|idletime persist pexpire pexpireat pexpiretime pfadd
+  pfcount pfmerge ping psetex psubscribe pttl publish pubsub pubsub|channels pubsub|help pubsub|numpat
+  pubsub|numsub pubsub|shardchannels pubsub|shardnumsub punsubscribe quit quoral quoral|get quoral|help
+  quoral|level quoral|multikey quoral|owners quoral|pipeline quoral|set quoral|status quoral|tracking
+  randomkey readonly readwrite rename renamenx reset role rpop rpoplpush rpush rpushx sadd scan scard
+  script script|exists script|flush script|help script|kill script|load sdiff sdiffstore select
+  sentinel sentinel|get-master-addr-by-name sentinel|help sentinel|master sentinel|masters
+  sentinel|replicas sentinel|sentinels sentinel|slaves set setbit setex setnx setrange shutdown sinter
+  sintercard sinterstore sismember slowlog slowlog|get slowlog|help slowlog|len slowlog|reset smembers
+  smismember smove sort sort_ro spop spublish srandmember srem sscan ssubscribe strlen subscribe substr
+  sunion sunionstore sunsubscribe swapdb time touch ttl type unlink unsubscribe unwatch wait watch xack
+  xadd xautoclaim xclaim xdel xgroup xgroup|create xgroup|createconsumer xgroup|delconsumer
+  xgroup|destroy xgroup|help xgroup|setid xinfo xinfo|consumers xinfo|groups xinfo|help xinfo|stream
+  xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim zadd zcard zcount zdiff zdiffstore
+  zincrby zinter zintercard zinterstore zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange
+  zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank zremrangebyscore
+  zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore`.split(/\s+/),
 );

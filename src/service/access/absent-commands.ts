@@ -14,8 +14,8 @@ const NAMES = `
   command|getkeysandflags digest dump failover function|dump function|restore
   hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop
   increx lastsave lolwut memory|doctor memory|malloc-stats
-  memory|purge memory|stats migrate module module|help module|list module|load module|loadex module|unload
-  msetex object|freq object|idletime object|refcount pfdebug pfselftest psync replconf replicaof restore
+  memory|purge memory|stats migrate module|load module|loadex module|unload
+  msetex object|refcount pfdebug pfselftest psync replconf replicaof restore
   restore-asking save script|debug script|show slaveof stralgo sync trimslots vadd vcard vdim vemb vgetattr vinfo
   vismember vlinks vrandmember vrange vrem vsetattr vsim wait waitaof xack xackdel xadd xautoclaim xcfgset xclaim xdel
   xdelex xgroup xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|help xgroup|setid

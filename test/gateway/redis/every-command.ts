@@ -14,7 +14,7 @@ export const BEFORE_LOGIN = examples('auth nobody wrong, hello 2, reset, quit');
 export const HARMLESS = examples(`
   get k, mget k, strlen k, getrange k 0 1, substr k 0 1, getbit k 0, bitcount k, bitpos k 1, exists k, touch k, type k
   ttl k, pttl k, expiretime k, pexpiretime k, object encoding k, object help, memory usage k, memory help, xgroup help, xinfo help
-  pfcount new, lcs k other, sort_ro new
+  pfcount new, lcs k other, sort_ro new, object freq k, object idletime k, module help
   scan 0, keys *, randomkey, dbsize, watch k, multi, exec, discard, unwatch
   ping, echo x, select 0, readonly, readwrite, asking, info, time, wait 0 0, bitfield_ro k get u8 0
   client id, client getname, client setname x, client setinfo lib-name x, client info, client reply on
@@ -55,7 +55,7 @@ export const ADMINISTRATIVE = examples(`
   latency latest, latency history command, latency reset, latency histogram, latency graph command, latency doctor
   slowlog get, slowlog len, slowlog reset, config get *, config set slowlog-max-len 1, config resetstat, config rewrite
   acl setuser reader +@all, acl getuser reader, acl deluser reader, acl list, acl users, acl dryrun reader get k
-  acl log reset, acl save, acl load`);
+  acl log reset, acl save, acl load, module list`);
 
 export const BY_NAME = new Map(COMMANDS.all().map((command) => [command.permission.name, command]));
 

@@ -60,6 +60,11 @@ t.test('values and the times at which they expire', async (t) => {
     ['TYPE none', '+none'],
     ['OBJECT ENCODING k', '"int"'],
     ['OBJECT ENCODING none', '$-1'],
+    ['OBJECT FREQ none', '$-1'],
+    [
+      'OBJECT IDLETIME k',
+      `-ERR Quoral does not track each key's idle time; run "kvcli top --by key" to find the busiest keys`,
+    ],
     ['OBJECT NONSENSE k', "-ERR unknown subcommand 'NONSENSE'. Try OBJECT HELP."],
     ['OBJECT', "-ERR wrong number of arguments for 'object' command"],
     ['TTL k', ':-1'],

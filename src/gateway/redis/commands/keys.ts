@@ -12,11 +12,12 @@ import { SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { writeAll } from '../execution/key-writes.js';
 import { OK, type Reply } from '../replies.js';
-import { containerCommand, helpCommand } from './container.js';
+import { containerCommand, helpCommand, type Subcommand } from './container.js';
 import { COMPACT_BYTES_MAX, encodingOf } from './object-encoding.js';
 
 const NO_SWAP =
   'ERR SWAPDB is not supported, because the database determines which nodes store a key; use SELECT, or MOVE each key';
+const USE_TOP = 'run "kvcli top --by key" to find the busiest keys';
 const NO_KEY = -2;
 const NO_EXPIRY = -1;
 
@@ -69,8 +70,12 @@ export const KEY_COMMANDS: readonly Command[] = [
         begin: (context) =>
           context.execute({ op: 'get', anyType: true, contentsMax: COMPACT_BYTES_MAX }, replyEncoding),
       },
+      untracked('freq', '4.0.0', 'access frequency'),
+      untracked('idletime', '2.2.3', 'idle time'),
       helpCommand('object', '6.2.0', [
         ['ENCODING <key>', 'Return the encoding that Redis would use, such as embstr or listpack.'],
+        ['FREQ <key>', `Not supported; ${USE_TOP}.`],
+        ['IDLETIME <key>', `Not supported; ${USE_TOP}.`],
       ]),
     ],
   }),
@@ -88,6 +93,22 @@ export const KEY_COMMANDS: readonly Command[] = [
     begin: (context) => context.fail(NO_SWAP),
   },
 ];
+
+/** Replies like a Redis whose eviction policy does not track the figure: nil for a missing key, and otherwise an error. */
+function untracked(name: string, since: string, figure: string): Subcommand {
+  return {
+    name,
+    syntax: 'key',
+    flags: ['readonly'],
+    summary: `Fails unless the key is missing, because Quoral does not track each key's ${figure}.`,
+    since,
+    begin: (context) =>
+      context.perform({ op: 'describe' }, ({ exists }) => {
+        if (exists) context.fail(`ERR Quoral does not track each key's ${figure}; ${USE_TOP}`);
+        else context.reply((reply) => reply.nil());
+      }),
+  };
+}
 
 function timeCommand(
   name: string,

@@ -1,4 +1,4 @@
-/** Server commands: INFO, TIME, DBSIZE, DEBUG and SHUTDOWN. */
+/** Server commands: INFO, TIME, DBSIZE, DEBUG, SHUTDOWN and MODULE. */
 
 import { spend } from '../../../base/work-meter.js';
 import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.js';
@@ -7,6 +7,7 @@ import { keywordAt } from '../arguments.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { OK, type Reply } from '../replies.js';
+import { containerCommand, helpCommand } from './container.js';
 import { infoSections, infoText, needsKeyCount } from './info.js';
 import { LATENCY_COMMANDS } from './latency.js';
 import { MEMORY_COMMANDS } from './memory.js';
@@ -80,6 +81,21 @@ export const SERVER_COMMANDS: readonly Command[] = [
     order: 'alone',
     begin: shutdown,
   },
+  containerCommand({
+    name: 'module',
+    group: 'server',
+    summary: 'Lists modules. Quoral has none.',
+    since: '4.0.0',
+    subcommands: [
+      {
+        name: 'list',
+        flags: ['admin', 'noscript'],
+        summary: 'Returns an empty list, because Quoral has no modules.',
+        begin: (context) => context.reply((reply) => reply.array(0)),
+      },
+      helpCommand('module', '5.0.0', [['LIST', 'Return an empty list, because Quoral has no modules.']]),
+    ],
+  }),
   MONITOR,
   ...MEMORY_COMMANDS,
   ...LATENCY_COMMANDS,
