@@ -10,6 +10,7 @@ import type { FoundKey } from '../../src/ops/key-view.js';
 import { inLong } from '../support/long.js';
 import { longTest } from '../support/long-test.js';
 import { CommandRunner } from './command-runner.js';
+import { HashRunner } from './hash/rig.js';
 import { loading } from './page-shelf.js';
 
 const FLAT = 2 ** 20;
@@ -100,6 +101,21 @@ t.test('the pieces of a reply add up to the buffered reply, and to that of a fla
     }
   t.strictSame(wrong, []);
   t.equal(streamed.size, 17, 'each command was streamed');
+});
+
+t.test('a streamed hash announces and sends only its visible fields', async (t) => {
+  const [timed, plain] = [new HashRunner(48), new HashRunner(FLAT)];
+  for (let i = 100; i < 200; i++) {
+    const lasts = i % 25 === 12;
+    timed.run(`hsetex k PXAT ${lasts ? 3000 : 2000} FIELDS 1 f${i} v`.split(' '));
+    if (lasts) plain.run(['hset', 'k', `f${i}`, 'v']);
+  }
+  timed.flush();
+  timed.expire(2000);
+  for (const line of ['hgetall k', 'hkeys k', 'hrandfield k 4 WITHVALUES']) {
+    const pieces = piecesOf(timed, line, 2, 60).map(({ text }) => text);
+    t.strictSame([pieces.join(''), pieces.length > 5], [plain.run(line.split(' ')), true], line);
+  }
 });
 
 t.test('a buffered reply of several pieces is loaded together, not piece by piece', async (t) => {

@@ -1,7 +1,7 @@
 /** Parses `FIELDS numfields field …` and the options around it. The errors and their order are those of Redis 8. */
 import { FIELD_DEADLINE_MS_MAX } from '../../base/limits.js';
 import type { ExpiryCondition } from '../expiry.js';
-import { atLeast, badArgument, integer, keyword } from './arguments.js';
+import { atLeast, badArgument, integer, keyword, wrongArity } from './arguments.js';
 
 export interface TimeUnit {
   readonly ms: number;
@@ -25,6 +25,7 @@ interface AccessOptions {
 }
 
 const SHOWN_BYTES_MAX = 128;
+const COUNT_MAX = 2 ** 31 - 1;
 
 /** The result is at least 1, because 0 means no TTL. */
 export function parseTime(name: string, text: string, { ms, isAbsolute }: TimeUnit, startMs: number): number {
@@ -50,7 +51,7 @@ export function parseExpireOptions(args: readonly string[]): {
   readonly condition: ExpiryCondition | undefined;
 } {
   const conditions = new Set<ExpiryCondition>();
-  const fields = parseAround(args, 1, 'Parameter `numFields` should be greater than 0', (word) => {
+  const fields = parseAround('hexpire', args, (word) => {
     if (word !== 'NX' && word !== 'XX' && word !== 'GT' && word !== 'LT') return 0;
     conditions.add(word);
     return 1;
@@ -69,7 +70,7 @@ export function parseAccessOptions(
   const flag = isSet ? 'KEEPTTL' : 'PERSIST';
   let condition: AccessOptions['condition'];
   let [deadlineMs, hasExpiration] = [isSet ? 0 : undefined, false];
-  const items = parseAround(args, isSet ? 2 : 1, 'invalid number of fields', (word, next) => {
+  const items = parseAround(name, args, (word, next) => {
     if (isSet && (word === 'FNX' || word === 'FXX')) {
       if (condition !== undefined) throw badArgument('Only one of FXX or FNX arguments can be specified');
       condition = word;
@@ -92,23 +93,26 @@ export function parseAccessOptions(
 
 /**
  * Options may precede or follow the fields.
- * @param width the number of arguments for each field.
  * @param takeOption returns how many arguments the option has, or 0 if there is no such option.
  */
 function parseAround(
+  name: 'hexpire' | 'hgetex' | 'hsetex',
   args: readonly string[],
-  width: number,
-  invalidCount: string,
   takeOption: (word: string, next: string | undefined) => number,
 ): string[] {
+  const invalidCount =
+    name === 'hexpire' ? 'Parameter `numFields` should be greater than 0' : 'invalid number of fields';
   let items: string[] | undefined;
   for (let at = 0; at < args.length; ) {
     const word = keyword(args[at]);
     if (word === 'FIELDS') {
       if (items !== undefined) throw badArgument('FIELDS keyword specified multiple times');
-      if (at + 2 >= args.length)
+      if (at + 2 >= args.length && name === 'hexpire')
         throw badArgument('FIELDS requires at least numfields and one field argument');
-      const end = at + 2 + width * atLeast(1, args[at + 1]!, invalidCount);
+      if (at + 1 === args.length) throw wrongArity(name);
+      const count = atLeast(1, args[at + 1]!, invalidCount);
+      if (count > COUNT_MAX) throw badArgument(invalidCount);
+      const end = at + 2 + count * (name === 'hsetex' ? 2 : 1);
       if (end > args.length) throw badArgument('wrong number of arguments');
       items = args.slice(at + 2, end);
       at = end;

@@ -130,9 +130,11 @@ export class Workspace {
     for (const [i, [key, event]] of own.entries()) {
       const { before, editor, isReplaced } = this.#opened(key)!;
       const [existed, { exists }] = [before.value !== undefined, editor];
-      if (!existed && exists && own[i - 1]?.[0] !== key) events.push([key, 'new']);
-      if (exists || (existed && !isReplaced)) events.push([key, event]);
-      if (existed && !exists && own[i + 1]?.[0] !== key) events.push([key, 'del']);
+      // HSETEX with a past deadline creates a key and deletes it.
+      const held = existed || (!isReplaced && changes.some(([changed]) => changed === key));
+      if (!existed && (exists || held) && own[i - 1]?.[0] !== key) events.push([key, 'new']);
+      if (exists || (held && !isReplaced)) events.push([key, event]);
+      if (held && !exists && own[i + 1]?.[0] !== key) events.push([key, 'del']);
     }
     return events;
   }

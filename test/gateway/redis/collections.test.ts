@@ -201,10 +201,10 @@ t.test('access rules', async (t) => {
       await rig.admin.lines('DEL k', creatingLines('k')[command.group]);
       const [reply] = await writer.lines(line);
       if (!DENIED.test(reply!))
-        allowed.push(/^(:\d+|\+OK|"9-1")$/.test(reply!) ? command.name : `${line}: ${reply}`);
+        allowed.push(/^(:\d+|\[:-?1\]|\+OK|"9-1")$/.test(reply!) ? command.name : `${line}: ${reply}`);
     }
     const blind =
-      'hset hmset hsetnx hdel sadd srem zadd zrem zremrangebyrank zremrangebyscore zremrangebylex';
+      'hset hmset hsetnx hdel hexpire hpexpire hexpireat hpexpireat hpersist hsetex sadd srem zadd zrem zremrangebyrank zremrangebyscore zremrangebylex';
     const xgroup = 'create setid destroy createconsumer delconsumer'.replace(/\w+/g, 'xgroup|$&');
     t.equal(
       allowed.join(' '),

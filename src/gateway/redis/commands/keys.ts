@@ -68,7 +68,10 @@ export const KEY_COMMANDS: readonly Command[] = [
         flags: ['readonly'],
         summary: 'Returns the encoding that Redis would use, such as embstr or listpack. Quoral has its own.',
         begin: (context) =>
-          context.execute({ op: 'get', anyType: true, contentsMax: COMPACT_BYTES_MAX }, replyEncoding),
+          context.execute(
+            { op: 'get', anyType: true, fieldTtls: true, contentsMax: COMPACT_BYTES_MAX },
+            replyEncoding,
+          ),
       },
       untracked('freq', '4.0.0', 'access frequency'),
       untracked('idletime', '2.2.3', 'idle time'),
