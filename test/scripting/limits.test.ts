@@ -54,7 +54,7 @@ const LONG: Case[] = [
     `local s, t = string.rep('a', 1e6), {} for i = 1, 1e4 do t[i] = s end return t`,
     `local s = '[' .. string.rep('1,', 1e4) .. '1]' while true do cjson.decode(s) end`,
     'while true do cjson.new().encode_sparse_array(true, 1, 1) end',
-    'cjson.encode_sparse_array(false, 0) return cjson.encode({[2^40] = 1})',
+    'cjson.encode_sparse_array(false, 0) return cjson.encode({[2^30] = 1})',
     `${EXPLOSION} return t`,
     `${EXPLOSION} return cjson.encode(t)`,
     'local t = {} for i = 1, 9 do t[i] = t end return cmsgpack.pack(t)',

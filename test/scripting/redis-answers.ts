@@ -176,6 +176,7 @@ export const REDIS_ANSWERS: Readonly<Record<string, readonly [script: string, an
       '<[1,"a\\/\\"\\n\\u0001\\u007f%c8",true,null,{},{"a":0.1},1e+15,0.33333333333333]>',
     ],
     ['return cjson.encode({[1]=1, [3]=3})', '<[1,null,3]>'],
+    ['return cjson.encode({[1e12]=1})', '<{"1000000000000":1}>'],
     ['return cjson.encode({[1.5]=1})', '<{"1.5":1}>'],
     [
       'return cjson.encode({[1]=1, [20]=2})',

@@ -117,7 +117,8 @@ function writeKey(lua: LuaStack, output: Output): void {
 function arrayLength(lua: LuaStack): number | undefined {
   if (isMarkedAsArray(lua)) return lua.api.lua_objlen(lua.state, -1);
   const { count, largest } = integerKeys(lua) ?? { count: 0, largest: 0 };
-  if (count === 0) return undefined;
+  // A key such as a time in milliseconds overflows CJSON's `int`, and Redis on x86-64 then writes an object.
+  if (count === 0 || largest >= 2 ** 31) return undefined;
   const ratio = settingOf(lua, SETTING.sparseRatio);
   if (ratio === 0 || largest <= ratio * count || largest <= settingOf(lua, SETTING.sparseSafeLength))
     return largest;
