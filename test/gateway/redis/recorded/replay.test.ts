@@ -11,6 +11,12 @@ import { EVENTS, linesOf, play } from './recording.js';
 const FOLDER = join(projectRoot(), 'test/gateway/redis/recorded');
 /** A node reports an expiry that nobody reads a few seconds later than Redis. */
 const SWEEP_MS = 5000;
+/** The lines in which a node differs on purpose, with its own replies. */
+const INTENDED: ReadonlySet<unknown> = new Set([
+  // Redis documents the conditions as exclusive, but checks that only if NX or XX comes first. Valkey refuses both orders.
+  'SET k a IFEQ a NX\t-ERR syntax error',
+  'SET k a IFNE a NX\t-ERR syntax error',
+]);
 
 for (const name of readdirSync(FOLDER).filter((file) => file.endsWith('.tsv')))
   t.test(name, async (t) => {
@@ -28,7 +34,9 @@ for (const name of readdirSync(FOLDER).filter((file) => file.endsWith('.tsv')))
     const recorded = linesOf(join(FOLDER, name));
     const played = await play(server, recorded);
     const differences = recorded.flatMap((line, i) =>
-      line === played[i] ? [] : [{ line: i + 2, recorded: line, played: played[i] }],
+      line === played[i] || INTENDED.has(played[i])
+        ? []
+        : [{ line: i + 2, recorded: line, played: played[i] }],
     );
     t.strictSame(differences, []);
   });
