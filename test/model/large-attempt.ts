@@ -18,7 +18,7 @@ export const LARGE_RULES = {
   'a dropped value is compared by its version': ['plain writes', SERIAL],
   'a run that writes an observed key does not count': ['plain writes', SERIAL],
   'an absent key whose watermark has moved gets a lock': ['plain writes', SERIAL],
-  'a young request evaluates expiry in every round': ['expiry', SERIAL],
+  'a young request evaluates expiry after each new key': ['expiry', SERIAL],
   'an old request evaluates expiry as of the moment when it became old': ['expiry', SERIAL],
   'only a locked value outlives its expiry': ['expiry', SERIAL],
   'an expiring key gets a lock': ['expiry', KEPT],
@@ -53,6 +53,8 @@ interface State {
   readonly seen: readonly number[] | null;
   /** If the run has read its values again: what the attempt kept of them. */
   readonly kept: readonly number[] | null;
+  /** The run saw the value that expires, and has needed no further lock. It then counts, even if that value is due by now. */
+  readonly isFinal: boolean;
   /** Null outside validation. */
   readonly valid: readonly boolean[] | null;
   /** The keys that a broken attempt does not validate again. */
@@ -135,14 +137,14 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
     const intent = { ...cell, hasIntent: true };
     yield [
       `lock ${key}`,
-      { held: replaced(state.held, key, intent), cells: replaced(state.cells, key, intent) },
+      { held: replaced(state.held, key, intent), cells: replaced(state.cells, key, intent), isFinal: false },
     ];
   }
 
   /** The states at the start of a round. */
   function statesOf({ held, due, isOld }: State): number[] {
     let isExpired = due === 'young' || (due === 'old' && !holds('an old request evaluates no later expiry'));
-    if (!isOld && !holds('a young request evaluates expiry in every round')) isExpired = false;
+    if (!isOld && !holds('a young request evaluates expiry after each new key')) isExpired = false;
     if (isOld && !holds('an old request evaluates expiry as of the moment when it became old'))
       isExpired = false;
     return held.map((cell) => (cell!.value === LEASED && isExpired ? ABSENT : cell!.value));
@@ -156,11 +158,13 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
       value === ABSENT ? -1 : holds('a dropped value is compared by its version') ? held[key]!.version : 0,
     );
     const reloaded = states.map((value, key) => (value === ABSENT ? value : readAgain(state, key).value));
-    yield ['run', { seen: states, kept: null }];
-    yield ['run on reloaded values', { seen: reloaded, kept: versions }];
+    const isFinal = states[0] === LEASED && held[1]!.hasIntent;
+    yield ['run', { seen: states, kept: null, isFinal }];
+    yield ['run on reloaded values', { seen: reloaded, kept: versions, isFinal }];
     if (seen === null) return;
     const isSame = kept === null ? seen.join() === states.join() : kept.join() === versions.join();
-    if (!isSame && holds('a run counts only if later locks find the states that it saw')) return;
+    if (!isSame && !state.isFinal && holds('a run counts only if later locks find the states that it saw'))
+      return;
     const isCovered = held[1]!.hasIntent && (seen[0] !== CONSUMED || held[0]!.hasIntent);
     if (isCovered || !holds('a run that writes an observed key does not count'))
       yield ['begin to validate', { valid: trusted }];
@@ -181,7 +185,7 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
     for (const key of KEYS.filter((each) => !valid[each]))
       yield isValid(state, key)
         ? [`validate ${key}`, { valid: replaced(valid, key, true) }]
-        : [`lose ${key}`, { valid: null, trusted, held: replaced(held, key, null) }];
+        : [`lose ${key}`, { valid: null, isFinal: false, trusted, held: replaced(held, key, null) }];
     if (valid.includes(false)) return;
     // A release needs an intent. Where a plain write has replaced that, the histories have its value already.
     const written = seen![0] === CONSUMED ? KEYS : [1];
@@ -211,6 +215,7 @@ export function largeModel(scenario: { value: number; writes: number }, broken?:
     held: [null, null],
     seen: null,
     kept: null,
+    isFinal: false,
     valid: null,
     trusted: NONE,
     histories: [[scenario.value, ABSENT]],

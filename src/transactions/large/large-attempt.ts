@@ -49,7 +49,7 @@ export class LargeAttempt extends Attempt {
       if (participant.hasLeft) break;
       if (locks.hasMispredicted) job.onMisprediction();
       locks.hasMispredicted = false;
-      // The serialization point, if the last run saw these states and validation succeeds.
+      // The serialization point, in the last round that acquires a key.
       const expiryMs = this.expiryMs();
       await locks.expireAll(expiryMs);
       let run = series?.runs.get(participant);

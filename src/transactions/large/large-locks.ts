@@ -69,6 +69,8 @@ export class LargeLocks extends Locks {
   /** The keys that may hold an intent of this attempt. */
   readonly #touched = new Set<string>();
   #firstExpiryMs = Number.POSITIVE_INFINITY;
+  /** Whether a key was acquired after the last {@link expireAll}. */
+  #hasNewStates = false;
   #failedValidations = 0;
   #checkedMs: number;
 
@@ -117,8 +119,13 @@ export class LargeLocks extends Locks {
     return reloaded;
   }
 
-  /** {@link Locks.expire} in slices. */
+  /**
+   * {@link Locks.expire} in slices. Without new states, the previous serialization point stands. Otherwise states that keep expiring
+   * would void every run.
+   */
   async expireAll(nowMs: number): Promise<void> {
+    if (!this.#hasNewStates) return;
+    this.#hasNewStates = false;
     if (nowMs < this.#firstExpiryMs) return;
     for await (const slice of slicesOf(this.states, this.#parts.clock))
       for (const [name, state] of slice) {
@@ -328,6 +335,7 @@ export class LargeLocks extends Locks {
       this.hasMispredicted ||= predicted !== undefined;
     }
     if (state.expiryMs !== 0) this.#firstExpiryMs = Math.min(this.#firstExpiryMs, state.expiryMs);
+    this.#hasNewStates = true;
     this.predicted.delete(name);
     this.expired.delete(name);
     this.states.set(name, kept);
