@@ -5,6 +5,7 @@ import { assert, definite, KvError, requireKvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { CLAIMED_KEYS_MAX } from '../base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
+import { areFieldsDue, nextFieldMs } from '../ops/field-expiry.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { isUnchanged } from '../ops/sequence.js';
 import { crashOnAssertion } from '../ports/fatal-assertion.js';
@@ -17,7 +18,7 @@ import type { ListingQuery } from './listings/listing.js';
 import { type JobStep, type LastStep, mustLockSingleKey, nextRun, RUN, type StartOver } from './next-run.js';
 import { heldBytesOf } from './pages/sizes.js';
 import { ReadingScripts } from './reading-scripts.js';
-import { OVERTAKES_WAITERS, type RunEnd, WATCH_CHANGED } from './run-end.js';
+import { type NoSnapshot, OVERTAKES_WAITERS, type RunEnd, WATCH_CHANGED } from './run-end.js';
 import type { SettledUpdates } from './settled-updates.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
 import type { Writer } from './writer.js';
@@ -102,7 +103,7 @@ export class JobLoop {
   #runOnce(job: Job<unknown>): Promise<JobStep> {
     // A forwarded job always locks, because only an attempt makes the offer that its sender relies on.
     if (job.isForwarded) return this.#parts.writer.run(job);
-    if (job.attemptKind === 'large' && job.keys.size > 0) return this.#write(job);
+    if (job.alwaysLocks && job.keys.size > 0) return this.#write(job);
     if (job.isReadOnly || job.keys.size === 0) return definitely(this.#read(job));
     if (job.keys.size === 1) return this.#updateOneKey(job);
     if (this.#isEnabled && this.#readingScripts.suits(job)) return this.#readOrWrite(job);
@@ -126,8 +127,8 @@ export class JobLoop {
 
   /** On full replicas a job locks only after a trial run, because the lock of an absent key leaves a tombstone. */
   async #write(job: Job<unknown>): Promise<JobStep> {
-    // A large attempt makes the trial itself, with far less memory than a snapshot.
-    if (job.room === 'refused' && job.attemptKind === 'large') job.waiveRoom();
+    // A large attempt makes the trial itself, with far less memory than a snapshot. Any attempt checks the writes before its commit.
+    if (job.room === 'refused' && job.alwaysLocks) job.waiveRoom();
     if (job.room === 'refused') {
       const step = await this.#trialRun(job);
       if (step !== undefined) return step;
@@ -147,7 +148,7 @@ export class JobLoop {
     const { registers } = this.#parts;
     const names = [...job.keys.keys()];
     const snapshot = await this.#snapshotOf(job);
-    if (snapshot === undefined) return nextRun(job, 'at start', { kind: 'keys keep changing' });
+    if ('kind' in snapshot) return nextRun(job, 'at start', snapshot);
     const { states, wallMs } = snapshot;
     const startMs = this.#parts.clock.monotonicMs();
     const areUnchanged = await allOf([...job.watched], ([name, watch]) =>
@@ -185,15 +186,17 @@ export class JobLoop {
     }
   }
 
-  /** Waits for the holders of any keys. @returns undefined if the keys keep changing, and the job may lock them as a large one. */
-  async #snapshotOf(job: Job<unknown>): Promise<TimedStates | undefined> {
+  /** Waits for the holders of any keys. It gives up only if the job may lock them instead. */
+  async #snapshotOf(job: Job<unknown>): Promise<TimedStates | NoSnapshot> {
     const keys = [...job.keys.values()];
     const timed = (states: FoundKey[]): TimedStates => ({ states, wallMs: this.#parts.clock.wallMs() });
     if (keys.length === 0) return timed([]);
     if (keys.length === 1) {
       const copy = (found: FoundKey): TimedStates => {
         job.memory?.cover(heldBytesOf(found.value));
-        return timed([copyOf(found)]);
+        const read = timed([copyOf(found)]);
+        // A read leaves the fields that fall due while it commits the expiry of others.
+        return areFieldsDue(found, read.wallMs) ? { ...read, wallMs: nextFieldMs(found) - 1 } : read;
       };
       const options = {
         waitsForIntents: true,
@@ -210,9 +213,11 @@ export class JobLoop {
     const keysMax = Math.min(CLAIMED_KEYS_MAX, mayLock ? job.limits.keysMax : Infinity);
     const snapshot = new Snapshot(this.#parts, keys, job.deadline, job.memory);
     // The snapshot may give up where it cannot hold writers back: on so many keys, or beside older members.
-    const states = await snapshot.atOneInstant(keys.length > keysMax || !this.#isEnabled);
-    if (states === undefined && mayLock) return undefined;
-    return states ?? snapshot.together(undefined);
+    const mayGiveUp = keys.length > keysMax || !this.#isEnabled;
+    const states = await snapshot.atOneInstant(mayGiveUp);
+    if (states !== undefined) return states;
+    if (!mayGiveUp) return { kind: 'fields keep expiring' };
+    return mayLock ? { kind: 'keys keep changing' } : snapshot.together(undefined);
   }
 
   /** The job's deadline starts afresh after a long single-key step, which has waited for a holder under a deadline of its own. */

@@ -20,7 +20,7 @@ export type AttemptKind = 'shared' | 'own' | 'large';
 export type Room = 'assumed' | 'refused' | 'unneeded';
 
 /** What a job does differently when it starts over. */
-export type JobChange = 'run alone' | 'drop predicted keys' | 'try without room';
+export type JobChange = 'run alone' | 'drop predicted keys' | 'try without room' | 'always lock';
 
 export interface JobState {
   readonly isReadOnly: boolean;

@@ -84,6 +84,7 @@ export class Job<R> implements JobState {
   #pageLosses = 0;
   #mispredictions = 0;
   #hasDroppedKeys = false;
+  #alwaysLocks = false;
 
   constructor(
     number: number,
@@ -126,6 +127,11 @@ export class Job<R> implements JobState {
 
   get attemptKind(): AttemptKind {
     return this.#attemptKind;
+  }
+
+  /** It takes no snapshot, even if it only reads. */
+  get alwaysLocks(): boolean {
+    return this.#alwaysLocks;
   }
 
   get room(): Room {
@@ -272,6 +278,7 @@ export class Job<R> implements JobState {
   startOver(change: JobChange | undefined): void {
     this.#failures = 0;
     if (change === 'run alone') this.#stopSharing();
+    else if (change === 'always lock') this.#stopTakingSnapshots();
     else if (change === 'drop predicted keys') {
       assert(this.mayHaveNeedlessKeys, 'a job drops keys once, after a wrong prediction');
       this.#dropUndeclaredKeys();
@@ -303,7 +310,7 @@ export class Job<R> implements JobState {
     if (!(this.#keys instanceof NamedKeys)) this.#keys = new NamedKeys(this.#keys.keys());
     this.#conflicts = this.#failures = this.#mispredictions = 0;
     this.#hasDroppedKeys = false;
-    if (this.isReadOnly) this.#declareWatched();
+    this.#stopTakingSnapshots();
     this.memory?.leaveBudget(this.inputSize.heldBytes);
     const overdue = `the transaction had no effect, because it took over ${totalMs / 1000} s; split it, or raise kvd --max-transaction-time`;
     if (this.hasDefaultTimeout) this.deadline.followProgress(stallMs, totalMs, overdue);
@@ -354,6 +361,14 @@ export class Job<R> implements JobState {
 
   addKeys(names: Iterable<string>): void {
     for (const name of names) if (!this.#keys.has(name)) this.#keys.set(name, latin1Bytes(name));
+  }
+
+  #stopTakingSnapshots(): void {
+    this.#alwaysLocks = true;
+    if (!this.isReadOnly) return;
+    this.#declareWatched();
+    // The arbiter would let it write.
+    this.#programToForward = undefined;
   }
 
   #stopSharing(): void {

@@ -30,6 +30,7 @@ import {
   type Finished,
   type Interrupted,
   type LacksKeys,
+  type NoSnapshot,
   overLimit,
   type Run,
   type RunEnd,
@@ -86,7 +87,7 @@ export interface Reasons {
   'at start':
     | { readonly kind: 'arrived' }
     | { readonly kind: 'listed'; readonly keyCount: number }
-    | { readonly kind: 'keys keep changing' }
+    | NoSnapshot
     | Interrupted;
   'on snapshot': RunEnd;
   'after atomic operation': RunEnd;
@@ -152,6 +153,7 @@ function atStart(job: JobState, reason: Reasons['at start']): JobStep {
   if (reason.kind === 'interrupted') return afterError(job, reason.error);
   // A reader that gets no snapshot becomes large, because it then claims all its keys.
   if (reason.kind === 'keys keep changing') return BECOME_LARGE;
+  if (reason.kind === 'fields keep expiring') return startOver(job, 'always lock');
   if (job.isReadOnly) return RUN;
   // A writer becomes large at once if its listings or its request show that a small attempt would be in vain.
   if (reason.kind === 'listed') return outgrows(job, 'keysMax', reason.keyCount) ? BECOME_LARGE : RUN;
@@ -254,7 +256,8 @@ function betweenAttempts(job: JobState, end: Reasons['between attempts']): JobSt
     case 'interrupted':
       return afterWriteError(job, end.error);
     case 'unknown':
-      return fail(end.error);
+      // A reader has had no effect, whatever became of the expiries and the other participants.
+      return job.isReadOnly ? afterFailedAttempt(job, end.error) : fail(end.error);
     default:
       return unreachable(end);
   }

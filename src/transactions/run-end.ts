@@ -73,6 +73,9 @@ export type RunEnd =
   | typeof OVERTAKES_WAITERS
   | typeof READY;
 
+/** No two passes of a snapshot have agreed. */
+export type NoSnapshot = { readonly kind: 'keys keep changing' } | { readonly kind: 'fields keep expiring' };
+
 /** Another attempt holds this key. */
 export interface Blocker {
   readonly key: Uint8Array;

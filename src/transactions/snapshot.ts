@@ -12,6 +12,7 @@ import {
   type Value,
 } from '../collections/collection.js';
 import { UNLOCKED_READS_LEVEL } from '../membership/config/feature-level.js';
+import { areFieldsDue } from '../ops/field-expiry.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { pairOf } from '../ops/keys.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
@@ -22,7 +23,7 @@ import { COMPARED_MAX } from '../wire/comparison-messages.js';
 import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
-import { hasExpired } from './expiry.js';
+import { hasExpired, isTimedHash } from './expiry.js';
 import { LimitError, SMALL_LIMITS } from './limits.js';
 import { heldBytesOf } from './pages/sizes.js';
 import { ReadResponder } from './protocol/read-responder.js';
@@ -77,6 +78,8 @@ export class Snapshot {
   #precedence: Precedence | undefined;
   /** The present pass has waited long for a holder. */
   #isInterrupted = false;
+  /** The present pass has found a new state of a timed hash. */
+  #hasTimedChange = false;
 
   /** @param keys distinct. */
   constructor(parts: SnapshotParts, keys: readonly Uint8Array[], deadline: Deadline, memory?: ResultMemory) {
@@ -90,12 +93,15 @@ export class Snapshot {
 
   /**
    * States that all held at one instant: between two passes that found the same versions.
-   * @param mayGiveUp whether to return undefined if the keys keep changing.
+   * @param mayGiveUp whether to return undefined if any keys keep changing. It always does if a timed hash is among them, because
+   * no claim holds back the expiry of its fields.
    */
   async atOneInstant(mayGiveUp: boolean): Promise<TimedStates | undefined> {
     let [earlierTime, time, wallMs] = [0, 0, 0];
     this.#wantsWatermark = this.#parts.registers.featureLevel >= UNLOCKED_READS_LEVEL;
-    const isDone = await this.#repeat(true, mayGiveUp ? CLAIM_PASS : Number.POSITIVE_INFINITY, async () => {
+    const isLast = (count: number) =>
+      mayGiveUp ? count === CLAIM_PASS : count >= TURN_PASS && this.#hasTimedChange;
+    const isDone = await this.#repeat(true, isLast, async () => {
       [earlierTime, time] = [time, this.#parts.recentVersionTime()];
       wallMs = this.#parts.clock.wallMs();
       return this.pass((before) => {
@@ -117,7 +123,7 @@ export class Snapshot {
     this.#wantsWatermark = false;
     let marks = seenMarks;
     let wallMs = 0;
-    await this.#repeat(false, Number.POSITIVE_INFINITY, async () => {
+    await this.#repeat(false, undefined, async () => {
       await this.pass(() => undefined);
       wallMs = this.#parts.clock.wallMs();
       await this.#rereadExpired(wallMs);
@@ -138,15 +144,19 @@ export class Snapshot {
   /** Keys that share an expiry must vanish together, although a pass may read some before it and some after. */
   async #rereadExpired(wallMs: number): Promise<void> {
     const expired = this.#states.flatMap((state, i) =>
-      state !== undefined && hasExpired(state, wallMs) ? [i] : [],
+      state !== undefined && (hasExpired(state, wallMs) || areFieldsDue(state, wallMs)) ? [i] : [],
     );
     await this.#refresh(expired, () => undefined);
   }
 
   /** @returns false if no pass up to the last one succeeded. */
-  async #repeat(holdsWrites: boolean, lastPass: number, pass: () => Promise<boolean>): Promise<boolean> {
+  async #repeat(
+    holdsWrites: boolean,
+    isLast: ((count: number) => boolean) | undefined,
+    pass: () => Promise<boolean>,
+  ): Promise<boolean> {
     try {
-      for (let count = 1; count <= lastPass; count++) {
+      for (let count = 1; ; count++) {
         if (count >= BACKOFF_PASS)
           await this.#deadline.sleep(Math.min(2 ** (count - BACKOFF_PASS), BACKOFF_MS_MAX));
         if (count >= TURN_PASS) {
@@ -158,11 +168,11 @@ export class Snapshot {
           await precedence.takeTurn(keys, 'cluster');
           if (count >= CLAIM_PASS) await precedence.claim(keys, holdsWrites);
         }
-        this.#isInterrupted = false;
+        this.#isInterrupted = this.#hasTimedChange = false;
         if (await pass()) return true;
+        if (isLast?.(count)) return false;
         this.#arena = undefined;
       }
-      return false;
     } finally {
       this.#precedence?.end();
     }
@@ -262,6 +272,7 @@ export class Snapshot {
       throw new LimitError('copiedBytesMax', SMALL_LIMITS, 'read fewer keys');
     this.#memory?.cover(this.#bytes);
     this.#states[i] = state;
+    this.#hasTimedChange ||= state !== undefined && isTimedHash(state);
   }
 }
 

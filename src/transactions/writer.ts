@@ -108,7 +108,7 @@ export class Writer {
       const result = await participant.result;
       this.#count(result);
       if (result.kind === 'done') this.#parts.speculator.onDone(participant, result.run.writes.size);
-      if (result.kind === 'failed') job.onFailedAttempt();
+      if (result.kind === 'failed' || result.kind === 'unknown') job.onFailedAttempt();
       const step = nextRun(job, 'between attempts', result.kind === 'done' ? result.run : result);
       if (step.kind !== 'new attempt' && step.kind !== 'wait for holders') return step;
       job.deadline.onRetry();

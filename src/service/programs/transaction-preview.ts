@@ -7,6 +7,7 @@ import { distinctKeys } from '../../base/bytes.js';
 import { KvError } from '../../base/errors.js';
 import { encodedBytesMax } from '../../ops/sequence.js';
 import type { TransactionView } from '../../transactions/view.js';
+import { NO_VERSION } from '../../version/version.js';
 import type { Preview } from '../../wire/requests/transact.js';
 import type { CallContext } from '../call-context.js';
 import type { ServiceSession } from '../session.js';
@@ -45,7 +46,9 @@ function evaluate(
 ): Preview {
   const versions = keys.map((key) => {
     const { value, version } = view.read(key);
-    return value === undefined ? null : { ...version };
+    if (value === undefined) return null;
+    // A hash whose fields have expired under this preview's lock has no version yet, so the client's commit must fail.
+    return { ...(version.time < 0 ? NO_VERSION : version) };
   });
   const runner = new StepRunner(view, encodedBytesMax(versions));
   try {

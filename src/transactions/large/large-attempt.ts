@@ -52,6 +52,7 @@ export class LargeAttempt extends Attempt {
       // The serialization point, in the last round that acquires a key.
       const expiryMs = this.expiryMs();
       await locks.expireAll(expiryMs);
+      if (participant.hasLeft) break;
       let run = series?.runs.get(participant);
       if (
         series === undefined ||

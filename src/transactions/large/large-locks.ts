@@ -6,11 +6,12 @@ import { equalBytes, latin1Bytes } from '../../base/bytes.js';
 import { assert, definite, type KvError } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
 import { isPaged } from '../../collections/collection.js';
+import { wakeMsOf } from '../../ops/field-expiry.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import { OutOfMemory } from '../../ports/worker.js';
-import { EXPIRED, hasExpired } from '../expiry.js';
+import { EXPIRED, type ExpiredState, isTimedHash } from '../expiry.js';
 import type { Job } from '../job.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { Holder, Observation } from '../protocol/steps.js';
@@ -127,14 +128,17 @@ export class LargeLocks extends Locks {
     if (!this.#hasNewStates) return;
     this.#hasNewStates = false;
     if (nowMs < this.#firstExpiryMs) return;
-    for await (const slice of slicesOf(this.states, this.#parts.clock))
-      for (const [name, state] of slice) {
-        if (!hasExpired(state, nowMs)) continue;
-        assert(this.#touched.has(name), 'a key that expires is locked');
-        this.states.set(name, EXPIRED);
-        this.expired.set(name, EXPIRED);
-        this.hasChanged = true;
-      }
+    for await (const slice of slicesOf(this.states, this.#parts.clock)) {
+      if (this.#participant.hasLeft) return;
+      const dueHashes = this.expire(nowMs, slice);
+      if (dueHashes.length > 0) await this.expireFields(dueHashes, nowMs);
+    }
+  }
+
+  protected override keepExpired(name: string, state: ExpiredState): void {
+    assert(this.#touched.has(name), 'a key that expires is locked');
+    super.keepExpired(name, state);
+    this.hasChanged = true;
   }
 
   /** After a failure, call {@link acquire}, and validate all keys again. @throws KvError */
@@ -267,7 +271,13 @@ export class LargeLocks extends Locks {
   /** @returns false if the key needs a lock. Only an intent keeps a value from expiring, and keeps the pages of a root. */
   async #observe(name: string): Promise<boolean> {
     let first = await this.steps.observe(latin1Bytes(name), this.#readOn(name));
-    if (first === undefined || first.state.expiryMs !== 0 || isPaged(first.state.value)) return false;
+    if (
+      first === undefined ||
+      first.state.expiryMs !== 0 ||
+      isTimedHash(first.state) ||
+      isPaged(first.state.value)
+    )
+      return false;
     if (first.record.time === 0) {
       first = this.#absences.get(first.state.watermark) ?? first;
       this.#absences.set(first.state.watermark, first);
@@ -334,7 +344,7 @@ export class LargeLocks extends Locks {
       this.hasChanged = true;
       this.hasMispredicted ||= predicted !== undefined;
     }
-    if (state.expiryMs !== 0) this.#firstExpiryMs = Math.min(this.#firstExpiryMs, state.expiryMs);
+    this.#firstExpiryMs = Math.min(this.#firstExpiryMs, wakeMsOf(state) || Number.POSITIVE_INFINITY);
     this.#hasNewStates = true;
     this.predicted.delete(name);
     this.expired.delete(name);

@@ -5,7 +5,7 @@
 
 import { assert, definite, indefinite, type KvError } from '../../base/errors.js';
 import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
-import { type EventSink, onKey } from '../../ops/key-events.js';
+import { onKey } from '../../ops/key-events.js';
 import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Holder, Steps } from '../protocol/steps.js';
 import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
@@ -18,7 +18,6 @@ import { SpeculativeSeries, type Speculator } from './speculation.js';
 
 export interface AttemptParts extends LockParts {
   readonly speculator: Speculator;
-  readonly coordinator: { readonly events: EventSink | undefined };
 }
 
 /** What holds for all remaining participants. */
@@ -117,7 +116,8 @@ export class Attempt {
     const { batch, locks } = this;
     // The serialization point, if validation shows that every key held its intent or its observed state now.
     const wallMs = this.#parts.clock.wallMs();
-    locks.expire(wallMs);
+    const dueHashes = locks.expire(wallMs);
+    if (dueHashes.length > 0) await locks.expireFields(dueHashes, wallMs);
     const nowMs = this.#runClock.next(wallMs);
     if (this.#speculation?.isIntact && this.#speculation.holdsAt(nowMs)) return this.#speculation;
     this.#speculation?.end();

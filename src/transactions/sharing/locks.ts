@@ -6,13 +6,15 @@
 import { latin1Bytes } from '../../base/bytes.js';
 import { assert } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
+import { areFieldsDue } from '../../ops/field-expiry.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import type { Clock } from '../../ports/clock.js';
 import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
+import type { Coordinator } from '../../replication/coordinator.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import type { Contention } from '../contention/contention.js';
-import { EXPIRED, type ExpiredState, hasExpired } from '../expiry.js';
+import { EXPIRED, type ExpiredState, hasExpired, withoutDueFields } from '../expiry.js';
 import type { Job } from '../job.js';
 import { mayExceed } from '../job-state.js';
 import { LimitError } from '../limits.js';
@@ -29,6 +31,7 @@ export interface LockParts {
   readonly steps: Steps;
   readonly roundTrips: RoundTrips;
   readonly contention: Contention;
+  readonly coordinator: Pick<Coordinator, 'events' | 'pages' | 'work'>;
 }
 
 /** Participants that have all their keys wait about this long for those of the others. */
@@ -126,13 +129,38 @@ export class Locks {
       if (!this.covers(participant.job)) participant.leave(this.#setbackOf(participant.job) ?? DEFERRED);
   }
 
-  /** Expires the states. No other request can do that for a locked key, because an intent has no expiry. */
-  expire(nowMs: number): void {
-    for (const [name, state] of this.states) {
-      if (!hasExpired(state, nowMs)) continue;
-      this.states.set(name, EXPIRED);
-      this.expired.set(name, EXPIRED);
+  /**
+   * Expires the states. No other request can do that for a locked key, because an intent has no expiry.
+   * @returns the hashes for {@link expireFields}, which may have to wait for pages.
+   */
+  expire(nowMs: number, states: Iterable<[string, FoundKey]> = this.states): string[] {
+    const dueHashes: string[] = [];
+    for (const [name, state] of states) {
+      if (hasExpired(state, nowMs)) this.keepExpired(name, EXPIRED);
+      else if (areFieldsDue(state, nowMs)) dueHashes.push(name);
     }
+    return dueHashes;
+  }
+
+  /** If that fails for a hash, the participants that use it leave. */
+  async expireFields(names: readonly string[], nowMs: number): Promise<void> {
+    const { deadline } = this.batch;
+    await this.#forEach(names, async (name) => {
+      deadline.check();
+      const expiring = withoutDueFields(name, this.states.get(name)!, nowMs, this.#parts.coordinator);
+      const state = await deadline.wait(expiring).then(() => expiring);
+      if (state === undefined) this.#lose(name, CONFLICT);
+      else this.keepExpired(name, state);
+      deadline.onProgress();
+    });
+    if (names.some((name) => this.#lost.has(name))) this.evict();
+  }
+
+  /** It replaces the expiry of an earlier round, with its events, because they make one write. */
+  protected keepExpired(name: string, state: ExpiredState): void {
+    assert(this.states.has(name), 'only an acquired key expires');
+    this.states.set(name, state);
+    this.expired.set(name, state);
   }
 
   /** Whether every observed key is unchanged, and every locked key still holds its intent. One that does not is lost. */

@@ -1,7 +1,7 @@
 /** Runs an attempt's participants one after another on its locked states. Each sees the writes of those before it. */
 import { latin1Bytes } from '../../base/bytes.js';
 import { assert } from '../../base/errors.js';
-import { isPaged } from '../../collections/collection.js';
+import { isPaged, type Value } from '../../collections/collection.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
 import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
 import type { Job } from '../job.js';
@@ -46,6 +46,8 @@ export class Series {
     this.#mayDiscover = mayDiscover;
     // Expiries are committed too, or a node with a slower clock would find the values again.
     this.#append(locks.expired);
+    // What remains of a hash counts against no limit on writes, because no participant could make room for it.
+    for (const { value } of locks.expired.values()) this.#bytes -= heldBytesOf(value);
   }
 
   /** Whether the runs may be committed: none is void, and none builds on a participant that has left. */
@@ -98,7 +100,13 @@ export class Series {
 
   /** An earlier participant's write gets its version only at the release. */
   lacksVersions({ returnsVersions, keys }: Job<unknown>): boolean {
-    return returnsVersions && [...keys.keys()].some((name) => this.writes.get(name)?.value !== undefined);
+    return returnsVersions && [...keys.keys()].some((name) => this.#writtenByRun(name) !== undefined);
+  }
+
+  /** An expiry is no reason to defer a participant: without participants nothing commits, and the next attempt would meet it again. */
+  #writtenByRun(name: string): Value | undefined {
+    const state = this.writes.get(name);
+    return state === this.locks.expired.get(name) ? undefined : state?.value;
   }
 
   #inputOf({ job, lockedBytes }: Participant): RunInput {
@@ -165,10 +173,7 @@ export class Series {
     const { keys, attemptKind, limits } = participant.job;
     const { writtenBytesMax } = limits;
     // It tries again at the front, because the size of a paged collection includes the new pages of earlier participants.
-    if (
-      bytes > writtenBytesMax &&
-      [...run.writes.keys()].some((name) => isPaged(this.writes.get(name)?.value))
-    )
+    if (bytes > writtenBytesMax && [...run.writes.keys()].some((name) => isPaged(this.#writtenByRun(name))))
       participant.leave(DEFERRED);
     // A job on one key runs alone, because it then needs no record.
     else if (bytes > writtenBytesMax && keys.size === 1 && attemptKind === 'shared') participant.leave(ALONE);

@@ -124,7 +124,7 @@ const expiryPerLock = bug(
   'a transaction evaluates expiry only as it locks each key',
   NOT_SERIALIZABLE,
   expiryBetweenLocks,
-  () => patch(Locks.prototype, { expire() {} }),
+  () => patch(Locks.prototype, { expire: () => [] }),
 );
 
 const expiryNotCommitted = bug(
@@ -137,9 +137,10 @@ const expiryNotCommitted = bug(
   },
   () =>
     patch(Locks.prototype, {
-      expire(nowMs) {
-        expire.call(this, nowMs);
+      expire(...args) {
+        const dueHashes = expire.apply(this, args);
         this.expired.clear();
+        return dueHashes;
       },
     }),
 );
