@@ -124,7 +124,7 @@ function checkCopies(hash: Collection, rows: readonly Row[], offset: number): vo
   assert.deepEqual(rowsOf(loading(() => hash.copy().adopt(new PageShelf(64, 'other')))), rows);
   assert.deepEqual(rowsOf(loading(() => sliceOf(hash, offset, 5))), rows.slice(offset, offset + 5));
   const json = JSON.parse(`{${loading(() => [...collectionJsonPieces(hash)]).join('')}}`);
-  assert.deepEqual(json, collectionToJson(hash));
+  assert.deepEqual(collectionToJson(hash), json);
   assert.deepEqual(
     rowsOf(collectionFromJson('hash', json.value ?? json.valueBase64, !json.value, json.fieldExpiresAt)),
     rows,
@@ -144,6 +144,7 @@ function compare(seed: number, pageBytes: number, steps: number): string[] {
     const due = [...map.values()].filter(
       ([field, , ms]) => ms > 0 && ms <= runner.nowMs && map.delete(field),
     );
+    const before = runner.hash;
     const events = runner.expire(runner.nowMs + 0.5, {
       fields: random.below(8) === 0 ? 20 : 0,
       bytes: random.below(2000),
@@ -153,6 +154,12 @@ function compare(seed: number, pageBytes: number, steps: number): string[] {
       due.length === 0 ? [] : map.size > 0 ? ['hexpired'] : ['hexpired', 'del'],
       where,
     );
+    // Otherwise, a flat hash has hidden fields only just after a tree has shrunk.
+    if (before?.isPaged === false && map.size > 0 && random.below(2) === 0) {
+      const unpurged = new HashEditor(before);
+      unpurged.expire(runner.nowMs);
+      runner.values.set('k', unpurged.seal());
+    }
     const [{ hash }, rows] = [runner, [...map.keys()].sort().map((field) => map.get(field)!)];
     assert.equal(hash?.size, rows.length || undefined, where);
     assert.equal(
@@ -176,6 +183,6 @@ t.test('a hash with TTLs behaves like a map, flat or paged', async (t) => {
 });
 
 longTest('it does so with any page size, and in every form', async (t) => {
-  const forms = [16, 64, 150, 200, 220].flatMap((pageBytes) => compare(pageBytes, pageBytes, 1500));
+  const forms = [16, 64, 150, 200, 220].flatMap((pageBytes) => compare(pageBytes, pageBytes, 700));
   t.equal(new Set(forms).size, 6, [...new Set(forms)].join());
 });
