@@ -9,6 +9,8 @@ export const STRINGS_VERSION = 1;
 export const ANY_TYPE_VERSION = 2;
 /** May also hold the parts of large collections. */
 export const PARTS_VERSION = 3;
+/** May also hold hashes with field TTLs. */
+export const FIELD_TTLS_VERSION = 4;
 
 export const CIPHER_NONE = 0;
 export const CIPHER_AES_256_GCM = 1;

@@ -17,6 +17,7 @@ import {
   CIPHER_AES_256_GCM,
   CIPHER_NONE,
   CONTENT_BYTES_MAX,
+  FIELD_TTLS_VERSION,
   HEADER_BLOCK,
   ID_BYTES,
   KEY_CHECK_BYTES,
@@ -61,14 +62,9 @@ export class BackupWriter {
   }
 
   /** Writes the preamble and the header. With a `key`, the file is encrypted. */
-  static async start(
-    write: Write,
-    from: BackupOrigin & { readonly anyType?: boolean; readonly parts?: boolean },
-    key?: string,
-  ): Promise<BackupWriter> {
+  static async start(write: Write, from: BackupOrigin & Features, key?: string): Promise<BackupWriter> {
     const origin = { clusterId: from.clusterId, takenAtMs: from.takenAtMs, versionTime: from.versionTime };
-    const formatVersion =
-      from.parts === true ? PARTS_VERSION : from.anyType === true ? ANY_TYPE_VERSION : STRINGS_VERSION;
+    const formatVersion = versionFor(from);
     const writer = new BackupWriter(write, { ...origin, formatVersion }, key);
     await writer.#writeChecked(Buffer.concat([MAGIC, Uint8Array.of(0, formatVersion)]), writer.#parameters);
     await writer.#writeBlock(HEADER_BLOCK, Buffer.from(JSON.stringify(origin)));
@@ -117,4 +113,12 @@ export class BackupWriter {
     await this.#write(bytes);
     this.fileBytes += bytes.length;
   }
+}
+
+/** What the cluster's pages may hold. */
+type Features = Readonly<Partial<Record<'anyType' | 'parts' | 'fieldTtls', boolean>>>;
+
+function versionFor({ anyType, parts, fieldTtls }: Features): number {
+  if (fieldTtls) return FIELD_TTLS_VERSION;
+  return parts ? PARTS_VERSION : anyType ? ANY_TYPE_VERSION : STRINGS_VERSION;
 }

@@ -6,8 +6,8 @@ import { storedKey } from '../../src/base/databases.js';
 import { formatDuration } from '../../src/base/duration.js';
 import { KvError } from '../../src/base/errors.js';
 import { formatCount, plural } from '../../src/base/quantity.js';
-import { PAGES_LEVEL } from '../../src/membership/config/feature-level.js';
-import { isPlainRecord, isStreamOrPart } from '../../src/wire/backup-records.js';
+import { FIELD_TTLS_LEVEL, PAGES_LEVEL } from '../../src/membership/config/feature-level.js';
+import { isPlainRecord, isStreamOrPart, isTimedHash } from '../../src/wire/backup-records.js';
 import { readKeyFile } from '../backup/encryption.js';
 import type { BackupHeader, RecordBlock } from '../backup/layout.js';
 import { openBackup, verifyBackup } from '../backup/reader.js';
@@ -46,16 +46,18 @@ export async function restoreBackup(
   const key = await readKeyFile(options.keyFile);
   const source = await BackupSource.open(session, path);
   try {
-    const { header, isPlain, needsPages } = await verify(session, source, { key, prefix }, options);
+    const { header, isPlain, needsPages, needsFieldTtls } = await verify(
+      session,
+      source,
+      { key, prefix },
+      options,
+    );
     const client = await session.client();
     if (!isPlain && !(await client.storeLimits()).anyType) throw levelError('the backup');
     if (needsPages && (await client.storeLimits()).parts !== true)
-      throw new UsageError(
-        `the backup has streams or large collections, which need cluster feature level ${PAGES_LEVEL}`,
-        {
-          advice: 'upgrade all nodes; "kvcli status" shows which nodes hold the level back',
-        },
-      );
+      throw upgradeError('streams or large collections', PAGES_LEVEL);
+    if (needsFieldTtls && (await client.storeLimits()).fieldTtls !== true)
+      throw upgradeError('TTLs of hash fields', FIELD_TTLS_LEVEL);
     const blocks = new VerifiedBlocks(source, key, header.id);
     const { clock, signal } = session;
     let progress: Progress | undefined;
@@ -94,6 +96,12 @@ export async function restoreBackup(
   } finally {
     await source.close();
   }
+}
+
+function upgradeError(features: string, level: number): UsageError {
+  return new UsageError(`the backup has ${features}, which need cluster feature level ${level}`, {
+    advice: 'upgrade all nodes; "kvcli status" shows which nodes hold the level back',
+  });
 }
 
 /** The blocks of the file that was verified. Each iteration starts at the first. */
@@ -137,17 +145,18 @@ async function verify(
   source: BackupSource,
   { key, prefix }: { key: string | undefined; prefix: Uint8Array },
   options: RestoreOptions,
-): Promise<{ header: BackupHeader; isPlain: boolean; needsPages: boolean }> {
-  let [isPlain, needsPages] = [true, false];
+): Promise<{ header: BackupHeader; isPlain: boolean; needsPages: boolean; needsFieldTtls: boolean }> {
+  let [isPlain, needsPages, needsFieldTtls] = [true, false, false];
   const progress = progressOf(session, 'verify', source, options);
   try {
     const { header } = await verifyBackup(source, key, ({ doneBytes, totals }, { records }) => {
       if (session.signal.aborted) throw new UsageError('interrupted before anything was restored');
       isPlain &&= records.every((record) => isPlainRecord(record) || !hasPrefix(record.key, prefix));
       needsPages ||= records.some((record) => isStreamOrPart(record) && hasPrefix(record.key, prefix));
+      needsFieldTtls ||= records.some((record) => isTimedHash(record) && hasPrefix(record.key, prefix));
       progress.update(doneBytes, totals.keys);
     });
-    return { header, isPlain, needsPages };
+    return { header, isPlain, needsPages, needsFieldTtls };
   } finally {
     progress.stop();
   }

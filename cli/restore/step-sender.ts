@@ -69,8 +69,13 @@ export class StepSender {
     parts: () => Parts,
   ): Promise<boolean> {
     const { client, signal } = this.#options;
-    const { type } = decodePart(encodeValue(value));
-    const options = { restore, signal, ...(expiryMs !== 0 && { expiresAtMs: expiryMs }) };
+    const { type, hasTtls } = decodePart(encodeValue(value));
+    const options = {
+      restore,
+      signal,
+      ...(hasTtls && { fieldTtls: true }),
+      ...(expiryMs !== 0 && { expiresAtMs: expiryMs }),
+    };
     return (await this.#repeat(() => client.writeParts(key, type, parts(), options))) !== null;
   }
 

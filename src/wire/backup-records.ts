@@ -21,6 +21,7 @@ import {
   type Value,
 } from '../collections/collection.js';
 import { PART_HEADER_BYTES } from '../collections/parts.js';
+import { TIMED_HASH_CODE } from '../collections/types.js';
 
 export interface BackupRecord {
   readonly key: Uint8Array;
@@ -46,6 +47,11 @@ export function isPlainRecord({ key, value, part }: Omit<BackupRecord, 'expiryMs
 /** Whether the record is a stream or a part, which releases before feature level 7 cannot store. */
 export function isStreamOrPart({ value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
   return part !== undefined || typeOf(value) === 'stream';
+}
+
+/** Whether the record is a hash with field TTLs or a part of one, which releases before feature level 9 cannot store. */
+export function isTimedHash({ value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
+  return (part !== undefined || isCollection(value)) && encodeValue(value)[0] === TIMED_HASH_CODE;
 }
 
 export function packRecords(records: readonly BackupRecord[]): Uint8Array {

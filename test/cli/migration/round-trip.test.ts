@@ -101,7 +101,7 @@ test('a foreign "type" or "db" is ignored with a note, and a malformed collectio
 test('a backup holds every type and database, and needs a cluster that can store what is restored', async (t) => {
   const file = join(await scratchDirectory(t), 'backup');
   t.matchStrict((await kvcli(from, ['backup', file])).text, /^backed up 13 keys/);
-  t.equal((await readFile(file)).readUInt16BE(14), 3, 'the format version');
+  t.equal((await readFile(file)).readUInt16BE(14), 4, 'the format version');
   const older = withLimits({ anyType: false });
   t.matchStrict(
     (await kvcli(to, ['restore', file], older)).notes,
