@@ -9,6 +9,7 @@ import { ABSENT, DONE, type ExitCode, readOptions, type Session, writeOptions } 
 import { decodeArgument, isSafeOnTerminal, jsonBytes, shortKey, showBytes } from '../text/byte-encoding.js';
 import { readWhole } from '../transfer/cluster-values.js';
 import { closeValue } from '../transfer/large/spooled-collection.js';
+import { hasFieldTtls } from '../transfer/large/timed-hash.js';
 import { UsageError } from '../usage-error.js';
 import { checkSize, keyOf, tooLarge, ttlOption } from './arguments.js';
 import { printLine, printRecords } from './print-value.js';
@@ -30,6 +31,8 @@ export async function get(session: Session, keyText: string, withVersion = false
       if (withVersion) await writeLine(output, version!);
       if (entry.value instanceof Uint8Array) await writeValue(session, entry.value);
       else await printLine(session, entry.value);
+      if (output.isTerminal && hasFieldTtls(entry.value))
+        output.note(output.errorColour.dim('(has fields with a TTL; --json shows when they expire)'));
     }
   } finally {
     closeValue(entry?.value);

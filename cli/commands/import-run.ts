@@ -23,6 +23,7 @@ import { InFlight } from '../transfer/in-flight.js';
 import type { Item } from '../transfer/input/item.js';
 import type { Items } from '../transfer/input/read-items.js';
 import { isPart, type PartRecord, SplitRecord } from '../transfer/input/split-record.js';
+import { lastDeadlineOf } from '../transfer/large/timed-hash.js';
 import { type LeasedCounts, type LeasePolicy, leasedSummary, leaseObjection } from '../transfer/leases.js';
 import { MalformedLine } from '../transfer/malformed-line.js';
 import type { WholeRecord } from '../transfer/record-line.js';
@@ -183,7 +184,8 @@ export class ImportRun {
       this.#leased.skipped += 1;
       return;
     }
-    if (record.expiresAtMs !== null && record.expiresAtMs <= this.#session.clock.wallMs()) {
+    const endMs = Math.min(record.expiresAtMs ?? Number.POSITIVE_INFINITY, lastDeadlineOf(record.value));
+    if (endMs <= this.#session.clock.wallMs()) {
       this.#expired += 1;
       return;
     }

@@ -76,7 +76,7 @@ export class CsvOutput implements Output {
 
 /** Records have no column for a type. @throws UsageError for the value of a collection, which an import would store as text. */
 function withoutType(value: unknown): unknown {
-  const { type, part, ...record } = Object(value) as Fields;
+  const { type, part, fieldExpiresAt: _, ...record } = Object(value) as Fields;
   if (type === undefined || !isRecord(record)) return value;
   if (part === undefined && !('value' in record || 'valueBase64' in record)) return record;
   const key = JSON.stringify(record.key ?? record.keyBase64);

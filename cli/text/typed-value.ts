@@ -19,8 +19,8 @@ export function showValue({ value, collection, isTooLarge }: TypedValue, encodin
   return collection === undefined ? showBytes(value!, encoding) : showCollection(collection);
 }
 
-/** The elements as JSON. If they are in base64, they stay inside `valueBase64`, so that the reader can tell. */
+/** The elements as JSON, without TTLs. If they are in base64, they stay inside `valueBase64`, so that the reader can tell. */
 export function showCollection(collection: Collection): string {
   const json = printableJson(collection);
-  return showJson('value' in json ? json.value : json);
+  return showJson('value' in json ? json.value : { type: json.type, valueBase64: json.valueBase64 });
 }

@@ -1,10 +1,13 @@
 /** Reads and writes whole values of any size. A large collection travels in parts. */
+
 import { definite, KvError } from '../../src/base/errors.js';
 import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { formatCount } from '../../src/base/quantity.js';
 import type { SetOptions } from '../../src/client/index.js';
 import type { IdTrace } from '../../src/client/transport/request.js';
 import type { Value } from '../../src/collections/collection.js';
+import { PART_HEADER_BYTES } from '../../src/collections/parts.js';
+import { FIELD_TTLS_LEVEL } from '../../src/membership/config/feature-level.js';
 import type { Version } from '../../src/version/version.js';
 import type { AnyEntry, CliClient, RequestOptions, TypedValue } from '../client.js';
 import type { OnBytes } from '../output/large-values.js';
@@ -14,6 +17,7 @@ import {
   type AnyValue,
   allPartsOf,
   inMemory,
+  isTimed,
   SpooledCollection,
 } from './large/spooled-collection.js';
 
@@ -35,6 +39,9 @@ const ONE_REQUEST_BYTES_MAX = 1024 * 1024;
 
 /** The end of each client's latest upload or download. A node allows a connection only a few at once. */
 const lastTransfers = new WeakMap<CliClient, Promise<unknown>>();
+
+/** A feature level never falls. */
+const clientsWithFieldTtls = new WeakSet<CliClient>();
 
 /** Like `getAny`, but a collection that exceeds a reply has `isTooLarge` instead of its value, as in a scan. */
 export async function readEntry(
@@ -78,6 +85,7 @@ export async function storeValue(
 ): Promise<boolean> {
   const options = { ...writeOptions({ ...settings, w: undefined }), ...given };
   if (value instanceof Uint8Array) return client.writeRevocably(key, value, options, trace);
+  if (isTimed(value)) await requireFieldTtls(client);
   if (value.length <= ONE_REQUEST_BYTES_MAX)
     return client.writeRevocably(key, inMemory(value), options, trace);
   const { parts, collectionBytesMax = VALUE_BYTES_MAX, nowMs = clock.wallMs() } = await client.storeLimits();
@@ -88,9 +96,24 @@ export async function storeValue(
   if (!parts) return client.writeRevocably(key, inMemory(value), options, trace);
   // A TTL would count from the end of the upload.
   const { ttlMs, ...others } = options;
-  const upload = { ...others, signal, ...(ttlMs !== undefined && { expiresAtMs: nowMs + ttlMs }) };
+  const upload = {
+    ...others,
+    signal,
+    ...(isTimed(value) && { fieldTtls: true }),
+    ...(ttlMs !== undefined && { expiresAtMs: nowMs + ttlMs }),
+  };
   const send = () => client.writeParts(key, value.type, countedParts(value, onBytes), upload);
   return (await inTurn(client, send)) !== null;
+}
+
+/** An older node would call the value malformed. */
+async function requireFieldTtls(client: CliClient): Promise<void> {
+  if (!clientsWithFieldTtls.has(client) && !(await client.storeLimits()).fieldTtls)
+    throw definite(
+      'BAD_REQUEST',
+      `TTLs of hash fields need cluster feature level ${FIELD_TTLS_LEVEL}; upgrade all nodes`,
+    );
+  clientsWithFieldTtls.add(client);
 }
 
 export function valueIn({ value, collection }: TypedValue): Value {
@@ -115,12 +138,14 @@ async function download(
   if (reader === undefined) return null;
   let doneBytes = 0;
   try {
-    const value = await SpooledCollection.build(reader.type, async (collection) => {
+    const form = { type: reader.type, isTimed: reader.fieldTtls === true };
+    const value = await SpooledCollection.build(form, async (collection) => {
       collection.size = reader.size;
       collection.length = reader.bytes;
       for (const [section, spool] of collection.sections.entries())
         for await (const part of reader.parts(section)) {
-          spool.add(part);
+          // A part is empty if all its fields have expired.
+          if (part.length > PART_HEADER_BYTES) spool.add(part);
           doneBytes += part.length;
           onBytes?.('read', doneBytes, reader.bytes);
         }

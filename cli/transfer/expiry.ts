@@ -1,8 +1,8 @@
 /**
- * Parses the `expiresAt` field of an import file. It does not use `Date.parse`, which reads 31 February as 3 March and
+ * Parses the expiry times of an import file. It does not use `Date.parse`, which reads 31 February as 3 March and
  * guesses at formats that it does not know.
  */
-import { EXPIRY_MS_MAX, TIMESTAMP_MS_MIN } from '../../src/base/limits.js';
+import { EXPIRY_MS_MAX, FIELD_DEADLINE_MS_MAX, TIMESTAMP_MS_MIN } from '../../src/base/limits.js';
 import { MalformedLine } from './malformed-line.js';
 
 /** Spreadsheets count days since 1900. */
@@ -14,31 +14,44 @@ const DATE = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?
 const ZONE = /^(?:Z|UTC|GMT|([+-])([01]\d|2[0-3])(?::?([0-5]\d))?)$/i;
 
 /** Returns Unix time in milliseconds, or null for no expiry. @throws MalformedLine */
-export function parseExpiry(given: unknown): number | null {
+export function parseExpiry(given: unknown, name = '"expiresAt"', latestMs = EXPIRY_MS_MAX): number | null {
   if (given === undefined || given === null) return null;
   const isDate = typeof given === 'string' && !WHOLE_NUMBER.test(given);
-  const expiresAtMs = isDate ? parseDate(given) : parseMilliseconds(given);
-  if (expiresAtMs <= EXPIRY_MS_MAX) return expiresAtMs;
-  const latest = new Date(EXPIRY_MS_MAX).toISOString().slice(0, 10);
+  const expiresAtMs = isDate ? parseDate(given, name) : parseMilliseconds(given, name);
+  if (expiresAtMs <= latestMs) return expiresAtMs;
+  const latest = new Date(latestMs).toISOString().slice(0, 10);
   throw new MalformedLine(
-    `"expiresAt" must be Unix milliseconds or a date up to ${latest}, not ${shown(given)}; omit it for no expiry`,
+    `${name} must be Unix milliseconds or a date up to ${latest}, not ${shown(given)}; omit it for no expiry`,
   );
 }
 
-function parseMilliseconds(given: unknown): number {
+/** Takes `fieldExpiresAt`, and returns it in milliseconds, without the fields that have no expiry. @throws MalformedLine */
+export function parseFieldExpiries(given: unknown): Record<string, number> | undefined {
+  if (given === undefined || given === null) return undefined;
+  if (typeof given !== 'object' || Array.isArray(given))
+    throw new MalformedLine('"fieldExpiresAt" must be an object that maps fields to their expiry times');
+  const entries = Object.entries(given).flatMap(([field, time]) => {
+    const deadlineMs = parseExpiry(time, `"fieldExpiresAt" of ${shown(field)}`, FIELD_DEADLINE_MS_MAX);
+    // A deadline of 0 would mean none.
+    return deadlineMs === null ? [] : [[field, Math.max(1, deadlineMs)] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+function parseMilliseconds(given: unknown, name: string): number {
   const number = typeof given === 'string' ? Number(given) : given;
-  if (typeof number !== 'number' || !Number.isInteger(number) || number <= 0) throw unreadable(given);
+  if (typeof number !== 'number' || !Number.isInteger(number) || number <= 0) throw unreadable(given, name);
   if (number >= TIMESTAMP_MS_MIN) return number;
   const unit = number < DAY_NUMBER_MAX ? "seconds or a spreadsheet's day number" : 'seconds';
-  throw new MalformedLine(`"expiresAt" is ${number}, which looks like ${unit}; expected Unix milliseconds`);
+  throw new MalformedLine(`${name} is ${number}, which looks like ${unit}; expected Unix milliseconds`);
 }
 
 /** A date without a time means midnight UTC. A time needs a zone. */
-function parseDate(text: string): number {
+function parseDate(text: string, name: string): number {
   const [, year, month, day, hour = '0', minute = '0', second = '0', fraction = '', zone = 'Z'] =
     DATE.exec(text) ?? [];
   const offset = ZONE.exec(zone);
-  if (year === undefined || offset === null) throw unreadable(text);
+  if (year === undefined || offset === null) throw unreadable(text, name);
   const date = new Date(0);
   date.setUTCFullYear(Number(year), Number(month) - 1, Number(day));
   const milliseconds = Number(fraction.slice(0, 3).padEnd(3, '0'));
@@ -47,17 +60,15 @@ function parseDate(text: string): number {
   const isDay = date.getUTCMonth() === Number(month) - 1;
   const isTime = Number(minute) < 60 && Number(second) < 60 && timeMs <= 24 * 3_600_000;
   if (!isDay || !isTime)
-    throw new MalformedLine(
-      `"expiresAt" is ${shown(text)}, but that ${isDay ? 'time' : 'date'} does not exist`,
-    );
+    throw new MalformedLine(`${name} is ${shown(text)}, but that ${isDay ? 'time' : 'date'} does not exist`);
   const [, sign, offsetHours = '0', offsetMinutes = '0'] = offset;
   const offsetMs = (Number(offsetHours) * 60 + Number(offsetMinutes)) * 60_000;
   return date.getTime() + timeMs + (sign === '-' ? offsetMs : -offsetMs);
 }
 
-function unreadable(given: unknown): MalformedLine {
+function unreadable(given: unknown, name: string): MalformedLine {
   return new MalformedLine(
-    '"expiresAt" must be Unix milliseconds or a date with a time zone, such as 2030-01-31T10:00:00Z, ' +
+    `${name} must be Unix milliseconds or a date with a time zone, such as 2030-01-31T10:00:00Z, ` +
       `not ${shown(given)}`,
   );
 }

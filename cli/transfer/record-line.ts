@@ -5,6 +5,7 @@
  *     {"key":"session:1","value":"x","expiresAt":1900000000000}
  *     {"keyBase64":"/wA=","valueBase64":"iVBORw=="}
  *     {"key":"tags","type":"set","value":["a","b"]}
+ *     {"key":"seen","type":"hash","value":{"a":"1","b":"2"},"fieldExpiresAt":{"a":1900000000000}}
  *     {"key":"user:7","db":1,"type":"string","value":"Grace"}
  *
  * `key` and `value` are text. Bytes that are not UTF-8 use `keyBase64` or `valueBase64` instead. `expiresAt` is Unix
@@ -16,6 +17,8 @@
  *
  *     {"key":"tags","type":"set","part":{"offset":0,"total":3,"value":["a","b"]}}
  *     {"key":"tags","type":"set","part":{"offset":2,"total":3,"value":["c"]}}
+ *
+ * `fieldExpiresAt` stays outside `part`, where an older kvcli rejects it as an unknown expiry instead of ignoring it.
  *
  * Files from other programs have fields named `type` and `db` too, which mean something else. So `type` counts only beside
  * a collection's array or object or beside a `db`, and `db` only beside such a `type`.
@@ -36,11 +39,11 @@ import {
 import { collectionFromJson, valueJson } from '../../src/collections/json.js';
 import { fragmentFromJson } from '../../src/collections/stream/from-json.js';
 import { fromBase64, jsonBytes, showJson, textOf, utf8Of } from '../text/byte-encoding.js';
-import { parseExpiry } from './expiry.js';
+import { parseExpiry, parseFieldExpiries } from './expiry.js';
 import { type OtherField, objectionToRecord } from './foreign-record.js';
 import { type AnyValue, rowCount, SpooledCollection } from './large/spooled-collection.js';
 import { MalformedLine } from './malformed-line.js';
-import { fieldOf, objectionTo, RECORD_FIELDS } from './record-fields.js';
+import { fieldOf, lettersOf, objectionTo, quoted, RECORD_FIELDS } from './record-fields.js';
 
 export interface RecordLine {
   readonly key: Uint8Array;
@@ -89,8 +92,8 @@ export function recordJson({ key, value, db, expiresAtMs, part }: RecordLine): o
 }
 
 function partJson(value: Value, part: RecordLine['part']): object {
-  const { type, ...elements } = valueJson(value);
-  return { type, part: { ...part, ...elements } };
+  const { type, fieldExpiresAt, ...elements }: Fields = { ...valueJson(value) };
+  return { type, part: { ...part, ...elements }, ...(fieldExpiresAt !== undefined && { fieldExpiresAt }) };
 }
 
 /**
@@ -109,7 +112,9 @@ function hasPart(given: Fields): boolean {
 }
 
 function parsePart({ part, ...given }: Fields, onIgnored?: OnIgnored): RecordLine {
-  const { offset, total, value, valueBase64 } = part as Fields;
+  const { offset, total, value, valueBase64, ...others } = part as Fields;
+  const expiry = Object.keys(others).find((name) => objectionTo(name, 'field'));
+  if (expiry !== undefined) throw new MalformedLine(`${quoted(expiry)} must be beside "part", not inside it`);
   const record = parseFields({ ...given, value, valueBase64 }, onIgnored, true);
   if (
     !isCollection(record.value) ||
@@ -129,8 +134,8 @@ function parseFields(given: Fields, onIgnored?: OnIgnored, isPart = false): Reco
   const fields: Record<string, unknown> = {};
   const otherNames: string[] = [];
   for (const name of Object.keys(given)) {
-    const field = RECORD_FIELDS.includes(name) ? name : fieldOf(name);
-    if (RECORD_FIELDS.includes(field)) {
+    const field = RECORD_FIELDS.includes(name) ? name : jsonFieldOf(name);
+    if (RECORD_FIELDS.includes(field) || field === 'fieldExpiresAt') {
       if (field in fields) throw new MalformedLine(`duplicate field "${field}"`);
       fields[field] = given[name];
     } else otherNames.push(name);
@@ -151,6 +156,11 @@ function parseFields(given: Fields, onIgnored?: OnIgnored, isPart = false): Reco
   return record;
 }
 
+/** A table holds no hashes, so only JSON has `fieldExpiresAt`. */
+function jsonFieldOf(name: string): string {
+  return lettersOf(name) === 'fieldexpiresat' ? 'fieldExpiresAt' : fieldOf(name);
+}
+
 /** Validates the record fields of a JSON object or a table row. @throws MalformedLine */
 export function recordOf(
   fields: Fields,
@@ -159,6 +169,8 @@ export function recordOf(
 ): RecordLine {
   const key = parseBytes(fields, 'key', KEY_BYTES_MAX);
   if (key.length === 0) throw new MalformedLine('the key is empty');
+  if (type !== 'hash' && (fields.fieldExpiresAt ?? null) !== null)
+    throw new MalformedLine(`"fieldExpiresAt" applies to a hash, but the record is a ${type}`);
   const value =
     type === 'string' ? parseBytes(fields, 'value', VALUE_BYTES_MAX) : parseContents(fields, type, isPart);
   return { key, value, ...database, expiresAtMs: parseExpiry(fields.expiresAt) };
@@ -178,14 +190,18 @@ function typingOf({ type: name, db }: Fields, fields: Fields): Typing | undefine
   throw new MalformedLine(`"db" must be a number from 0 to ${DATABASE_COUNT - 1}`);
 }
 
-function parseContents({ value, valueBase64 }: Fields, type: CollectionType, isPart: boolean): Collection {
+function parseContents(
+  { value, valueBase64, fieldExpiresAt }: Fields,
+  type: CollectionType,
+  isPart: boolean,
+): Collection {
   if (value !== undefined && valueBase64 !== undefined)
     throw new MalformedLine('give only one of "value" or "valueBase64"');
   try {
     const [contents, isBase64] = [value ?? valueBase64, value === undefined];
     return isPart && type === 'stream'
       ? fragmentFromJson(contents, isBase64)
-      : collectionFromJson(type, contents, isBase64);
+      : collectionFromJson(type, contents, isBase64, parseFieldExpiries(fieldExpiresAt));
   } catch (error) {
     throw new MalformedLine(messageOf(error), error);
   }

@@ -7,7 +7,13 @@ import {
   WIDTHS,
 } from '../../../src/collections/collection.js';
 import { sectionOfRun } from '../../../src/collections/flat.js';
-import { decodePart, PART_HEADER_BYTES, readPart } from '../../../src/collections/parts.js';
+import {
+  decodePart,
+  PART_HEADER_BYTES,
+  partCounts,
+  partWidths,
+  readPart,
+} from '../../../src/collections/parts.js';
 import { collectionOfEntries, shownSections } from '../../../src/collections/slice.js';
 import { SECTION } from '../../../src/collections/stream/layout.js';
 import { Spool } from './spool.js';
@@ -17,26 +23,31 @@ export type AnyValue = Value | SpooledCollection;
 
 export const PART_BYTES = 256 * 1024;
 
+type Form = Pick<SpooledCollection, 'type' | 'isTimed'>;
+
 export class SpooledCollection {
   readonly type: CollectionType;
-  /** The parts of each section. */
+  /** Whether the parts are those of a timed hash. */
+  readonly isTimed: boolean;
+  /** The parts of each section. None is empty. */
   readonly sections: readonly Spool[];
   /** The number of elements. */
   size = 0;
   /** About the size of the encoding. */
   length = 0;
 
-  private constructor(type: CollectionType) {
+  private constructor({ type, isTimed }: Form) {
+    this.isTimed = isTimed;
     this.type = type;
-    this.sections = WIDTHS[type].map(() => new Spool());
+    this.sections = partWidths(type, isTimed).map(() => new Spool());
   }
 
   /** The caller must pass the result to {@link closeValue}. */
   static async build(
-    type: CollectionType,
+    form: Form,
     fill: (empty: SpooledCollection) => Promise<void>,
   ): Promise<SpooledCollection> {
-    const collection = new SpooledCollection(type);
+    const collection = new SpooledCollection(form);
     try {
       await fill(collection);
       return collection;
@@ -49,7 +60,8 @@ export class SpooledCollection {
   /** All elements, a part at a time. */
   *slices(): Generator<Collection> {
     for (const section of shownSections(this.type))
-      for (const strings of stringsOf(this, section)) yield collectionOfEntries(this.type, strings, section);
+      for (const strings of stringsOf(this, section))
+        yield collectionOfEntries(this.type, strings, section, this.isTimed);
   }
 }
 
@@ -61,9 +73,15 @@ export function typeOfAny(value: AnyValue): ValueType {
   return value instanceof Uint8Array ? 'string' : value.type;
 }
 
+/** Whether its parts are those of a timed hash: fields with their deadlines and values, and then deadlines with their fields. */
+export function isTimed(collection: AnyCollection): boolean {
+  return collection instanceof SpooledCollection ? collection.isTimed : collection.fieldState !== undefined;
+}
+
 export function inMemory(collection: AnyCollection): Collection {
   if (!(collection instanceof SpooledCollection)) return collection;
   const { type } = collection;
+  if (collection.isTimed) return collectionOfEntries(type, [...stringsOf(collection, 0)].flat(), 0, true);
   const sections = WIDTHS[type].map((width, section) => {
     const runs = Array.from(partsOf(collection, section), (part) => part.subarray(PART_HEADER_BYTES));
     return sectionOfRun(Buffer.concat(runs), width);
@@ -88,13 +106,14 @@ export function* stringsOf(collection: AnyCollection, section: number): Generato
 
 /** As `writeParts` takes them. */
 export function* allPartsOf(collection: AnyCollection): Generator<Uint8Array> {
-  for (const section of WIDTHS[collection.type].keys()) yield* partsOf(collection, section);
+  for (const section of partWidths(collection.type, isTimed(collection)).keys())
+    yield* partsOf(collection, section);
 }
 
 function* partsOf(collection: AnyCollection, section: number): Generator<Uint8Array> {
   if (collection instanceof SpooledCollection) return yield* collection.sections[section]!.blocks();
-  for (let rank = 0, end = collection.open(section).count; rank < end; ) {
-    const { part, count } = readPart(collection, section, rank, PART_BYTES);
+  for (let rank = 0, end = partCounts(collection, true)[section]!; rank < end; ) {
+    const { part, count } = readPart(collection, section, rank, PART_BYTES, true);
     yield part;
     rank += count;
   }
