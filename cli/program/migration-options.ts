@@ -71,13 +71,11 @@ export function addMigrationOptions(command: Command, role: Role): Command {
       argument((text) => parseDurationMs(text, 's', 'The tolerance')),
     );
   if (role === 'target') command.option('--replace', 'Redis: overwrite keys that it has with another value');
-  else
-    command
-      .option('--shard', 'Redis: the source is one node of a Redis Cluster; copy its keys only')
-      .option(
-        '--drop-field-ttls',
-        'Redis: copy a hash whose fields have TTLs; those fields then never expire',
-      );
+  else command.option('--shard', 'Redis: the source is one node of a Redis Cluster; copy its keys only');
+  command.option(
+    '--drop-field-ttls',
+    'Redis: copy hashes without the TTLs of their fields; those fields then never expire',
+  );
   const variable = `$QUORAL_${role.toUpperCase()}_PASSWORD`;
   return command
     .option(`--${role}-password-file <file>`, `Redis: file with its password (default: use ${variable})`)

@@ -1,4 +1,5 @@
 /** The cluster's side of a migration: which keys and expiries it accepts, and how Redis's databases map to its own. */
+
 import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { DATABASE_COUNT, databaseOf, storedKey, storedLengthProblem } from '../../../src/base/databases.js';
 import { KvError } from '../../../src/base/errors.js';
@@ -6,7 +7,11 @@ import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.
 import { Semaphore } from '../../../src/base/semaphore.js';
 import { isSystemKey } from '../../../src/base/system-keys.js';
 import type { StoreLimits } from '../../../src/client/requests/store-limits.js';
-import { COLLECTIONS_LEVEL, STREAMS_LEVEL } from '../../../src/membership/config/feature-level.js';
+import {
+  COLLECTIONS_LEVEL,
+  FIELD_TTLS_LEVEL,
+  STREAMS_LEVEL,
+} from '../../../src/membership/config/feature-level.js';
 import type { CliClient, RequestOptions } from '../../client.js';
 import { errorLine, viewError } from '../../output/error-view.js';
 import type { OnBytes } from '../../output/large-values.js';
@@ -15,8 +20,10 @@ import { clientKey, type Retries, scanCluster, withAttempts } from '../cluster-k
 import { readWhole } from '../cluster-values.js';
 import { ClusterWriter } from '../cluster-writer.js';
 import { closeValue, typeOfAny } from '../large/spooled-collection.js';
+import { hasFieldTtls, withoutFieldTtls } from '../large/timed-hash.js';
+import { RemoteClock } from '../remote-clock.js';
 import { isTransient } from '../retry.js';
-import { KeyProblem } from './findings.js';
+import { fieldTtlProblem, KeyProblem } from './findings.js';
 import { ClusterFeed } from './follow/cluster-feed.js';
 import { KeyRefused } from './key-refused.js';
 import {
@@ -35,12 +42,15 @@ export interface ClusterOptions {
   readonly scope: Scope;
   readonly retries: Retries;
   readonly isSource: boolean;
+  /** A read omits the TTLs of fields. */
+  readonly dropsFieldTtls?: boolean;
 }
 
 /** For a dry run without a cluster. */
 export const DEFAULT_LIMITS: StoreLimits = {
   anyType: true,
   parts: true,
+  fieldTtls: true,
   collectionBytesMax: undefined,
   nowMs: undefined,
 };
@@ -58,6 +68,7 @@ export class ClusterStore implements Target {
   readonly name = 'the cluster';
   readonly replaces = true;
   readonly keyCount = undefined;
+  readonly clock: RemoteClock;
   readonly #session: Session;
   readonly #options: ClusterOptions;
   readonly #reads = new Semaphore(1);
@@ -67,8 +78,6 @@ export class ClusterStore implements Target {
   #writer: ClusterWriter | undefined;
   #feed: ClusterFeed | undefined;
   #estimateBytes = ESTIMATE_BYTES_INITIAL;
-  /** The cluster's clock minus kvcli's monotonic one. */
-  #clockOffsetMs: number;
   #clockReadAtMs: number;
 
   constructor(session: Session, options: ClusterOptions) {
@@ -82,7 +91,7 @@ export class ClusterStore implements Target {
     };
     this.#retries = { ...options.retries, onRetry };
     this.#clockReadAtMs = clock.monotonicMs();
-    this.#clockOffsetMs = (options.limits.nowMs ?? clock.wallMs()) - this.#clockReadAtMs;
+    this.clock = new RemoteClock(clock, options.limits.nowMs ?? clock.wallMs());
   }
 
   /** The database that stands for a database of Redis. */
@@ -120,18 +129,26 @@ export class ClusterStore implements Target {
       );
       this.#reads.resize(BYTES_IN_FLIGHT_MAX / this.#estimateBytes);
       if (entry === null) return false;
-      const endsAtMs = (entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - this.#clockOffsetMs;
-      await use({ value: entry.value, endsAtMs }).finally(() => closeValue(entry.value));
+      const endsAtMs = (entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - this.clock.offsetMs;
+      let { value } = entry;
+      try {
+        if (this.#options.dropsFieldTtls) value = await withoutFieldTtls(value);
+        await use({ value, endsAtMs });
+      } finally {
+        closeValue(value);
+        closeValue(entry.value);
+      }
       return true;
     });
   }
 
   async requireStorable(key: StoreKey, { value, endsAtMs }: KeyState): Promise<void> {
-    const { parts, anyType } = this.#options.limits;
+    const { parts, anyType, fieldTtls } = this.#options.limits;
     this.#require(key);
     if (typeOfAny(value) === 'stream' && !parts) throw levelProblem('streams', STREAMS_LEVEL);
     if (!(value instanceof Uint8Array) && !anyType) throw levelProblem('collections');
-    if (!Number.isFinite(endsAtMs) || endsAtMs + this.#clockOffsetMs <= EXPIRY_MS_MAX) return;
+    if (!fieldTtls && hasFieldTtls(value)) throw fieldTtlProblem(`cluster feature level ${FIELD_TTLS_LEVEL}`);
+    if (!Number.isFinite(endsAtMs) || endsAtMs + this.clock.offsetMs <= EXPIRY_MS_MAX) return;
     const latest = new Date(EXPIRY_MS_MAX).toISOString().slice(0, 10);
     throw new KeyProblem('expiry', `it expires after ${latest}; shorten or remove its TTL`);
   }
@@ -170,10 +187,7 @@ export class ClusterStore implements Target {
     this.#clockReadAtMs = askedAtMs;
     // The requests on keys report a cluster that is down.
     const limits = await (await this.#session.client()).storeLimits().catch(() => undefined);
-    if (limits?.nowMs === undefined) return;
-    // A slow reply only bounds the offset.
-    const [low, high] = [limits.nowMs - clock.monotonicMs(), limits.nowMs - askedAtMs];
-    if (this.#clockOffsetMs < low || this.#clockOffsetMs > high) this.#clockOffsetMs = low;
+    if (limits?.nowMs !== undefined) this.clock.update(limits.nowMs, askedAtMs);
   }
 
   async openFeed(): Promise<ChangeFeed> {

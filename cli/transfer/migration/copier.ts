@@ -1,7 +1,11 @@
 /** Copies, checks or compares one key, in either direction. Every method throws KeyProblem if it fails for that key. */
+
+import { formatDuration } from '../../../src/base/duration.js';
 import type { LargeValues, OnBytes } from '../../output/large-values.js';
 import { nextTurn, type Session } from '../../session.js';
 import { type AnyValue, closeValue } from '../large/spooled-collection.js';
+import { hasFieldTtls } from '../large/timed-hash.js';
+import { CLOCK_ERROR_MS } from '../remote-clock.js';
 import { differenceOf } from './difference.js';
 import { KeyProblem, type Reason } from './findings.js';
 import type { Guard, KeyState, Sides, StoreKey } from './store.js';
@@ -22,7 +26,7 @@ export interface Original extends KeyState {
 }
 
 /** A read of the target fails for these reasons only if it finds a value that was not copied from the cluster. */
-const UNREADABLE_REASONS: readonly Reason[] = ['type', 'size', 'field-ttl'];
+const UNREADABLE_REASONS: readonly Reason[] = ['type', 'size', 'expiry'];
 
 export class Copier {
   readonly sides: Sides;
@@ -31,6 +35,11 @@ export class Copier {
   constructor(parts: CopierParts) {
     this.sides = parts.sides;
     this.#parts = parts;
+  }
+
+  /** A field with a deadline up to this may be gone from either side, and so counts in no comparison. */
+  get lapsedUntilMs(): number {
+    return Math.max(...this.sides.clocksMs()) + CLOCK_ERROR_MS;
   }
 
   /** Resolves with the state that was handled, or with undefined if the key is gone. */
@@ -63,6 +72,7 @@ export class Copier {
       let result: T | undefined;
       const onState = async (state: KeyState) => {
         await target.requireStorable(key, state);
+        if (hasFieldTtls(state.value)) this.#requireCloseClocks();
         result = await use({ value: state.value, endsAtMs: state.endsAtMs, onBytes });
       };
       return (await source.read(key, onState, onBytes)) ? (result as T) : use(undefined);
@@ -92,7 +102,10 @@ export class Copier {
   }
 
   summaryOf(state: KeyState): Promise<Summary> {
-    return summaryOf(state, this.sides.precision, () => nextTurn(this.#parts.session));
+    const { session, sides } = this.#parts;
+    const endOf = (deadlineMs: number) =>
+      session.clock.monotonicMs() + deadlineMs - Math.max(...sides.clocksMs());
+    return summaryOf(state, sides.precision, () => nextTurn(session), endOf);
   }
 
   /** Closes the stream. */
@@ -109,11 +122,23 @@ export class Copier {
       targetName,
       nowMs: session.clock.monotonicMs(),
       toleranceMs,
+      lapsedUntilMs: this.lapsedUntilMs,
     });
   }
 
   existsProblem(difference: KeyProblem | undefined): KeyProblem {
     const detail = difference?.message ?? `another client has written it in ${this.sides.target.name}`;
     return new KeyProblem('exists', `${detail}; --replace overwrites it`);
+  }
+
+  /** A field keeps its deadline, so its remaining TTL changes by the difference between the clocks. */
+  #requireCloseClocks(): void {
+    const clocksMs = this.sides.clocksMs();
+    const skewMs = Math.max(...clocksMs) - Math.min(...clocksMs);
+    if (skewMs <= Math.max(this.#parts.ttlToleranceMs, CLOCK_ERROR_MS)) return;
+    throw new KeyProblem(
+      'field-ttl',
+      `its fields have TTLs, but the clocks of the two sides differ by ${formatDuration(skewMs)}; synchronize them`,
+    );
   }
 }

@@ -1,8 +1,10 @@
 /** Compares the state of a key in the source with its state in the target. */
+
 import { formatDuration } from '../../../src/base/duration.js';
 import { plural } from '../../../src/base/quantity.js';
 import { KeyProblem } from './findings.js';
 import type { Summary } from './summary.js';
+import { goneAtMs, isSameContents } from './timed-fields.js';
 
 export interface Comparison {
   readonly sourceName: string;
@@ -10,16 +12,19 @@ export interface Comparison {
   /** On the clock of the `endsAtMs` fields. */
   readonly nowMs: number;
   readonly toleranceMs: number;
+  /** A field with a deadline up to this may be gone from either side. */
+  readonly lapsedUntilMs: number;
 }
 
 /** Undefined if the two match. A key that is about to expire on one side may be gone from the other already. */
 export function differenceOf(
   source: Summary | undefined,
   copy: Summary | undefined,
-  { sourceName, targetName, nowMs, toleranceMs }: Comparison,
+  { sourceName, targetName, nowMs, toleranceMs, lapsedUntilMs }: Comparison,
 ): KeyProblem | undefined {
   if (source === undefined || copy === undefined) {
-    if (((source ?? copy)?.endsAtMs ?? nowMs) - nowMs <= toleranceMs) return undefined;
+    const only = source ?? copy;
+    if (only === undefined || goneAtMs(only) - nowMs <= toleranceMs) return undefined;
     return source === undefined
       ? new KeyProblem('extra', `only in ${targetName}`)
       : new KeyProblem('missing', `missing from ${targetName}`);
@@ -27,8 +32,10 @@ export function differenceOf(
   const both = (show: (side: Summary) => string) =>
     `${show(source)} in ${sourceName}, ${show(copy)} in ${targetName}`;
   if (source.type !== copy.type) return new KeyProblem('other-type', both(typeText));
-  if (source.digest !== copy.digest)
-    return new KeyProblem('other-value', `the contents differ: ${both(sizeText)}`);
+  if (!isSameContents(source, copy, lapsedUntilMs))
+    return (source.untimedDigest ?? source.digest) === (copy.untimedDigest ?? copy.digest)
+      ? new KeyProblem('other-ttl', `the TTLs of fields differ: ${both(fieldTtlsText)}`)
+      : new KeyProblem('other-value', `the contents differ: ${both(sizeText)}`);
   if (isSameExpiry(source, copy, toleranceMs)) return undefined;
   return new KeyProblem(
     'other-ttl',
@@ -45,11 +52,15 @@ export function isSameExpiry(
 }
 
 function typeText({ type }: Summary): string {
-  return type === undefined ? 'a value of a module, with field TTLs or of excessive size' : `a ${type}`;
+  return type === undefined ? 'a value of a module, or beyond the limits' : `a ${type}`;
 }
 
 function sizeText({ type, size }: Summary): string {
   return plural(size, type === 'string' ? 'byte' : 'element');
+}
+
+function fieldTtlsText({ timed }: Summary): string {
+  return plural((timed?.rows.length ?? 0) / 2, 'TTL');
 }
 
 function ttlText(ttlMs: number): string {

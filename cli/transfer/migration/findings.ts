@@ -58,6 +58,14 @@ export class KeyProblem extends Error implements Problem {
   }
 }
 
+/** @param needs what the target lacks. */
+export function fieldTtlProblem(needs: string): KeyProblem {
+  return new KeyProblem(
+    'field-ttl',
+    `TTLs of fields need ${needs}; upgrade, or copy the hash without them with --drop-field-ttls`,
+  );
+}
+
 /** The key cannot be read at one instant while its writers are active. */
 export class KeyBusy extends KeyProblem {
   readonly type: ValueType;

@@ -42,6 +42,7 @@ export interface OpenSides extends Sides {
   readonly redis: RedisServer;
   /** False only in the dry run of an import, which then assumes the default limits. */
   readonly hasCluster: boolean;
+  readonly limits: typeof DEFAULT_LIMITS;
 }
 
 /**
@@ -69,13 +70,18 @@ export async function openSides(
     const limits = await limitsOf(session, role === 'source' && mode === 'dry-run');
     const hasCluster = limits !== DEFAULT_LIMITS;
     const reader = follows && hasCluster ? await withMajorityReads(session) : session;
-    const clusterOptions = { limits, scope, retries, isSource: role === 'target' };
+    const isSource = role === 'target';
+    const dropsFieldTtls = isSource && options.dropsFieldTtls;
+    const clusterOptions = { limits, scope, retries, isSource, dropsFieldTtls };
     if (role === 'source' && mode === 'dry-run' && hasCluster && (await userWithRules(session)))
       trial = await TrialCluster.open(reader, clusterOptions);
     const cluster = trial ?? new ClusterStore(reader, clusterOptions);
     const collectionBytesMax = limits.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
     const reading = { scope, collectionBytesMax, canWait: follows };
-    const common = { redis, hasCluster, close };
+    const clocks = [redis.clock, hasCluster || !redis.clock ? cluster.clock : undefined].filter(
+      (clock) => clock !== undefined,
+    );
+    const common = { redis, hasCluster, limits, close, clocksMs: () => clocks.map(({ nowMs }) => nowMs) };
     if (role === 'source') {
       if (mode === 'copy' && !limits.anyType) await requirePlainSource(redis, cluster);
       const precision = { hasStreamCounters: true, hasDeliveryTimes: true };
@@ -113,7 +119,7 @@ async function serverOptionsOf(session: Session, options: SidesOptions): Promise
     address: url.address,
     database: scope.database,
     isShard,
-    dropsFieldTtls,
+    dropsFieldTtls: dropsFieldTtls && role === 'source',
     login: loginOf(url, fromFile, fromVariable || undefined),
     isTls: tls !== undefined,
     network: session.network(tls),

@@ -50,7 +50,7 @@ export interface Target extends Store {
   readonly replaces: boolean;
   /** @throws KeyProblem */
   requireStorable(key: StoreKey, state: KeyState): Promise<void>;
-  /** Replaces the key atomically. Sends the remaining TTL, so that no two clocks have to agree. */
+  /** Replaces the key atomically. Sends the key's remaining TTL, so that no two clocks have to agree. */
   write(key: StoreKey, state: KeyState, guard: Guard, onBytes?: OnBytes): Promise<'written' | 'refused'>;
   delete(key: StoreKey, guard: Guard): Promise<'written' | 'refused'>;
 }
@@ -60,6 +60,8 @@ export interface Sides {
   readonly source: Store;
   readonly target: Target;
   readonly precision: Precision;
+  /** The wall clock of each side that tells it, or else of kvcli. The deadlines of fields count on these. */
+  clocksMs(): readonly number[];
   close(): void;
 }
 

@@ -1,19 +1,24 @@
 /** Condenses the state of a key into a few numbers, which are equal for equal values however those are split into parts. */
-import { createHash, type Hash, hash as hashOnce } from 'node:crypto';
-import type { ValueType } from '../../../src/collections/collection.js';
-import { decodeGroup, decodePending, decodeState, SECTION } from '../../../src/collections/stream/layout.js';
-import { type AnyCollection, stringsOf, typeOfAny } from '../large/spooled-collection.js';
-import type { KeyState, Precision } from './store.js';
 
-export interface Summary {
+import { createHash, type Hash, hash as hashOnce } from 'node:crypto';
+import { assert } from '../../../src/base/errors.js';
+import type { ValueType } from '../../../src/collections/collection.js';
+import { splitTimedValue } from '../../../src/collections/hash/layout.js';
+import { decodeGroup, decodePending, decodeState, SECTION } from '../../../src/collections/stream/layout.js';
+import { type AnyCollection, isTimed, stringsOf, typeOfAny } from '../large/spooled-collection.js';
+import { plainPairs } from '../large/timed-hash.js';
+import type { KeyState, Precision } from './store.js';
+import type { Contents } from './timed-fields.js';
+
+export interface Summary extends Contents {
   /** Undefined for a value that Quoral could not hold. */
   readonly type: ValueType | undefined;
   /** The bytes of a string, or the elements of a collection. */
   readonly size: number;
   readonly bytes: number;
-  /** 64 bits of a hash of the type and the contents. */
-  readonly digest: bigint;
-  /** Of a stream, the same without its entries. */
+  /** Of a timed hash, the digest that it would have without its TTLs. */
+  readonly untimedDigest?: bigint;
+  /** Of a stream, the digest without its entries. */
   readonly groupsDigest?: bigint;
   readonly endsAtMs: number;
 }
@@ -58,11 +63,15 @@ const GROUP_SECTIONS: readonly (readonly [section: number, fields: RowFields])[]
   ],
 ];
 
-/** @param pause is awaited between the parts of a collection. */
+/**
+ * @param pause is awaited between the parts of a collection.
+ * @param endOf converts a deadline to the clock of `endsAtMs`.
+ */
 export async function summaryOf(
   { value, endsAtMs }: KeyState,
   precision: Precision,
   pause: () => Promise<void>,
+  endOf: (deadlineMs: number) => number,
 ): Promise<Summary> {
   const [type, bytes] = [typeOfAny(value), value.length];
   // The inversion tells a string from a collection that is hashed as the same bytes.
@@ -70,9 +79,41 @@ export async function summaryOf(
     return { type, size: bytes, bytes, digest: BigInt.asUintN(64, ~digestOf(value)), endsAtMs };
   const groupsDigest = type === 'stream' ? await groupsDigestOf(value, precision, pause) : undefined;
   const hash = createHash('sha256').update(`${type}:${groupsDigest}:`);
+  if (isTimed(value))
+    return { type, size: value.size, bytes, endsAtMs, ...(await timedContents(value, hash, pause, endOf)) };
   await forEachPart(value, 0, pause, (strings) => addStrings(hash, strings));
   const summary = { type, size: value.size, bytes, digest: firstBits(hash.digest('hex')), endsAtMs };
   return groupsDigest === undefined ? summary : { ...summary, groupsDigest };
+}
+
+async function timedContents(
+  value: AnyCollection,
+  permanent: Hash,
+  pause: () => Promise<void>,
+  endOf: (deadlineMs: number) => number,
+): Promise<Pick<Summary, 'digest' | 'timed' | 'untimedDigest'>> {
+  const [all, rows] = [permanent.copy(), new Float64Array(2 * value.size)];
+  let [used, lastMs] = [0, 0];
+  await forEachPart(value, 0, pause, (strings) => {
+    const lasting: string[] = [];
+    for (let i = 0; i < strings.length; i += 2) {
+      const [field, [text, deadlineMs]] = [strings[i]!, splitTimedValue(strings[i + 1]!)];
+      lastMs = Math.max(lastMs, deadlineMs || Number.POSITIVE_INFINITY);
+      if (deadlineMs === 0) lasting.push(field, text);
+      else {
+        rows[used++] = deadlineMs;
+        rows[used++] = Number(digestOf(`${field.length}:${field}${text}`));
+      }
+    }
+    addStrings(permanent, lasting);
+    addStrings(all, plainPairs(strings));
+  });
+  assert(used <= rows.length, 'a hash has no more fields than its size');
+  return {
+    digest: firstBits(permanent.digest('hex')),
+    untimedDigest: firstBits(all.digest('hex')),
+    timed: { rows: rows.slice(0, used), endsAtMs: endOf(lastMs) },
+  };
 }
 
 async function groupsDigestOf(

@@ -49,9 +49,14 @@ export class ConsistentReads {
 
   /**
    * Runs `read`, which may send many commands, under WATCH. Resolves with the key's TTL in ms.
+   * @param mayChange is asked after `read` whether its result is of use although the key has changed.
    * @throws KeyChanged or KeyProblem
    */
-  async watched(key: StoreKey, read: () => Promise<void>): Promise<number | Obstacle> {
+  async watched(
+    key: StoreKey,
+    read: () => Promise<void>,
+    mayChange = () => false,
+  ): Promise<number | Obstacle> {
     if (!this.#source.survey.hasTransactions) return 'denied';
     return this.#transactions.run(EXCLUSIVE, async () => {
       const { reconnections, role } = this.#source;
@@ -59,7 +64,10 @@ export class ConsistentReads {
       if (watch?.type === 'error') return 'denied';
       // EXEC must end the WATCH after a failed read too.
       const [contents] = await Promise.allSettled([read()]);
-      const results = await this.#transact(key, [], 0);
+      const results = await this.#transact(key, [], 0).catch((error: unknown) => {
+        if (error instanceof KeyChanged && mayChange()) return this.#transact(key, [], 0);
+        throw error;
+      });
       if (this.#source.reconnections !== reconnections)
         throw new ReadLost(`the ${role} closed the connection`);
       if (contents.status === 'rejected') throw contents.reason;

@@ -1,33 +1,51 @@
-/** Finds hashes whose fields have TTLs, which a copy would lose. */
+/**
+ * Reads the deadlines of a hash's fields. Redis has no command that returns them with the values, and each expiry breaks a WATCH,
+ * so they are read right after the values.
+ */
 
+import { FIELD_DEADLINE_MS_MAX } from '../../../src/base/limits.js';
+import type { Collection } from '../../../src/collections/collection.js';
+import { HashEditor } from '../../../src/collections/editors.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { KeyProblem } from '../migration/findings.js';
 import type { StoreKey } from '../migration/store.js';
-import { accepted, KeyChanged, TTL_ABSENT } from './key-replies.js';
+import { accepted, TTL_ABSENT } from './key-replies.js';
 import { pieceBytes } from './piece-reader.js';
 import { integerIn, itemsIn, stringIn } from './pipeline.js';
 import { type RedisServer, WORD_BYTES } from './server.js';
+import { collectionOf } from './types.js';
 
-/** @param pairs fields of the hash, and their values. @throws KeyProblem or KeyChanged */
-export async function requireNoFieldTtl(
+/**
+ * Leaves out the fields that have gone meanwhile. Undefined if none is left.
+ * @param pairs fields of the hash, and their values.
+ * @throws KeyProblem or KeyChanged
+ */
+export async function hashWithTtls(
   source: RedisServer,
   key: StoreKey,
   pairs: readonly Reply[],
-): Promise<void> {
-  if (!source.checksFieldTtls) return;
+): Promise<Collection | undefined> {
+  if (!source.readsFieldTtls) return collectionOf('hash', pairs);
+  const hash = new HashEditor();
+  let at = 0;
   for (const fields of fieldPieces(source, pairs)) {
-    const [reply] = await source.send(key.database, [
-      ['HPTTL', key.name, 'FIELDS', String(fields.length), ...fields],
-    ]);
-    const ttls = itemsIn(accepted(reply)).map(integerIn);
-    if (ttls.some((ttlMs) => ttlMs >= 0))
-      throw new KeyProblem(
-        'field-ttl',
-        'Quoral cannot store TTLs of fields; --drop-field-ttls copies the hash without them',
-      );
-    // A field that is gone may have had one.
-    if (ttls.includes(TTL_ABSENT)) throw new KeyChanged();
+    const command = ['HPEXPIRETIME', key.name, 'FIELDS', String(fields.length), ...fields];
+    const [reply] = await source.send(key.database, [command], fields.length * WORD_BYTES);
+    const deadlines = itemsIn(accepted(reply));
+    for (const [i, field] of fields.entries()) {
+      const deadlineMs = integerIn(deadlines[i]);
+      if (deadlineMs > FIELD_DEADLINE_MS_MAX) throw tooLate();
+      if (deadlineMs !== TTL_ABSENT) hash.set(field, stringIn(pairs[at + 1]));
+      if (deadlineMs > 0) hash.setDeadline(field, deadlineMs);
+      at += 2;
+    }
   }
+  return hash.seal();
+}
+
+function tooLate(): KeyProblem {
+  const latest = new Date(FIELD_DEADLINE_MS_MAX).toISOString().slice(0, 10);
+  return new KeyProblem('expiry', `a field expires after ${latest}; shorten or remove its TTL`);
 }
 
 /** Splits the field names of a hash into the arguments of several commands. */

@@ -12,11 +12,11 @@ import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import type { OnBytes } from '../../output/large-values.js';
 import { nextTurn, type Session } from '../../session.js';
 import { CollectionSorter } from '../large/collection-sorter.js';
-import { type AnyValue, closeValue } from '../large/spooled-collection.js';
+import { type AnyValue, closeValue, isTimed } from '../large/spooled-collection.js';
 import { KeyBusy, KeyProblem } from '../migration/findings.js';
 import type { KeyState, StoreKey } from '../migration/store.js';
 import { ConsistentReads, type Obstacle } from './consistent-reads.js';
-import { requireNoFieldTtl } from './field-ttls.js';
+import { hashWithTtls } from './field-ttls.js';
 import { FirstReads } from './first-reads.js';
 import { accepted, KeyChanged, TTL_ABSENT } from './key-replies.js';
 import { PIECE_BYTES, type Piece, PieceReader, type Shape } from './piece-reader.js';
@@ -226,9 +226,17 @@ export class KeyReader {
     const [contents, ttlMs] = await this.#reads.whole(key, COMMANDS[type].read(key.name), replyBytes);
     const endsAtMs = this.#endOf(ttlMs);
     if (ttlMs === TTL_ABSENT || contents.type === 'nil') return undefined;
+    if (type === 'hash' && itemsIn(contents).length > 0)
+      return { value: await this.#hashOf(key, itemsIn(contents)), endsAtMs };
     const value = type === 'string' ? bytesIn(contents) : collectionOf(type, itemsIn(contents));
-    if (type === 'hash') await requireNoFieldTtl(this.#source, key, itemsIn(contents));
     return value && { value, endsAtMs };
+  }
+
+  /** Only a hash with TTLs may lose fields during its read, because no retry could prevent that. */
+  async #hashOf(key: StoreKey, pairs: readonly Reply[]): Promise<AnyValue> {
+    const hash = await hashWithTtls(this.#source, key, pairs);
+    if (hash === undefined || (2 * hash.size < pairs.length && !isTimed(hash))) throw new KeyChanged();
+    return hash;
   }
 
   async #stringInPieces(key: StoreKey, { bytes }: Size): Promise<KeyState | Obstacle | undefined> {
@@ -264,10 +272,16 @@ export class KeyReader {
       if ((await unwatchedState()) !== before) throw new KeyChanged();
     };
     try {
-      const ttlMs = await this.#reads.watched(key, read);
+      // Expiring fields could break every WATCH. A following run hears of any real write, and then reads the key again.
+      const ttlMs = await this.#reads.watched(key, read, () => this.#canWait && sorter.isTimed);
       if (typeof ttlMs === 'string') return ttlMs;
       if (ttlMs === TTL_ABSENT) return undefined;
-      return { endsAtMs: this.#endOf(ttlMs), value: await sorter.finish(() => nextTurn(this.#session)) };
+      const found = {
+        endsAtMs: this.#endOf(ttlMs),
+        value: await sorter.finish(() => nextTurn(this.#session)),
+      };
+      // Redis keeps a hash whose fields have all expired until it reclaims them.
+      return shape.type === 'hash' && found.value.size === 0 ? undefined : found;
     } finally {
       sorter.close();
     }

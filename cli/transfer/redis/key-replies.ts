@@ -3,7 +3,7 @@ import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { redisProblem } from '../migration/key-refused.js';
 import { errorOf } from './pipeline.js';
 
-/** What PTTL and HPTTL return for an absent key or field. */
+/** What PTTL and HPEXPIRETIME return for an absent key or field. */
 export const TTL_ABSENT = -2;
 
 /** The key changed between two commands in a way that invalidates the read. */

@@ -2,7 +2,7 @@
 
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import type { StoreKey } from '../migration/store.js';
-import { requireNoFieldTtl } from './field-ttls.js';
+import { hashWithTtls } from './field-ttls.js';
 import { accepted } from './key-replies.js';
 import { type Piece, PieceReader, pieceBytes, type Shape } from './piece-reader.js';
 import { bytesIn, itemsIn, stringIn } from './pipeline.js';
@@ -45,10 +45,8 @@ export async function* collectionPieces(
       ]);
       [cursor, items] = [stringIn(next), itemsIn(page)];
     }
-    const convert = async () => {
-      if (type === 'hash') await requireNoFieldTtl(source, key, items);
-      return collectionOf(type, items);
-    };
+    const convert = async () =>
+      type === 'hash' ? hashWithTtls(source, key, items) : collectionOf(type, items);
     const piece = { bytesMin: storedBytesMin(type, items), nestedItems: 0, convert };
     yield piece;
     elements = reader.nextCount(elements, piece);

@@ -2,13 +2,16 @@
  * Writes keys to Redis, each atomically. A small value is built within its transaction. Any other is built under a temporary
  * name first, with short commands, and then renamed.
  */
+
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../../src/ports/clock.js';
 import type { OnBytes } from '../../output/large-values.js';
 import type { Session } from '../../session.js';
 import { type AnyValue, typeOfAny } from '../large/spooled-collection.js';
-import { KeyProblem } from '../migration/findings.js';
+import { hasFieldTtls, lastDeadlineOf } from '../large/timed-hash.js';
+import { fieldTtlProblem, KeyProblem } from '../migration/findings.js';
 import type { Guard, KeyState, StoreKey, Target } from '../migration/store.js';
+import { CLOCK_ERROR_MS } from '../remote-clock.js';
 import { type Command, integerIn } from './pipeline.js';
 import { RedisStore, type RedisStoreOptions } from './redis-store.js';
 import { bytesOfCommands, type RedisServer } from './server.js';
@@ -35,11 +38,13 @@ const STEP_BYTES = 256 * 1024;
 /** XGROUP CREATECONSUMER and XTRIM MINID. */
 const STREAMS_VERSION_MIN = 6.2;
 const STREAM_COUNTERS_VERSION_MIN = 7;
+const FIELD_TTLS_VERSION_MIN = 7.4;
 
 export class RedisTarget extends RedisStore implements Target {
   readonly replaces: boolean;
   readonly hasStreamCounters: boolean;
   readonly #version: number;
+  readonly #hasFieldTtls: boolean;
   readonly #clock: Clock;
   readonly #writer: RedisServer;
   readonly #fence: WriteFence;
@@ -53,6 +58,9 @@ export class RedisTarget extends RedisStore implements Target {
     this.replaces = options.replaces;
     this.#version = server.survey.version ?? STREAM_COUNTERS_VERSION_MIN;
     this.hasStreamCounters = this.#version >= STREAM_COUNTERS_VERSION_MIN;
+    // A node knows the commands before its feature level admits them. Valkey reports an older version than it has.
+    this.#hasFieldTtls =
+      server.survey.hasFieldTtls && (!server.survey.isNode || this.#version >= FIELD_TTLS_VERSION_MIN);
     this.#clock = session.clock;
     this.#writer = options.writer;
     this.#leftovers = options.leftovers.temporaries;
@@ -66,6 +74,7 @@ export class RedisTarget extends RedisStore implements Target {
     const [{ database }, { value }] = [key, state];
     if (typeOfAny(value) === 'stream' && this.#version < STREAMS_VERSION_MIN)
       throw new KeyProblem('type', `a stream needs Redis ${STREAMS_VERSION_MIN} or later`);
+    if (!this.#hasFieldTtls && hasFieldTtls(value)) throw fieldTtlProblem('Redis 7.4 or Valkey 9');
     if (await this.server.canSelect(database))
       return this.#trial?.require(key, this.#trialCommands(key, state));
     const remedy = `copy it into another with --db ${database} and redis://HOST/DATABASE`;
@@ -98,6 +107,10 @@ export class RedisTarget extends RedisStore implements Target {
       const renaming = () => this.#renaming(temporary, key, state);
       outcome = await commit(bytesOfCommands(renaming()), renaming);
       return outcome;
+    } catch (error) {
+      // The temporary key disappears with its last field, as the copy would have.
+      if (!(error instanceof KeyProblem) || lastDeadlineOf(value) > this.#latestTimeMs()) throw error;
+      return await commit(key.name.length, () => [['UNLINK', key.name]]);
     } finally {
       if (outcome !== 'written') await this.#discard(temporary).catch(() => this.#leftovers.add(temporary));
     }
@@ -118,6 +131,10 @@ export class RedisTarget extends RedisStore implements Target {
     return super.covers(key) && !key.name.startsWith(TEMPORARY_PREFIX);
   }
 
+  #latestTimeMs(): number {
+    return (this.server.clock?.nowMs ?? this.#clock.wallMs()) + CLOCK_ERROR_MS;
+  }
+
   async #discard(temporary: StoreKey): Promise<void> {
     await this.#writer.send(temporary.database, [['UNLINK', temporary.name]]);
     this.#leftovers.delete(temporary);
@@ -131,8 +148,8 @@ export class RedisTarget extends RedisStore implements Target {
     const temporary = TEMPORARY_PREFIX + randomUUID();
     for (const step of stepsOf(commandsToBuild(temporary, state.value, this))) {
       yield* checkedStep(temporary, step);
-      // Only a stream has other commands in its later steps.
-      if (typeOfAny(state.value) !== 'stream') break;
+      // Only a stream and a timed hash have other commands in their later steps.
+      if (typeOfAny(state.value) !== 'stream' && !hasFieldTtls(state.value)) break;
     }
     yield* this.#renaming({ ...key, name: temporary }, key, state);
   }

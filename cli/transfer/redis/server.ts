@@ -8,7 +8,8 @@ import { Semaphore } from '../../../src/base/semaphore.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { UsageError } from '../../usage-error.js';
 import type { StoreKey } from '../migration/store.js';
-import { checkRole, infoIn, ServerCondition, WINDOW_BYTES_MIN } from './condition.js';
+import { RemoteClock } from '../remote-clock.js';
+import { checkRole, infoIn, numberIn, ServerCondition, WINDOW_BYTES_MIN } from './condition.js';
 import { Dispatcher, type Request, SelectRefused } from './dispatcher.js';
 import {
   type Command,
@@ -59,8 +60,10 @@ export class RedisServer {
   /** The databases that are known to have had keys. The owner adds to them. */
   readonly databases: Set<number>;
   readonly survey: Survey;
-  readonly checksFieldTtls: boolean;
+  readonly readsFieldTtls: boolean;
   readonly condition: ServerCondition;
+  /** Undefined if INFO does not tell the time. */
+  readonly clock: RemoteClock | undefined;
   readonly #options: ServerOptions;
   readonly #window: Semaphore;
   readonly #selectable = new Map<number, Promise<boolean>>();
@@ -72,14 +75,15 @@ export class RedisServer {
   private constructor(
     pipeline: Pipeline,
     options: ServerOptions,
-    found: Pick<RedisServer, 'survey' | 'condition'>,
+    found: Pick<RedisServer, 'survey' | 'condition' | 'clock'>,
   ) {
     this.role = pipeline.role;
     this.databases = new Set(found.survey.databases.map(({ number }) => number));
     this.#link = { dispatcher: new Dispatcher(pipeline), owedBytes: 0 };
     this.#options = options;
-    this.checksFieldTtls = found.survey.hasFieldTtls && !options.dropsFieldTtls;
+    this.readsFieldTtls = found.survey.hasFieldTtls && !options.dropsFieldTtls;
     this.survey = found.survey;
+    this.clock = found.clock;
     this.condition = found.condition;
     this.#window = new Semaphore(found.condition.windowBytes);
     this.#checkedAtMs = options.clock.monotonicMs();
@@ -91,10 +95,12 @@ export class RedisServer {
     try {
       await logIn(pipeline, options.login);
       const [info] = await pipeline.send([['INFO']]);
+      const timeMs = timeIn(info);
+      const clock = timeMs === undefined ? undefined : new RemoteClock(options.clock, timeMs);
       const condition = new ServerCondition(options.role);
       condition.update(info);
       const found = await survey(pipeline, infoIn(info), options);
-      const server = new RedisServer(pipeline, options, { survey: found, condition });
+      const server = new RedisServer(pipeline, options, { survey: found, condition, clock });
       if (options.role === 'source') for (const database of server.databases) await server.#use(database);
       return server;
     } catch (error) {
@@ -156,7 +162,11 @@ export class RedisServer {
     if (this.survey.usesRole) checkRole(await this.#ask('ROLE'));
     // Each denied command would count in the server's ACL log.
     if (!this.survey.hasInfo) return;
-    this.condition.update(await this.#ask('INFO', INFO_BYTES));
+    const askedAtMs = this.#options.clock.monotonicMs();
+    const info = await this.#ask('INFO', INFO_BYTES);
+    const timeMs = timeIn(info);
+    if (timeMs !== undefined) this.clock?.update(timeMs, askedAtMs);
+    this.condition.update(info);
     this.#window.resize(this.condition.windowBytes);
   }
 
@@ -252,4 +262,9 @@ export class RedisServer {
     page.catch(() => {});
     return page;
   }
+}
+
+function timeIn(info: Reply | undefined): number | undefined {
+  const microseconds = numberIn(infoIn(info), 'server_time_usec');
+  return microseconds === undefined ? undefined : microseconds / 1000;
 }

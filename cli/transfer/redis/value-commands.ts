@@ -1,8 +1,10 @@
 /** The plain commands that build a value in Redis. Unlike a payload for RESTORE, they suit every version of the server. */
+
 import { latin1 } from '../../../src/base/bytes.js';
 import { SCORE_BYTES, scoreIn } from '../../../src/collections/score-key.js';
 import { shownSections } from '../../../src/collections/slice.js';
-import { type AnyCollection, type AnyValue, stringsOf } from '../large/spooled-collection.js';
+import { type AnyCollection, type AnyValue, isTimed, stringsOf } from '../large/spooled-collection.js';
+import { deadlinesOf, plainPairs } from '../large/timed-hash.js';
 import type { Command } from './pipeline.js';
 import { type StreamFeatures, streamCommands } from './stream-commands.js';
 
@@ -24,15 +26,35 @@ export function* commandsToBuild(
   if (value instanceof Uint8Array) yield ['SET', name, latin1(value)];
   else if (value.type === 'stream') yield* streamCommands(name, value, features);
   else for (const words of batchesOf(elementsOf(value))) yield [ADD_COMMANDS[value.type], name, ...words];
+  // They come last and in order, so the hash disappears on the way only if all its fields have expired.
+  for (const [deadlineMs, group] of deadlineGroups(value))
+    for (const fields of batchesOf(group))
+      yield ['HPEXPIREAT', name, String(deadlineMs), 'FIELDS', String(fields.length), ...fields];
+}
+
+/** Fields that share a deadline. */
+function* deadlineGroups(value: AnyValue): Generator<readonly [number, string[][]]> {
+  let [groupMs, group]: [number, string[][]] = [0, []];
+  for (const [deadlineMs, field] of deadlinesOf(value)) {
+    if (group.length === COMMAND_ELEMENTS_MAX || (group.length > 0 && deadlineMs !== groupMs)) {
+      yield [groupMs, group];
+      group = [];
+    }
+    groupMs = deadlineMs;
+    group.push([field]);
+  }
+  if (group.length > 0) yield [groupMs, group];
 }
 
 /** The arguments that add each element. */
 function* elementsOf(collection: AnyCollection): Generator<readonly string[]> {
   const { type } = collection;
   const width = type === 'hash' ? 2 : 1;
-  for (const strings of stringsOf(collection, shownSections(type)[0]!))
+  for (const part of stringsOf(collection, shownSections(type)[0]!)) {
+    const strings = isTimed(collection) ? plainPairs(part) : part;
     for (let at = 0; at < strings.length; at += width)
       yield type === 'zset' ? scoreAndMember(strings[at]!) : strings.slice(at, at + width);
+  }
 }
 
 /** JavaScript prints the shortest digits that parse back to the same double. */

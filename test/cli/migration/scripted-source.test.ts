@@ -11,6 +11,14 @@ const bulk = (text: string) => `$${text.length}\r\n${text}\r\n`;
 const array = (...items: string[]) => `*${items.length}\r\n${items.join('')}`;
 const scanOf = (cursor: string, ...keys: string[]) => array(bulk(cursor), array(...keys.map(bulk)));
 
+const HASH = {
+  SCAN: scanOf('0', 'k'),
+  TYPE: '+hash\r\n',
+  HLEN: ':2\r\n',
+  PTTL: ':-1\r\n',
+  HPTTL: "-ERR wrong number of arguments for 'hpttl' command\r\n",
+};
+
 /** A reply is chosen by the command's first two words, or else its name. A list of replies is used up in order. */
 async function dryRun(replies: Replies, url = 'redis://source/0', ...args: string[]) {
   const source = new FakeRedis(([name = '', ...args]) => {
@@ -26,7 +34,7 @@ async function dryRun(replies: Replies, url = 'redis://source/0', ...args: strin
   return { ...run, source };
 }
 
-t.test('module types and hashes with field TTLs are listed', async (t) => {
+t.test('module types and fields that expire too late are listed', async (t) => {
   const replies = {
     SCAN: scanOf('0', 'document', 'plain', 'volatile'),
     'TYPE document': '+ReJSON-RL\r\n',
@@ -35,17 +43,59 @@ t.test('module types and hashes with field TTLs are listed', async (t) => {
     MEMORY: ':100\r\n',
     PTTL: ':-1\r\n',
     HGETALL: array(bulk('f'), bulk('v')),
-    'HPTTL plain': array(':-1\r\n'),
+    'HPEXPIRETIME plain': array(':-1\r\n'),
     // The field is gone at first, so it may have had a TTL.
-    'HPTTL volatile': [array(':-2\r\n'), array(':5000\r\n')],
+    'HPEXPIRETIME volatile': [array(':-2\r\n'), array(':9223372036854775807\r\n')],
     HPTTL: "-ERR wrong number of arguments for 'hpttl' command\r\n",
   };
   const { exitCode, json } = await dryRun(replies);
   const failures = json().failures.map(({ key, reason }) => `${key} ${reason}`);
-  t.strictSame([exitCode, json().storable, failures], [1, 1, ['volatile field-ttl', 'document type']]);
+  t.strictSame([exitCode, json().storable, failures], [1, 1, ['volatile expiry', 'document type']]);
   t.matchStrict(String(json().warnings), /cannot connect to the cluster .* default limits/);
-  t.matchStrict(json().failures[0]!.message, /--drop-field-ttls/);
+  t.matchStrict(json().failures[0]!.message, /a field expires after/);
   t.equal((await dryRun(replies, undefined, '--drop-field-ttls')).json().storable, 2);
+});
+
+t.test('a hash that loses a field during its read is read again, unless its fields expire', async (t) => {
+  for (const [deadline, reads] of [
+    [-1, 2],
+    [4e12, 1],
+  ]) {
+    const { json, source } = await dryRun({
+      ...HASH,
+      MEMORY: ':100\r\n',
+      HGETALL: array(...['a', '1', 'b', '2'].map(bulk)),
+      HPEXPIRETIME: [-2, -1].map((first) => array(`:${first}\r\n`, `:${deadline}\r\n`)),
+    });
+    t.strictSame(
+      [json().storable, source.commands.filter(([name]) => name === 'HGETALL').length],
+      [1, reads],
+    );
+  }
+});
+
+t.test('a scan of expiring fields needs no intact WATCH if the run follows', async (t) => {
+  for (const [deadline, args, scans] of [
+    [4e12, ['--follow'], 1],
+    [4e12, [], 2],
+    [-1, ['--follow'], 2],
+  ] as const) {
+    const { json, source } = await dryRun(
+      {
+        ...HASH,
+        ...Object.fromEntries(['WATCH', 'MULTI', 'HELLO', 'CLIENT'].map((name) => [name, '+OK\r\n'])),
+        // The source has no room for the whole reply.
+        INFO: bulk('# Commandstats\nmaxmemory:1\nmaxmemory_policy:allkeys-lru\nevicted_keys:0'),
+        MEMORY: ':100000\r\n',
+        HSCAN: scanOf('0', 'f', 'v'.repeat(20_000)),
+        HPEXPIRETIME: array(`:${deadline}\r\n`),
+        EXEC: [array(), '*-1\r\n', array(':-1\r\n')],
+      },
+      undefined,
+      ...args,
+    );
+    t.strictSame([json().storable, source.commands.filter(([name]) => name === 'HSCAN').length], [1, scans]);
+  }
 });
 
 t.test('without MULTI, a key is read again if its TTL changes meanwhile', async (t) => {

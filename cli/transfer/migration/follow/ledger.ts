@@ -1,14 +1,15 @@
 /**
  * What a following run has written to each key of the target, or found there equal to the source. It keeps hashes instead of
- * names and values, outside the JavaScript heap: 33 to 67 bytes per key.
+ * names and values, outside the JavaScript heap: 33 to 67 bytes per key, and 16 for each field with a TTL.
  */
+
 import { VALUE_TYPES, type ValueType } from '../../../../src/collections/collection.js';
 import { idOf, type StoreKey } from '../store.js';
 import { digestOf } from '../summary.js';
+import { type Contents, goneAtMs, isSameContents, type TimedFields } from '../timed-fields.js';
 
-export interface LedgerEntry {
+export interface LedgerEntry extends Contents {
   readonly type: ValueType;
-  readonly digest: bigint;
   readonly endsAtMs: number;
   /** This run wrote the value. */
   readonly isOwn: boolean;
@@ -29,8 +30,8 @@ export class Ledger {
   /** Those that have had an entry. */
   readonly databases = new Set<number>();
   readonly #tables = Array.from({ length: TABLES }, () => new Table());
-  /** The digests of writes with an indeterminate outcome, by key. */
-  readonly #doubts = new Map<string, Set<bigint>>();
+  /** The contents of writes with an indeterminate outcome, by key. */
+  readonly #doubts = new Map<string, Contents[]>();
 
   #last: { readonly key?: StoreKey; readonly hash: bigint } = { hash: 0n };
 
@@ -41,10 +42,11 @@ export class Ledger {
   /** The values that this run has written, and that have not expired. */
   countCopies(nowMs: number): number {
     let count = 0;
-    for (const { records } of this.#tables)
+    for (const { records, timed } of this.#tables)
       for (let at = 0; at < records.byteLength; at += RECORD_BYTES) {
-        const isOwn = records.getBigUint64(at + KEY) !== 0n && (records.getUint8(at + FLAGS) & OWN) !== 0;
-        if (isOwn && records.getFloat64(at + ENDS_AT) > nowMs) count++;
+        const hash = records.getBigUint64(at + KEY);
+        if (hash === 0n || (records.getUint8(at + FLAGS) & OWN) === 0) continue;
+        if (goneAtMs({ endsAtMs: records.getFloat64(at + ENDS_AT), timed: timed.get(hash) }) > nowMs) count++;
       }
     return count;
   }
@@ -55,19 +57,22 @@ export class Ledger {
     const at = table.find(hash);
     if (records.getBigUint64(at + KEY) === 0n) return undefined;
     const flags = records.getUint8(at + FLAGS);
+    const timed = table.timed.get(hash);
     return {
       type: VALUE_TYPES[flags & TYPE_MASK]!,
       digest: records.getBigUint64(at + DIGEST),
       endsAtMs: records.getFloat64(at + ENDS_AT),
       isOwn: (flags & OWN) !== 0,
+      ...(timed && { timed }),
     };
   }
 
-  set(key: StoreKey, { type, digest, endsAtMs, isOwn }: LedgerEntry): void {
+  set(key: StoreKey, { type, digest, timed, endsAtMs, isOwn }: LedgerEntry): void {
     const [table, hash] = this.#locate(key);
     this.#remove(key, table, hash);
     this.databases.add(key.database);
     const at = table.insert(hash);
+    if (timed !== undefined) table.timed.set(hash, timed);
     table.records.setBigUint64(at + DIGEST, digest);
     table.records.setFloat64(at + ENDS_AT, endsAtMs);
     table.records.setUint8(at + FLAGS, VALUE_TYPES.indexOf(type) | (isOwn ? OWN : 0) | FRESH);
@@ -79,8 +84,10 @@ export class Ledger {
   }
 
   /** Records that the target may have this value instead of the entry's, until the next `set` or `delete`. */
-  doubt(key: StoreKey, digest: bigint): void {
-    this.#doubts.set(idOf(key), (this.#doubts.get(idOf(key)) ?? new Set<bigint>()).add(digest));
+  doubt(key: StoreKey, contents: Contents): void {
+    const doubts = this.#doubts.get(idOf(key)) ?? [];
+    if (!doubts.some((each) => isSameContents(each, contents, 0)))
+      this.#doubts.set(idOf(key), [...doubts, contents]);
   }
 
   /** Whether this run has written, or may have written, any value of the key. */
@@ -88,9 +95,11 @@ export class Ledger {
     return this.get(key) !== undefined || this.#doubts.has(idOf(key));
   }
 
-  owns(key: StoreKey, digest: bigint): boolean {
+  /** A value stays the run's own while its fields expire. */
+  owns(key: StoreKey, contents: Contents, lapsedUntilMs: number): boolean {
     const entry = this.get(key);
-    return (entry?.isOwn && entry.digest === digest) || this.#doubts.get(idOf(key))?.has(digest) === true;
+    const isSame = (written: Contents) => isSameContents(written, contents, lapsedUntilMs);
+    return (entry?.isOwn && isSame(entry)) || this.#doubts.get(idOf(key))?.some(isSame) === true;
   }
 
   /** Begins a pass that keeps or sets the entry of every key of the target. */
@@ -144,6 +153,8 @@ export class Ledger {
 class Table {
   records = new DataView(new ArrayBuffer(RECORDS_MIN * RECORD_BYTES));
   size = 0;
+  /** By the hash of the key. */
+  readonly timed = new Map<bigint, TimedFields>();
 
   /** The position of the hash's record, or else of the free record where it belongs. */
   find(hash: bigint): number {
@@ -166,6 +177,7 @@ class Table {
   /** Inserts the records behind the freed one again, because a search ends at the first free record. */
   remove(position: number): void {
     const { records } = this;
+    this.timed.delete(records.getBigUint64(position + KEY));
     records.setBigUint64(position + KEY, 0n);
     this.size -= 1;
     for (let at = this.#after(position); records.getBigUint64(at + KEY) !== 0n; at = this.#after(at)) {
@@ -181,9 +193,11 @@ class Table {
     [this.records, this.size] = [new DataView(new ArrayBuffer(byteLength)), 0];
     for (let at = 0; at < old.byteLength; at += RECORD_BYTES) {
       const hash = old.getBigUint64(at + KEY);
-      if (hash === 0n || !keeps(old.getUint8(at + FLAGS))) continue;
-      this.#copy(old, at, this.find(hash));
-      this.size += 1;
+      if (hash === 0n) continue;
+      if (keeps(old.getUint8(at + FLAGS))) {
+        this.#copy(old, at, this.find(hash));
+        this.size += 1;
+      } else this.timed.delete(hash);
     }
   }
 

@@ -2,12 +2,14 @@
  * Brings one key of the target up to date, and keeps its entry in the ledger. It deletes only a value that it wrote, and keeps
  * what another client has written unless the source has changed since. Every method throws KeyProblem if the sides still differ.
  */
+
 import type { Clock } from '../../../../src/ports/clock.js';
 import type { Copier, Original } from '../copier.js';
 import { isSameExpiry } from '../difference.js';
 import { KeyProblem } from '../findings.js';
 import type { StoreKey } from '../store.js';
 import type { Summary } from '../summary.js';
+import { type Contents, goneAtMs, isSameContents, type Lifetime } from '../timed-fields.js';
 import type { Ledger, LedgerEntry } from './ledger.js';
 
 export interface MirrorParts {
@@ -50,7 +52,10 @@ export class Mirror {
       if (!entry?.isOwn && !(original && this.#copier.sides.target.replaces))
         return this.#reconcile(key, original);
       if (original === undefined) return this.#delete(key, entry);
-      return this.#write(key, original, await this.#copier.summaryOf(original), entry);
+      const state = await this.#copier.summaryOf(original);
+      // The copy's fields expire by themselves.
+      const hasOnlyLapsed = entry?.timed !== undefined && this.#isSame(entry, state, TRANSIT_MS);
+      return hasOnlyLapsed ? this.#reconcile(key, original, state) : this.#write(key, original, state, entry);
     });
   }
 
@@ -63,7 +68,7 @@ export class Mirror {
   async confirm(key: StoreKey): Promise<Update | undefined> {
     if (this.#isOfOtherShard(key)) return undefined;
     const [entry, copy] = [this.#ledger.get(key), await this.#copier.inTarget(key)];
-    return isSame(entry, copy, this.#parts.ttlToleranceMs) ? undefined : this.reconcile(key);
+    return this.#isSame(entry, copy, this.#parts.ttlToleranceMs) ? undefined : this.reconcile(key);
   }
 
   /** For a key that the target lists. Resolves with undefined if the source has it too. */
@@ -77,16 +82,20 @@ export class Mirror {
     return (await this.#copier.sides.source.has(key)) ? undefined : this.reconcile(key);
   }
 
-  async #reconcile(key: StoreKey, original: Original | undefined): Promise<Update> {
+  /** @param summary of the original, if the caller has it. */
+  async #reconcile(key: StoreKey, original: Original | undefined, summary?: Summary): Promise<Update> {
     const [entry, copy] = [this.#ledger.get(key), await this.#copier.inTarget(key)];
-    const isForeign = copy !== undefined && !this.#ledger.owns(key, copy.digest);
+    const isForeign = copy !== undefined && !this.#ledger.owns(key, copy, this.#copier.lapsedUntilMs);
     if (original === undefined) {
       if (copy !== undefined && !isForeign) return this.#delete(key, entry);
       this.#ledger.delete(key);
       this.#requireNoExtra(copy);
       return { state: undefined, isChange: this.#isChange(entry, undefined), needsConfirmation: false };
     }
-    const [state, { replaces }] = [await this.#copier.summaryOf(original), this.#copier.sides.target];
+    const [state, { replaces }] = [
+      summary ?? (await this.#copier.summaryOf(original)),
+      this.#copier.sides.target,
+    ];
     if (copy === undefined) return this.#write(key, original, state, entry);
     const difference = this.#copier.differenceOf(state, copy);
     // An equal value of another client is written again if that is allowed, so that its delete can carry over.
@@ -94,7 +103,7 @@ export class Mirror {
       this.#ledger.set(key, entryOf(state, !isForeign));
       return { state, isChange: this.#isChange(entry, state), needsConfirmation: false };
     }
-    if (isForeign && difference !== undefined && entry?.digest === state.digest)
+    if (isForeign && difference !== undefined && entry !== undefined && this.#isSameContents(entry, state))
       throw new KeyProblem(difference.reason, `${difference.message}; another client has changed the copy`);
     if (isForeign && !replaces) throw this.#copier.existsProblem(difference);
     return this.#write(key, original, state, entry);
@@ -110,7 +119,7 @@ export class Mirror {
     try {
       isWritten = await this.#copier.write(key, original, () => this.#isOwnOrAbsent(key));
     } catch (error) {
-      if (!(error instanceof KeyProblem && error.reason === 'exists')) this.#ledger.doubt(key, state.digest);
+      if (!(error instanceof KeyProblem && error.reason === 'exists')) this.#ledger.doubt(key, state);
       throw error;
     }
     if (!isWritten) return this.#reconcile(key, undefined);
@@ -138,7 +147,7 @@ export class Mirror {
 
   async #isOwnOrAbsent(key: StoreKey): Promise<boolean> {
     const copy = await this.#copier.inTarget(key);
-    return copy === undefined || this.#ledger.owns(key, copy.digest);
+    return copy === undefined || this.#ledger.owns(key, copy, this.#copier.lapsedUntilMs);
   }
 
   #isOfOtherShard(key: StoreKey): boolean {
@@ -146,19 +155,23 @@ export class Mirror {
   }
 
   #isChange(before: LedgerEntry | undefined, after: Summary | undefined): boolean {
-    return (this.#lasts(before) || this.#lasts(after)) && !isSame(before, after, TRANSIT_MS);
+    return (this.#lasts(before) || this.#lasts(after)) && !this.#isSame(before, after, TRANSIT_MS);
   }
 
-  #lasts(state: Pick<Summary, 'endsAtMs'> | undefined): boolean {
-    return state !== undefined && state.endsAtMs - this.#parts.clock.monotonicMs() > TRANSIT_MS;
+  #isSame(entry: LedgerEntry | undefined, state: Summary | undefined, toleranceMs: number): boolean {
+    if (entry === undefined || state === undefined) return entry === state;
+    return this.#isSameContents(entry, state) && isSameExpiry(entry, state, toleranceMs);
+  }
+
+  #isSameContents(a: Contents, b: Contents): boolean {
+    return isSameContents(a, b, this.#copier.lapsedUntilMs);
+  }
+
+  #lasts(state: Lifetime | undefined): boolean {
+    return state !== undefined && goneAtMs(state) - this.#parts.clock.monotonicMs() > TRANSIT_MS;
   }
 }
 
-function entryOf({ type, digest, endsAtMs }: Summary, isOwn: boolean): LedgerEntry {
-  return { type: type!, digest, endsAtMs, isOwn };
-}
-
-function isSame(entry: LedgerEntry | undefined, state: Summary | undefined, toleranceMs: number): boolean {
-  if (entry === undefined || state === undefined) return entry === state;
-  return entry.digest === state.digest && isSameExpiry(entry, state, toleranceMs);
+function entryOf({ type, digest, timed, endsAtMs }: Summary, isOwn: boolean): LedgerEntry {
+  return { type: type!, digest, timed, endsAtMs, isOwn };
 }

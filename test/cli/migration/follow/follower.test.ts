@@ -110,6 +110,11 @@ const REMOVALS: typeof LOSSES = {
   },
   SWAPDB: ({ source }) => source.swap(),
   'a flush of half the keys': ({ source }) => source.reset([...source.cells.values()].slice(COPIES / 2)),
+  'hashes that lose their last fields during a gap': (world) => {
+    for (const { key } of [...world.source.cells.values()])
+      world.source.set(key, { text: 'a', deadlines: [3000] });
+    world.at(999, () => world.source.epoch++);
+  },
   'expiries during a gap': (world) => {
     fill(world, '', { endsAtMs: 3000 });
     world.at(999, () => world.source.epoch++);
@@ -123,4 +128,67 @@ for (const [name, remove] of Object.entries(REMOVALS))
     world.at(2000, () => remove(world));
     t.equal((await world.run(4000)).stopped, undefined);
     t.strictSame([...world.target.cells.keys()].sort(), [...world.source.cells.keys()].sort());
+  });
+
+/** A field expires every 400 ms, until after the cut-over would have given up. */
+const LAPSING = { text: 'a', deadlines: Array.from({ length: 80 }, (_, i) => 400 * i) };
+
+for (const skewMs of [-1900, 0, 1900])
+  t.test(`expiring fields are no writes on either side, with a skew of ${skewMs} ms`, async (t) => {
+    const world = new World();
+    const { source, target } = world;
+    const [changed, deleted] = [
+      { database: 0, name: 'changed' },
+      { database: 0, name: 'deleted' },
+    ];
+    let writes = 0;
+    [target.replaces, target.skewMs] = [false, skewMs];
+    target.onRequest = (request, { name }) => {
+      if (request === 'write' && name === KEY.name) writes++;
+    };
+    for (const key of [KEY, changed, deleted]) source.set(key, LAPSING);
+    source.set({ database: 0, name: 'ending' }, { text: 'a', deadlines: [4500] });
+    world.at(3000, () => {
+      source.set(changed, { text: 'a', deadlines: [0, 90_000] });
+      source.delete(deleted);
+    });
+    const { listed, stopped, follow } = await world.run(4000);
+    t.strictSame([listed, stopped, follow!.changes, writes], [{}, undefined, 2, 1]);
+    t.strictSame([target.get(changed)?.content.deadlines, target.get(deleted)], [[0, 90_000], undefined]);
+  });
+
+const FIELD_PROBLEMS: readonly [name: string, reason: string, plan: (world: World) => void][] = [
+  [
+    'another client changes a timed field',
+    'other-value',
+    (world) => world.at(1000, () => world.target.set(KEY, { text: 'b', deadlines: [80_000, 90_000] })),
+  ],
+  [
+    'another client deletes a timed field',
+    'other-value',
+    (world) => world.at(1000, () => world.target.set(KEY, { text: 'a', deadlines: [90_000] })),
+  ],
+  [
+    'a writer keeps setting short TTLs',
+    'changing',
+    (world) =>
+      world.every(700, () =>
+        world.source.set(KEY, { text: 'a', deadlines: [Math.ceil(world.source.nowMs) + 1500] }),
+      ),
+  ],
+  [
+    'the clocks differ too much',
+    'field-ttl',
+    ({ target }) => {
+      target.skewMs = 2100;
+    },
+  ],
+];
+
+for (const [name, reason, plan] of FIELD_PROBLEMS)
+  t.test(`a hash is listed if ${name}`, async (t) => {
+    const world = new World();
+    world.source.set(KEY, { text: 'a', deadlines: [80_000, 90_000] });
+    plan(world);
+    t.strictSame((await world.run(2000)).listed, { '0:k': reason });
   });

@@ -48,8 +48,9 @@ t.test('a ledger behaves like a map while it grows, shrinks and is swept', async
 
 t.test('the value of an indeterminate write is owned until the next entry', async (t) => {
   const [ledger, key] = [new Ledger(), keyOf(0)];
-  ledger.doubt(key, 7n);
-  t.strictSame([ledger.knows(key), ledger.owns(key, 7n), ledger.owns(key, 8n)], [true, true, false]);
+  const owns = (digest: bigint) => ledger.owns(key, { digest }, 0);
+  ledger.doubt(key, { digest: 7n });
+  t.strictSame([ledger.knows(key), owns(7n), owns(8n)], [true, true, false]);
   ledger.set(key, { ...entryOf(0), digest: 8n, isOwn: false });
-  t.strictSame([ledger.owns(key, 7n), ledger.owns(key, 8n)], [false, false]);
+  t.strictSame([owns(7n), owns(8n)], [false, false]);
 });

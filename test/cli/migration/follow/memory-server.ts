@@ -1,4 +1,5 @@
 /** A server in memory, and a connection to it that implements `store.ts` with random delays and failures. */
+
 import { pause } from '../../../../cli/session.js';
 import type { AnyValue } from '../../../../cli/transfer/large/spooled-collection.js';
 import { KeyBusy, KeyProblem } from '../../../../cli/transfer/migration/findings.js';
@@ -14,6 +15,8 @@ import {
 import { builderOf } from '../../../../cli/transfer/redis/stream-replies.js';
 import { UsageError } from '../../../../cli/usage-error.js';
 import type { SeededRandom } from '../../../../src/base/seeded-random.js';
+import { timedValue } from '../../../../src/collections/hash/layout.js';
+import { collectionOfEntries } from '../../../../src/collections/slice.js';
 import type { VirtualClock } from '../../../support/virtual-clock.js';
 
 export interface Content {
@@ -22,6 +25,8 @@ export interface Content {
   readonly group?: string;
   /** A large string takes long to read, and the read fails if the key changes meanwhile. */
   readonly isLarge?: boolean;
+  /** A hash has a field with the text for each of these deadlines, where 0 means none. */
+  readonly deadlines?: readonly number[];
   /** The target cannot store it. */
   readonly isUnfit?: boolean;
 }
@@ -67,11 +72,17 @@ export class MemoryServer {
   onRequest: (request: 'has' | 'read' | 'write' | 'delete', key: StoreKey) => void = () => {};
   /** A connection breaks when this changes. */
   epoch = 0;
+  /** How far its clock is ahead. */
+  skewMs = 0;
 
   constructor(role: MemoryServer['role'], clock: VirtualClock, random: SeededRandom) {
     this.role = role;
     this.clock = clock;
     this.random = random;
+  }
+
+  get nowMs(): number {
+    return this.clock.monotonicMs() + this.skewMs;
   }
 
   get(key: StoreKey): Cell | undefined {
@@ -82,6 +93,9 @@ export class MemoryServer {
     const cell = { key, content, endsAtMs, isCopy };
     this.cells.set(idOf(key), cell);
     this.#notify(key);
+    const nextMs = Math.min(...(content.deadlines ?? []).filter(Boolean));
+    if (Number.isFinite(nextMs))
+      this.clock.setTimer(Math.max(0, nextMs - this.nowMs), () => this.#expireField(cell, nextMs));
     if (Number.isFinite(endsAtMs))
       this.clock.setTimer(endsAtMs - this.clock.monotonicMs(), () => {
         if (this.get(key)?.endsAtMs !== endsAtMs) return;
@@ -115,6 +129,13 @@ export class MemoryServer {
   swap(): void {
     const swapped = ({ database, name }: StoreKey) => ({ database: [1, 0, 2][database]!, name });
     this.reset([...this.cells.values()].map((cell) => ({ ...cell, key: swapped(cell.key) })));
+  }
+
+  #expireField(cell: Cell, deadlineMs: number): void {
+    if (this.get(cell.key) !== cell) return;
+    const deadlines = cell.content.deadlines!.filter((each) => each !== deadlineMs);
+    if (deadlines.length === 0) this.delete(cell.key);
+    else this.set(cell.key, { ...cell.content, deadlines }, cell);
   }
 
   #notify(key: StoreKey): void {
@@ -260,11 +281,24 @@ export class MemoryStore implements Target {
 }
 
 function valueWith(content: Content): AnyValue {
-  const { text, group, isLarge } = content;
+  const { text, group, isLarge, deadlines } = content;
   const value =
-    group === undefined ? Buffer.alloc(isLarge ? LARGE_BYTES : 32, `${text};`) : streamOf(group, [text]);
+    deadlines !== undefined
+      ? hashOf(text, deadlines)
+      : group === undefined
+        ? Buffer.alloc(isLarge ? LARGE_BYTES : 32, `${text};`)
+        : streamOf(group, [text]);
   CONTENTS.set(value, content);
   return value;
+}
+
+function hashOf(text: string, deadlines: readonly number[]): AnyValue {
+  return collectionOfEntries(
+    'hash',
+    deadlines.flatMap((ms) => [`${ms}`, timedValue(text, ms)]),
+    0,
+    true,
+  );
 }
 
 function streamOf(name: string, texts: readonly string[]): AnyValue {

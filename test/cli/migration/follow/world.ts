@@ -70,6 +70,12 @@ export class World {
       source.close();
       target.close();
     };
-    return { source, target, precision: { hasStreamCounters: true, hasDeliveryTimes: true }, close };
+    return {
+      source,
+      target,
+      precision: { hasStreamCounters: true, hasDeliveryTimes: true },
+      clocksMs: () => [this.source.nowMs, this.target.nowMs],
+      close,
+    };
   }
 }
