@@ -1,4 +1,5 @@
 /** What to tell about each command that Quoral lacks or runs differently. Names are as in INFO commandstats, in lower case. */
+import { FIELD_TTLS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import type { Topic } from './compatibility.js';
 
 /** The commands that share an advice are reported together. */
@@ -15,14 +16,24 @@ export const KEEP_REDIS = 'keep a Redis for that part of the application, or rep
 
 /**
  * No application depends on these: servers, Sentinel and resharding send them, clients ignore their failure, or Redis counts
- * requests in other protocols under them. The import itself sends HPTTL, and an application that needs it also sets the TTLs.
+ * requests in other protocols under them.
  */
 const IGNORED = anyOf(`psync sync replconf replicaof slaveof failover restore-asking trimslots xidmprecord
-  cluster|.* _ft[.].* search[.].* timeseries[.].* client|capa client|import-source host. post hpttl module module|list
+  cluster|.* _ft[.].* search[.].* timeseries[.].* client|capa client|import-source host. post module
   .*|help`);
 
 /** A node has these, but refuses them or does something else. */
-const DIFFERING = anyOf('mset swapdb wait debug config|rewrite acl|save acl|load');
+const DIFFERING = anyOf('mset swapdb wait debug config|rewrite acl|save acl|load object|(freq|idletime)');
+
+/** Older nodes lack these. The import itself sends HPTTL and HPEXPIRETIME, and an application that needs those also sets TTLs. */
+const RECENT = anyOf('hp?expire(at)? hexpiretime httl hpersist hgetex hsetex hgetdel delex delifeq');
+
+export const UPGRADE: Advice = {
+  topic: 'commands',
+  subject: 'feature level',
+  problem: `but the cluster is below feature level ${FIELD_TTLS_LEVEL}`,
+  remedy: 'upgrade all nodes; "kvcli status" shows which nodes hold the level back',
+};
 
 export const MSET: Advice = {
   topic: 'multikey',
@@ -54,11 +65,6 @@ const ADVICE: readonly (readonly [RegExp, Advice])[] = [
     remedy: 'remove it or expect no more than that, because writes are replicated before their replies',
   }),
   row('waitaof', 'WAITAOF', { remedy: 'remove it, and start the nodes with --fsync always' }),
-  row('hp?expire(at|time)? httl hpersist hgetex hsetex', 'hash-field expiry', {
-    problem: 'but fields of a hash cannot expire here',
-    remedy: 'give each such field its own key with a TTL',
-  }),
-  row('hgetdel', 'HGETDEL', { remedy: 'use HMGET and HDEL inside MULTI' }),
   row('dump restore migrate', 'serialized values', {
     remedy: 'use COPY or MOVE within the cluster, and "kvcli export" and "kvcli import" between clusters',
   }),
@@ -69,8 +75,8 @@ const ADVICE: readonly (readonly [RegExp, Advice])[] = [
     problem: 'but OBJECT reports only the encoding here',
     remedy: 'keep access times or counts in a sorted set, if the application needs them',
   }),
-  row('delex delifeq digest', 'conditional deletes', {
-    remedy: 'compare the value and delete the key in a script',
+  row('digest', 'DIGEST', {
+    remedy: 'compare the value itself, with IFEQ or IFNE instead of IFDEQ or IFDNE',
   }),
   row('msetex', 'MSETEX', { remedy: 'use SET with an expiry for each key, inside MULTI' }),
   row('increx', 'INCREX', { remedy: 'use INCRBY and EXPIRE in a script' }),
@@ -96,8 +102,10 @@ const ADVICE: readonly (readonly [RegExp, Advice])[] = [
  * Undefined if the command is no concern.
  * @param name must be safe on a terminal.
  * @param isKnown whether a node has the command.
+ * @param isUpgraded whether the cluster has the feature level for all commands.
  */
-export function adviceOn(name: string, isKnown: boolean): Advice | undefined {
+export function adviceOn(name: string, isKnown: boolean, isUpgraded: boolean): Advice | undefined {
+  if (!isUpgraded && RECENT.test(name)) return UPGRADE;
   if (isKnown ? !DIFFERING.test(name) : IGNORED.test(name)) return undefined;
   const advice = ADVICE.find(([pattern]) => pattern.test(name))?.[1];
   if (advice !== undefined) return advice;

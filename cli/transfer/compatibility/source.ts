@@ -71,6 +71,11 @@ export class Source {
     return /^(slave|replica)$/.test(this.info('role') ?? textIn(this.hello('role')) ?? '');
   }
 
+  /** False for another product, or an unknown version. */
+  isAtLeast(product: 'redis' | 'valkey', version: string): boolean {
+    return (this.info(`${product}_version`) ?? '').localeCompare(version, 'en', { numeric: true }) >= 0;
+  }
+
   /** False if the version is unknown. */
   isOlderThan(major: number): boolean {
     return Number.parseInt(this.info('redis_version') ?? '', 10) < major;

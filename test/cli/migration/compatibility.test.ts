@@ -53,7 +53,7 @@ const ran = (commands: string) => ({
 const PLAIN: Replies = { ...info(), ...ran('get set'), ...flags(''), ...users(OPEN_USER), ...sentinels(0) };
 
 /** Without `cluster`, the cluster is unreachable. */
-async function check(source: Replies, cluster?: Replies, db?: number) {
+async function check(source: Replies, cluster?: Replies, db?: number, isUpgraded = true) {
   const network = new FakeRedis((words) => {
     const reply = cluster?.[words.join(' ')];
     return reply === undefined ? DENIED : reply;
@@ -76,6 +76,7 @@ async function check(source: Replies, cluster?: Replies, db?: number) {
         return [...new ReplyReader().read(Buffer.from(reply ?? DENIED, 'latin1'))];
       }),
     session,
+    isUpgraded ? { fieldTtls: true } : {},
   );
   return {
     found: result.differences.map(({ topic, subject }) => `${topic}/${subject}`),
@@ -115,7 +116,7 @@ t.test('what no application depends on is not reported, and needs no cluster', a
 t.test('each difference is reported once, with its evidence and remedy', async (t) => {
   const rows: [source: Replies, found: string, text: RegExp][] = [
     [ran('frob:calls=1200'), 'commands/FROB', /FROB \(1,200 calls\), which Quoral lacks; keep a Redis/],
-    [ran('httl hexpire:calls=9'), 'commands/hash-field expiry', /HEXPIRE \(9 calls\), HTTL \(2 calls\)/],
+    [ran('digest'), 'commands/DIGEST', /IFEQ or IFNE instead/],
     [ran('object|encoding object|idletime'), 'commands/OBJECT', /ran OBJECT IDLETIME \(2 calls\), but/],
     [ran('dump restore'), 'commands/serialized values', /COPY/],
     [ran('swapdb'), 'commands/SWAPDB', /refuses/],
@@ -136,6 +137,29 @@ t.test('each difference is reported once, with its evidence and remedy', async (
     const { found, text } = await check({ ...PLAIN, ...source });
     t.strictSame(found, [expected]);
     t.matchStrict(text, pattern);
+  }
+});
+
+t.test('field TTLs and conditional writes need only the feature level', async (t) => {
+  const names =
+    'hexpire hpexpire hexpireat hpexpireat hexpiretime httl hpersist hgetex hsetex hgetdel delex delifeq';
+  const both = (source: Replies) =>
+    Promise.all(
+      [true, false].map((isUpgraded) => check({ ...PLAIN, ...source }, undefined, undefined, isUpgraded)),
+    );
+  const foundFor = async (commands: string) => (await both(ran(commands))).map(({ found }) => found);
+  for (const name of names.split(' '))
+    t.strictSame(await foundFor(name), [[], ['commands/feature level']], name);
+  t.strictSame(await foundFor('hpttl hpexpiretime'), [[], []], 'the import sends these itself');
+  for (const [version, ...expected] of [
+    ['redis_version:8.2.1', '', ''],
+    ['redis_version:8.10.0', 'IFDEQ', 'IFEQ,IFDEQ'],
+    ['valkey_version:8.1.0', '', 'IFEQ'],
+  ]) {
+    const options = (await both(info(version))).map(
+      ({ text }) => `${text.match(/(?<=ran with )\w+/g) ?? ''}`,
+    );
+    t.strictSame(options, expected, version);
   }
 });
 
