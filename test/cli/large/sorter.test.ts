@@ -1,4 +1,5 @@
 /** The external sort behind the import of large collections. */
+
 import { readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import t from 'tap';
@@ -7,6 +8,7 @@ import { Spool } from '../../../cli/transfer/large/spool.js';
 import { closeValue, stringsOf } from '../../../cli/transfer/large/spooled-collection.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { WIDTHS } from '../../../src/collections/collection.js';
+import { timedValue } from '../../../src/collections/hash/layout.js';
 import { scoreKey } from '../../../src/collections/score-key.js';
 import { collectionOfEntries } from '../../../src/collections/slice.js';
 
@@ -36,6 +38,21 @@ for (const type of ['hash', 'set', 'zset', 'list'] as const)
       closeValue(sorted);
     }
   });
+
+t.test('the last piece with a field decides its TTL', async (t) => {
+  const pieces = Array.from({ length: 400 }, () => [word(), timedValue(word(), random.u32() % 3)]);
+  const hashOf = (strings: string[]) => collectionOfEntries('hash', strings, 0, true);
+  const [sorter, expected] = [new CollectionSorter('hash', 3000), hashOf(pieces.flat())];
+  for (const piece of pieces) sorter.add(hashOf(piece));
+  const sorted = await sorter.finish(async () => {});
+  const [found, wanted] = [sorted, expected].map((each) => [
+    each.size,
+    ...[0, 1].map((section) => [...stringsOf(each, section)].flat()),
+  ]);
+  t.strictSame(found, wanted);
+  t.ok(Math.abs(sorted.length / expected.length - 1) < 0.05, 'its size is about what a node counts');
+  closeValue(sorted);
+});
 
 t.test('a spool shows no file, and names the directory that it cannot write', async (t) => {
   const directory = t.testdir();

@@ -82,6 +82,8 @@ export function following(t: Test, address: string, args: readonly string[]) {
 export function withLimits(limits: {
   anyType?: boolean;
   parts?: undefined;
+  fieldTtls?: undefined;
+  nowMs?: number;
   collectionBytesMax?: number;
 }): Partial<World> {
   return {
