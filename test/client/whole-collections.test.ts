@@ -16,6 +16,7 @@ const COLLECTIONS: readonly CollectionJson[] = [
   { type: 'set', value: ['a', 'b'] },
   { type: 'zset', value: { low: '-inf', high: 1.5 } },
   { type: 'list', valueBase64: ['/w==', 'YQ=='] },
+  { type: 'hash', valueBase64: { '/w==': '' }, fieldExpiresAt: { '/w==': 4e12 } },
 ];
 
 async function scanned(options: ScanOptions) {

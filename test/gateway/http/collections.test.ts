@@ -20,6 +20,7 @@ async function storeHash(query = ''): Promise<string> {
 t.test('GET returns a collection as JSON with its type, and PUT accepts that response', async (t) => {
   const collections = [
     HASH,
+    { ...HASH, fieldExpiresAt: { name: 4e12 } },
     { type: 'zset', value: { a: '-inf', b: 2 } },
     { type: 'list', valueBase64: ['/w=='] },
     { type: 'stream', value: EMPTY_STREAM },

@@ -1,0 +1,218 @@
+/** Whole hashes with field TTLs, as the library, an older library and HTTP read and store them. */
+import t from 'tap';
+import type { KvClient } from '../../src/client/index.js';
+import { encodeValue } from '../../src/collections/collection.js';
+import { collectionFromJson, collectionToJson } from '../../src/collections/json.js';
+import { parseCollection } from '../../src/collections/parse.js';
+import { decodePart } from '../../src/collections/parts.js';
+import type { Connection, Network } from '../../src/ports/network.js';
+import { pause } from '../../src/ports/pause.js';
+import { type BackupRecord, packRecords, unpackRecords } from '../../src/wire/backup-records.js';
+import { connected, outcome } from '../client/on-cluster.js';
+import { Cluster } from '../support/cluster.js';
+import { HttpRig } from './http/rig.js';
+
+const LATER_MS = 4e12;
+const rig = await HttpRig.formed({ nodes: ['a'], options: { pageBytes: 64 } });
+const { cluster } = rig;
+const run = <T>(promise: Promise<T>): Promise<T> => cluster.until(promise);
+const kv = await connected(cluster);
+const older = await connected(cluster, 'older', {
+  network: withoutDeclarations(cluster.network.host('older')),
+});
+
+/** Renames `fieldTtls` in all requests, so that a node ignores it. */
+function withoutDeclarations(network: Network): Network {
+  const renamed = (bytes: Uint8Array) =>
+    Buffer.from(Buffer.from(bytes).toString('latin1').replaceAll('fieldTtls', 'otherFlag'), 'latin1');
+  const renaming = (connection: Connection): Connection => {
+    const write = connection.write.bind(connection);
+    return Object.assign(connection, {
+      write: (bytes: Uint8Array) => write(renamed(bytes)),
+      tryWrite: undefined,
+    });
+  };
+  return {
+    listen: (...args) => network.listen(...args),
+    connect: (address, handler, onConnect) =>
+      network.connect(address, handler, (connection) => onConnect(renaming(connection))),
+  };
+}
+
+/** Stores the key `h`, and lets `count` fields expire. Returns the rest, with and without its TTLs. */
+async function store(count: number, valueBytes: number) {
+  const plain = { type: 'hash', value: { later: 'x', never: 'v'.repeat(valueBytes) } } as const;
+  const timed = { ...plain, fieldExpiresAt: { later: LATER_MS } };
+  const fields = Array.from({ length: count }, (_, i) => [`gone${i}`, 'g'.repeat(count)] as const);
+  await run(kv.setCollection('h', timed));
+  await run(kv.hashSetExpiring('h', fields, { ttlMs: 5 }));
+  await cluster.run(10);
+  return { plain, timed };
+}
+
+async function all<T>(items: AsyncIterable<T>, limit = Infinity): Promise<T[]> {
+  const found: T[] = [];
+  for await (const item of items) if (found.push(item) === limit) break;
+  return found;
+}
+
+async function backUp(client: KvClient): Promise<BackupRecord[]> {
+  const [backup, records] = [await client.beginBackup(), [] as BackupRecord[]];
+  try {
+    for (let cursor: Uint8Array | undefined; ; ) {
+      const page = await backup.page(cursor, new AbortController().signal);
+      records.push(...unpackRecords(page.records).filter(({ key }) => key.length === 1));
+      cursor = page.cursor;
+      if (cursor === undefined) return records;
+    }
+  } finally {
+    await backup.end(false);
+  }
+}
+
+const VALUES = { prefix: 'h', values: true, anyType: true };
+const READS = [
+  (c: KvClient) => c.getAny('h'),
+  (c: KvClient) => c.transaction((tx) => tx.getAny('h')),
+  async (c: KvClient) => (await all(c.scan(VALUES)))[0],
+  async (c: KvClient) => (await all(c.list(VALUES)))[0],
+  async (c: KvClient) => (await all(c.watch('h'), 1))[0],
+];
+
+for (const [shape, count, valueBytes] of [
+  ['a flat hash', 1, 1],
+  ['a tree', 60, 1],
+  ['a large tree', 200, 70_000],
+] as const) {
+  t.test(`${shape} is read without its expired fields, and by an older client without TTLs`, async (t) => {
+    for (const read of READS) {
+      const { plain, timed } = await store(count, valueBytes);
+      const entries = await run(Promise.all([read(kv), read(older)]));
+      // The parser refuses an encoding that only hides a field.
+      const contents = entries.map((entry) => collectionToJson(parseCollection(entry!.collection!.encode())));
+      t.strictSame(contents, [timed, plain], String(read));
+    }
+    t.strictSame(await run(Promise.all([kv.type('h'), older.type('h')])), ['hash', 'hash']);
+  });
+
+  t.test(`${shape} is downloaded in parts, which can be uploaded again`, async (t) => {
+    for (const client of [kv, older]) {
+      const { plain, timed } = await store(count, valueBytes);
+      const { size, fieldTtls, parts, close } = (await run(client.readParts('h')))!;
+      const read = [...(await run(all(parts(0)))), ...(fieldTtls ? await run(all(parts(1))) : [])];
+      await run(close());
+      t.equal(size, 2);
+      t.ok(read.every((part) => decodePart(part).strings.length > 0));
+      await run(client.writeParts('copy', 'hash', read, { fieldTtls }));
+      t.strictSame((await run(kv.getAny('copy')))!.contents, client === kv ? timed : plain);
+    }
+  });
+
+  t.test(`${shape} is backed up with its TTLs`, async (t) => {
+    const { timed } = await store(count, valueBytes);
+    await run(kv.hashLength('h'));
+    const records = await run(backUp(kv));
+    const values = records.map(({ value }) => encodeValue(value));
+    if (records[0]!.part === undefined) await run(kv.setCollection('copy', parseCollection(values[0]!)));
+    else await run(kv.writeParts('copy', 'hash', values, { fieldTtls: true }));
+    t.strictSame((await run(kv.getAny('copy')))!.contents, timed);
+    t.notOk(Buffer.concat(values).includes('gone'));
+  });
+
+  t.test(`${shape} has its TTLs in every HTTP response`, async (t) => {
+    const get = { op: 'get', key: 'h' };
+    for (const [line, json] of [
+      ['GET /v1/kv/h'],
+      ['GET /v1/kv?prefix=h&values'],
+      ['POST /v1/kv/batch', get],
+      ['POST /v1/txn', { operations: [get] }],
+    ] as const) {
+      const { timed } = await store(count, valueBytes);
+      const { text } = await rig.ask(line, json && { body: JSON.stringify(json) });
+      t.ok(text.includes(JSON.stringify(timed).slice(1, -1)), line);
+    }
+    const slice = await rig.ask('GET /v1/kv/h?limit=1');
+    t.strictSame(
+      [slice.json(), slice.headers['Quoral-Elements']],
+      [{ type: 'hash', value: { later: 'x' }, fieldExpiresAt: { later: LATER_MS } }, '2'],
+    );
+  });
+}
+
+t.test('the backup or export of an older client fails, rather than lose TTLs', async (t) => {
+  await store(0, 1);
+  await t.rejects(run(backUp(older)), { message: /too old to back up TTLs on hash fields/ });
+  await t.rejects(run(all(older.scan({ ...VALUES, allDatabases: true }))), {
+    message: /upgrade this client to export/,
+  });
+  t.equal((await run(all(kv.scan({ ...VALUES, allDatabases: true })))).length, 1);
+});
+
+t.test('a transaction runs again if a deadline that it set changes a result before the commit', async (t) => {
+  await run(kv.hashSet('last', 'a', 1));
+  const expiresAtMs = Math.ceil(cluster.clock.wallMs()) + 100;
+  const wasSet = kv.transaction(async (tx) => {
+    await tx.hashExpire('last', 'a', { expiresAtMs });
+    const result = await tx.setIfAbsent('last', 'text');
+    await pause(cluster.clock, 200);
+    return result;
+  });
+  t.strictSame([await run(wasSet), await run(kv.get('last'))], [true, 'text']);
+});
+
+t.test('HTTP stores deadlines, and refuses those that belong to no field', async (t) => {
+  const timed = { type: 'hash', value: { a: '1' }, fieldExpiresAt: { a: LATER_MS } };
+  const set = (fields: object) =>
+    rig.ask('POST /v1/kv/batch', { body: JSON.stringify({ op: 'set', key: 'put', ...timed, ...fields }) });
+  await rig.ask('PUT /v1/kv/put?type=hash', { body: JSON.stringify(timed) });
+  for (const wrong of [
+    { type: 'string', value: 'a' },
+    { type: 'set', value: ['a'] },
+    { fieldExpiresAt: { b: LATER_MS } },
+    { fieldExpiresAt: { a: '1h' } },
+  ])
+    t.matchStrict(await set(wrong), { status: 400, text: /fieldExpiresAt/ });
+  t.strictSame((await rig.ask('GET /v1/kv/put')).json(), timed);
+  await set({ fieldExpiresAt: { a: 1e12 } });
+  t.equal((await rig.ask('GET /v1/kv/put')).status, 404);
+});
+
+t.test('a restore counts a hash as expired only if all its fields are', async (t) => {
+  const { version } = await run(kv.restoreStep({ step: 'inspect' }));
+  await run(
+    kv.restoreStep({
+      step: 'begin',
+      backup: 'b',
+      takenAtMs: 1,
+      prefix: new Uint8Array(),
+      run: 'r',
+      blocks: 0,
+      version,
+    }),
+  );
+  const records = [{ a: 1, b: 2 }, { a: 1 }, { a: 1, b: LATER_MS }].map((deadlines, i) => ({
+    key: Buffer.from(`r${i}`),
+    expiryMs: 0,
+    value: collectionFromJson('hash', { a: '', b: '' }, false, deadlines),
+  }));
+  t.strictSame(
+    await run(kv.restoreStep({ step: 'write', run: 'r', block: 0, records: packRecords(records) })),
+    { done: 3, expired: 1 },
+  );
+  t.strictSame(await run(Promise.all(records.map(({ key }) => kv.hashFields(key)))), [[], ['b'], ['b']]);
+});
+
+t.test('below their feature level, field TTLs are neither offered nor stored', async (t) => {
+  const held = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: 8 } });
+  const client = await connected(held);
+  t.strictSame(
+    [(await run(kv.storeLimits())).fieldTtls, (await held.until(client.storeLimits())).fieldTtls],
+    [true, undefined],
+  );
+  t.equal((await held.until(client.beginBackup())).cut.fieldTtls, undefined);
+  for (const write of [
+    () => client.setCollection('h', { type: 'hash', value: { a: '' }, fieldExpiresAt: { a: LATER_MS } }),
+    () => client.writeParts('h', 'hash', [], { fieldTtls: true }),
+  ])
+    t.matchStrict(await outcome(held, write()), /feature level 9/);
+});
