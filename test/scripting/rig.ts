@@ -43,15 +43,10 @@ function cannedCall(args: RequestArguments, protocol: 2 | 3): ScriptValue {
   return replies[args.text(0)] ?? null;
 }
 
+export const REQUEST: RunRequest = { keys: [], argv: [], seed: 1, version: REDIS_7_0, call: cannedCall };
+
 export function run(source: string, request: Partial<RunRequest> = {}): RunResult {
-  return engine.run(engine.compile(latin1Bytes(source)), {
-    keys: [],
-    argv: [],
-    seed: 1,
-    version: REDIS_7_0,
-    call: cannedCall,
-    ...request,
-  });
+  return engine.run(engine.compile(latin1Bytes(source)), { ...REQUEST, ...request });
 }
 
 /** The shown reply or compile error. */

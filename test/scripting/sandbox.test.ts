@@ -6,7 +6,7 @@ import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { Machine } from '../../src/scripting/interpreter/machine.js';
 import { Sandbox } from '../../src/scripting/sandbox.js';
 import { collectGarbage } from '../support/collect-garbage.js';
-import { answer, engine, run, show } from './rig.js';
+import { answer, engine, REQUEST, run, show } from './rig.js';
 
 t.test('these are all the globals', async (t) => {
   t.equal(
@@ -50,7 +50,7 @@ t.test("each call of a function starts with the cjson settings of its library's 
     cjson.encode_number_precision(3)
     redis.register_function('f', function() return {cjson.encode(1/3), cjson.encode_number_precision(1)} end)`);
   const script = { sha: engine.shaOf(source), source, flags: undefined, functionName: 'f' };
-  const call = () => show(engine.run(script, { keys: [], argv: [], seed: 1, call: () => null }).reply);
+  const call = () => show(engine.run(script, REQUEST).reply);
   t.strictSame(
     [call(), answer('return cjson.encode(1/3)'), call()],
     ['[<0.333> 1]', '<0.33333333333333>', '[<0.333> 1]'],
