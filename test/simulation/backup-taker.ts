@@ -1,12 +1,15 @@
 /** Takes backups through random nodes during a run. It reads each one slowly, so that faults and moves overlap it. */
 
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import type { Collection } from '../../src/collections/collection.js';
+import { collectionToJson } from '../../src/collections/json.js';
 import { unpackRecords } from '../../src/wire/backup-records.js';
 import type { Body } from '../../src/wire/body.js';
 import { BACKUP } from '../../src/wire/message-type.js';
 import { type Answer, brief, LOST } from '../support/frame-client.js';
 import { valueText } from '../support/watch-recorder.js';
 import type { TakenBackup } from './checkers/backups.js';
+import { cellsIn } from './fields/cells.js';
 import { nameOf } from './values.js';
 import type { WorkloadContext } from './workload.js';
 
@@ -39,6 +42,8 @@ export class BackupTaker {
     const begun = await this.#call(node, {
       op: 'begin',
       ...((options.pages ?? options.queues) && { anyType: true }),
+      // The hashes are too small to come in parts.
+      ...(options.fields && { anyType: true, parts: true, fieldTtls: true }),
     });
     const begunAt = cluster.clock.monotonicMs();
     let outcome = begun;
@@ -67,7 +72,11 @@ export class BackupTaker {
       }
       for (const { key, value } of unpackRecords(answer.body.records as Uint8Array)) {
         const name = Buffer.from(key).toString();
-        if (!this.#context.keys.jobs.includes(name)) entries.push([name, nameOf(valueText({ value }))]);
+        const { jobs, hashes } = this.#context.keys;
+        if (hashes.includes(name)) {
+          const json = collectionToJson(value as Collection) as { value: Record<string, string> };
+          entries.push(...cellsIn(name, json.value));
+        } else if (!jobs.includes(name)) entries.push([name, nameOf(valueText({ value }))]);
       }
       cursor = answer.body.cursor;
       if (cursor === null) return answer;

@@ -20,6 +20,7 @@ import { findReusedVersions } from './checkers/unique-versions.js';
 import { findSetbacks } from './checkers/version-order.js';
 import { findDisorder, findUncommitted, findUnserializableWatches } from './checkers/watches.js';
 import { findStaleReads } from './checkers/weak-reads.js';
+import { CELLS } from './fields/cells.js';
 import type { Checker, FinishedRun, Settled } from './finished-run.js';
 
 const linearizability: Checker = {
@@ -126,6 +127,16 @@ const serializability: Checker = {
   },
 };
 
+/** Each cell behaves like a key with a TTL. */
+const fields: Checker = {
+  name: 'fields',
+  check(run) {
+    if (run.cells.length === 0) return [];
+    const groups = [{ kind: 'mixed', keys: CELLS.map(({ name }) => name) }] as const;
+    return [...run.wrongFields, ...serializability.check({ ...run, transactions: run.cells, groups })];
+  },
+};
+
 const intents: Checker = {
   name: 'intents',
   check: ({ glimpses, unresolved }) => [...findExposedIntents(glimpses), ...unresolved],
@@ -180,6 +191,7 @@ export const ALL_CHECKERS: readonly Checker[] = [
   intents,
   watches,
   queues,
+  fields,
   outages,
   replicas,
   repairs,

@@ -19,6 +19,7 @@ export const USAGE = `npm run sim -- [options]
   --ordered               with listings in key order, and tiny ordered indexes
   --pages                 like --transactions, on collections with tiny pages
   --queues                with blocking pops and streams, for 30 virtual seconds by default; --pages makes their pages tiny
+  --fields                with TTLs on hash fields, for 30 virtual seconds by default; --pages makes their pages tiny
   --large                 with thresholds so low that most transactions are large or long; alone, it implies --transactions
   --outages               with members that stay away until tombstones are collected without them
   --colliding             with four keys that have the same hash
@@ -76,6 +77,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       pages: { type: 'boolean', default: false },
       large: { type: 'boolean', default: false },
       queues: { type: 'boolean', default: false },
+      fields: { type: 'boolean', default: false },
       outages: { type: 'boolean', default: false },
       colliding: { type: 'boolean', default: false },
       latency: { type: 'string' },
@@ -107,14 +109,17 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ...(values.pages ? { pages: true } : {}),
     ...(values.large ? { large: true } : {}),
     ...(values.queues ? { queues: true } : {}),
+    ...(values.fields ? { fields: true } : {}),
     ...(values.outages ? { outages: true } : {}),
     ...(values.colliding ? { colliding: true } : {}),
     ...(values.latency === undefined ? {} : { latencyMs: parseLatencyMs(values.latency) }),
   };
   const { scenario, explore, name, list, messages } = values;
   if (values.runs !== undefined && !explore) throw new Error('--runs is for --explore');
-  if (values.queues && (explore || values.watch || values.ordered))
-    throw new Error('--queues does not combine with --explore, --watch or --ordered');
+  for (const mode of ['queues', 'fields'] as const)
+    if (values[mode] && (explore || values.watch || values.ordered))
+      throw new Error(`--${mode} does not combine with --explore, --watch or --ordered`);
+  if (values.fields && values.transactions) throw new Error('--fields has transactions of its own; omit --transactions');
   if (values.outages && explore) throw new Error('--outages does not combine with --explore');
   const hasOthers = Object.keys(given).some((option) => option !== 'nodes' && option !== 'engine');
   if (beyond && (hasOthers || explore || messages))
@@ -150,6 +155,7 @@ export function commandOf(seed: number, given: GivenOptions): string {
     ordered,
     pages,
     queues,
+    fields,
     large,
     outages,
     colliding,
@@ -162,6 +168,7 @@ export function commandOf(seed: number, given: GivenOptions): string {
     ...(ordered ? ['--ordered'] : []),
     ...(pages ? ['--pages'] : []),
     ...(queues ? ['--queues'] : []),
+    ...(fields ? ['--fields'] : []),
     ...(large ? ['--large'] : []),
     ...(outages ? ['--outages'] : []),
     ...(colliding ? ['--colliding'] : []),
@@ -171,7 +178,7 @@ export function commandOf(seed: number, given: GivenOptions): string {
     ...(engine === undefined ? [] : [`--engine ${engine}`]),
     ...(faults === undefined ? [] : [`--faults ${faultsText(faults)}`]),
     ...(virtualSeconds === undefined ||
-    (virtualSeconds === VIRTUAL_SECONDS_DEFAULT && !transactions && !pages && !queues && !large)
+    (virtualSeconds === VIRTUAL_SECONDS_DEFAULT && !transactions && !pages && !queues && !fields && !large)
       ? []
       : [`--virtual-seconds ${virtualSeconds}`]),
   ];

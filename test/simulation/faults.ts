@@ -202,6 +202,8 @@ function cut(stage: Stage): Struck {
   return cutting(stage, `cut ${a}-${b}`, bothWays([[a, b]]));
 }
 
+export const CLOCK_FAULTS: readonly string[] = ['skew', 'drift', 'jump'];
+
 export const FAULTS: readonly Fault[] = [
   fault('slow-link', 2, 'messages between two nodes take up to 0.4 s', slowLink),
   fault('reset', 2, 'all connections between two nodes break', reset),

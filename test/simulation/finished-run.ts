@@ -68,6 +68,10 @@ export interface FinishedRun extends Circumstances {
   readonly wrongTrees: readonly string[];
   /** The violations of blocking pops and streams, a sentence each. */
   readonly wrongQueues: readonly string[];
+  /** All operations on the cells of `fields/cells.ts`. */
+  readonly cells: readonly RecordedTransaction[];
+  /** Hashes that kept expired fields or stayed unusable, a sentence each. */
+  readonly wrongFields: readonly string[];
   /** Absence marks that stayed, or outages that tested nothing, a sentence each. */
   readonly wrongOutages: readonly string[];
   /** Backups that were read completely. */

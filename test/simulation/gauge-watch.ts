@@ -4,6 +4,7 @@ import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import type { Cluster } from '../support/cluster.js';
 import type { GaugeSample, Gauges, Growth } from './checkers/growth.js';
+import { FIELD_CLIENTS } from './fields/workload.js';
 import type { History } from './history.js';
 import type { Keys } from './keys.js';
 import { LIST_CLIENTS } from './list-client.js';
@@ -89,6 +90,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     (options.outages ? 1 : 0) +
     (options.transactions ? TRANSACTION_CLIENTS : 0) +
     (options.queues ? QUEUE_CLIENTS : 0) +
+    (options.fields ? FIELD_CLIENTS : 0) +
     (options.ordered ? LISTING_CLIENTS : 0) +
     (options.watch ? WATCHERS + LIST_CLIENTS : 0);
   const perKey = keys.stored.length;

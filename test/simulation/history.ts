@@ -26,6 +26,8 @@ export class History {
   readonly pages: ListedPage[] = [];
   /** All operations on the keys that transactions use. Those keys are in none of the maps above. */
   readonly transactions: RecordedTransaction[] = [];
+  /** All operations on the cells of `fields/cells.ts`. */
+  readonly cells: RecordedTransaction[] = [];
   readonly glimpses: Glimpse[] = [];
   /** How often each kind of operation ended in each way. */
   readonly outcomes = new Map<string, number>();

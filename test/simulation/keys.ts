@@ -1,5 +1,6 @@
 /** The keys of a run, by what is done to them. */
 import { SAME_HASH } from '../support/colliding-keys.js';
+import { HASH_KEYS } from './fields/cells.js';
 import type { SimulationOptions } from './options.js';
 import { doomedKeys } from './outages/keys.js';
 import { JOB_KEYS } from './queues/layout.js';
@@ -30,6 +31,10 @@ export interface Keys {
   readonly transactional: readonly string[];
   /** The keys of producers and consumers. */
   readonly jobs: readonly string[];
+  /** The hashes whose fields get TTLs. */
+  readonly hashes: readonly string[];
+  /** The last three kinds: the keys that may hold intents and pages. */
+  readonly lockable: readonly string[];
   /** Every key that a disk may hold. */
   readonly stored: readonly string[];
 }
@@ -51,6 +56,8 @@ export function keysOf(options: SimulationOptions): Keys {
   const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing, ...queue, ...doomed];
   const transactional = groupsOf(options).flatMap(({ keys }) => keys);
   const jobs = options.queues ? JOB_KEYS : [];
+  const hashes = options.fields ? HASH_KEYS : [];
+  const lockable = [...transactional, ...jobs, ...hashes];
   return {
     hot,
     cold,
@@ -63,6 +70,8 @@ export function keysOf(options: SimulationOptions): Keys {
     all,
     transactional,
     jobs,
-    stored: [...all, ...transactional, ...jobs],
+    hashes,
+    lockable,
+    stored: [...all, ...lockable],
   };
 }

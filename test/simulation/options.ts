@@ -71,9 +71,11 @@ export interface SimulationOptions {
   readonly ordered?: true;
   /** Adds the producers and consumers of `queues/`, and leaves fewer ordinary clients. It is never drawn. */
   readonly queues?: true;
-  /** Tiny pages (`pages/`), and collections in the keys of transactions. Without `queues`, it implies `transactions`. It is never drawn. */
+  /** Adds the clients of `fields/`, and leaves fewer ordinary ones. It is never drawn. */
+  readonly fields?: true;
+  /** Tiny pages (`pages/`), and collections in the keys of transactions. Without `queues` or `fields`, it implies `transactions`. It is never drawn. */
   readonly pages?: true;
-  /** Tiny thresholds (`transactions/large.ts`). Without `queues`, it implies `transactions`. It is never drawn. */
+  /** Tiny thresholds (`transactions/large.ts`). Without `queues` or `fields`, it implies `transactions`. It is never drawn. */
   readonly large?: true;
   /** Adds the long outages of `outages/`, with tiny thresholds for excusing a member. It is never drawn. */
   readonly outages?: true;
@@ -191,12 +193,13 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     backupEveryMs: pick(BACKUP_EVERY_MS),
   };
   const known = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
-  const hasTransactions = given.transactions ?? (given.queues ? undefined : (given.pages ?? given.large));
+  const hasCollections = given.queues ?? given.fields;
+  const hasTransactions = given.transactions ?? (hasCollections ? undefined : (given.pages ?? given.large));
   const options = {
     seed,
     ...drawn,
     ...(isContended ? CONTENDED : {}),
-    ...(hasTransactions || given.queues ? TRANSACTIONAL : {}),
+    ...(hasTransactions || hasCollections ? TRANSACTIONAL : {}),
     ...(hasTransactions && { transactions: hasTransactions }),
     ...(given.pages || given.large ? { backupEveryMs: drawn.backupEveryMs || 5000 } : {}),
     // The checker of transactions expects the lasting marks of the same level.

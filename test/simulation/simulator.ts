@@ -19,7 +19,8 @@ import { ALL_CHECKERS } from './checkers.js';
 import { ConfigWatch } from './config-watch.js';
 import { distancesOf } from './distances.js';
 import type { Stage } from './fault.js';
-import { Nemesis } from './faults.js';
+import { CLOCK_FAULTS, Nemesis } from './faults.js';
+import { FieldWorkload } from './fields/workload.js';
 import type { FinishedRun, Leftovers, Settled } from './finished-run.js';
 import { GaugeWatch, limitsOf } from './gauge-watch.js';
 import { History } from './history.js';
@@ -74,7 +75,6 @@ const RETRY_MS = 200;
 /** Most requests may have less time than they need. */
 const PREPARING_TRIES_MAX = 100;
 const CLIENT_TIMEOUT_MS = 120_000;
-const CLOCK_FAULTS = ['skew', 'drift', 'jump'];
 const CORRUPTING_FAULTS = ['bit-flip', 'damaged-log', 'lost-disk-beside-damage'];
 /** Faults after which every replica still has what it had. Any other may make one forget. */
 const KEEPING: ReadonlySet<string> = new Set([
@@ -168,8 +168,7 @@ class Simulation {
       (name) =>
         this.#flipped.has(name) || CORRUPTING_FAULTS.some((fault) => this.#nemesis!.struck.has(fault)),
     );
-    this.#pages =
-      options.pages && new PageWatch(this.#cluster, [...this.#keys.transactional, ...this.#keys.jobs]);
+    this.#pages = options.pages && new PageWatch(this.#cluster, this.#keys.lockable);
     this.#endMs = options.virtualSeconds * 1000;
   }
 
@@ -231,9 +230,12 @@ class Simulation {
     const queues = this.#options.queues && new QueueWorkload(context, RECOVERY_MS);
     this.#queues = queues;
     if (queues !== undefined) await cluster.until(queues.open());
+    const fields = this.#options.fields && new FieldWorkload(context, this.#values);
     await this.#trouble(
       context,
-      [backups, transactions, watches, listings, queues, ...lists].filter((each) => each !== undefined),
+      [backups, transactions, watches, listings, queues, fields, ...lists].filter(
+        (each) => each !== undefined,
+      ),
     );
     await watches?.awaitLatest('after the faults', this.#healedAt + RECOVERY_MS);
     const all = this.#keys.all;
@@ -262,6 +264,9 @@ class Simulation {
     if (listings !== undefined)
       this.#unrecovered.push(...(await cluster.until(listings.listEverywhere(this.#now + RECOVERY_MS))));
     const wrongQueues = queues === undefined ? [] : await cluster.until(queues.finish());
+    const hasClockSkew = this.#nemesis!.strikes.some(({ fault }) => CLOCK_FAULTS.includes(fault));
+    const wrongFields =
+      fields === undefined ? [] : await cluster.until(fields.finish(hasClockSkew), RECOVERY_MS * 10);
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
@@ -287,18 +292,17 @@ class Simulation {
       sightings: this.#history.sightings,
       transactions: this.#history.transactions,
       groups: groupsOf(this.#options),
-      hasClockSkew: this.#nemesis!.strikes.some(({ fault }) => CLOCK_FAULTS.includes(fault)),
+      hasClockSkew,
       glimpses: this.#history.glimpses,
-      unresolved: [
-        ...unresolved,
-        ...((transactions ?? queues) === undefined ? [] : findProvisional(cluster)),
-      ],
+      unresolved: [...unresolved, ...(this.#keys.lockable.length === 0 ? [] : findProvisional(cluster))],
       scans: this.#history.scans,
       pages: this.#history.pages,
       listingsMin: listings === undefined ? 0 : FINAL_QUERIES.length * cluster.names.length,
       wrongIndexes,
       wrongTrees,
       wrongQueues,
+      cells: this.#history.cells,
+      wrongFields,
       wrongOutages,
       backups: backups.taken,
       watches: watches?.recorded ?? [],
@@ -349,7 +353,7 @@ class Simulation {
       // A transaction record or the list may be on any node.
       isAnyoneAlone:
         options.replicas === 1 &&
-        (options.changeEveryMs > 0 || (options.transactions ?? options.watch ?? options.queues) === true),
+        (options.changeEveryMs > 0 || options.watch === true || this.#keys.lockable.length > 0),
       lost: this.#lost,
       off: new Set(),
       damagedSince: this.#damagedSince,
@@ -481,7 +485,7 @@ class Simulation {
   /** Lets time pass until the sweeper has resolved the intents that no client has met. @returns those that remain. */
   async #awaitSweep(): Promise<string[]> {
     for (;;) {
-      const locked = provisionalKeys(this.#cluster, [...this.#keys.transactional, ...this.#keys.jobs]);
+      const locked = provisionalKeys(this.#cluster, this.#keys.lockable);
       if (locked.length === 0 || this.#now >= this.#healedAt + CONVERGENCE_MS)
         return locked.map((text) => `${text} ${CONVERGENCE_MS} ms after the last fault`);
       await this.#cluster.run(CALM_MS);

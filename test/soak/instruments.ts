@@ -127,6 +127,17 @@ export const INSTRUMENTS: readonly Instrument[] = [
   simulator('simulator-pages-watch', '--pages', '--watch', '--ordered'),
   simulator('simulator-queues', '--queues'),
   simulator('simulator-queues-pages', '--queues', '--pages', '--faults', 'all'),
+  simulator('simulator-fields', '--fields', '--faults', 'all'),
+  simulator('simulator-fields-pages', '--fields', '--pages'),
+  // Only runs without clock faults judge when a field expires.
+  simulator(
+    'simulator-fields-large',
+    '--fields',
+    '--pages',
+    '--large',
+    '--faults',
+    'crash,cut,pause,slow-link',
+  ),
   simulator('simulator-large', '--large', '--faults', 'all'),
   simulator('simulator-large-pages', '--large', '--pages', '--watch', '--faults', 'all'),
   simulator('simulator-large-queues', '--large', '--queues'),

@@ -14,10 +14,10 @@ import {
   writesOf,
 } from './port.js';
 
-const WATCH_FIRED: Failure = { kind: 'error', code: 'CHANGED', message: '', definite: true };
+export const WATCH_FIRED: Failure = { kind: 'error', code: 'CHANGED', message: '', definite: true };
 
 /** Runs each argument as a command of words, and returns the replies. */
-const SCRIPT = `local replies = {}
+export const SCRIPT = `local replies = {}
 for i, line in ipairs(ARGV) do
   local words = {}
   for word in string.gmatch(line, '%S+') do words[#words + 1] = word end
