@@ -2,14 +2,14 @@
 
 import { Collection } from './collection.js';
 import { Entries, isFragmented } from './entries.js';
-import { encodeFieldState, parseDeadline, withNothingHidden } from './hash/layout.js';
+import { encodeFieldState, parseDeadline, requireTimedName, withNothingHidden } from './hash/layout.js';
 import { isOversized } from './page.js';
 import { isScoreKey } from './score-key.js';
 import { StreamCheck } from './stream/check.js';
 import { malformed } from './strings.js';
 import { TIMED_HASH_CODE, widthsOf } from './types.js';
 
-/** The result refers to `bytes`. @throws KvError `BAD_REQUEST` */
+/** The result refers to `bytes`. @throws KvError `BAD_REQUEST` or `TOO_LARGE` */
 export function parseCollection(bytes: Uint8Array): Collection {
   const collection = Collection.decode(bytes);
   if (collection.isPaged) throw malformed('a directory is incomplete');
@@ -50,6 +50,7 @@ function requireDeadlines([values, byField, byDeadline, state]: readonly Entries
   let [nextMs, areSame] = [Number.POSITIVE_INFINITY, byField!.count === byDeadline!.count];
   for (let at = 0; at < strings.length; at += 2) {
     const [field, deadline] = [strings[at]!, strings[at + 1]!];
+    requireTimedName(field);
     nextMs = Math.min(nextMs, parseDeadline(deadline));
     if (values!.get(field) === undefined) throw malformed('a deadline has no field');
     areSame &&= byDeadline!.get(deadline + field) !== undefined;

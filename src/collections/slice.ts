@@ -49,7 +49,7 @@ function rowsFrom(hash: HashEditor, offset: number, count: number): FieldRow[] {
   const rows: FieldRow[] = [];
   let [skipped, bytes] = [hash.countHiddenBefore(offset), 0];
   // The reads grow, so that a long run of hidden fields takes few rounds of loading.
-  for (let from = offset, readBytes = SLICE_BYTES_MAX; from < hash.rankCount; readBytes *= 2) {
+  for (let from = offset, readBytes = SLICE_BYTES_MAX; from < hash.rankCount; readBytes *= 8) {
     const to = hash.endWithin(from, Math.min(readBytes, SEARCH_BYTES_MAX));
     for (const row of hash.rows(from, to)) {
       if (skipped-- > 0) continue;

@@ -6,6 +6,7 @@ import {
   deadlineKey,
   encodeFieldState,
   HASH_SECTION,
+  requireTimedName,
   splitTimedValue,
   withNothingHidden,
 } from './hash/layout.js';
@@ -105,6 +106,7 @@ export class TreeBuilder {
       const [field, [value, deadlineMs]] = [strings[at]!, splitTimedValue(strings[at + 1]!)];
       values.push(field, value);
       if (deadlineMs === 0) continue;
+      requireTimedName(field);
       deadlines.push(field, encodeNumber(deadlineMs));
       this.#balances.add(deadlineKey(deadlineMs, field), 1);
       this.#nextMs = Math.min(this.#nextMs || deadlineMs, deadlineMs);

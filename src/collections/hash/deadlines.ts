@@ -7,7 +7,7 @@ import { piecesOf } from '../bulk.js';
 import { decodeNumber, encodeNumber, NUMBER_BYTES } from '../number-key.js';
 import type { SectionEditor } from '../section-editor.js';
 import { prefetchTogether } from '../tree/page-source.js';
-import { deadlineKey, encodeFieldState, type FieldState, HASH_SECTION } from './layout.js';
+import { deadlineKey, encodeFieldState, type FieldState, HASH_SECTION, requireTimedName } from './layout.js';
 
 /** Bounds one purge. Unless `fields` is 0, the purge frees at least one field, however large. */
 export interface PurgeAllowance {
@@ -121,6 +121,7 @@ export class Deadlines {
     }
     if (deadlineMs === 0) this.#byField.delete(field);
     else {
+      requireTimedName(field);
       this.#byField.put([field, encodeNumber(deadlineMs)]);
       this.#byDeadline.put([deadlineKey(deadlineMs, field)]);
       if (this.#nextMs !== undefined) this.#nextMs = Math.min(this.#nextMs || deadlineMs, deadlineMs);

@@ -1,4 +1,5 @@
 /** The sections of a *timed hash*, which has fields with TTLs, and the encoding of their entries (`../FORMAT.md`). */
+import { definite } from '../../base/errors.js';
 import { FIELD_DEADLINE_MS_MAX } from '../../base/limits.js';
 import { decodeNumber, encodeNumber, NUMBER_BYTES } from '../number-key.js';
 import { malformed } from '../strings.js';
@@ -16,6 +17,8 @@ export interface FieldState {
 
 export const FIELD_STATE_BYTES = 3 * NUMBER_BYTES;
 
+/** Expiry reads the names around the horizon, and must stay within every limit, or the key could not be read again. */
+const TIMED_NAME_BYTES_MAX = 64 * 1024;
 const WITHOUT_TTL = '\0';
 const WITH_TTL = '\x01';
 
@@ -37,6 +40,15 @@ export function withNothingHidden(nextMs: number): FieldState {
 
 export function isDeadline(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= FIELD_DEADLINE_MS_MAX;
+}
+
+/** @throws KvError `TOO_LARGE` */
+export function requireTimedName(field: string): void {
+  if (field.length > TIMED_NAME_BYTES_MAX)
+    throw definite(
+      'TOO_LARGE',
+      `the name of a field with a TTL may have at most ${TIMED_NAME_BYTES_MAX} bytes`,
+    );
 }
 
 export function deadlineKey(deadlineMs: number, field: string): string {

@@ -113,7 +113,7 @@ export function countKeysWithin(
     spend(top.height * LEVEL_STEPS + key.length / SCANNED_BYTES_PER_STEP);
     for (let node: Node | undefined = top; node instanceof Inner; ) {
       const index = childIndexOf(reader, node, key);
-      if (index === undefined) break;
+      if (index === undefined) return count;
       if (node.height === 1) {
         const leaf = node.pageAt(index);
         if (!leaves.has(leaf)) bytes += node.bytesAt(index);

@@ -100,6 +100,14 @@ t.test('malformed values, parts and JSON are refused with their cause', async (t
   for (const a of [0, -1, 1.5, '5', 2 ** 46]) refused(fromJson({ a }), /must be an integer from 1/);
   refused(fromJson({ b: 5 }), /names "b", which is no field/);
   refused(() => collectionFromJson('set', ['a'], false, {}), /only a hash/);
+
+  const long = 'n'.repeat(64 * 1024 + 1);
+  for (const store of [
+    () => parse({ 0: [long, '1'], 1: [long, encodeNumber(5)], 2: [deadlineKey(5, long)] }),
+    () => upload([long, timedValue('1', 5)], [deadlineKey(5, long)]),
+    () => collectionFromJson('hash', { [long]: '1' }, false, { [long]: 5 }),
+  ])
+    t.throws(store, { code: 'TOO_LARGE', message: /name of a field with a TTL/ });
 });
 
 t.test(
