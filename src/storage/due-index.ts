@@ -172,6 +172,8 @@ export class DueIndex {
   readonly provisional = new ProvisionalIndex();
   /** The expiries and removals that the writes so far will cause, counted since the node started. */
   workCaused = 0;
+  /** The hashes that have got their first field TTL, counted likewise. */
+  hashesTimed = 0;
   /** Per slot, identifies the latest fill. */
   readonly #fills = new Float64Array(SLOT_COUNT);
   #lastFill = 0;
@@ -245,6 +247,7 @@ export class DueIndex {
     if (to === undefined) return;
     const node = recordNode(newBytes, newStart);
     to.set(key, dueOf(newBytes, newStart), this.#markedNode(key, newBytes, newStart));
+    if (from !== to && hasFieldTtls(newBytes, newStart)) this.hashesTimed++;
     // An expired form was counted with its TTL. An evicted value may have had none.
     const isCounted = (node & EXPIRED_BIT) !== 0 && (from !== undefined || oldStart < 0);
     if (from !== to && !isCounted) this.workCaused += to === this.expiring ? 2 : 1;

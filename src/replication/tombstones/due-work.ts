@@ -5,7 +5,6 @@
  * current writes cause is done on top of that share, which slows such a client down instead.
  */
 
-import type { Work } from '../../scheduling/scheduler.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
 import type { DueKey } from '../../storage/due-table.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
@@ -95,11 +94,6 @@ export class DueWork {
     const wanted = Math.max(records / READS_PER_KEY_MAX, bytes / READ_BYTES_PER_KEY);
     if (this.#readCredit.take(wanted) < wanted)
       await this.#parts.scheduler.turn('collection', { read: records, bytes });
-  }
-
-  /** Paces further work on this many keys. */
-  async chargeKeys(keys: number, work: Work): Promise<void> {
-    if (this.#credit.take(keys) < keys) await this.#parts.scheduler.turn('collection', work);
   }
 
   #correct(key: DueKey): void {

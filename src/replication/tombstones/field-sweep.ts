@@ -31,8 +31,10 @@ interface FieldSweepOptions extends DueWorkParts, Omit<SurveyParts, 'work'> {
 }
 
 const PASS_INTERVAL_MS = 1000;
-/** How many hashes have their fields expired together, and how many are purged together. */
-const EXPIRIES_MAX = 64;
+/** How many hashes have their fields expired together. The scheduler paces only the minimum. */
+const GROUP_MIN = 64;
+const GROUP_MAX = 4096;
+/** How many are purged together. */
 const PURGES_MAX = 2;
 const PURGE = { fields: 1024, bytes: 256 * 1024 };
 /** The most hashes that a pass purges repeatedly. */
@@ -60,7 +62,8 @@ export class FieldSweep {
     this.#nextPassMs = nowMs + PASS_INTERVAL_MS;
     const slots = dueIndex.slotsWithDueFields(untilMs());
     if (slots.length === 0) return;
-    this.#pass = this.#runPass(slots)
+    this.#pass = this.#expireAll(slots)
+      .then((backlog) => this.#purge(backlog))
       .catch((error) => {
         crashOnAssertion(clock, error);
         log.debug('field expiry pass failed', { error: messageOf(error) });
@@ -76,18 +79,31 @@ export class FieldSweep {
     await this.#pass;
   }
 
-  /** All due fields expire first, so that no event waits for another hash's purge. */
-  async #runPass(slots: readonly Slot[]): Promise<void> {
-    const { clock, coordinator, dueIndex, untilMs } = this.#options;
+  /**
+   * A group grows by the hashes that clients have timed during the previous one, so that no writer outruns the sweep.
+   * @returns hashes with hidden fields.
+   */
+  async #expireAll(slots: readonly Slot[]): Promise<KeyRef[]> {
+    const { dueIndex, untilMs } = this.#options;
     const backlog: KeyRef[] = [];
     let due: DueKey[] = [];
+    let size = GROUP_MIN;
     for (const [i, slot] of slots.entries()) {
       if (this.#maySweep(slot))
         due = due.concat(dueIndex.listDueFields(slot, untilMs()) ?? (await this.#survey(slot)));
-      while (due.length >= (i === slots.length - 1 ? 1 : EXPIRIES_MAX))
-        for (const key of await this.#expire(due.splice(0, EXPIRIES_MAX)))
+      while (due.length >= (i === slots.length - 1 ? 1 : size)) {
+        const { hashesTimed } = dueIndex;
+        for (const key of await this.#expire(due.splice(0, size)))
           if (backlog.length < BACKLOG_MAX) backlog.push(key.copy());
+        size = Math.min(GROUP_MAX, GROUP_MIN + dueIndex.hashesTimed - hashesTimed);
+      }
     }
+    return backlog;
+  }
+
+  /** Each hash gets one step, and then they take turns until the next pass is due. */
+  async #purge(backlog: KeyRef[]): Promise<void> {
+    const { clock, coordinator } = this.#options;
     for (let unserved = backlog.length; backlog.length > 0; unserved -= PURGES_MAX) {
       if (unserved <= 0 && clock.monotonicMs() >= this.#nextPassMs) return;
       // A purge writes new pages long before the old ones are freed.
@@ -133,9 +149,9 @@ export class FieldSweep {
       const runAll = () => Promise.all(keys.map((key) => runStep(coordinator, key, purges)));
       coordinator.withHeadroom(keys.length, runAll).then(resolve, reject);
     });
-    const bytes = steps.reduce((sum, step) => sum + step.bytes, 0);
-    const work = { written: steps.length * WRITES_PER_STEP, bytes };
-    await (purges ? scheduler.turn('collection', work) : this.#work.chargeKeys(steps.length, work));
+    const charged = steps.slice(0, GROUP_MIN);
+    const bytes = charged.reduce((sum, step) => sum + step.bytes, 0);
+    await scheduler.turn('collection', { written: charged.length * WRITES_PER_STEP, bytes });
     return keys.filter((_, i) => steps[i]?.hasBacklog);
   }
 }
