@@ -1,6 +1,6 @@
 /** Requests commit the expiry of the fields that they meet. Each test ends before the sweep could. */
 import t from 'tap';
-import { toBytes } from '../../../src/base/bytes.js';
+import { latin1, toBytes } from '../../../src/base/bytes.js';
 import { isCollection } from '../../../src/collections/collection.js';
 import { ABSENT } from '../../../src/ops/key-view.js';
 import { isAbove } from '../../../src/version/version.js';
@@ -14,6 +14,12 @@ await cluster.run(3000);
 async function lapse(...lines: string[]): Promise<void> {
   await run('a', ...lines);
   await events(60);
+}
+
+async function scannedKeys(r: number, values: boolean): Promise<string[]> {
+  const request = { cursor: undefined, prefix: toBytes(''), limit: 100, r, values };
+  const { entries } = await cluster.until(sessionAt(cluster, 'a').scan(request));
+  return entries.map(({ key }) => latin1(key));
 }
 
 for (const count of [1, 100])
@@ -52,12 +58,16 @@ t.test('reads write nothing for later deadlines or hidden fields', async (t) => 
   await run('a', 'DEL calm');
 });
 
-for (const pattern of ['listed*', '*listed'])
-  t.test(`KEYS ${pattern} omits a hash whose fields have all lapsed`, async (t) => {
-    await lapse(timed('listed', 50));
-    t.strictSame(await run('b', `KEYS ${pattern}`), ['[]']);
-    t.strictSame(await events(), ['hexpired listed', 'del listed']);
-  });
+t.test('a listing omits a hash whose fields have all lapsed', async (t) => {
+  await lapse(timed('listed', 50));
+  t.strictSame(await run('b', 'KEYS listed*'), ['[]']);
+  t.strictSame(await events(), ['hexpired listed', 'del listed']);
+});
+
+t.test('a scan in slot order omits it too', async (t) => {
+  await lapse(timed('scanned', 50));
+  t.notOk((await scannedKeys(0, false)).includes('scanned'));
+});
 
 t.test('fields that expire in every millisecond starve no request', async (t) => {
   await lapse(...names(80).map((field, i) => timed('stream', 50 + i, 1, `${field}.`)));
@@ -125,4 +135,6 @@ t.test('expiry needs a majority, also for a read of one replica', async (t) => {
   await cluster.run(60);
   const answer = await cluster.until(cluster.client('a').get('one', { quorum: 1 }));
   t.matchStrict(answer, { kind: 'error', definite: true, message: /expired fields/ });
+  await t.rejects(scannedKeys(1, true), /"one", whose fields have TTLs/);
+  t.ok((await scannedKeys(1, false)).includes('one'), 'a minority still lists the key');
 });

@@ -46,7 +46,7 @@ export async function expiryRig(options: ClusterOptions = {}) {
     /** The batches of atomic operations that the running nodes have started. */
     batches: () =>
       cluster.names.reduce(
-        (sum, name) => sum + (cluster.machine(name).node?.status().requests.atomics ?? 0),
+        (sum, name) => sum + (cluster.machine(name).node?.status().requests?.atomics ?? 0),
         0,
       ),
   };
