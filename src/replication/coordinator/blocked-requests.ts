@@ -199,6 +199,9 @@ function readStandIn(
   };
 }
 
+/** The compiler requires a stand-in to have each of these. An operation that handles intents never waits here. */
+type KeptMember = Exclude<keyof AtomicOperation, 'reroute' | 'seesIntents' | 'onIntent'>;
+
 /** The same operation, which calls `done` after its reply. It is not forwarded. */
 function operationStandIn(operation: AtomicOperation, done: () => void): AtomicOperation {
   const thenDone =
@@ -212,11 +215,20 @@ function operationStandIn(operation: AtomicOperation, done: () => void): AtomicO
     legacyId: operation.legacyId,
     wantsVersion: operation.wantsVersion === true,
     wantsFoundVersion: operation.wantsFoundVersion === true,
+    requester: operation.requester,
+    timeMax: operation.timeMax,
+    isPaced: operation.isPaced === true,
+    get givesUp() {
+      return operation.givesUp;
+    },
+    isTransactionStep: operation.isTransactionStep === true,
+    isBackground: operation.isBackground === true,
+    skipsRoomCheck: operation.skipsRoomCheck === true,
     apply: (found, nowMs) => operation.apply(found, nowMs),
     replyBytes: () => operation.replyBytes!(),
     onDuplicate: thenDone((reply, version) => operation.onDuplicate!(reply, version)),
     onRefused: thenDone(() => operation.onRefused!()),
     onDone: thenDone((version, isFast) => operation.onDone(version, isFast)),
     onError: thenDone((code, message, isDefinite) => operation.onError(code, message, isDefinite)),
-  };
+  } satisfies AtomicOperation & Record<KeptMember, unknown>;
 }
