@@ -2,7 +2,7 @@
 import { EntryRun, piecesOf, Sorter } from './bulk.js';
 import { Collection, type CollectionType } from './collection.js';
 import { Editor, NamedEditor } from './editor.js';
-import { HashEditor } from './hash/editor.js';
+import { HashEditor } from './hash-editor.js';
 import { SCORE_BYTES, scoreIn, scoreKey } from './score-key.js';
 import type { SectionEditor } from './section-editor.js';
 import { StreamEditor } from './stream/editor.js';

@@ -1,8 +1,8 @@
 /** A collection of any size is transferred in parts. Each is `u8 type · u8 section · strings`: consecutive entries of one section. */
 import { spend, spendOnScan } from '../base/work-meter.js';
 import type { Collection } from './collection.js';
-import { HashEditor } from './hash/editor.js';
 import { HASH_SECTION, timedValue } from './hash/layout.js';
+import { HashEditor } from './hash-editor.js';
 import type { SectionEditor, Width } from './section-editor.js';
 import { bytesOf, malformed, plain, readStrings, writeStrings } from './strings.js';
 import { type CollectionType, codeOf, collectionTypeOf, TIMED_HASH_CODE, WIDTHS } from './types.js';

@@ -2,8 +2,8 @@
 import { Collection, type CollectionType, WIDTHS } from './collection.js';
 import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
 import { EMPTY_SECTION } from './entries.js';
-import type { FieldRow } from './hash/editor.js';
 import { splitTimedValue } from './hash/layout.js';
+import type { FieldRow } from './hash-editor.js';
 import { decodePart, readPart } from './parts.js';
 import { SCORE_BYTES, scoreIn } from './score-key.js';
 import { FragmentBuilder, ROW_SECTIONS } from './stream/fragment.js';
