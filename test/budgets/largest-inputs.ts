@@ -63,6 +63,11 @@ export function largestCommand(name: string): Words {
   if (costliest !== undefined) return costliest.split(' ').map((word) => (word === 'V' ? VALUE : word));
   const words = examples.find((line) => every.nameOf(line) === name)?.split(' ');
   if (words === undefined) throw new Error(`${name} has no example`);
+  if (words.includes('fields')) {
+    const at = words.indexOf('fields');
+    const fields = members.slice(0, REPEATS).flatMap((member) => [member, ...words.slice(at + 3)]);
+    return [...words.slice(0, at + 1), String(REPEATS), ...fields];
+  }
   const { arguments: args, keys } = every.BY_NAME.get(name)!;
   const last = args?.at(-1);
   if (last?.multiple !== true || keys?.countAt !== undefined || words.length <= name.split('|').length)

@@ -2,6 +2,7 @@
 import t from 'tap';
 import { FIELD_TTLS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { CheckedClock } from '../../../src/membership/time/checked-clock.js';
+import { FieldSweep } from '../../../src/replication/tombstones/field-sweep.js';
 import { Cluster } from '../../support/cluster.js';
 import { COLLECTION_EXAMPLES } from '../../support/collection-examples.js';
 import { RespClient } from '../../support/resp-client.js';
@@ -10,6 +11,7 @@ const LATER_MS = 4_000_000_000_000;
 const CALL = 'return redis.pcall(unpack(ARGV))';
 
 t.test('other commands skip the hidden fields, and copies keep the TTLs', async (t) => {
+  t.capture(FieldSweep.prototype, 'onTick');
   const cluster = await Cluster.formed({ nodes: ['a'], options: { pageBytes: 64 } });
   const client = await RespClient.connect(cluster, 'a');
   const lapsing = Array.from({ length: 300 }, (_, i) => `f${100 + i} v`).join(' ');
@@ -33,7 +35,7 @@ t.test('other commands skip the hidden fields, and copies keep the TTLs', async 
     ['HPEXPIRETIME r FIELDS 3 a f399 z', `[:-1, :-2, :${LATER_MS}]`],
   ] as const)
     t.strictSame(await client.lines(line), [reply], line);
-  t.match(await client.run('MEMORY', 'USAGE', 'r'), /^:\d{4,}$/, 'hidden fields were still stored');
+  t.matchStrict(await client.run('MEMORY', 'USAGE', 'r'), /^:\d{4,}$/, 'hidden fields were still stored');
 });
 
 t.test("while the time is in doubt, a field's TTL counts from the end of the doubt", async (t) => {
