@@ -156,7 +156,7 @@ t.test('an attempt that does not commit causes no event', async (t) => {
   const key = await hash();
   expireUnderLock(t);
   t.capture(Steps.prototype, 'commit', () => Promise.reject(definite('BUSY', 'refused')));
-  t.match(await cluster.until(countAndWrite(a, key)), /refused/);
+  t.matchStrict(await cluster.until(countAndWrite(a, key)), /refused/);
   t.equal(await eventsOf(key), 'hexpired');
 });
 
@@ -201,7 +201,7 @@ longTest('hashes that only expire do not count against the limit on writes', asy
   t.equal(countersOn(cluster, 'a').attempts, 1);
 });
 
-t.test('while fields keep expiring', async (t) => {
+longTest('while fields keep expiring', async (t) => {
   let key = '';
   t.beforeEach(async () => {
     key = await draining();
