@@ -152,7 +152,7 @@ t.test('a transaction runs again if a deadline that it set changes a result befo
   await run(kv.hashSet('last', 'a', 1));
   const expiresAtMs = Math.ceil(cluster.clock.wallMs()) + 100;
   const wasSet = kv.transaction(async (tx) => {
-    await tx.hashExpire('last', 'a', { expiresAtMs });
+    void tx.hashExpire('last', 'a', { expiresAtMs });
     const result = await tx.setIfAbsent('last', 'text');
     await pause(cluster.clock, 200);
     return result;
