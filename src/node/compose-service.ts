@@ -82,6 +82,9 @@ export function composeService(context: ServiceContext) {
   const settings = new ClusterSettings(executor, recordSync, cacheLevelOf);
   settings.observe(NOTIFY_SETTING, (flags) => {
     coordinator.events = eventSinkOf(flags, background.pubsub);
+    parts.replica.reportLapsesTo(
+      coordinator.events?.enabled.includes('expired') ? background.expiryReports : undefined,
+    );
   });
   const repairs = new Repairs(parts, background.antiEntropy, name, clock);
   const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');

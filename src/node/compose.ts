@@ -109,10 +109,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     hasQuorumWithRoom: (slot) => hasQuorumWithRoom(coordinator.placement, slot),
     onCorrupt: (key, bound) => recovery.onFound(key, bound),
     onStored: (key) => recovery.onStored(key),
-    onExpired: (key, time, from, seq, dueMs) => {
-      hints.store.onExpired(key);
-      node.background()?.expiryReports.onExpired(key, time, from, seq, dueMs);
-    },
+    onExpired: (key) => hints.store.onExpired(key),
     onContention: (key) => coordinator.noteContention(key),
     onAbandoned: (key) => coordinator.rewrite(key),
   });

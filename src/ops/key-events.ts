@@ -47,11 +47,14 @@ export type KeyEvent = (typeof EVENTS_BY_CLASS)[keyof typeof EVENTS_BY_CLASS][nu
 /** The key is in Latin-1. */
 export type EventOnKey = readonly [key: string, event: KeyEvent];
 
+/** Whose subscribers get an event; by default, those of the whole cluster. */
+export type Reach = 'cluster' | 'node';
+
 /** A node has one only while notifications are on. */
 export interface EventSink {
   readonly enabled: readonly KeyEvent[];
   /** @param events of committed changes, with stored keys. */
-  publish(events: readonly EventOnKey[]): void;
+  publish(events: readonly EventOnKey[], reach?: Reach): void;
 }
 
 const EVENTS: ReadonlySet<string> = new Set(Object.values(EVENTS_BY_CLASS).flat());

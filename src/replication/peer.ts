@@ -6,6 +6,7 @@
 import { definite, type ErrorCode } from '../base/errors.js';
 import type { Operation, Origin } from '../base/origin.js';
 import { type Absence, isBehindIn, isExcusedIn } from '../membership/config/absence.js';
+import { majority } from '../membership/config/cluster-config.js';
 import { partOf } from '../membership/config/move.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import type { MemoryAccount, Requester } from '../scheduling/memory/account.js';
@@ -83,6 +84,16 @@ export interface Responder extends Requester {
 /** Whether a slot is being copied to a new owner, or its new owners are still catching up after cutover. */
 export function isMoving(placement: Placement, slot: number): boolean {
   return placement.previousOwners(slot) !== undefined || placement.incomingOwners(slot).length > 0;
+}
+
+/** Whether the slot is catching up after a cutover, and the owners that have stayed are no majority. */
+export function needsNewOwners(placement: Placement, slot: number): boolean {
+  const previous = placement.previousOwners(slot);
+  const owners = placement.owners(slot);
+  return (
+    previous !== undefined &&
+    owners.filter((owner) => previous.includes(owner)).length < majority(owners.length)
+  );
 }
 
 /** Where each slot's replicas are, under one epoch of the cluster configuration. */

@@ -139,7 +139,7 @@ export function moveModel(owners: number, without?: keyof typeof MOVE_RULES): Mo
     cutEarly,
     before,
   }: Move): ReturnType<Model<Move>['steps']> {
-    const isAsked = !staysMajority && (before & cut) !== 0 && without !== 'ask the previous owners';
+    const isAsked = (before & cut) !== 0 && without !== 'ask the previous owners';
     const refusing = without === 'confirm only a deadline before the cutover' ? 0 : cutEarly;
     for (const i of membersOf(PREVIOUS)) {
       const bit = 1 << i;

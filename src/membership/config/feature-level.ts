@@ -56,6 +56,8 @@ export const LARGE_TRANSACTIONS_LEVEL = 8;
 export const EARLY_EXPIRY_LEVEL = 9;
 /** Members collect tombstones without an absent one, and expire keys in moving slots. An older release would drop its mark. */
 export const ABSENCE_LEVEL = 9;
+/** Each node with subscribers counts the reports of expired keys for itself. */
+export const LAPSES_LEVEL = 9;
 /** A pattern of `cache-keys` may have options. An older release would take the whole setting for empty. */
 export const CACHE_OPTIONS_LEVEL = 9;
 /** A DEL may reply before it has released its keys. An older release would not wait for that before it counts keys. */

@@ -159,7 +159,7 @@ export function createBackgroundTasks(
     flusher: parts.links.flusher,
     links: () => peers.links(),
   });
-  const expiryReports = new ExpiryReports({ ...parts, name, counters: pubsub.counters });
+  const expiryReports = new ExpiryReports({ ...parts, name, hasher, pubsub });
   const moving = new SlotMoves(parts, ports, name, verifier);
   const levelUpgrade = new LevelUpgrade({
     ...parts,

@@ -13,7 +13,6 @@ import {
   holdsRoot,
   isExpired,
   isTombstone,
-  recordExpiryMs,
   recordNodeIn,
   recordRoot,
   recordTimeIn,
@@ -21,6 +20,7 @@ import {
 import { RecordRef } from '../../version/record-ref.js';
 import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
 import { CorruptKeys } from './corrupt-keys.js';
+import { type LapseListener, lapseBy } from './lapses.js';
 import type { ReplicaOptions } from './replica-options.js';
 
 export interface StoreListener {
@@ -42,6 +42,8 @@ export class LocalRecords {
   listener: StoreListener | undefined;
   /** Set only while a cache has a size. */
   observer: RecordObserver | undefined;
+  /** Set only while `expired` events are on. */
+  lapses: LapseListener | undefined;
   /** The record whose tree the page gate has just found complete. */
   completeRecord: RecordRef | undefined;
   /** Of the record that the last lookup found. */
@@ -141,29 +143,21 @@ export class LocalRecords {
     const isDeleted = isTombstone(bytes, start);
     const isStateNew = heldStart < 0 || isDeleted !== isTombstone(store.bytes, heldStart);
     const endsValue = isDeleted && isStateNew && heldStart >= 0;
-    const dueMs = endsValue ? this.#dueMs(record) : 0;
+    const lapse = this.lapses !== undefined && heldStart >= 0 ? lapseBy(record, key, this.#parts) : undefined;
     const seq = store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, record);
     if (seq === 0) trees.forget(slotOf(key.hashHi));
     else {
       if (isStateNew) this.#parts.orderedKeys.onChange(key, isDeleted ? TOMBSTONE : LIVE);
       this.observer?.onChange(key, record);
       this.listener?.onStored(key, recordTimeIn(view, start), recordNodeIn(view, start));
-      if (endsValue) this.#onDeleted(key, record, seq, dueMs);
+      if (endsValue) this.#onDeleted(key, record);
+      if (lapse !== undefined && this.canVote(key)) this.lapses?.onLapse(key, lapse, seq);
     }
     return seq;
   }
 
-  /** When the value just found expires, if this tombstone is its expired form; otherwise 0. */
-  #dueMs({ view, start }: RecordRef): number {
-    if (this.compareToHeld(recordTimeIn(view, start), recordNodeIn(view, start) - EXPIRED_BIT) !== 0)
-      return 0;
-    return recordExpiryMs(this.#store.bytes, this.#store.start) || Infinity;
-  }
-
-  #onDeleted(key: KeyRef, { view, start }: RecordRef, seq: number, dueMs: number): void {
-    const node = recordNodeIn(view, start);
-    if ((node & EXPIRED_BIT) !== 0 && this.canVote(key))
-      this.#parts.onExpired?.(key, recordTimeIn(view, start), node, seq, dueMs);
+  #onDeleted(key: KeyRef, { view, start }: RecordRef): void {
+    if ((recordNodeIn(view, start) & EXPIRED_BIT) !== 0 && this.canVote(key)) this.#parts.onExpired?.(key);
   }
 
   /** Queues the removal of the record just found. The caller updates the trees. @returns the same as {@link put}. */

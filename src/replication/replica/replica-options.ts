@@ -55,11 +55,8 @@ export interface ReplicaOptions extends ReplicaParts {
   readonly onCorrupt: (key: KeyRef, bound: number) => void;
   /** Called with every record that is queued, because it may replace a corrupt one. */
   readonly onStored?: (key: KeyRef) => void;
-  /**
-   * The replica, which votes on the key, has replaced a value with this expired form in the log's batch `seq`.
-   * @param dueMs when the value was to expire: Infinity for never, and 0 if the replica held an older value.
-   */
-  readonly onExpired?: (key: KeyRef, time: number, node: number, seq: number, dueMs: number) => void;
+  /** The replica, which votes on the key, has replaced a value with an expired form. */
+  readonly onExpired?: (key: KeyRef) => void;
   /** Called when a prepare request competes with another node's write, unless the members share a LAN. */
   readonly onContention?: (key: KeyRef) => void;
   /** Called when an abandoned promise blocks a write to the key. Copy the key to keep it. */

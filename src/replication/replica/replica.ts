@@ -57,6 +57,7 @@ import { Acceptor } from './acceptor.js';
 import { ColdReads } from './cold-reads.js';
 import { GrowthGate, type RecordSource } from './growth-gate.js';
 import { IncomingRecord } from './incoming-record.js';
+import type { LapseListener } from './lapses.js';
 import { LocalRecords, type RecordObserver, type StoreListener } from './local-records.js';
 import { Maintenance } from './maintenance.js';
 import { PageGate } from './page-gate.js';
@@ -226,7 +227,7 @@ export class Replica {
     // The page gate reads the whole held record. If that is corrupt, the accept rule must know.
     if (isPaged) this.#records.findWhole(key);
     const verdict = decideAccept(this.#incoming.load(key, record, isRepair, isExchange));
-    if (verdict !== 'store') this.#replyWithoutStoring(verdict, key, client, id);
+    if (verdict !== 'store') this.#replyWithoutStoring(verdict, key, this.#receiverOf(key, client), id);
     else if (!hasRoom) {
       this.pageGate.dropStaged(key);
       this.#replier.refuseGrowth(client, id);
@@ -275,14 +276,20 @@ export class Replica {
       this.legacyTable.isBallot(time, node)
     )
       recentRepairs.remember(hashHi, hashLo, time, node);
+    const receiver = this.#receiverOf(key, client);
     // A non-voting replica's acceptance must not count towards a majority. A delete reports the version that it replaced, from which
     // the coordinator decides whether the key existed.
     if (!isRepair && !records.canVote(key))
-      replier.afterCommit.add(seq, client, id, replier.reply.unsure(true));
+      replier.afterCommit.add(seq, receiver, id, replier.reply.unsure(true));
     else if (!isRepair && heldTime !== 0 && isTombstone(record.bytes, record.start))
-      replier.afterCommit.add(seq, client, id, replier.reply.applied(existed === 1, heldTime, heldNode));
-    else committer.wait(seq, client, id, existed);
+      replier.afterCommit.add(seq, receiver, id, replier.reply.applied(existed === 1, heldTime, heldNode));
+    else committer.wait(seq, receiver, id, existed);
     this.acceptor.resumeWaiting(key);
+  }
+
+  #receiverOf(key: KeyRef, client: ReplicaClient): ReplicaClient {
+    const { lapses } = this.#records;
+    return lapses === undefined || this.#incoming.isRepair ? client : lapses.receiverOf(key, client);
   }
 
   #replyWithoutStoring(
@@ -346,6 +353,14 @@ export class Replica {
 
   observe(observer: RecordObserver | undefined): void {
     this.#records.observer = observer;
+  }
+
+  reportLapsesTo(listener: LapseListener | undefined): void {
+    this.#records.lapses = listener;
+  }
+
+  get reportsLapses(): boolean {
+    return this.#records.lapses !== undefined;
   }
 
   /** A stored record of this key fails its checksum. */

@@ -9,11 +9,13 @@ import type { DueKey } from '../../storage/due-table.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { expiredForm, isExpired, isTombstone } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
+import { needsNewOwners, type Placement } from '../peer.js';
 import { ReplicaClient } from '../replica/replica-client.js';
 import type { DueWorkParts } from './due-work.js';
 import { type SurveyParts, surveySlots } from './slot-survey.js';
 
-export type SlotExpiryOptions = SurveyParts & DueWorkParts;
+export type SlotExpiryOptions = SurveyParts &
+  DueWorkParts & { readonly coordinator: { readonly placement: Placement } };
 
 /** Nothing waits for the commit. If the tombstone is lost, the record expires again. */
 class IgnoredReplies extends ReplicaClient {
@@ -49,7 +51,9 @@ export class SlotExpiry {
 
   /** The key's record may have changed since it was listed. It is expired only if its expiry is no later. */
   #expireKey(key: DueKey): boolean {
-    const { store, replica } = this.#options;
+    const { store, replica, coordinator } = this.#options;
+    // The new owners would copy the tombstone, and too few replicas would report the lapse.
+    if (replica.reportsLapses && needsNewOwners(coordinator.placement, slotOf(key.hashHi))) return false;
     if (!this.#find(key) || !isExpired(store.bytes, store.start, key.due)) return false;
     const tombstone = expiredForm(store.bytes, store.start, key.hashLo);
     replica.apply(key, this.#record.setWhole(tombstone), true, this.#client, 0);

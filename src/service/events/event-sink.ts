@@ -27,11 +27,11 @@ export function eventSinkOf(flags: string, pubsub: PubSub): EventSink | undefine
 
   return {
     enabled,
-    publish(all) {
+    publish(all, reach) {
       const events = all.filter(([, name]) => names.has(name));
       if (events.length === 0) return;
       const bytes = events.reduce((sum, [key]) => sum + eventBytes(key), 0);
-      pubsub.publishEvents(messagesOf(events), events.length * forms.length, bytes);
+      pubsub.publishEvents(messagesOf(events), events.length * forms.length, bytes, reach);
     },
   };
 }

@@ -1,165 +1,176 @@
 /**
- * The source of `expired` events (`src/docs/events.md`). A replica that stores an expired form may only have missed a renewal. So it
- * reports to the slot's first live replica, which publishes the event once a majority has reported the same version.
+ * The source of `expired` events (`src/docs/events.md`). A replica reports each lapse to the nodes with subscribers, and each of those
+ * counts the reports for itself. Until they have published the event, the replica delays its replies to writes of the key, so that no
+ * event of those writes comes first.
  */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import type { PubSubCounters } from '../../base/counters.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import { SETTINGS_LEVEL } from '../../membership/config/feature-level.js';
-import type { EventOnKey } from '../../ops/key-events.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import { slotSchema } from '../../replication/slot-schemas.js';
+import { isSystemKey } from '../../base/system-keys.js';
+import { LAPSES_LEVEL } from '../../membership/config/feature-level.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import { hasSelf } from '../../replication/peer.js';
+import type { Lapse, LapseListener } from '../../replication/replica/lapses.js';
+import type { Parts } from '../../replication/replica/local-parts.js';
+import { ReplicaClient } from '../../replication/replica/replica-client.js';
+import { Reply } from '../../replication/reply.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
-import { handle, peerRpc, type RpcMembers } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
+import { handle, type RpcHandler } from '../../wire/peer-rpc.js';
+import { isResponding } from '../pubsub/link.js';
+import type { PubSub } from '../pubsub/pubsub.js';
+import { LeaderReports } from './leader-reports.js';
+import { MovedLapses, type MovedLapsesOptions } from './moved-lapses.js';
+import { RecentTable } from './recent-table.js';
+import { ReportCalls } from './report-calls.js';
+import { AWAIT_LAPSE, CALL_TIMEOUT_MS, callsOf, LAPSES, type Report } from './rpcs.js';
+import { Tallies } from './tallies.js';
 
-/** An expired form that comes longer than this before its time is an eviction. */
-export const EARLY_MS = 2000;
-const REPORTS_PER_CALL = 256;
-const CALL_TIMEOUT_MS = 3000;
-/** How long a report is retried, and waits for the others. */
-const LIFETIME_MS = 60_000;
-/** For the reports on their way, and again for those that wait for a majority. */
-const BYTES_MAX = 8 * 1024 * 1024;
-const ENTRY_BYTES = 200;
+/** The longest delay of a reply. A report that gets no majority always takes it, but then the other replicas form the write's quorum. */
+const DELAY_MS_MAX = 250;
+const DELAY_ROUND_TRIPS = 4;
+const RECENT_BYTES_MAX = 8 * 1024 * 1024;
 
-/** A stored key, its slot, and the version of its expired form. */
-const report = s.tuple(
-  s.convert(s.bytes, (bytes) => latin1(bytes), latin1Bytes),
-  slotSchema,
-  s.count,
-  s.count,
-);
-type Report = s.Infer<typeof report>;
-
-export const EXPIRED_KEYS = peerRpc('EXPIRED_KEYS', 0xa1, {
-  level: SETTINGS_LEVEL,
-  request: s.map({ keys: s.array(report, REPORTS_PER_CALL) }),
-  reply: s.empty,
-});
-
-export interface ExpiryReportsOptions {
-  readonly name: string;
-  readonly clock: Clock;
-  readonly coordinator: Pick<Coordinator, 'placement' | 'events'>;
-  readonly committer: Pick<GroupCommitter, 'whenCommitted'>;
-  readonly peers: RpcMembers;
-  readonly counters: PubSubCounters;
+export interface ExpiryReportsOptions extends MovedLapsesOptions, Parts<'committer'> {
+  readonly pubsub: PubSub;
 }
 
+/** The reports that wait for one batch of the log. */
 interface Batch {
+  readonly seq: number;
   readonly reports: Report[];
-  readonly untilMs: number;
+  readonly sent: Promise<void>;
 }
 
-export class ExpiryReports {
-  readonly handlers = [
-    handle(EXPIRED_KEYS, ({ keys }, { name }) => {
-      this.#count(name, keys);
-      return {};
-    }),
-  ];
+/** A key's latest lapse, whose event may be unpublished. */
+interface RecentLapse {
+  readonly report: Report;
+  readonly sent: Promise<void>;
+  /** Shared by all writes of the key, and started by the first. */
+  delay?: Promise<void>;
+  isDelayOver?: true;
+}
+
+export class ExpiryReports implements LapseListener {
+  readonly handlers: readonly RpcHandler[];
   readonly #options: ExpiryReportsOptions;
-  /** The reports that wait for the newest batch of the log. */
-  #queued: (Batch & { readonly seq: number }) | undefined;
-  readonly #failed: Batch[] = [];
-  #reportBytes = 0;
-  readonly #tallies = new RecencyMap<string, { readonly replicas: string[]; readonly untilMs: number }>();
-  #tallyBytes = 0;
+  readonly #tallies: Tallies;
+  readonly #calls: ReportCalls;
+  readonly #leaders: LeaderReports;
+  readonly #moved: MovedLapses;
+  readonly #recent: RecentTable<RecentLapse>;
+  readonly #timers = new Set<Timer>();
+  #queued: Batch | undefined;
+  #isStopped = false;
 
   constructor(options: ExpiryReportsOptions) {
+    const { clock, coordinator, pubsub } = options;
     this.#options = options;
+    this.#tallies = new Tallies(clock, (events) => coordinator.events?.publish(events, 'node'));
+    this.#calls = new ReportCalls(pubsub.counters);
+    this.#leaders = new LeaderReports(options, this.#calls);
+    this.#moved = new MovedLapses(options, (reports) => this.#send(reports));
+    this.#recent = new RecentTable(clock, CALL_TIMEOUT_MS, RECENT_BYTES_MAX);
+    this.handlers = [
+      handle(LAPSES, ({ reports }, { name }) => {
+        this.#tallies.count(name, reports);
+        return {};
+      }),
+      handle(AWAIT_LAPSE, ({ report }) => this.#tallies.whenClosed(report).then(() => ({}))),
+      this.#leaders.handler,
+      this.#moved.handler,
+    ];
   }
 
-  /** This node's voting replica has replaced a value with an expired form, in the log's batch `seq`. */
-  onExpired(key: KeyRef, time: number, node: number, seq: number, dueMs: number): void {
-    const { coordinator, committer, clock, counters } = this.#options;
-    if (coordinator.events?.enabled.includes('expired') !== true || dueMs > clock.wallMs() + EARLY_MS) return;
-    if (this.#reportBytes > BYTES_MAX) {
-      counters.eventsDropped++;
-      return;
-    }
-    if (this.#queued?.seq !== seq || this.#queued.reports.length === REPORTS_PER_CALL) {
-      const batch = { seq, reports: [], untilMs: clock.monotonicMs() + LIFETIME_MS };
-      this.#queued = batch;
-      void committer.whenCommitted().then((isCommitted) => {
-        if (this.#queued === batch) this.#queued = undefined;
-        if (isCommitted) this.#send(batch);
-        else this.#forget(batch.reports);
-      });
-    }
-    this.#queued.reports.push([latin1(key.key()), slotOf(key.hashHi), time, node]);
-    this.#reportBytes += ENTRY_BYTES + key.length;
+  onLapse(key: KeyRef, { time, node, isOverwritten }: Lapse, seq: number): void {
+    const { coordinator, pubsub } = this.#options;
+    const { placement } = coordinator;
+    const slot = slotOf(key.hashHi);
+    if (!hasSelf(placement.owners(slot)) || isSystemKey(key.bytes, key.start, key.length)) return;
+    const isOrdered = placement.featureLevel >= LAPSES_LEVEL;
+    // Below that level, the event could follow that of the write, and a live key would seem gone.
+    if (isOrdered ? !pubsub.wantsEvents && pubsub.linksWantingEvents().length === 0 : isOverwritten) return;
+    const owners = placement.owners(slot).map(({ name }) => name);
+    const report = { key: key.id(), slot, time, node, owners, since: placement.since(slot) };
+    if (this.#queued?.seq !== seq) this.#queued = this.#newBatch(seq);
+    this.#queued.reports.push(report);
+    if (isOrdered) this.#recent.set(report.key, { report, sent: this.#queued.sent });
+  }
+
+  receiverOf(key: KeyRef, client: ReplicaClient): ReplicaClient {
+    const lapse = this.#recent.isEmpty ? undefined : this.#recent.get(key.id());
+    if (lapse === undefined || lapse.isDelayOver) return client;
+    lapse.delay ??= this.#delayFor(lapse);
+    return new DelayedClient(client, lapse.delay, this.#options.clock);
+  }
+
+  onClusterChange(): void {
+    this.#moved.onClusterChange(Array.from(this.#recent.values(), ({ report }) => report));
   }
 
   onTick(nowMs: number): void {
-    for (const batch of this.#failed.splice(0)) {
-      if (nowMs < batch.untilMs) this.#send(batch);
-      else {
-        this.#options.counters.eventsDropped += batch.reports.length;
-        this.#forget(batch.reports);
-      }
-    }
-    while ((this.#tallies.oldest?.value.untilMs ?? Infinity) <= nowMs)
-      this.#dropTally(this.#tallies.oldest!.key);
+    for (const part of [this.#tallies, this.#leaders, this.#recent]) part.onTick(nowMs);
   }
 
-  /** The reports that prove an expiry, among this many replicas. */
-  quorumOf(replicas: number): number {
-    return majority(replicas);
+  stop(): void {
+    this.#isStopped = true;
+    for (const timer of this.#timers) this.#options.clock.clearTimer(timer);
   }
 
-  #send({ reports, untilMs }: Batch): void {
-    const { name, coordinator, peers } = this.#options;
-    const byLeader = new Map<string, Report[]>();
-    for (const each of reports) {
-      const leader = coordinator.placement.owners(each[1]).find(({ isLive }) => isLive)?.name ?? name;
-      if (!byLeader.has(leader)) byLeader.set(leader, []);
-      byLeader.get(leader)!.push(each);
-    }
-    for (const [leader, keys] of byLeader) {
-      if (leader === name) {
-        this.#count(name, keys);
-        this.#forget(keys);
-      } else
-        peers.call(leader, EXPIRED_KEYS, { keys }, CALL_TIMEOUT_MS).then(
-          () => this.#forget(keys),
-          () => this.#failed.push({ reports: keys, untilMs }),
-        );
-    }
+  #newBatch(seq: number): Batch {
+    const reports: Report[] = [];
+    const sent = this.#options.committer.whenCommitted().then((isCommitted) => {
+      if (this.#queued?.reports === reports) this.#queued = undefined;
+      if (isCommitted) this.#send(reports);
+    });
+    return { seq, reports, sent };
   }
 
-  #forget(reports: readonly Report[]): void {
-    for (const [key] of reports) this.#reportBytes -= ENTRY_BYTES + key.length;
+  #send(all: readonly Report[]): void {
+    const { name, coordinator, peers, pubsub } = this.#options;
+    if (coordinator.placement.featureLevel < LAPSES_LEVEL) return this.#leaders.send(all);
+    if (pubsub.wantsEvents) this.#tallies.count(name, all);
+    const targets = pubsub.linksWantingEvents().map((link) => link.name);
+    for (const [target, reports] of callsOf(all, () => targets))
+      this.#calls.start(target, reports, () => peers.call(target, LAPSES, { reports }, CALL_TIMEOUT_MS));
   }
 
-  #count(replica: string, reports: readonly Report[]): void {
-    const { coordinator, clock } = this.#options;
-    const events: EventOnKey[] = [];
-    for (const [key, slot, time, node] of reports) {
-      const id = `${time} ${node} ${key}`;
-      if (!this.#tallies.has(id)) {
-        this.#tallies.set(id, { replicas: [], untilMs: clock.monotonicMs() + LIFETIME_MS });
-        this.#tallyBytes += ENTRY_BYTES + id.length;
-      }
-      const { replicas } = this.#tallies.get(id)!;
-      const owners = coordinator.placement.owners(slot);
-      if (replicas.includes(replica) || !owners.some(({ name }) => name === replica)) continue;
-      replicas.push(replica);
-      const count = owners.filter(({ name }) => replicas.includes(name)).length;
-      if (count === this.quorumOf(owners.length)) events.push([key, 'expired']);
-      if (count === owners.length) this.#dropTally(id);
-    }
-    while (this.#tallyBytes > BYTES_MAX) this.#dropTally(this.#tallies.oldest!.key);
-    coordinator.events?.publish(events);
+  async #delayFor(lapse: RecentLapse): Promise<void> {
+    const { clock, coordinator, pubsub } = this.#options;
+    const { report } = lapse;
+    // A node that lacks the report would reply at once.
+    await lapse.sent;
+    if (this.#isStopped) return;
+    const delayMs = coordinator.roundTrips.waitMs(DELAY_MS_MAX, DELAY_ROUND_TRIPS);
+    const calls = pubsub
+      .linksWantingEvents()
+      .filter((link) => isResponding(link, clock))
+      .map((link) => link.call(AWAIT_LAPSE, { report }, delayMs));
+    const timer = await new Promise<Timer>((resolve) => {
+      const limit: Timer = clock.setTimer(delayMs, () => resolve(limit));
+      this.#timers.add(limit);
+      void Promise.allSettled([this.#tallies.whenClosed(report), ...calls]).then(() => resolve(limit));
+    });
+    clock.clearTimer(timer);
+    this.#timers.delete(timer);
+    lapse.isDelayOver = true;
+  }
+}
+
+/** Delays the replies that can count towards a quorum. To the protocols, this is a slow link. */
+class DelayedClient extends ReplicaClient {
+  readonly #client: ReplicaClient;
+  readonly #delay: Promise<void>;
+  readonly #clock: Clock;
+
+  constructor(client: ReplicaClient, delay: Promise<void>, clock: Clock) {
+    super();
+    this.#client = client;
+    this.#delay = delay;
+    this.#clock = clock;
   }
 
-  #dropTally(id: string): void {
-    this.#tallies.delete(id);
-    this.#tallyBytes -= ENTRY_BYTES + id.length;
+  override onReply(id: number, reply: Reply): void {
+    if (!reply.isInLog) return this.#client.onReply(id, reply);
+    const copy = new Reply().copyFrom(reply);
+    // Outside the promise, so that an exception ends the node as in any other reply.
+    void this.#delay.then(() => this.#clock.defer(() => this.#client.onReply(id, copy)));
   }
 }

@@ -1,6 +1,7 @@
 /** The replica's side of an eviction without Paxos: replaces given versions with their expired forms (`src/docs/eviction.md`). */
 import { spend } from '../../base/work-meter.js';
 import { EARLY_EXPIRY_LEVEL } from '../../membership/config/feature-level.js';
+import { EARLY_MS } from '../../replication/replica/lapses.js';
 import { Outcomes } from '../../replication/replica/outcomes.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
@@ -18,7 +19,6 @@ import { requireEpoch, senderEpoch } from '../../wire/epoch.js';
 import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
-import { EARLY_MS } from '../events/expiry-reports.js';
 import { userKey } from '../flush/rpcs.js';
 
 export const EVICTED_KEYS_MAX = 1024;

@@ -12,6 +12,7 @@ import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { type Availability, requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import type { Reach } from '../../ops/key-events.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { Announcer } from './announcer.js';
@@ -144,9 +145,20 @@ export class PubSub {
    * {@link publish} for keyspace notifications, which a full queue drops, because their changes are committed.
    * @param messages made one by one, within the work budget. Until then they take `bytes`.
    */
-  publishEvents(messages: Iterable<Message>, count: number, bytes: number): void {
+  publishEvents(messages: Iterable<Message>, count: number, bytes: number, reach: Reach = 'cluster'): void {
     if (this.#deliveries.isFull) this.counters.eventsDropped += count;
-    else void this.#deliveries.add(bytes, this.#deliverEvents(messages));
+    else void this.#deliveries.add(bytes, this.#deliverEvents(messages, reach));
+  }
+
+  /** Whether a subscription on this node may match keyspace notifications. */
+  get wantsEvents(): boolean {
+    return this.#local.mayMatchEvents;
+  }
+
+  linksWantingEvents(): Link[] {
+    const links = [];
+    for (const [link, { interest }] of this.#remote) if (interest.mayMatchEvents) links.push(link);
+    return links;
   }
 
   /** The number of receivers that {@link publish} would have now. @throws KvError if the current work meter is exhausted. */
@@ -221,10 +233,10 @@ export class PubSub {
     for (const link of this.#remote.keys()) if (link.isClosed) this.onLinkDown(link);
   }
 
-  *#deliverEvents(messages: Iterable<Message>): Generator<void, number> {
+  *#deliverEvents(messages: Iterable<Message>, reach: Reach): Generator<void, number> {
     for (const message of messages) {
       this.counters.events++;
-      void (yield* this.#deliverAndForward(message));
+      void (yield* reach === 'node' ? this.#deliver(message) : this.#deliverAndForward(message));
       yield;
     }
     return 0;

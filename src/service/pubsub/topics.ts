@@ -66,23 +66,34 @@ export function byKind<T>(create: () => T): Readonly<Record<TopicKind, T>> {
   return { channel: create(), pattern: create(), shard: create() };
 }
 
+/** Judges a pattern only by its first character. */
+function isEventTopic(kind: TopicKind, name: string): boolean {
+  return kind === 'pattern' ? /^[_*?[\\]/.test(name) : kind === 'channel' && name.startsWith('__key');
+}
+
 export class TopicTable<V> {
   readonly #values = byKind(() => new Map<string, V>());
   readonly #globs = new Map<string, { readonly glob: Glob; readonly serial: number }>();
   #serial = 0;
+  #eventTopics = 0;
+
+  get mayMatchEvents(): boolean {
+    return this.#eventTopics > 0;
+  }
 
   of(kind: TopicKind): ReadonlyMap<string, V> {
     return this.#values[kind];
   }
 
   set(kind: TopicKind, name: string, value: V): void {
+    if (!this.#values[kind].has(name) && isEventTopic(kind, name)) this.#eventTopics++;
     this.#values[kind].set(name, value);
     if (kind === 'pattern' && !this.#globs.has(name))
       this.#globs.set(name, { glob: new Glob(latin1Bytes(name)), serial: ++this.#serial });
   }
 
   delete(kind: TopicKind, name: string): void {
-    this.#values[kind].delete(name);
+    if (this.#values[kind].delete(name) && isEventTopic(kind, name)) this.#eventTopics--;
     if (kind === 'pattern') this.#globs.delete(name);
   }
 

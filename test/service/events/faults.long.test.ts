@@ -1,15 +1,13 @@
 /** Keyspace notifications and their setting under contention, at volume, and under failures. */
 import t from 'tap';
-import { ExpiryReports } from '../../../src/service/events/expiry-reports.js';
+import { Tallies } from '../../../src/service/events/tallies.js';
 import { formCluster, pipeline } from '../../gateway/redis/pubsub-rig.js';
 import type { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
-import { FIVE, notifyingCluster } from './rig.js';
+import { FIVE, keysOf, notifyingCluster, onKeys } from './rig.js';
 
-const keysOf = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`).sort();
 const KEYS = keysOf(60);
 const ALL_EXPIRED = KEYS.map((key) => `expired ${key}`);
-const onKeys = (line: string, keys = KEYS) => keys.map((key) => line.replace('@', key));
 const connectAll = async (cluster: Cluster) => {
   const clients = [];
   for (const name of cluster.names) clients.push(await RespClient.connect(cluster, name));
@@ -41,9 +39,9 @@ for (const access of ['PING @', 'GET @', 'INCR @'])
   t.test(`an expiry has one event if every node sends ${access}, and none later`, async (t) => {
     const { cluster, writer, eventsAfter } = await notifyingCluster('Ex', { nodes: FIVE });
     const clients = await connectAll(cluster);
-    await pipeline(cluster, writer, onKeys('SET @ 1 PX 1000'));
+    await pipeline(cluster, writer, onKeys('SET @ 1 PX 1000', KEYS));
     t.strictSame(await eventsAfter(1000), []);
-    for (const client of clients) client.send(Buffer.from(onKeys(`${access}\r\n`).join('')));
+    for (const client of clients) client.send(Buffer.from(onKeys(`${access}\r\n`, KEYS).join('')));
     t.strictSame((await eventsAfter(3000)).sort(), ALL_EXPIRED);
     t.strictSame(await eventsAfter(10_000), []);
   });
@@ -51,7 +49,7 @@ for (const access of ['PING @', 'GET @', 'INCR @'])
 for (const fault of ['crash', 'isolate'] as const)
   t.test(`keys expire with one event each just after a node's ${fault}`, async (t) => {
     const { cluster, writer, eventsAfter } = await notifyingCluster('Ex');
-    await pipeline(cluster, writer, onKeys('SET @ 1 PX 1000'));
+    await pipeline(cluster, writer, onKeys('SET @ 1 PX 1000', KEYS));
     await cluster.run(1000);
     cluster[fault]('b');
     await pipeline(cluster, writer, onKeys('GET @', KEYS.slice(30)));
@@ -64,11 +62,11 @@ for (const fault of ['crash', 'isolate'] as const)
 /** `b` misses the renewals, and returns when its own copies have expired. */
 async function eventsAfterMissedRenewals(): Promise<string[]> {
   const { cluster, writer, eventsAfter } = await notifyingCluster('Ex', { options: { hintsMax: 0 } });
-  await pipeline(cluster, writer, onKeys('SET @ 1 EX 12'));
+  await pipeline(cluster, writer, onKeys('SET @ 1 EX 12', KEYS));
   await cluster.run(100);
   cluster.isolate('b');
   await cluster.run(8000);
-  await pipeline(cluster, writer, onKeys('EXPIRE @ 900'));
+  await pipeline(cluster, writer, onKeys('EXPIRE @ 900', KEYS));
   await cluster.run(8000);
   cluster.heal();
   return eventsAfter(15_000);
@@ -76,7 +74,7 @@ async function eventsAfterMissedRenewals(): Promise<string[]> {
 
 t.test('a replica that has missed a renewal causes no event', async (t) => {
   t.strictSame(await eventsAfterMissedRenewals(), []);
-  t.capture(ExpiryReports.prototype, 'quorumOf', () => 1);
+  t.capture(Tallies.prototype, 'quorumOf', () => 1);
   t.not((await eventsAfterMissedRenewals()).length, 0, 'unless one report counts');
 });
 

@@ -12,14 +12,24 @@ export function takeEvents(client: RespClient): string[] {
     .map((reply) => /__:([\w-]+)",? "([^"]*)"\]$/.exec(reply)?.slice(1).join(' ') ?? reply);
 }
 
-/** With a writer on `a`, and a subscriber on `c`. */
+export const keysOf = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`).sort();
+export const onKeys = (line: string, keys: readonly string[]) => keys.map((key) => line.replace('@', key));
+
+/** The distinct sequences of events that these keys have had. */
+export function historiesOf(keys: readonly string[], events: readonly string[]): string[] {
+  const namesOn = (key: string) =>
+    events.filter((event) => event.endsWith(` ${key}`)).map((event) => event.split(' ')[0]);
+  return [...new Set(keys.map((key) => namesOn(key).join(' ')))].sort();
+}
+
+/** With a writer on `a`, and a subscriber on `c` if there is one. */
 export async function notifyingCluster(flags: string, options: ClusterOptions = {}) {
   const cluster = await formCluster(options);
   const writer = await RespClient.connect(cluster, 'a');
   await cluster.eventually(
     async () => (await writer.run('CONFIG', 'SET', 'notify-keyspace-events', flags)) === '+OK',
   );
-  const listener = await subscriber(cluster, 'c', 'PSUBSCRIBE __keyevent@*');
+  const listener = await subscriber(cluster, cluster.names[2] ?? 'a', 'PSUBSCRIBE __keyevent@*');
   const eventsAfter = async (ms = 200) => {
     await cluster.run(ms);
     return takeEvents(listener);
