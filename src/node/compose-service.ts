@@ -207,6 +207,10 @@ export function composeService(context: ServiceContext) {
     replicaSpace,
     startedMs,
     onTick,
+    onLinkUp(): void {
+      // In a small cluster, a new node can own slots before the next tick, and would report no expiry there.
+      if (coordinator.events !== undefined) void settings.announce();
+    },
   };
 }
 

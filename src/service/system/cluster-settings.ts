@@ -86,6 +86,11 @@ export class ClusterSettings {
       const isSame = [...changes].every(([name, value]) => (settings.get(name) ?? '') === value);
       return isSame ? settings : new Map([...settings, ...changes]);
     });
-    await this.#sync.announce(this.#record);
+    await this.announce();
+  }
+
+  /** Has the live members read the settings, unless they have this node's version. It never rejects. */
+  announce(): Promise<void> {
+    return this.#sync.announce(this.#record);
   }
 }
