@@ -61,6 +61,9 @@ const LONG: Case[] = [
   ].map((script): Case => [script, STEPS]),
 ];
 
+// A run that changes the interpreter's Redis version compiles its script again, and those steps come on top of the limit.
+run('');
+
 for (const [script, message] of inLong([...ALWAYS, ...LONG], ALWAYS))
   t.test(`stopped: ${script}`, async (t) => {
     const { outcome, reply, steps } = run(script);
