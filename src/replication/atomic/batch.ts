@@ -8,7 +8,7 @@ import { assert, type ErrorCode, KvError } from '../../base/errors.js';
 import { FROM_NODE } from '../../base/origin.js';
 import { isPaged } from '../../collections/collection.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
-import { areFieldsDue } from '../../ops/field-expiry.js';
+import { areFieldsDue, nextFieldMs } from '../../ops/field-expiry.js';
 import type { KeyEvent } from '../../ops/key-events.js';
 import {
   type FoundKey,
@@ -19,7 +19,7 @@ import {
 } from '../../ops/key-view.js';
 import { POSTPONED, type Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
 import { exceedsBound, TOO_LATE } from '../../version/time-bound.js';
-import type { Version } from '../../version/version.js';
+import { isSameVersion, type Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import type { RequestId } from '../../wire/request-id.js';
 import type { Responder } from '../peer.js';
@@ -100,6 +100,8 @@ export class AtomicBatch implements Responder {
   #otherReplies: Map<AtomicOperation, OtherReply> | undefined;
   /** The inputs of the last run, if it was long and changed nothing. */
   #unchanged: { readonly base: Version; readonly waiting: readonly WaitingOperation[] } | undefined;
+  /** The inputs of the last void run on a hash with deadlines. */
+  #voided: Pick<Step, 'base' | 'nowMs'> | undefined;
   /** The events of the fields that the last run has expired. */
   fieldEvents: readonly KeyEvent[] | undefined;
   readonly owner: BatchOwner;
@@ -133,14 +135,24 @@ export class AtomicBatch implements Responder {
    * Applies the operations in order. No reply is sent before the base, or the record written from it, is committed.
    * @returns the state to write; undefined if neither the value nor the receipts have changed.
    */
-  run(step: Step): KeyState | VoidRun | undefined {
+  run(given: Step): KeyState | VoidRun | undefined {
+    const step = this.#resumed(given);
     if (this.#hasRunOn(step)) return undefined;
     const { counters, trialSteps } = this.owner.work;
     const before = counters.steps;
     const changed = this.#runAll(step);
+    if (changed instanceof VoidRun && nextFieldMs(step.found) > 0)
+      this.#voided = { base: step.base, nowMs: step.nowMs };
     const isKept = changed === undefined && counters.steps - before > trialSteps;
     this.#unchanged = isKept ? { base: step.base, waiting: this.#waiting } : undefined;
     return changed;
+  }
+
+  /** A void run repeats at its own time. The time selects the pages of a hash's deadlines, so a later one could miss others for ever. */
+  #resumed(step: Step): Step {
+    const last = this.#voided;
+    if (last === undefined || !isSameVersion(last.base, step.base)) return step;
+    return { ...step, nowMs: Math.min(last.nowMs, step.nowMs) };
   }
 
   /**
