@@ -1,11 +1,13 @@
 /** Cluster-wide queries for all client protocols: pages of a scan or listing, and the replicas of a key. */
 
+import { latin1 } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import { type JoinWait, waitingLine } from '../../base/join-waits.js';
 import type { KeyRange } from '../../base/key-range.js';
 import { copyValue, withoutContents } from '../../collections/collection.js';
-import type { FoundKey } from '../../ops/key-view.js';
+import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { pause } from '../../ports/pause.js';
+import { PagesGone } from '../../replication/pages/page-scope.js';
 import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
 import {
   type ListedVersions,
@@ -30,6 +32,7 @@ import { fetchRange } from '../../replication/remote-range.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { slotOfEngineKey } from '../../storage/keyspace.js';
+import { withoutDueFields } from '../../transactions/expiry.js';
 import { httpField } from '../../wire/http-field.js';
 import { handle } from '../../wire/peer-rpc.js';
 import type { OWNERS_RPC } from '../../wire/requests/admin.js';
@@ -159,6 +162,12 @@ export class ClusterReads {
       ask: (member, range) => this.fetchRange(member, range),
       generationOf: ({ name }) => peers.generation(name),
       resolveIntent: (key) => this.#readKey(key, request.values),
+      async omitDueFields(key, record, nowMs) {
+        const found = foundByRead(record, 0, record.length);
+        const state = await withoutDueFields(latin1(key), found, nowMs, coordinator);
+        if (state === undefined) throw new PagesGone();
+        return state;
+      },
     };
   }
 

@@ -16,10 +16,11 @@ async function lapse(...lines: string[]): Promise<void> {
   await events(60);
 }
 
-async function scannedKeys(r: number, values: boolean): Promise<string[]> {
+/** Each key, with its number of fields if the scan has values. */
+async function scanned(r: number, values: boolean): Promise<Map<string, number>> {
   const request = { cursor: undefined, prefix: toBytes(''), limit: 100, r, values };
   const { entries } = await cluster.until(sessionAt(cluster, 'a').scan(request));
-  return entries.map(({ key }) => latin1(key));
+  return new Map(entries.map(({ key, value }) => [latin1(key), isCollection(value) ? value.size : 0]));
 }
 
 for (const count of [1, 100])
@@ -66,7 +67,7 @@ t.test('a listing omits a hash whose fields have all lapsed', async (t) => {
 
 t.test('a scan in slot order omits it too', async (t) => {
   await lapse(timed('scanned', 50));
-  t.notOk((await scannedKeys(0, false)).includes('scanned'));
+  t.notOk((await scanned(0, false)).has('scanned'));
 });
 
 t.test('fields that expire in every millisecond starve no request', async (t) => {
@@ -128,6 +129,7 @@ t.test('a node with a slow clock does not return a field that another has expire
 
 t.test('expiry needs a majority, also for a read of one replica', async (t) => {
   await run('a', timed('two', 50), timed('one', 50));
+  await run('a', 'HSET flat kept v', timed('flat', 50), 'HSET tree kept v', timed('tree', 50, 100));
   cluster.crash('c');
   await cluster.run(60);
   t.strictSame(await run('a', 'HLEN two'), [':0']);
@@ -135,6 +137,11 @@ t.test('expiry needs a majority, also for a read of one replica', async (t) => {
   await cluster.run(60);
   const answer = await cluster.until(cluster.client('a').get('one', { quorum: 1 }));
   t.matchStrict(answer, { kind: 'error', definite: true, message: /expired fields/ });
-  await t.rejects(scannedKeys(1, true), /"one", whose fields have TTLs/);
-  t.ok((await scannedKeys(1, false)).includes('one'), 'a minority still lists the key');
+  const sizes = await scanned(1, true);
+  t.strictSame(
+    ['one', 'flat', 'tree'].map((key) => sizes.get(key)),
+    [undefined, 1, 1],
+    'a scan omits the due fields',
+  );
+  t.ok((await scanned(1, false)).has('one'), 'a minority still lists the key');
 });

@@ -12,7 +12,7 @@
  *
  * A page has no provisional records: it leaves out transaction records, and reads the keys with intents (`scan-reads.ts`). It also reads
  * a deleted or expired key on which the replicas disagree. Otherwise a later read could find a value that the scan has omitted.
- * A hash with due fields is read too, which commits their expiry.
+ * A hash with due fields is read too, which commits their expiry. While no majority is live, the page only omits them.
  */
 
 import { compareBytes } from '../../../base/bytes.js';
@@ -94,6 +94,8 @@ export interface ScanContext {
   /** Changes with the member's connection. */
   readonly generationOf: (member: RangeMember) => number;
   readonly resolveIntent: IntentResolver;
+  /** The state of a whole record without its due fields. It writes nothing. */
+  readonly omitDueFields?: (key: Uint8Array, record: Uint8Array, nowMs: number) => Promise<KeyState>;
   /**
    * The runs come from a backup's pinned views, in which no read can settle a delete. The newest record counts, as it does for a value.
    * Nothing expires, so that the content does not depend on a clock.
@@ -131,8 +133,16 @@ export async function scanPage(request: ScanPageRequest, context: ScanContext): 
       !(undecided.size > 0 && undecided.has(idOfEngineKey(entry[0]))),
   );
   const unsettled = kept.filter(isUnsettled);
-  const resolved =
-    unsettled.length === 0 ? undefined : await readKeys(unsettled, context.resolveIntent, BYTES_MAX);
+  const isCutOff = (entry: ScanRangeEntry): boolean => {
+    const slot = slotOfEngineKey(entry[0]);
+    const live = context.placement.owners(slot).filter((owner) => owner.isLive);
+    return !hasMajority(entry) && live.length < quorum.majorityOf(slot);
+  };
+  const resolve = (key: Uint8Array, entry: ScanRangeEntry): Promise<KeyState> =>
+    context.omitDueFields !== undefined && isDue(entry) && isCutOff(entry)
+      ? context.omitDueFields(key, entry[1], nowMs)
+      : context.resolveIntent(key, entry[1]);
+  const resolved = unsettled.length === 0 ? undefined : await readKeys(unsettled, resolve, BYTES_MAX);
   const page = cutPage(kept, isUnsettled, resolved, end, request.values);
   return { ...page, unreadable: unreadable.filter((key) => isBefore(key, page.cursor)).map(keyOfEngineKey) };
 }

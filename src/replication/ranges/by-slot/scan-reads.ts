@@ -23,7 +23,7 @@ const IN_FLIGHT_MAX = 16;
  */
 export async function readKeys(
   entries: readonly ScanRangeEntry[],
-  resolve: IntentResolver,
+  resolve: (key: Uint8Array, entry: ScanRangeEntry) => Promise<KeyState>,
   bytesMax: number,
 ): Promise<Map<ScanRangeEntry, KeyState>> {
   const states = new Map<ScanRangeEntry, KeyState>();
@@ -31,7 +31,7 @@ export async function readKeys(
   const resolveOne = async (entry: ScanRangeEntry): Promise<void> => {
     const key = keyOfEngineKey(entry[0]);
     try {
-      const state = await resolve(key, entry[1]);
+      const state = await resolve(key, entry);
       states.set(entry, state);
       bytes += state.value?.length ?? 0;
     } catch (error) {
