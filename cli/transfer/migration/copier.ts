@@ -51,7 +51,7 @@ export class Copier {
       if (mode === 'verify' || copy !== undefined) {
         const difference = this.differenceOf(await this.summaryOf(original), copy);
         if (difference === undefined) return original;
-        throw mode === 'verify' ? difference : this.existsProblem(difference);
+        throw mode === 'verify' ? difference : this.existsProblem(difference.message);
       }
       const isAbsent = async () => !(await this.sides.target.has(key));
       return mode === 'dry-run' || (await this.write(key, original, isAbsent)) ? original : undefined;
@@ -98,7 +98,9 @@ export class Copier {
   async write(key: StoreKey, original: Original, guard: Guard): Promise<boolean> {
     if (original.endsAtMs <= this.#parts.session.clock.monotonicMs()) return false;
     if ((await this.sides.target.write(key, original, guard, original.onBytes)) === 'written') return true;
-    throw this.existsProblem(undefined);
+    // Redis's WATCH cannot tell the expiry of a field from a write.
+    const lapses = hasFieldTtls(original.value) ? ', or its fields expired there during every attempt' : '';
+    throw this.existsProblem(`another client has written it in ${this.sides.target.name}${lapses}`);
   }
 
   summaryOf(state: KeyState): Promise<Summary> {
@@ -126,8 +128,7 @@ export class Copier {
     });
   }
 
-  existsProblem(difference: KeyProblem | undefined): KeyProblem {
-    const detail = difference?.message ?? `another client has written it in ${this.sides.target.name}`;
+  existsProblem(detail: string): KeyProblem {
     return new KeyProblem('exists', `${detail}; --replace overwrites it`);
   }
 

@@ -5,7 +5,7 @@ import { collectionFromJson } from '../../../src/collections/json.js';
 import { BackupClient } from '../../support/backup-client.js';
 import { Cluster } from '../../support/cluster.js';
 import { clientOf } from '../restore/rig.js';
-import { backupBytes, record } from './backup-files.js';
+import { backupBytes, ORIGIN, record } from './backup-files.js';
 
 const SET = collectionFromJson('set', ['a'], false);
 const OTHER_DATABASE = storedKey(1, Buffer.from('k'));
@@ -39,4 +39,13 @@ t.test('an older kvcli gets a backup of strings, and a clear error once the clus
 t.test('a file of format version 1 is never written with a collection or another database', async (t) => {
   for (const each of [{ ...record('k', ''), value: SET }, record(OTHER_DATABASE, 'v')])
     await t.rejects(backupBytes([[each]]), /a backup of strings cannot hold/);
+});
+
+t.test('a file that an older kvcli accepts is never written with field TTLs', async (t) => {
+  const value = collectionFromJson('hash', { f: 'v' }, false, { f: 4e12 });
+  const origin = { ...ORIGIN, parts: true };
+  await t.rejects(
+    backupBytes([[{ ...record('k', ''), value }]], undefined, origin),
+    /version 3 cannot hold TTLs/,
+  );
 });

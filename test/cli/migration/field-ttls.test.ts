@@ -1,8 +1,11 @@
 /** Hashes with field TTLs through every tool. The installed Redis may lack them, so a node stands in for it. */
+
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
 import { startNode } from '../../../cli/embed.js';
+import { connect } from '../../../src/client/index.js';
+import { collectionFromJson } from '../../../src/collections/json.js';
 import { testWith } from '../../clients/tools.js';
 import { inLong } from '../../support/long.js';
 import { MemoryOutput } from '../memory-output.js';
@@ -98,6 +101,24 @@ for (const [command, cluster, redis] of [
     t.ok((await hashOf(to, 'large')) === `${originals[2]!.split(' ')[0]} ${Array(60).fill(-1)}`);
   });
 }
+
+test('an export survives fields that expire on their way to a temporary key', async (t) => {
+  const long = 'v'.repeat(300_000);
+  for (const [lastMs, stored] of [
+    [LATER, `b,2 ${LATER}`],
+    [2, ''],
+  ]) {
+    const collection = collectionFromJson('hash', { a: long, b: '2' }, false, { a: 1, b: lastMs });
+    const { exitCode } = await kvcli(from, ['export', `redis://${to}/0`, '--prefix', 'small', '--replace'], {
+      connect: async (addresses, options) => {
+        const client = await connect(addresses, options);
+        const entry = await client.getAny('small');
+        return Object.assign(client, { getAny: async () => ({ ...entry, collection }) });
+      },
+    });
+    t.strictSame([exitCode, await hashOf(to, 'small')], [0, stored]);
+  }
+});
 
 testWith(
   t,

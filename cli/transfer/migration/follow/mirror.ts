@@ -105,7 +105,8 @@ export class Mirror {
     }
     if (isForeign && difference !== undefined && entry !== undefined && this.#isSameContents(entry, state))
       throw new KeyProblem(difference.reason, `${difference.message}; another client has changed the copy`);
-    if (isForeign && !replaces) throw this.#copier.existsProblem(difference);
+    if (isForeign && difference !== undefined && !replaces)
+      throw this.#copier.existsProblem(difference.message);
     return this.#write(key, original, state, entry);
   }
 
