@@ -159,7 +159,7 @@ t.test('field TTLs and conditional writes need only the feature level', async (t
     const options = (await both(info(version))).map(
       ({ text }) => `${text.match(/(?<=ran with )\w+/g) ?? ''}`,
     );
-    t.strictSame(options, expected, version);
+    t.strictSame(options, expected, version!);
   }
 });
 

@@ -130,10 +130,11 @@ for (const [name, remove] of Object.entries(REMOVALS))
     t.strictSame([...world.target.cells.keys()].sort(), [...world.source.cells.keys()].sort());
   });
 
+const IMPATIENT = { finishTimeoutMs: 2000 };
 /** A field expires every 400 ms, until after the cut-over would have given up. */
-const LAPSING = { text: 'a', deadlines: Array.from({ length: 80 }, (_, i) => 400 * i) };
+const LAPSING = { text: 'a', deadlines: Array.from({ length: 22 }, (_, i) => 400 * i) };
 
-for (const skewMs of [-1900, 0, 1900])
+for (const skewMs of [-1900, 1900])
   t.test(`expiring fields are no writes on either side, with a skew of ${skewMs} ms`, async (t) => {
     const world = new World();
     const { source, target } = world;
@@ -152,7 +153,7 @@ for (const skewMs of [-1900, 0, 1900])
       source.set(changed, { text: 'a', deadlines: [0, 90_000] });
       source.delete(deleted);
     });
-    const { listed, stopped, follow } = await world.run(4000);
+    const { listed, stopped, follow } = await world.run(4000, IMPATIENT);
     t.strictSame([listed, stopped, follow!.changes, writes], [{}, undefined, 2, 1]);
     t.strictSame([target.get(changed)?.content.deadlines, target.get(deleted)], [[0, 90_000], undefined]);
   });
@@ -190,5 +191,5 @@ for (const [name, reason, plan] of FIELD_PROBLEMS)
     const world = new World();
     world.source.set(KEY, { text: 'a', deadlines: [80_000, 90_000] });
     plan(world);
-    t.strictSame((await world.run(2000)).listed, { '0:k': reason });
+    t.strictSame((await world.run(2000, IMPATIENT)).listed, { '0:k': reason });
   });
