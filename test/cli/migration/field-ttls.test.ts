@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
 import { startNode } from '../../../cli/embed.js';
+import type { World } from '../../../cli/kvcli-main.js';
+import { definite } from '../../../src/base/errors.js';
 import { connect } from '../../../src/client/index.js';
 import { collectionFromJson } from '../../../src/collections/json.js';
 import { testWith } from '../../clients/tools.js';
-import { inLong } from '../../support/long.js';
+import { inFull } from '../../support/long.js';
 import { MemoryOutput } from '../memory-output.js';
 import { type Command, kvcli, scratchDirectory, send, startSource, withLimits, wordsOf } from './rig.js';
 
@@ -18,9 +20,16 @@ const [from, to] = nodes.map(({ address }) => address) as [string, string];
 const LATER = 4_000_000_000_000;
 const BINARY = Buffer.from([0xff, 0]);
 const KEYS = ['small', 'binary', 'large'];
-/** The large hash is uploaded and backed up in parts. The larger one is also read and exported in parts. */
-const VALUE = 'v'.repeat(inLong(290_000, 19_000));
+/** The large hash is uploaded and backed up in parts. In the full form, it also exceeds a reply. */
+const VALUE = 'v'.repeat(inFull(290_000, 19_000));
 const LEVEL_8 = withLimits({ fieldTtls: undefined });
+/** Makes kvcli download every collection in parts. */
+const IN_PARTS: Partial<World> = {
+  connect: async (addresses, options) =>
+    Object.assign(await connect(addresses, options), {
+      getAny: () => Promise.reject(definite('TOO_LARGE', 'it exceeds a reply')),
+    }),
+};
 const expire = (key: string, atMs: number, field: string | Buffer): Command => [
   'HPEXPIREAT',
   key,
@@ -83,7 +92,7 @@ for (const [command, cluster, redis] of [
   };
 
   test(`a Redis ${command} keeps each deadline, and --verify compares it`, async (t) => {
-    t.strictSame([await run([]), await copied(), await run(['--verify'])], [[0], KEYS, [0]]);
+    t.strictSame([await run([], IN_PARTS), await copied(), await run(['--verify'])], [[0], KEYS, [0]]);
     await send(to, [
       ['HPERSIST', 'binary', 'FIELDS', 1, BINARY],
       expire('large', LATER + 1, 'f20'),
@@ -96,7 +105,7 @@ for (const [command, cluster, redis] of [
     const listed = KEYS.map((key) => `${key} field-ttl`).sort();
     const world = command === 'import' ? LEVEL_8 : withLimits({ nowMs: Date.now() - 600_000 });
     t.strictSame([await run([], world), await hashOf(to, 'small')], [[2, ...listed], '']);
-    t.strictSame(await run(['--drop-field-ttls'], world), [0]);
+    t.strictSame(await run(['--drop-field-ttls'], command === 'import' ? world : IN_PARTS), [0]);
     t.equal(await hashOf(to, 'small'), ',3,__proto__,2,a,1 -1,-1,-1');
     t.ok((await hashOf(to, 'large')) === `${originals[2]!.split(' ')[0]} ${Array(60).fill(-1)}`);
   });
@@ -156,6 +165,18 @@ test('JSON keeps them, and needs a cluster that can', async (t) => {
   const line = (await kvcli(from, ['get', 'small', '--json'])).text;
   t.ok(text.includes(line));
   t.matchStrict((await imported(line, LEVEL_8)).notes, /need cluster feature level 9/);
+});
+
+test('each part has its TTLs where an older import rejects them', async (t) => {
+  const { text } = await kvcli(from, ['get', 'large', '--json'], IN_PARTS);
+  const shapes = new Set(
+    text
+      .trim()
+      .split('\n')
+      .map((line) => `${Object.keys(JSON.parse(line))}`),
+  );
+  t.strictSame([...shapes], ['key,type,part', 'key,type,part,fieldExpiresAt']);
+  t.strictSame([(await imported(text)).exitCode, await copied()], [0, ['large']]);
 });
 
 t.test('a table refuses them, and text points to JSON', async (t) => {
