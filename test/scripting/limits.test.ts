@@ -94,6 +94,11 @@ t.test('cjson nests at most 2,000 deep, whatever its settings', async (t) => {
   );
 });
 
+t.test("an encoder's output counts as memory, however many steps the run has", async (t) => {
+  const script = `local s, t = string.rep('a', 2^20), {} for i = 1, 999 do t[i] = s end cmsgpack.pack(t)`;
+  t.matchStrict(show(run(script, { stepsMax: 1e8 }).reply), MEMORY);
+});
+
 t.test('restoring a large script is charged', async (t) => {
   const stepsWith = (bytes: number) => run(`local s = '${'x'.repeat(bytes)}'`).steps;
   t.ok(stepsWith(1000) < 1000);

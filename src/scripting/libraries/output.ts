@@ -1,6 +1,7 @@
 /** A growing byte string that an encoder builds for a script, which pays for each byte before it is stored. */
 import { copyRange, viewOf } from '../../base/bytes.js';
 import type { LuaStack } from '../interpreter/lua-stack.js';
+import { SCRIPT_MEMORY_BYTES_MAX, ScriptLimitError } from '../limits.js';
 
 const INITIAL_BYTES = 64;
 const GROWTH_STEPS = 100;
@@ -57,8 +58,11 @@ export class Output {
     const { machine } = this.#lua;
     machine.charge(count);
     if (this.length + count <= this.#bytes.length) return;
+    // It could never become a Lua string, and a long run has the steps for gigabytes.
+    if (this.length + count > SCRIPT_MEMORY_BYTES_MAX) throw new ScriptLimitError('memory');
     machine.charge(GROWTH_STEPS);
-    const larger = new Uint8Array(Math.max(this.length + count, 2 * this.#bytes.length));
+    const doubled = Math.min(2 * this.#bytes.length, SCRIPT_MEMORY_BYTES_MAX);
+    const larger = new Uint8Array(Math.max(this.length + count, doubled));
     larger.set(this.#bytes);
     this.#bytes = larger;
   }
