@@ -170,6 +170,7 @@ t.test('HTTP stores deadlines, and refuses those that belong to no field', async
     { type: 'set', value: ['a'] },
     { fieldExpiresAt: { b: LATER_MS } },
     { fieldExpiresAt: { a: '1h' } },
+    { fieldExpiresAt: { a: 1_900_000_000 } },
   ])
     t.matchStrict(await set(wrong), { status: 400, text: /fieldExpiresAt/ });
   t.strictSame((await rig.ask('GET /v1/kv/put')).json(), timed);

@@ -1,7 +1,7 @@
 /** Parses the fields that the JSON operations of batches and transactions share. Each function throws KvError. */
 
 import { definite, type KvError } from '../../base/errors.js';
-import { keyLengthProblem, VALUE_BYTES_MAX } from '../../base/limits.js';
+import { keyLengthProblem, TIMESTAMP_MS_MIN, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { fromBase64, textOf, utf8Of } from '../../base/text-bytes.js';
 import {
   type Collection,
@@ -84,6 +84,9 @@ export function collectionIn(
     throw invalid('specify either "value" or "valueBase64"');
   const [contents, isBase64] = [value ?? valueBase64, value === undefined];
   requireWholeSize(encodedBytesMin(type, contents, isBase64), bytesMax, true);
+  const times = typeof fieldExpiresAt === 'object' ? Object.values(fieldExpiresAt ?? {}) : [];
+  if (times.some((time) => typeof time === 'number' && time < TIMESTAMP_MS_MIN))
+    throw invalid('a time in "fieldExpiresAt" looks like seconds, but must be in milliseconds since 1970');
   return collectionFromJson(type, contents, isBase64, fieldExpiresAt);
 }
 

@@ -1,6 +1,6 @@
 /** JSON Schema building blocks for the OpenAPI document. */
 
-import { FIELD_DEADLINE_MS_MAX, KEY_BYTES_MAX } from '../../base/limits.js';
+import { FIELD_DEADLINE_MS_MAX, KEY_BYTES_MAX, TIMESTAMP_MS_MIN } from '../../base/limits.js';
 import { VALUE_TYPES } from '../../collections/collection.js';
 
 export type Schema = Readonly<Record<string, unknown>>;
@@ -44,7 +44,7 @@ export const TYPED_VALUE: Readonly<Record<string, Schema>> = {
   'valueBase64?': stringOrCollection(BASE64),
   'fieldExpiresAt?': {
     type: 'object',
-    additionalProperties: { type: 'integer', minimum: 1, maximum: FIELD_DEADLINE_MS_MAX },
+    additionalProperties: { type: 'integer', minimum: TIMESTAMP_MS_MIN, maximum: FIELD_DEADLINE_MS_MAX },
   },
 };
 
