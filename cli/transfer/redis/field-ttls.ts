@@ -6,6 +6,7 @@
 import { FIELD_DEADLINE_MS_MAX } from '../../../src/base/limits.js';
 import type { Collection } from '../../../src/collections/collection.js';
 import { HashEditor } from '../../../src/collections/editors.js';
+import { TIMED_NAME_BYTES_MAX } from '../../../src/collections/hash/layout.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { KeyProblem } from '../migration/findings.js';
 import type { StoreKey } from '../migration/store.js';
@@ -35,6 +36,11 @@ export async function hashWithTtls(
     for (const [i, field] of fields.entries()) {
       const deadlineMs = integerIn(deadlines[i]);
       if (deadlineMs > FIELD_DEADLINE_MS_MAX) throw tooLate();
+      if (deadlineMs > 0 && field.length > TIMED_NAME_BYTES_MAX)
+        throw new KeyProblem(
+          'size',
+          `a field with a TTL has a name of over ${TIMED_NAME_BYTES_MAX} bytes; remove its TTL`,
+        );
       if (deadlineMs !== TTL_ABSENT) hash.set(field, stringIn(pairs[at + 1]));
       if (deadlineMs > 0) hash.setDeadline(field, deadlineMs);
       at += 2;

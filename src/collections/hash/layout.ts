@@ -18,7 +18,7 @@ export interface FieldState {
 export const FIELD_STATE_BYTES = 3 * NUMBER_BYTES;
 
 /** Expiry reads the names around the horizon, and must stay within every limit, or the key could not be read again. */
-const TIMED_NAME_BYTES_MAX = 64 * 1024;
+export const TIMED_NAME_BYTES_MAX = 64 * 1024;
 const WITHOUT_TTL = '\0';
 const WITH_TTL = '\x01';
 

@@ -56,6 +56,16 @@ t.test('module types and fields that expire too late are listed', async (t) => {
   t.equal((await dryRun(replies, undefined, '--drop-field-ttls')).json().storable, 2);
 });
 
+t.test('a hash is listed if the name of a field is too long for a TTL', async (t) => {
+  const { exitCode, json } = await dryRun({
+    ...HASH,
+    MEMORY: ':100\r\n',
+    HGETALL: array(bulk('f'.repeat(65_537)), bulk('v')),
+    HPEXPIRETIME: array(`:${4e12}\r\n`),
+  });
+  t.strictSame([exitCode, json().failures.map(({ reason }) => reason)], [1, ['size']]);
+});
+
 t.test('a hash that loses a field during its read is read again, unless its fields expire', async (t) => {
   for (const [deadline, reads] of [
     [-1, 2],
