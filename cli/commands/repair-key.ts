@@ -4,12 +4,13 @@
  */
 import { definite, KvError } from '../../src/base/errors.js';
 import { BLOCKED_BY_CORRUPTION, readStatus } from '../../src/base/node-status.js';
+import type { CollectionParts } from '../../src/client/parts.js';
 import type { OwnersView } from '../../src/client/requests/views.js';
 import type { CliClient, RequestOptions } from '../client.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.js';
 import { jsonBytes, shortKey } from '../text/byte-encoding.js';
-import { readEntry, readWhole, storeValue, type WholeEntry } from '../transfer/cluster-values.js';
+import { download, readEntry, readWhole, storeValue, type WholeEntry } from '../transfer/cluster-values.js';
 import { closeValue } from '../transfer/large/spooled-collection.js';
 import { formatRecord, splitRecord } from '../transfer/record-line.js';
 import { keyOf } from './arguments.js';
@@ -48,9 +49,8 @@ async function repaired(
     throw definite('STORAGE_FAILED', `${message}: set or delete the key, or retry with --accept-loss`);
   }
   for (let r = owners.length - 1; r > 0; r--) {
-    if (!(await isReadable(client, key, { ...options, r }))) continue;
-    // A download that fails must end the repair: the copy may be intact, so the key must not be deleted.
-    const entry = await readWhole(client, key, { ...options, r });
+    const entry = await readCopy(client, key, { ...options, r }, 2 * r > owners.length);
+    if (entry === undefined) continue;
     await write(session, client, key, entry).finally(() => closeValue(entry?.value));
     return entry === null ? 'deleted' : 'written again';
   }
@@ -78,6 +78,38 @@ async function isReadable(client: CliClient, key: Uint8Array, options: RequestOp
     if (error instanceof KvError && error.code === 'QUORUM_UNAVAILABLE') return false;
     throw error;
   }
+}
+
+/** Undefined if too few replicas can answer. A download that fails must end the repair, because the copy may be intact. */
+async function readCopy(
+  client: CliClient,
+  key: Uint8Array,
+  options: RequestOptions,
+  isMajority: boolean,
+): Promise<WholeEntry | null | undefined> {
+  const [probe] = await Promise.allSettled([isReadable(client, key, options)]);
+  if (probe.status === 'fulfilled' && probe.value) return readWhole(client, key, options);
+  const timed = isMajority ? undefined : await openTimedHash(client, key, options);
+  if (timed !== undefined) return download(timed);
+  if (probe.status === 'rejected') throw probe.reason;
+  return undefined;
+}
+
+/** An ordinary read of a hash with due fields needs a majority. Those fields expire once the hash is stored again. */
+async function openTimedHash(
+  client: CliClient,
+  key: Uint8Array,
+  options: RequestOptions,
+): Promise<CollectionParts | undefined> {
+  if (!(await client.storeLimits()).fieldTtls) return undefined;
+  try {
+    const reader = await client.readParts(key, { ...options, dueFields: true });
+    if (reader?.fieldTtls) return reader;
+    await reader?.close();
+  } catch (error) {
+    if (!(error instanceof KvError && ['QUORUM_UNAVAILABLE', 'WRONG_TYPE'].includes(error.code))) throw error;
+  }
+  return undefined;
 }
 
 async function write(

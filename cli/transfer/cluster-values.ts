@@ -4,6 +4,7 @@ import { definite, KvError } from '../../src/base/errors.js';
 import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { formatCount } from '../../src/base/quantity.js';
 import type { SetOptions } from '../../src/client/index.js';
+import type { CollectionParts } from '../../src/client/parts.js';
 import type { IdTrace } from '../../src/client/transport/request.js';
 import type { Value } from '../../src/collections/collection.js';
 import { PART_HEADER_BYTES } from '../../src/collections/parts.js';
@@ -68,7 +69,10 @@ export async function readWhole(
   const entry = await readEntry(client, key, options);
   if (!entry?.isTooLarge) return wholeOf(entry);
   try {
-    return await inTurn(client, () => download(client, key, options, onBytes));
+    return await inTurn(client, async () => {
+      const reader = await client.readParts(key, options);
+      return reader === undefined ? null : download(reader, onBytes);
+    });
   } catch (error) {
     if (!hasCode(error, 'WRONG_TYPE')) throw error;
     // A string has replaced the collection.
@@ -127,15 +131,8 @@ function wholeOf(entry: AnyEntry | null): WholeEntry | null {
   return entry && { value: valueIn(entry), version: entry.version, expiresAtMs: entry.expiresAtMs };
 }
 
-/** Spools all parts before any is used, so that a failure can be retried, and a slow reader pins no pages. */
-async function download(
-  client: CliClient,
-  key: Uint8Array,
-  options: RequestOptions,
-  onBytes?: OnBytes,
-): Promise<WholeEntry | null> {
-  const reader = await client.readParts(key, options);
-  if (reader === undefined) return null;
+/** Spools all parts before any is used, so that a failure can be retried, and a slow reader pins no pages. Closes `reader`. */
+export async function download(reader: CollectionParts, onBytes?: OnBytes): Promise<WholeEntry> {
   let doneBytes = 0;
   try {
     const form = { type: reader.type, isTimed: reader.fieldTtls === true };

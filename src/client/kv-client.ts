@@ -44,7 +44,13 @@ import {
   type TransactionOptions,
   type WriteOptions,
 } from './options/options.js';
-import { type CollectionParts, type Parts, PartTransfers, type WritePartsOptions } from './parts.js';
+import {
+  type CollectionParts,
+  type Parts,
+  PartTransfers,
+  type ReadPartsOptions,
+  type WritePartsOptions,
+} from './parts.js';
 import type { Transaction } from './recipes/transaction.js';
 import { Transactions } from './recipes/transaction-loop.js';
 import {
@@ -442,7 +448,7 @@ export class KvClient extends MessagingClient {
    * Opens one version of a collection of any size; undefined if the key is absent. The caller must close it. `timeoutMs`
    * applies to each request. For kvcli. Not for applications: it may change between releases.
    */
-  readParts(key: BytesLike, options: ReadOptions = NONE): Promise<CollectionParts | undefined> {
+  readParts(key: BytesLike, options: ReadPartsOptions = NONE): Promise<CollectionParts | undefined> {
     return this.#transfers.read(key, options);
   }
 

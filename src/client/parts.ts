@@ -42,6 +42,11 @@ export interface CollectionParts {
 
 export type Parts = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
+export interface ReadPartsOptions extends ReadOptions {
+  /** Includes the hash fields that are due, because expiring them needs a majority. */
+  readonly dueFields?: true;
+}
+
 export interface WritePartsOptions extends SetCollectionOptions {
   /** Makes the upload a write of `kvcli restore`, which gives stored keys in any database. */
   readonly restore?: RestorePosition;
@@ -71,11 +76,14 @@ export class PartTransfers {
     this.#clock = clock;
   }
 
-  async read(key: BytesLike, options: ReadOptions): Promise<CollectionParts | undefined> {
+  async read(
+    key: BytesLike,
+    { dueFields, ...options }: ReadPartsOptions,
+  ): Promise<CollectionParts | undefined> {
     checkNames(options, 'get');
     const r = quorumOr(options.r, 'r');
     const [{ found }, node] = await this.#send(
-      { step: 'open', r, fieldTtls: true },
+      { step: 'open', r, fieldTtls: true, dueFields },
       {
         key: keyBytes(key),
         options,

@@ -9,6 +9,7 @@ export class PromiseResponder implements Responder {
   readonly account: Responder['account'];
   readonly replyIndex: Responder['replyIndex'];
   readonly isPatient: Responder['isPatient'];
+  fieldCutoffMs: Responder['fieldCutoffMs'];
   onRead: Responder['onRead'] = ignore;
   onWritten: Responder['onWritten'] = ignore;
   readonly #reject: (error: KvError) => void;

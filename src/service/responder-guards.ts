@@ -39,6 +39,10 @@ export class Guard implements Responder {
     this.#pool = pool;
   }
 
+  get fieldCutoffMs(): number | undefined {
+    return this.responder?.fieldCutoffMs;
+  }
+
   /** A copy that stays valid after the guard has returned to its pool. */
   requester(): Requester {
     return { account: this.account, isPatient: this.isPatient };

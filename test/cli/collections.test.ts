@@ -83,16 +83,27 @@ t.test('--if-version changes the TTL of a collection, and deletes it', async (t)
 });
 
 t.test('repair --accept-loss restores a collection from its last readable replica', async (t) => {
+  const fieldExpiresAt = { later: 4e12 };
+  const kept = { later: 'x', never: 'y' };
+  await cluster.until(kv.setCollection('timed', { type: 'hash', value: kept, fieldExpiresAt }));
+  await cluster.until(kv.hashSetExpiring('timed', { due: 'z' }, { ttlMs: 3500 }));
   await cluster.run(3000);
   t.matchStrict(await text('repair --key c:hash'), /is readable/);
   for (const name of ['a', 'b']) {
     cluster.crash(name);
-    cluster.disk(name).corrupt(cluster.engineKey('c:hash'), 17);
+    for (const key of ['c:hash', 'timed']) cluster.disk(name).corrupt(cluster.engineKey(key), 17);
   }
   for (const name of ['a', 'b']) await cluster.until(cluster.start(name));
   await cluster.linked();
   t.hasStrict((await run('--json repair --key c:hash --accept-loss')).json(), [{ outcome: 'written again' }]);
   t.equal(await text('get c:hash'), `${HASH}\n`);
+  await cluster.run(500);
+  t.matchStrict(await text('repair --key timed --accept-loss'), /was rewritten/, 'also with a due field');
+  t.strictSame((await cluster.until(kv.getAny('timed')))?.contents, {
+    type: 'hash',
+    value: kept,
+    fieldExpiresAt,
+  });
 });
 
 t.test('repair --accept-loss deletes no collection that is too large to be stored again', async (t) => {

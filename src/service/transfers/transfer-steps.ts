@@ -91,11 +91,14 @@ export class TransferSteps {
     throw definite('BAD_REQUEST', `this transfer has no step "${request.step}"`);
   }
 
-  async #open(key: Uint8Array, { r = 0, fieldTtls = false }: Step<'open'>): Promise<Reply<'open'>> {
+  async #open(
+    key: Uint8Array,
+    { r = 0, fieldTtls = false, dueFields = false }: Step<'open'>,
+  ): Promise<Reply<'open'>> {
     this.#authorize(key, false);
     const transfer = this.#begin(key);
     try {
-      const { value, version, expiryMs: expiry } = await this.#find(transfer, r);
+      const { value, version, expiryMs: expiry } = await this.#find(transfer, r, fieldTtls && dueFields);
       if (value === undefined) return { found: null };
       if (!isCollection(value)) throw definite('WRONG_TYPE', 'the key holds a string, not a collection');
       const { type, size, length: bytes } = value;
@@ -113,9 +116,10 @@ export class TransferSteps {
     }
   }
 
-  #find({ key }: Transfer, r: number): Promise<FoundKey> {
+  #find({ key }: Transfer, r: number, takesDueFields: boolean): Promise<FoundKey> {
     return new Promise((resolve, reject) => {
       const responder = new PromiseResponder(this.#session.origin, reject, this.#context);
+      if (takesDueFields) responder.fieldCutoffMs = 0;
       responder.onRead = (_token, bytes, start, length) => {
         const found = foundByRead(bytes, start, length);
         resolve(isCollection(found.value) ? { ...found, value: copyValue(found.value) } : found);

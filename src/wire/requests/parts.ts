@@ -19,7 +19,7 @@ export type RestorePosition = s.Infer<typeof restore>;
 export const PARTS_RPC = {
   type: PARTS,
   request: s.steps({
-    open: { r: s.optional(s.count), fieldTtls: s.flag },
+    open: { r: s.optional(s.count), fieldTtls: s.flag, dueFields: s.flag },
     read: { transfer, section: s.count, rank: s.count },
     create: { type, restore: s.optional(restore), fieldTtls: s.flag },
     add: { transfer, index: s.count, part: s.bytes },
