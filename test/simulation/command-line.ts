@@ -119,7 +119,8 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   for (const mode of ['queues', 'fields'] as const)
     if (values[mode] && (explore || values.watch || values.ordered))
       throw new Error(`--${mode} does not combine with --explore, --watch or --ordered`);
-  if (values.fields && values.transactions) throw new Error('--fields has transactions of its own; omit --transactions');
+  if (values.fields && values.transactions)
+    throw new Error('--fields has transactions of its own; omit --transactions');
   if (values.outages && explore) throw new Error('--outages does not combine with --explore');
   const hasOthers = Object.keys(given).some((option) => option !== 'nodes' && option !== 'engine');
   if (beyond && (hasOthers || explore || messages))

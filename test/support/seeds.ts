@@ -11,6 +11,7 @@ export type SeedFile =
   | 'ordered'
   | 'pages'
   | 'queues'
+  | 'fields'
   | 'large'
   | 'outages'
   | 'regions'

@@ -30,7 +30,8 @@ export class FieldClient {
     this.#port = new RedisPort(context.cluster, random, name, node);
   }
 
-  step(values: Values): Promise<unknown> {
+  /** @param witness repeats a transaction's reads at once, before another request can commit an expiry that it has only reported. */
+  async step(values: Values, witness: FieldClient): Promise<void> {
     const random = this.#random;
     const someCells = (count: number) => shuffled(CELLS, random).slice(0, count);
     const [readCount, writeCount] = pick(
@@ -40,7 +41,8 @@ export class FieldClient {
         [0, 1],
         [0, 1],
         [3, 0],
-        [1, 1],
+        [3, 1],
+        [3, 1],
         [2, 2],
       ] as const,
       random,
@@ -50,7 +52,7 @@ export class FieldClient {
       pickWeighted(WRITES, random).step(cell, values.next(), 1 + random.below(pick(TTL_MS_MAX, random))),
     );
     const all = [...reads, ...writes];
-    if (all.length === 1) return this.runAlone(all[0]!);
+    if (all.length === 1) return void (await this.runAlone(all[0]!));
     const [method, send] = pick<[string, () => Promise<Replies>]>(
       [
         ['multi', () => this.#multi(all)],
@@ -60,7 +62,8 @@ export class FieldClient {
       ],
       random,
     );
-    return this.#record(`fields by ${method}`, all, send);
+    await this.#record(`fields by ${method}`, all, send);
+    if (writes.length > 0) for (const read of reads) await witness.runAlone(read);
   }
 
   /** @returns the error, if any. */

@@ -12,8 +12,8 @@ import { FieldClient } from './client.js';
 import { type FieldCommand, getAll, set } from './steps.js';
 
 export const FIELD_CLIENTS = 4;
-/** The longest pause of a client. With a long one, the sweep finds most expiries first. */
-const THINK_MS = [200, 500, 1500] as const;
+/** The longest pause of a client, relative to an ordinary client's. With a long one, the sweep finds most expiries first. */
+const THINK_FACTORS = [0.5, 1.25, 3.75] as const;
 const SWEEP_MS = 60_000;
 const RETRY_MS = 500;
 const ATTEMPTS_MAX = 40;
@@ -31,16 +31,25 @@ export class FieldWorkload {
 
   /** Resolves when the clients' time is over. */
   async run(): Promise<void> {
-    const { cluster, endMs } = this.#context;
+    const { cluster, endMs, options } = this.#context;
     const random = this.#random;
-    const thinkMs = pick(THINK_MS, random);
+    const thinkMs = options.thinkMs * pick(THINK_FACTORS, random);
+    const open = (name: string, node: number) =>
+      new FieldClient(
+        name,
+        cluster.names[(options.seed + node) % cluster.names.length]!,
+        this.#context,
+        random,
+      );
     const clients = Array.from({ length: FIELD_CLIENTS }, async (_, i) => {
-      const client = new FieldClient(`f${i}`, pick(cluster.names, random), this.#context, random);
+      const client = open(`f${i}`, i);
+      const witness = open(`w${i}`, i + 1);
       while (cluster.clock.monotonicMs() < endMs) {
-        await client.step(this.#values);
+        await client.step(this.#values, witness);
         await pause(cluster.clock, random.next() * thinkMs);
       }
       await client.close();
+      await witness.close();
     });
     await Promise.all(clients);
   }
