@@ -9,7 +9,7 @@ import {
   geoCommands,
   randomCommand,
 } from '../clients/differential/collections/random-commands.js';
-import { REDIS_7_EXAMPLES } from '../support/collection-examples.js';
+import { COLLECTION_EXAMPLES } from '../support/collection-examples.js';
 import { longTest } from '../support/long-test.js';
 import { CommandRunner } from './command-runner.js';
 import { loading } from './page-shelf.js';
@@ -33,7 +33,10 @@ longTest('a tree replies like a flat collection', async (t) => {
     const commands = [
       ...fillingCommands(random),
       ...Array.from({ length: 500 }, () => randomCommand(random)),
+      ['hset', 'k', 'a', '1', ...numbers(100)],
       ...geoCommands(new SeededRandom(pageBytes)),
+      // The random commands are those of Redis 7.0, which has no field TTLs.
+      ...COLLECTION_EXAMPLES.filter(({ args }) => args.includes('fields')).map(({ line }) => line.split(' ')),
     ];
     for (const words of commands.filter(([name]) => COLLECTION_COMMANDS.has(name))) {
       if (words.some((word) => paged.values.get(word)?.isPaged)) onTrees.add(words[0]!);
@@ -43,7 +46,7 @@ longTest('a tree replies like a flat collection', async (t) => {
     assert.deepEqual(contentsOf(paged), contentsOf(flat));
   }
   t.strictSame(
-    REDIS_7_EXAMPLES.filter(({ command: { name, group } }) => group !== 'stream' && !onTrees.has(name)),
+    [...COLLECTION_COMMANDS.values()].filter(({ name, group }) => group !== 'stream' && !onTrees.has(name)),
     [],
   );
 });
