@@ -10,7 +10,7 @@
  * A timed hash also has `"fieldExpiresAt": { "field": 1900000000000 }`, whose names are encoded like those of the value.
  */
 
-import { FIELD_DEADLINE_MS_MAX } from '../base/limits.js';
+import { FIELD_DEADLINE_MS_MAX, TIMESTAMP_MS_MIN } from '../base/limits.js';
 import { jsonBytes } from '../base/text-bytes.js';
 import { spend } from '../base/work-meter.js';
 import { type Collection, type CollectionType, isCollection, type Value } from './collection.js';
@@ -254,4 +254,11 @@ function scoreOf(value: unknown): number {
   const score = typeof value === 'number' ? value : INFINITIES.get(value);
   if (score === undefined || Number.isNaN(score)) throw invalid('a score must be a number, "inf" or "-inf"');
   return score;
+}
+
+/** A time in seconds is a valid deadline in 1970, so its field would vanish at once. @throws KvError `BAD_REQUEST` */
+export function requireMilliseconds(fieldExpiresAt: unknown): void {
+  const times = typeof fieldExpiresAt === 'object' ? Object.values(fieldExpiresAt ?? {}) : [];
+  if (times.some((time) => typeof time === 'number' && time < TIMESTAMP_MS_MIN))
+    throw invalid('a time in "fieldExpiresAt" looks like seconds, but must be in milliseconds since 1970');
 }

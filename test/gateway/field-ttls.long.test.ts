@@ -148,6 +148,11 @@ t.test('the backup or export of an older client fails, rather than lose TTLs', a
   t.equal((await run(all(kv.scan({ ...VALUES, allDatabases: true })))).length, 1);
 });
 
+t.test('the library refuses deadlines in seconds', async (t) => {
+  const hash = { type: 'hash', value: { a: '1' }, fieldExpiresAt: { a: 1_900_000_000 } } as const;
+  await t.rejects(run(kv.setCollection('h', hash)), { code: 'BAD_REQUEST', message: /looks like seconds/ });
+});
+
 t.test('a transaction runs again if a deadline that it set changes a result before the commit', async (t) => {
   await run(kv.hashSet('last', 'a', 1));
   const expiresAtMs = Math.ceil(cluster.clock.wallMs()) + 100;

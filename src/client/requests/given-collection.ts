@@ -1,7 +1,7 @@
 /** Validates the collection that `setCollection` stores. */
 import { definite } from '../../base/errors.js';
 import { Collection, type CollectionType, VALUE_TYPES } from '../../collections/collection.js';
-import { type CollectionJson, collectionFromJson } from '../../collections/json.js';
+import { type CollectionJson, collectionFromJson, requireMilliseconds } from '../../collections/json.js';
 import { isList, isPair } from './iterables.js';
 
 /** The `contents` or the `collection` of an entry. A Set, a Map or another iterable may replace the array or object in `contents`. */
@@ -27,6 +27,7 @@ export function collectionOf(given: GivenCollection): Collection {
       'a collection must be { type, value }, with the type hash, set, zset, list or stream',
     );
   const deadlines = jsonOf('hash', fieldExpiresAt);
+  requireMilliseconds(deadlines);
   return collectionFromJson(known, jsonOf(known, value ?? valueBase64), value === undefined, deadlines);
 }
 

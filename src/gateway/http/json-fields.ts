@@ -1,7 +1,7 @@
 /** Parses the fields that the JSON operations of batches and transactions share. Each function throws KvError. */
 
 import { definite, type KvError } from '../../base/errors.js';
-import { keyLengthProblem, TIMESTAMP_MS_MIN, VALUE_BYTES_MAX } from '../../base/limits.js';
+import { keyLengthProblem, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { fromBase64, textOf, utf8Of } from '../../base/text-bytes.js';
 import {
   type Collection,
@@ -9,7 +9,7 @@ import {
   VALUE_TYPES,
   type Value,
 } from '../../collections/collection.js';
-import { collectionFromJson, encodedBytesMin } from '../../collections/json.js';
+import { collectionFromJson, encodedBytesMin, requireMilliseconds } from '../../collections/json.js';
 import { requireWholeSize } from '../../ops/collections/workspace.js';
 import { parseTimestampMs, parseTtlMs } from './expiry.js';
 
@@ -84,9 +84,7 @@ export function collectionIn(
     throw invalid('specify either "value" or "valueBase64"');
   const [contents, isBase64] = [value ?? valueBase64, value === undefined];
   requireWholeSize(encodedBytesMin(type, contents, isBase64), bytesMax, true);
-  const times = typeof fieldExpiresAt === 'object' ? Object.values(fieldExpiresAt ?? {}) : [];
-  if (times.some((time) => typeof time === 'number' && time < TIMESTAMP_MS_MIN))
-    throw invalid('a time in "fieldExpiresAt" looks like seconds, but must be in milliseconds since 1970');
+  requireMilliseconds(fieldExpiresAt);
   return collectionFromJson(type, contents, isBase64, fieldExpiresAt);
 }
 
