@@ -73,7 +73,7 @@ const WRONG: readonly (readonly [command: string, reply: string])[] = [
   ],
   [
     'HELLO 2',
-    '*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:7\r\n' +
+    '*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:7\r\n' +
       '$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$5\r\nslave\r\n$7\r\nmodules\r\n*0\r\n',
   ],
 ];
@@ -91,7 +91,7 @@ const RIGHT: readonly (readonly [command: string, reply: string])[] = [
   ['CONFIG GET max*', '*4\r\n$9\r\nmaxmemory\r\n$1\r\n0\r\n$10\r\nmaxclients\r\n$1\r\n0\r\n'],
   [
     'HELLO 2',
-    '*14\r\n$6\r\nserver\r\n$6\r\nquoral\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:9\r\n' +
+    '*14\r\n$6\r\nserver\r\n$6\r\nquoral\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:9\r\n' +
       '$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n',
   ],
 ];

@@ -162,7 +162,8 @@ export const TOLERANCES: readonly Tolerance[] = [
       'A node says `quoral` and 7.4.0, and each server numbers its own connections; everything else is the same.',
     commands: ['hello'],
     isSame: (redis, quoral) =>
-      redis.kind === quoral.kind && show(withoutIdentity(redis)) === show(withoutIdentity(quoral)),
+      redis.kind === quoral.kind &&
+      show(withoutIdentity(redis)).replace('"7.0.15"', '"7.4.0"') === show(withoutIdentity(quoral)),
   },
   {
     name: 'numbers of connections',
@@ -299,7 +300,7 @@ function pageOf(reply: Reply): { cursor: string; keys: readonly string[] } | und
 
 function withoutIdentity(reply: Reply): Reply {
   if (reply.kind !== 'map' && reply.kind !== 'array') return reply;
-  const isOwn = (i: number) => i % 2 === 1 && /^"(server|version|id)"$/.test(show(reply.items[i - 1]!));
+  const isOwn = (i: number) => i % 2 === 1 && /^"(server|id)"$/.test(show(reply.items[i - 1]!));
   const items = reply.items.map((item, i): Reply => (isOwn(i) ? { kind: 'null', text: '_' } : item));
   return { kind: reply.kind, items };
 }

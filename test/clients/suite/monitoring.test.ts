@@ -112,7 +112,7 @@ const CASES: readonly Case[] = [
 
 /** What `redis-cli --stat`, exporters of measurements and client libraries look for. */
 const INFO_FIELDS: Readonly<Record<string, RegExp>> = {
-  redis_version: /^7\.\d\.\d+$/,
+  redis_version: /^7\.(0\.15|4\.0)$/,
   redis_mode: /^standalone$/,
   run_id: /^[0-9a-f]{32,40}$/,
   tcp_port: /^\d+$/,
