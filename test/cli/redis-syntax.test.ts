@@ -63,7 +63,10 @@ t.test('the table itself', async (t) => {
   const commands = await redisCommands();
   const cases: [words: string, syntax: RegExp | string][] = [
     ['get', 'GET key'],
-    ['SET k v', /^SET key value \[NX \| XX\] \[GET\] \[EX seconds \| PX milliseconds \| /],
+    [
+      'SET k v',
+      /^SET key value \[NX \| XX \| IFEQ ifeq-value \| IFNE ifne-value\] \[GET\] \[EX seconds \| PX milliseconds \| /,
+    ],
     ['mset', 'MSET key value [key value …]'],
     ['Scan', 'SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]'],
     ['client', /^CLIENT <.*\bKILL\b/],

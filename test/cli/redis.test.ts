@@ -114,7 +114,7 @@ t.test('wrong arguments print the syntax of the command', async (t) => {
   t.equal(set.exitCode, 2);
   t.matchStrict(set.notes, [
     /^\(error\) ERR wrong number/,
-    /^SET key value \[NX \| XX\] \[GET\] \[EX seconds \| .*\]\n {4}Sets the value of a key/,
+    /^SET key value \[NX \| XX \| IFEQ ifeq-value \| IFNE ifne-value\] \[GET\] \[EX seconds \| .*\]\n {4}Sets the value of a key/,
   ]);
   const kill = await run(script, ['redis', 'client', 'kill']);
   t.matchStrict(kill.notes[1], /^CLIENT KILL </);
