@@ -47,7 +47,8 @@ import { concat, FrameLog, written } from '../support/wire.js';
 import { EXAMPLES } from '../wire/format-examples.js';
 
 const SEED = FUZZ_SEED;
-const ROUNDS = Number(process.env.QUORAL_FUZZ_ROUNDS ?? inLong(10_000, 3000));
+const SHORT_ROUNDS = 3000;
+const ROUNDS = Number(process.env.QUORAL_FUZZ_ROUNDS ?? inLong(10_000, SHORT_ROUNDS));
 /** Small, so that mutated lengths are often within it. */
 const FRAME_BYTES_MAX = 4096;
 /** Array memory that may be in use at any time, garbage that was not collected yet included. */
@@ -262,7 +263,7 @@ t.test('the unmutated examples are all used and accepted', async (t) => {
 
 t.test('the rounds reach both outcomes of everything that matters', async (t) => {
   const seen = { frames: 0, refused: 0, pending: 0, bodies: 0, configs: 0, records: 0 };
-  for (let seed = 0; seed < 1500; seed++) {
+  for (let seed = 0; seed < SHORT_ROUNDS; seed++) {
     const stream = makeStream(new SeededRandom(seed));
     const { frames, isRefused, left } = expectedOf(stream);
     seen.frames += frames;
