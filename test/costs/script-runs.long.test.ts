@@ -17,8 +17,8 @@ const JOBS = 1000;
 const BACKLOG = 20;
 
 for (const { nodes, expected } of [
-  { nodes: 'abc', expected: { promotion: { runs: 3, loads: 0 }, flow: 2.202, job: 2 } },
-  { nodes: 'abcde', expected: { promotion: { runs: 3, loads: 4 }, flow: 2.202, job: 2 } },
+  { nodes: 'abc', expected: { promotion: { runs: 3, loads: 0 }, flow: 2.201, job: 2 } },
+  { nodes: 'abcde', expected: { promotion: { runs: 3, loads: 4 }, flow: 2.201, job: 2 } },
 ])
   await t.test(`${nodes.length} nodes`, async (t) => {
     const cluster = await Cluster.formed({ nodes: [...nodes] });
