@@ -293,6 +293,10 @@ export function isPaged(value: Value | undefined): value is Collection & { reado
   return isCollection(value) && value.isPaged;
 }
 
+export function isTimedHash(value: Value | undefined): boolean {
+  return isCollection(value) && value.fieldState !== undefined;
+}
+
 export function bindValue<V extends Value | undefined>(value: V, source: PageSource): V | Collection {
   return isCollection(value) ? value.bind(source) : value;
 }

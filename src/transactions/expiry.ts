@@ -4,7 +4,7 @@
  */
 import { latin1Bytes } from '../base/bytes.js';
 import { assert } from '../base/errors.js';
-import { bindValue, isCollection, isPaged } from '../collections/collection.js';
+import { bindValue, isPaged } from '../collections/collection.js';
 import { expireFields, NO_PURGE } from '../ops/field-expiry.js';
 import type { KeyEvent } from '../ops/key-events.js';
 import { ABSENT, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
@@ -19,10 +19,6 @@ export interface ExpiredState extends FoundKey {
 
 export function hasExpired({ expiryMs }: KeyState, nowMs: number): boolean {
   return expiryMs !== 0 && expiryMs <= nowMs;
-}
-
-export function isTimedHash({ value }: KeyState): boolean {
-  return isCollection(value) && value.fieldState !== undefined;
 }
 
 /** What a run finds in place of an expired state. */

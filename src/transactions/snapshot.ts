@@ -9,6 +9,7 @@ import {
   encodeValue,
   isCollection,
   isPaged,
+  isTimedHash,
   type Value,
 } from '../collections/collection.js';
 import { UNLOCKED_READS_LEVEL } from '../membership/config/feature-level.js';
@@ -23,7 +24,7 @@ import { COMPARED_MAX } from '../wire/comparison-messages.js';
 import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
-import { hasExpired, isTimedHash } from './expiry.js';
+import { hasExpired } from './expiry.js';
 import { LimitError, SMALL_LIMITS } from './limits.js';
 import { heldBytesOf } from './pages/sizes.js';
 import { ReadResponder } from './protocol/read-responder.js';
@@ -272,7 +273,7 @@ export class Snapshot {
       throw new LimitError('copiedBytesMax', SMALL_LIMITS, 'read fewer keys');
     this.#memory?.cover(this.#bytes);
     this.#states[i] = state;
-    this.#hasTimedChange ||= state !== undefined && isTimedHash(state);
+    this.#hasTimedChange ||= state !== undefined && isTimedHash(state.value);
   }
 }
 

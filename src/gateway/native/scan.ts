@@ -1,9 +1,8 @@
 /** SCAN: one page of keys, in no particular order. */
 import { definite } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { encodeValue } from '../../collections/collection.js';
+import { encodeValue, isTimedHash } from '../../collections/collection.js';
 import { lacksContents } from '../../collections/omitted.js';
-import { isTimedHash } from '../../service/execution/whole-values.js';
 import { isCursor } from '../../service/scan/cursor.js';
 import type { ScanPageEntry } from '../../service/scan/pages.js';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';

@@ -11,10 +11,9 @@
 
 import { definite, type KvError, requireKvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX, requireKey } from '../../base/limits.js';
-import { typeOf, type Value } from '../../collections/collection.js';
+import { isTimedHash, typeOf, type Value } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
-import { isTimedHash } from '../../service/execution/whole-values.js';
 import type { ServiceSession } from '../../service/session.js';
 import type { Watch, WatchEvent, WatchTarget } from '../../service/watch/events.js';
 import { type Body, encodeBody, writeBody } from '../../wire/body.js';

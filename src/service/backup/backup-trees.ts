@@ -8,7 +8,7 @@
 import { equalBytes, setU32At, u32At } from '../../base/bytes.js';
 import { definite, KvError } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { Collection, isPaged } from '../../collections/collection.js';
+import { Collection, isPaged, isTimedHash } from '../../collections/collection.js';
 import { formatKey } from '../../replication/coordinator/request.js';
 import { inLanes } from '../../replication/pages/batches.js';
 import type { ScanPage } from '../../replication/ranges/by-slot/scan-page.js';
@@ -20,7 +20,7 @@ import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import { after, engineKey } from '../../storage/keyspace.js';
 import type { NewPages } from '../../transactions/protocol/transaction-record.js';
 import { type BackupRecord, isStreamOrPart } from '../../wire/backup-records.js';
-import { isTimedHash, needsFlattening } from '../execution/whole-values.js';
+import { needsFlattening } from '../execution/whole-values.js';
 import { PinnedCollection, type PinnedContext } from '../reads/pinned-collection.js';
 
 export interface BackupTreesOptions {

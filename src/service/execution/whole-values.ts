@@ -15,10 +15,6 @@ export function needsFlattening(value: Value | undefined): value is Collection {
   return isCollection(value) && (value.isPaged || (value.fieldState?.hiddenCount ?? 0) > 0);
 }
 
-export function isTimedHash(value: Value | undefined): boolean {
-  return isCollection(value) && value.fieldState !== undefined;
-}
-
 /**
  * The flat form of a collection without its expired fields, or only its type if it exceeds a frame.
  * @param key its stored key.

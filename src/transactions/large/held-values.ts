@@ -3,11 +3,10 @@
  * them again, so a transaction may delete or overwrite more data than fits in memory.
  */
 import { ARENA_BYTES_MAX, ByteArena } from '../../base/byte-arena.js';
-import { isCollection, isPaged } from '../../collections/collection.js';
+import { isCollection, isPaged, isTimedHash } from '../../collections/collection.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { isSameVersion } from '../../version/version.js';
 import { DroppedState } from '../dropped-state.js';
-import { isTimedHash } from '../expiry.js';
 import { LimitError } from '../limits.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { Participant } from '../sharing/participant.js';
@@ -63,7 +62,7 @@ export class HeldValues {
   /** A value is not worth another read if the most keys that a transaction may have would fit with one each. */
   #drops(name: string, found: FoundKey): boolean {
     // The expiry of a field needs the value.
-    if (isTimedHash(found)) return false;
+    if (isTimedHash(found.value)) return false;
     const { value } = found;
     const { limits, hasProgram, watched } = this.#participant.job;
     const bytesMin = Math.max(this.freeBytes, limits.heldBytesMax / limits.keysMax);

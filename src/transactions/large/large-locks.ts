@@ -5,13 +5,13 @@
 import { equalBytes, latin1Bytes } from '../../base/bytes.js';
 import { assert, definite, type KvError } from '../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../base/key-window.js';
-import { isPaged } from '../../collections/collection.js';
+import { isPaged, isTimedHash } from '../../collections/collection.js';
 import { wakeMsOf } from '../../ops/field-expiry.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import { OutOfMemory } from '../../ports/worker.js';
-import { EXPIRED, type ExpiredState, isTimedHash } from '../expiry.js';
+import { EXPIRED, type ExpiredState } from '../expiry.js';
 import type { Job } from '../job.js';
 import { heldBytesOf } from '../pages/sizes.js';
 import type { Holder, Observation } from '../protocol/steps.js';
@@ -274,7 +274,7 @@ export class LargeLocks extends Locks {
     if (
       first === undefined ||
       first.state.expiryMs !== 0 ||
-      isTimedHash(first.state) ||
+      isTimedHash(first.state.value) ||
       isPaged(first.state.value)
     )
       return false;
