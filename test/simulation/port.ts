@@ -126,10 +126,22 @@ export class FramePort implements Port {
   }
 }
 
-/** The answer, or {@link TIMED_OUT} when it takes too long. */
-export function withPatience(clock: Clock, patienceMs: number, asked: Promise<Answer>): Promise<Answer> {
+/**
+ * The answer, or {@link TIMED_OUT} when it takes too long.
+ * @param hasProgressed is called when the time is up, and can restart it.
+ */
+export function withPatience(
+  clock: Clock,
+  patienceMs: number,
+  asked: Promise<Answer>,
+  hasProgressed = () => false,
+): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    const timer = clock.setTimer(patienceMs, () => resolve(TIMED_OUT));
+    const expire = (): void => {
+      if (hasProgressed()) timer = clock.setTimer(patienceMs, expire);
+      else resolve(TIMED_OUT);
+    };
+    let timer = clock.setTimer(patienceMs, expire);
     asked.then((answer) => {
       clock.clearTimer(timer);
       resolve(answer);

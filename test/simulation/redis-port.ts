@@ -18,6 +18,8 @@ const MAY_HAVE_HAPPENED = 'it may have happened';
 
 export class RedisPort implements Port {
   where: string;
+  /** Whether a command waits as long as its reply grows. In tiny pieces, a streamed reply takes several round trips per element. */
+  waitsForSlowReplies = false;
   readonly #cluster: Cluster;
   readonly #random: SeededRandom;
   readonly #host: string;
@@ -113,13 +115,21 @@ export class RedisPort implements Port {
     this.#client ??= this.#connect();
     const client = this.#client;
     const { clock } = this.#cluster;
+    let connection: RespClient | undefined;
+    let seenBytes = 0;
+    const hasProgressed = () => {
+      const before = seenBytes;
+      seenBytes = connection?.partialBytes ?? 0;
+      return this.waitsForSlowReplies && seenBytes > before;
+    };
     const asked = client.then(async (open) => {
       if (open === undefined) return REFUSED;
+      connection = open;
       const reply = await open.ask(...words);
       if (reply === undefined) return LOST;
       return reply.kind === 'error' ? errorAnswer(reply.text) : read(reply);
     });
-    const answer = await withPatience(clock, PATIENCE_MS, asked);
+    const answer = await withPatience(clock, PATIENCE_MS, asked, hasProgressed);
     if (answer.kind === 'error' && isNodesFault(answer.code) && this.#client === client) this.#moveOn();
     return answer;
   }

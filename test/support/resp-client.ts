@@ -50,6 +50,11 @@ export class RespClient {
     return client!;
   }
 
+  /** The bytes that have arrived of an incomplete reply. */
+  get partialBytes(): number {
+    return this.#received.length;
+  }
+
   /** Sends bytes as they are. */
   send(bytes: Uint8Array | string): void {
     this.#connection.write(typeof bytes === 'string' ? Buffer.from(bytes, 'latin1') : bytes);

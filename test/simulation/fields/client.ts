@@ -3,7 +3,7 @@ import type { SeededRandom } from '../../../src/base/seeded-random.js';
 import type { Reply } from '../../clients/resp-reply.js';
 import { describeTransaction } from '../../support/transaction-history.js';
 import { pick, shuffled } from '../fault.js';
-import { itemsOf, RedisPort } from '../redis-port.js';
+import { itemsOf, type RedisPort } from '../redis-port.js';
 import type { Failure } from '../transactions/port.js';
 import { SCRIPT, WATCH_FIRED } from '../transactions/redis-port.js';
 import type { Values } from '../values.js';
@@ -23,11 +23,11 @@ export class FieldClient {
   readonly #random: SeededRandom;
   readonly #port: RedisPort;
 
-  constructor(name: string, node: string, context: WorkloadContext, random: SeededRandom) {
+  constructor(name: string, port: RedisPort, context: WorkloadContext, random: SeededRandom) {
     this.#name = name;
     this.#context = context;
     this.#random = random;
-    this.#port = new RedisPort(context.cluster, random, name, node);
+    this.#port = port;
   }
 
   /** @param witness repeats a transaction's reads at once, before another request can commit an expiry that it has only reported. */

@@ -5,6 +5,7 @@ import { foundByRead } from '../../../src/ops/key-view.js';
 import { pause } from '../../../src/ports/pause.js';
 import { randomStream } from '../../support/random-stream.js';
 import { pick } from '../fault.js';
+import { RedisPort } from '../redis-port.js';
 import type { Values } from '../values.js';
 import type { WorkloadContext } from '../workload.js';
 import { CELLS, HASH_KEYS } from './cells.js';
@@ -37,7 +38,7 @@ export class FieldWorkload {
     const open = (name: string, node: number) =>
       new FieldClient(
         name,
-        cluster.names[(options.seed + node) % cluster.names.length]!,
+        new RedisPort(cluster, random, name, cluster.names[(options.seed + node) % cluster.names.length]!),
         this.#context,
         random,
       );
@@ -89,7 +90,9 @@ export class FieldWorkload {
 
   async #retry(node: string, command: () => FieldCommand): Promise<string[]> {
     for (let attempts = 1; ; attempts++) {
-      const client = new FieldClient('last', node, this.#context, this.#random);
+      const port = new RedisPort(this.#context.cluster, this.#random, 'last', node);
+      port.waitsForSlowReplies = true;
+      const client = new FieldClient('last', port, this.#context, this.#random);
       const sent = command();
       const failure = await client.runAlone(sent);
       await client.close();
