@@ -16,6 +16,7 @@ const RUN_MS_MAX = 900_000;
 const APPLICATIONS = new Map<string, Toolchain>([
   ['spring-session', JAVA],
   ['redisson', JAVA],
+  ['jedis', JAVA],
   ['cacheops', PYTHON],
   ['channels', PYTHON],
   ['redis-py', PYTHON],
@@ -26,7 +27,7 @@ const APPLICATIONS = new Map<string, Toolchain>([
 ]);
 
 /** The options that the manual asks for. */
-const NODE_OPTIONS = new Map([['redis-py', ['--redis-hello-server', 'redis']]]);
+const NODE_OPTIONS = new Map(['jedis', 'redis-py'].map((name) => [name, ['--redis-hello-server', 'redis']]));
 
 const words = process.argv.slice(2);
 const isAgainstRedis = words.includes('--redis');
