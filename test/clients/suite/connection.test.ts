@@ -52,11 +52,14 @@ const CASES: readonly Case[] = [
     steps: [
       [
         'HELLO 3 AUTH default secret SETNAME me',
-        /^\{"server": "\w+", "version": "7\.(0\.15|4\.0)", "proto": :3, "id": :\d+, /,
+        /^\{"server": ("redis", "version": "7\.0\.15"|"quoral", "version": "7\.4\.0"), "proto": :3, "id": :\d+, /,
       ],
       ['CLIENT GETNAME', '"me"'],
       ['HELLO', /, "proto": :3, .*, "mode": "standalone", "role": "master", "modules": \[\]\}$/],
-      ['HELLO 2', /^\["server", "\w+", "version", "7\.(0\.15|4\.0)", "proto", :2, .*, "modules", \[\]\]$/],
+      [
+        'HELLO 2',
+        /^\["server", ("redis", "version", "7\.0\.15"|"quoral", "version", "7\.4\.0"), "proto", :2, .*, "modules", \[\]\]$/,
+      ],
       ['GET nothing', '$-1'],
     ],
   },

@@ -112,7 +112,6 @@ const CASES: readonly Case[] = [
 
 /** What `redis-cli --stat`, exporters of measurements and client libraries look for. */
 const INFO_FIELDS: Readonly<Record<string, RegExp>> = {
-  redis_version: /^7\.(0\.15|4\.0)$/,
   redis_mode: /^standalone$/,
   run_id: /^[0-9a-f]{32,40}$/,
   tcp_port: /^\d+$/,
@@ -171,6 +170,7 @@ async function infoFields(t: Test, server: Server): Promise<void> {
       const fields = linesOf(textOf(reply));
       for (const [name, pattern] of Object.entries(INFO_FIELDS))
         t.matchStrict(fields.get(name) ?? 'missing', pattern, name);
+      t.equal(fields.get('redis_version'), server.isRedis ? '7.0.15' : '7.4.0');
       t.equal(fields.get('tcp_port'), address.split(':')[1]);
     }
   }
