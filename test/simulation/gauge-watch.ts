@@ -3,7 +3,7 @@
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import type { Cluster } from '../support/cluster.js';
-import type { GaugeSample, Gauges, Growth } from './checkers/growth.js';
+import { findLasting, type GaugeSample, type Gauges, type Growth } from './checkers/growth.js';
 import { FIELD_CLIENTS } from './fields/workload.js';
 import type { History } from './history.js';
 import type { Keys } from './keys.js';
@@ -17,6 +17,8 @@ import { WATCHERS } from './watches.js';
 import { BATCH_MAX } from './workload.js';
 
 const EVERY_MS = 1000;
+/** Longer than a commit, and out of step with a node's periodic work. */
+const RESAMPLE_MS = 170;
 /** How often a client may have asked for the same while no node answered. */
 const ROUNDS_MAX = 2;
 /** The same, of a replica whose slow disk ends a log and begins the next: ten calls of the disk come before any write. */
@@ -53,16 +55,19 @@ export class GaugeWatch {
     this.#plan();
   }
 
-  /** The load has gone: every gauge must be back at its baseline. */
-  finish(limits: Gauges): Growth {
+  /** The load has gone: every gauge must be back at its baseline. A sample that meets a batch of background work is repeated. */
+  async finish(limits: Gauges): Promise<Growth> {
     this.#isOn = false;
-    return {
+    const growth = {
       before: this.#before,
       during: this.#during,
       after: this.#take(this.#cluster.names),
       limits,
       slack: slackOf(limits),
     };
+    if (findLasting(growth).length === 0) return growth;
+    await this.#cluster.run(RESAMPLE_MS);
+    return { ...growth, after: [...growth.after, ...this.#take(this.#cluster.names)] };
   }
 
   #plan(): void {

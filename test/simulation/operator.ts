@@ -1,14 +1,18 @@
 /** An operator who asks nodes to compare what they keep with the others, as `kvcli repair` does, whatever goes on. */
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { pause } from '../../src/ports/pause.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import type { Body } from '../../src/wire/body.js';
 import { REPAIR } from '../../src/wire/message-type.js';
 
 import { type Answer, brief } from '../support/frame-client.js';
+import { roundTripMs } from './options.js';
 import type { WorkloadContext } from './workload.js';
 
 /** A node compares one slot, or all, with one peer after the other, and gives each of them up when it does not answer. */
 const TIMEOUT_MS = 60_000;
+/** Beyond a round trip, the time until the leader of a round of tombstone GC knows its result. */
+const COLLECTION_MS = 200;
 
 export class Operator {
   readonly #context: WorkloadContext;
@@ -37,14 +41,22 @@ export class Operator {
     }
   }
 
-  /** When all replicas are equal: some node compares everything. @returns what it found all the same, a sentence each. */
-  async repairInTheEnd(): Promise<string[]> {
-    const { names } = this.#context.cluster;
+  /**
+   * When all replicas are equal: some node compares everything.
+   * @param collections counts the slots that tombstone GC has changed. Their replicas differ while the round lasts.
+   * @returns what it found all the same, a sentence each.
+   */
+  async repairInTheEnd(collections: () => number): Promise<string[]> {
+    const { cluster, options } = this.#context;
+    const { names } = cluster;
+    const before = collections();
     const node = names[this.#random.below(names.length)]!;
     const answer = await this.#repair(node, {});
     if (answer === undefined) return [`${node} has not ended its repair`];
     if (answer.kind !== 'result') return [`${node} cannot repair: ${brief(answer)}`];
-    return findings(answer.body).map((text) => `${node} repairs, and ${text}`);
+    // A second repair could hide a wrong tree, which a node rebuilds after a few comparisons.
+    if (answer.body.slotsDiffering !== 0) await pause(cluster.clock, COLLECTION_MS + roundTripMs(options));
+    return findings(answer.body, collections() - before).map((text) => `${node} repairs, and ${text}`);
   }
 
   async #repair(node: string, body: Body): Promise<Answer | undefined> {
@@ -68,13 +80,16 @@ export class Operator {
   }
 }
 
-function findings({ missing, problems, slotsDiffering, keysFetched, keysSent }: Body): string[] {
+export function findings(
+  { missing, problems, slotsDiffering, keysFetched, keysSent }: Body,
+  slotsCollected: number,
+): string[] {
   const [peers, reasons] = [missing as string[], problems as string[]];
   const moved = Number(keysFetched) + Number(keysSent);
   return [
     ...(peers.length === 0 ? [] : [`does not reach ${peers.join(', ')}`]),
     ...reasons,
-    ...(slotsDiffering === 0 ? [] : [`finds ${slotsDiffering} slots different`]),
+    ...(Number(slotsDiffering) <= slotsCollected ? [] : [`finds ${slotsDiffering} slots different`]),
     ...(moved === 0 ? [] : [`moves ${moved} keys, though all replicas hold the same`]),
   ];
 }

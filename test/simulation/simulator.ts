@@ -117,6 +117,8 @@ class Simulation {
   /** It grows by the time that the final transactions take, up to their allowance. */
   #recoveryMs = RECOVERY_MS;
   #convergedMs: number | undefined;
+  /** The slots in all rounds of tombstone GC that have removed something. */
+  #collections = 0;
 
   constructor(options: SimulationOptions, hooks: SimulationHooks) {
     this.#options = options;
@@ -146,6 +148,7 @@ class Simulation {
       },
       delayMs,
       onLog: (node, level, message, fields) => {
+        if (message === 'collected tombstones') this.#collections += Number(fields?.slots);
         this.#transcript.tell(node, `${level}: ${message} ${JSON.stringify(fields)}`);
         if (message === 'cluster configuration') this.#configs.onAdopted(this.#cluster, node);
       },
@@ -273,12 +276,16 @@ class Simulation {
     const wrongTrees = (await this.#pages?.finish(backups.taken)) ?? [];
     const wrongIndexes = await this.#indexes.finish();
     if (lists.length > 0) await this.#awaitEqualList();
-    const growth = watch.finish(limitsOf(this.#options, this.#keys, this.#history));
+    const growth = await watch.finish(limitsOf(this.#options, this.#keys, this.#history));
     const isSound = this.#keys.stored.every((key) =>
       cluster.names.every((name) => cluster.isSound(name, key)),
     );
     // What is damaged on a disk, and was read from memory until now, is a difference.
-    const repair = () => cluster.until(new Operator(context).repairInTheEnd(), CLIENT_TIMEOUT_MS);
+    const repair = () =>
+      cluster.until(
+        new Operator(context).repairInTheEnd(() => this.#collections),
+        CLIENT_TIMEOUT_MS,
+      );
     const repaired = isSound ? await repair() : [];
     const leftovers = await this.#stop();
     return this.#check({

@@ -5,6 +5,7 @@ import { FLUSH_NODE } from '../../../src/version/version.js';
 import type { DecodedRecord } from '../../support/decoded-record.js';
 import { isLinearizable, type Operation } from '../../support/linearizability.js';
 import { broken, registerHistory } from '../../support/linearizability-histories.js';
+import { findings } from '../operator.js';
 import { findGrowth, type Gauges } from './growth.js';
 import { findLostWrites } from './lost-writes.js';
 import { findReplicaDifferences } from './replicas.js';
@@ -233,13 +234,21 @@ t.test('unique versions', async (t) => {
   t.equal(reused(disk('k', FLUSH_NODE), disk('l', FLUSH_NODE)), 1, 'values under the version of a flush');
 });
 
+t.test('the final repair may find only as many slots different as were being collected', async (t) => {
+  const report = { missing: [], problems: [], slotsDiffering: 1, keysFetched: 0, keysSent: 0 };
+  t.strictSame(findings(report, 1), []);
+  t.strictSame(findings(report, 0), ['finds 1 slots different']);
+  t.strictSame(findings({ ...report, slotsDiffering: 2 }, 1), ['finds 2 slots different']);
+  t.strictSame(findings({ ...report, keysSent: 1 }, 1), ['moves 1 keys, though all replicas hold the same']);
+});
+
 t.test('growth', async (t) => {
   const sample = (gauges: Gauges, atMs = 0) => [{ atMs, node: 'a', gauges }];
-  const problems = (before: Gauges, during: Gauges, after: Gauges) =>
+  const problems = (before: Gauges, during: Gauges, ...after: Gauges[]) =>
     findGrowth({
       before: sample(before),
       during: [...sample(before, 1000), ...sample(during, 2000)],
-      after: sample(after, 9000),
+      after: after.flatMap((gauges) => sample(gauges, 9000)),
       limits: { queue: 10, timers: 10 },
       slack: { timers: 2 },
     });
@@ -252,6 +261,10 @@ t.test('growth', async (t) => {
   ]);
   t.strictSame(problems({ timers: 1 }, { timers: 1 }, { timers: 4 }), [
     'timers of a was 1 before the load, and 4 after it',
+  ]);
+  t.strictSame(problems({ queue: 0 }, {}, { queue: 8 }, { queue: 0 }), [], 'a batch of background work');
+  t.strictSame(problems({ queue: 0 }, {}, { queue: 8 }, { queue: 1 }), [
+    'queue of a was 0 before the load, and 1 after it',
   ]);
   t.strictSame(problems({ other: 1 }, { other: 1 }, { other: 1 }), ['the gauge other has no limit']);
 });

@@ -17,7 +17,7 @@ export interface Growth {
   readonly before: readonly GaugeSample[];
   /** Every second while the clients worked and things went wrong. */
   readonly during: readonly GaugeSample[];
-  /** When all have left, and some time has passed. */
+  /** When all have left, and some time has passed. Growth lasts if all samples of a node show it. */
   readonly after: readonly GaugeSample[];
   /** The most that the load explains, for each gauge. */
   readonly limits: Gauges;
@@ -26,7 +26,8 @@ export interface Growth {
 }
 
 /** @returns a sentence for each gauge of each node that was over its limit, or that did not go back. */
-export function findGrowth({ before, during, after, limits, slack }: Growth): string[] {
+export function findGrowth(growth: Growth): string[] {
+  const { before, during, after, limits } = growth;
   const highest = new Map<string, string>();
   const most = new Map<string, number>();
   for (const { atMs, node, gauges } of [...before, ...during, ...after]) {
@@ -41,14 +42,18 @@ export function findGrowth({ before, during, after, limits, slack }: Growth): st
       }
     }
   }
-  return [...highest.values(), ...after.flatMap((last) => findLasting(last, before, slack))];
+  return [...highest.values(), ...findLasting(growth)];
 }
 
-function findLasting({ node, gauges }: GaugeSample, before: readonly GaugeSample[], slack: Gauges): string[] {
-  const first = before.find((sample) => sample.node === node)?.gauges ?? {};
-  return Object.entries(gauges).flatMap(([name, value]) => {
-    const level = first[name] ?? 0;
-    if (value <= level + (slack[name] ?? 0)) return [];
-    return [`${name} of ${node} was ${level} before the load, and ${value} after it`];
+export function findLasting({ before, after, slack }: Growth): string[] {
+  return [...new Set(after.map(({ node }) => node))].flatMap((node) => {
+    const first = before.find((sample) => sample.node === node)?.gauges ?? {};
+    const last = after.filter((sample) => sample.node === node);
+    return Object.keys(last[0]!.gauges).flatMap((name) => {
+      const level = first[name] ?? 0;
+      const value = Math.min(...last.map(({ gauges }) => gauges[name]!));
+      if (value <= level + (slack[name] ?? 0)) return [];
+      return [`${name} of ${node} was ${level} before the load, and ${value} after it`];
+    });
   });
 }
