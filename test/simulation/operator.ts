@@ -7,11 +7,12 @@ import { REPAIR } from '../../src/wire/message-type.js';
 
 import { type Answer, brief } from '../support/frame-client.js';
 import { roundTripMs } from './options.js';
+import type { WatchedSlots } from './slot-watch.js';
 import type { WorkloadContext } from './workload.js';
 
 /** A node compares one slot, or all, with one peer after the other, and gives each of them up when it does not answer. */
 const TIMEOUT_MS = 60_000;
-/** Beyond a round trip, the time until the leader of a round of tombstone GC knows its result. */
+/** Beyond a round trip, the time until the last replica has finished a round of tombstone GC. */
 const COLLECTION_MS = 200;
 
 export class Operator {
@@ -43,20 +44,19 @@ export class Operator {
 
   /**
    * When all replicas are equal: some node compares everything.
-   * @param collections counts the slots that tombstone GC has changed. Their replicas differ while the round lasts.
    * @returns what it found all the same, a sentence each.
    */
-  async repairInTheEnd(collections: () => number): Promise<string[]> {
+  async repairInTheEnd(slots: WatchedSlots): Promise<string[]> {
     const { cluster, options } = this.#context;
     const { names } = cluster;
-    const before = collections();
     const node = names[this.#random.below(names.length)]!;
     const answer = await this.#repair(node, {});
     if (answer === undefined) return [`${node} has not ended its repair`];
     if (answer.kind !== 'result') return [`${node} cannot repair: ${brief(answer)}`];
+    const differing = new Set(slots.differing);
     // A second repair could hide a wrong tree, which a node rebuilds after a few comparisons.
     if (answer.body.slotsDiffering !== 0) await pause(cluster.clock, COLLECTION_MS + roundTripMs(options));
-    return findings(answer.body, collections() - before).map((text) => `${node} repairs, and ${text}`);
+    return findings(answer.body, { ...slots, differing }).map((text) => `${node} repairs, and ${text}`);
   }
 
   async #repair(node: string, body: Body): Promise<Answer | undefined> {
@@ -80,16 +80,18 @@ export class Operator {
   }
 }
 
+/** The replicas of a slot may differ only while they collect its tombstones. */
 export function findings(
   { missing, problems, slotsDiffering, keysFetched, keysSent }: Body,
-  slotsCollected: number,
+  { differing, collected }: WatchedSlots,
 ): string[] {
   const [peers, reasons] = [missing as string[], problems as string[]];
   const moved = Number(keysFetched) + Number(keysSent);
+  const isExplained = differing.size > 0 && [...differing].every((slot) => collected.has(slot));
   return [
     ...(peers.length === 0 ? [] : [`does not reach ${peers.join(', ')}`]),
     ...reasons,
-    ...(Number(slotsDiffering) <= slotsCollected ? [] : [`finds ${slotsDiffering} slots different`]),
+    ...(slotsDiffering === 0 || isExplained ? [] : [`finds ${slotsDiffering} slots different`]),
     ...(moved === 0 ? [] : [`moves ${moved} keys, though all replicas hold the same`]),
   ];
 }

@@ -42,6 +42,7 @@ import { OutageWorkload, outageOptionsOf } from './outages/workload.js';
 import { PageWatch, pageOptionsOf } from './pages/page-watch.js';
 import { QueueWorkload } from './queues/workload.js';
 import type { SimulationResult } from './result.js';
+import { watchSlots } from './slot-watch.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
 import { groupsOf } from './transactions/groups.js';
 import { largeOptionsOf } from './transactions/large.js';
@@ -117,8 +118,6 @@ class Simulation {
   /** It grows by the time that the final transactions take, up to their allowance. */
   #recoveryMs = RECOVERY_MS;
   #convergedMs: number | undefined;
-  /** The slots in all rounds of tombstone GC that have removed something. */
-  #collections = 0;
 
   constructor(options: SimulationOptions, hooks: SimulationHooks) {
     this.#options = options;
@@ -148,7 +147,6 @@ class Simulation {
       },
       delayMs,
       onLog: (node, level, message, fields) => {
-        if (message === 'collected tombstones') this.#collections += Number(fields?.slots);
         this.#transcript.tell(node, `${level}: ${message} ${JSON.stringify(fields)}`);
         if (message === 'cluster configuration') this.#configs.onAdopted(this.#cluster, node);
       },
@@ -282,10 +280,7 @@ class Simulation {
     );
     // What is damaged on a disk, and was read from memory until now, is a difference.
     const repair = () =>
-      cluster.until(
-        new Operator(context).repairInTheEnd(() => this.#collections),
-        CLIENT_TIMEOUT_MS,
-      );
+      watchSlots((slots) => cluster.until(new Operator(context).repairInTheEnd(slots), CLIENT_TIMEOUT_MS));
     const repaired = isSound ? await repair() : [];
     const leftovers = await this.#stop();
     return this.#check({

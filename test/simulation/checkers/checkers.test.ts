@@ -234,12 +234,17 @@ t.test('unique versions', async (t) => {
   t.equal(reused(disk('k', FLUSH_NODE), disk('l', FLUSH_NODE)), 1, 'values under the version of a flush');
 });
 
-t.test('the final repair may find only as many slots different as were being collected', async (t) => {
-  const report = { missing: [], problems: [], slotsDiffering: 1, keysFetched: 0, keysSent: 0 };
-  t.strictSame(findings(report, 1), []);
-  t.strictSame(findings(report, 0), ['finds 1 slots different']);
-  t.strictSame(findings({ ...report, slotsDiffering: 2 }, 1), ['finds 2 slots different']);
-  t.strictSame(findings({ ...report, keysSent: 1 }, 1), ['moves 1 keys, though all replicas hold the same']);
+t.test('the final repair may find only those slots different that were being collected', async (t) => {
+  const found = (differing: number[], collected: number[], keysSent = 0) =>
+    findings(
+      { missing: [], problems: [], slotsDiffering: 2, keysFetched: 0, keysSent },
+      { differing: new Set(differing), collected: new Set(collected) },
+    );
+  t.strictSame(found([7, 8], [7, 8, 9]), []);
+  t.strictSame(found([7], [7]), [], 'the report counts a slot once per peer');
+  t.strictSame(found([7, 8], [7, 9, 10]), ['finds 2 slots different'], 'other slots excuse nothing');
+  t.strictSame(found([], [7, 8]), ['finds 2 slots different'], 'no comparison supports the report');
+  t.strictSame(found([7], [7], 1), ['moves 1 keys, though all replicas hold the same']);
 });
 
 t.test('growth', async (t) => {
