@@ -16,8 +16,8 @@ import { TransactionWorkload } from './workload.js';
 
 /** Its clients often choose WATCH, the only method whose reads are streamed. */
 const SEED = 4;
-/** Few enough that a streamed read ends before its client's timeout. */
-const ELEMENTS = 40;
+/** In tiny pieces, a read of this many outlasts the timeout of an ordinary client. */
+const ELEMENTS = 120;
 
 /** Runs them without faults. Times are in round trips. */
 async function finalTransactions(given: GivenOptions, pieceBytes?: number) {

@@ -52,7 +52,7 @@ export class TransactionWorkload {
       const port =
         i % 3 === 0
           ? await this.#libraryPort(name)
-          : this.#redisPort(name, pick(cluster.names, this.#random));
+          : new RedisTransactionPort(this.#redisPort(name, pick(cluster.names, this.#random)));
       this.#clients.push(this.#client(name, port));
     }
   }
@@ -95,7 +95,9 @@ export class TransactionWorkload {
       attemptElements += count;
     };
     for (const node of this.#context.cluster.names) {
-      const client = this.#client('last', this.#redisPort('last', node, onElements));
+      const port = this.#redisPort('last', node);
+      port.waitsForSlowReplies = true;
+      const client = this.#client('last', new RedisTransactionPort(port, onElements));
       for (const group of this.#groups)
         for (const run of [() => client.readAll(group), () => client.update(group)]) {
           const attempt = () => {
@@ -148,11 +150,8 @@ export class TransactionWorkload {
     return answer;
   }
 
-  #redisPort(host: string, node: string, onElements?: (count: number) => void): TransactionPort {
-    return new RedisTransactionPort(
-      new RedisPort(this.#context.cluster, this.#random, host, node),
-      onElements,
-    );
+  #redisPort(host: string, node: string): RedisPort {
+    return new RedisPort(this.#context.cluster, this.#random, host, node);
   }
 
   async #libraryPort(host: string): Promise<TransactionPort> {
