@@ -1,6 +1,6 @@
 /** The clients of a run with `--fields`, the wait for the sweep, and the final requests through every node. */
 import type { SeededRandom } from '../../../src/base/seeded-random.js';
-import { isCollection } from '../../../src/collections/collection.js';
+import { isTimedHash } from '../../../src/collections/collection.js';
 import { foundByRead } from '../../../src/ops/key-view.js';
 import { pause } from '../../../src/ports/pause.js';
 import { randomStream } from '../../support/random-stream.js';
@@ -78,8 +78,7 @@ export class FieldWorkload {
     const { cluster } = this.#context;
     const hasTtls = (node: string, key: string) => {
       const bytes = cluster.isSound(node, key) ? cluster.storedBytes(node, key) : undefined;
-      const value = bytes && foundByRead(bytes, 0, bytes.length).value;
-      return isCollection(value) && value.fieldState !== undefined;
+      return isTimedHash(bytes && foundByRead(bytes, 0, bytes.length).value);
     };
     return cluster.names.flatMap((node) =>
       HASH_KEYS.filter((key) => hasTtls(node, key)).map(
