@@ -171,7 +171,9 @@ func checkLock(name string, body func(held context.Context, release func(), othe
 func checkRecipes() {
 	checkLock("rueidislock excludes, and wakes a waiter", func(held context.Context, release func(), other rueidislock.Locker) {
 		_, _, err := other.TryWithContext(ctx, "lock")
-		equal(errors.Is(err, rueidislock.ErrNotLocked), true)
+		if !errors.Is(err, rueidislock.ErrNotLocked) {
+			panic(fmt.Sprintf("expected %v, got %v", rueidislock.ErrNotLocked, err))
+		}
 		equal(held.Err(), nil)
 		time.AfterFunc(500*time.Millisecond, release)
 		_, releaseOther, err := other.WithContext(ctx, "lock")
