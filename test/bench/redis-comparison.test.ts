@@ -173,3 +173,11 @@ get 50×1          Quoral     Redis   ratio       range
     'the script is compared with INCR round by round',
   );
 });
+
+t.test("the baseline does not report Quoral's cold cost as its own", async (t) => {
+  const warmUp = { coldCpuUs: 90, seconds: 40, isSteady: true };
+  const loads = [{ load: LOADS[0]!, rounds: [{ ...round(1), floor: TURN }], warmUp }];
+  const text = reportOf(redisSuite, { redisVersion: '7.0.15', loads });
+  t.matchStrict(text, /Baseline +Redis/);
+  t.strictSame(text.match(/\w+(?=, cold:)/g), ['Quoral']);
+});

@@ -90,7 +90,7 @@ function formatBaseline(result: LoadResult<'redis'>): string[] {
   if (rounds.length === 0) return [];
   return [
     '',
-    ...formatLoad({ ...result, rounds }, 'redis', 'Baseline'),
+    ...formatLoad({ load: result.load, rounds }, 'redis', 'Baseline'),
     '  Baseline: three Node processes that only relay the messages of a get',
   ];
 }
