@@ -61,7 +61,7 @@ export class DueQueue {
     this.#earliestIn = earliestIn;
   }
 
-  /** Lowers the bound of the tables, so that those of a small store hold about this much together. */
+  /** Lowers the bound of the tables, so that those of a small store hold about this much together. Infinity restores it. */
   fitInto(bytes: number): void {
     this.#tableBytesMin = Math.max(TABLE_BYTES_SHORT, Math.min(TABLE_BYTES_MIN, bytes / SLOT_COUNT));
   }

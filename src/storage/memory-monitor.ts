@@ -35,8 +35,6 @@ const OLD_GARBAGE_SHARE = 1 / 10;
 
 /** The share of the budget for indexing tombstones. Tombstone GC finds the others by reading their slots. */
 const TOMBSTONES_SHARE = 1 / 16;
-/** The share of the limit for indexing keys with a TTL. A cache gets less, because it evicts many of them before they expire. */
-const EXPIRING_SHARE = { store: 1 / 16, cache: 1 / 32 };
 
 type Threshold = 'low' | 'resume' | 'short' | 'exhausted';
 /**
@@ -112,7 +110,6 @@ export class MemoryMonitor {
   constructor(options: MemoryMonitorOptions) {
     this.#options = options;
     this.#budgetBytes = options.limitBytes === 0 ? Infinity : Math.max(1, options.limitBytes - RESERVE_BYTES);
-    this.sizeDueIndex('store');
   }
 
   /** Whether the use is above the mark of the early warning. */
@@ -122,12 +119,6 @@ export class MemoryMonitor {
 
   get hasLimit(): boolean {
     return this.#options.limitBytes > 0;
-  }
-
-  /** Bounds the index of keys with a TTL, which could otherwise take half of a small node. Expiry finds the others by reading their slots. */
-  sizeDueIndex(use: keyof typeof EXPIRING_SHARE): void {
-    const { dueIndex, limitBytes } = this.#options;
-    if (this.hasLimit) dueIndex.expiring.fitInto(limitBytes * EXPIRING_SHARE[use]);
   }
 
   onTick(): void {

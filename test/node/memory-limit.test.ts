@@ -3,7 +3,6 @@ import t from 'tap';
 import type { ReportedStatus } from '../../src/base/node-status.js';
 import { warningLines } from '../../src/monitoring/status-warnings.js';
 import { DueIndex } from '../../src/storage/due-index.js';
-import { DueTable } from '../../src/storage/due-table.js';
 import { BackupClient } from '../support/backup-client.js';
 import { Cluster } from '../support/cluster.js';
 import { RespClient } from '../support/resp-client.js';
@@ -56,18 +55,6 @@ t.test('the cache shrinks first, then new keys are refused, and both recover wit
   t.equal(await use(50), 'ok, cache 2', 'the cache does not grow at once');
   t.equal(await use(50, 20_000), 'ok, cache 20');
   t.equal(await use(20, 20_000), 'ok, cache 32');
-});
-
-t.test('the index of keys with a TTL is sized to the limit', async (t) => {
-  const sets = t.capture(DueTable.prototype, 'set', DueTable.prototype.set);
-  for (const [limitMib, slotKib] of [
-    [256, 4],
-    [0, 16],
-  ] as const) {
-    const { redis } = await limitedNode(limitMib);
-    await redis.run('SET', 'session', 'v', 'EX', '100');
-    t.equal(sets().at(-1)?.args[3], slotKib * 1024, `a slot's bound under a limit of ${limitMib} MiB`);
-  }
 });
 
 t.test('memory that stays resident after deletes does not refuse keys forever', async (t) => {
