@@ -4,7 +4,13 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readStatus } from '../src/base/node-status.js';
 import type { KvClient } from '../src/client/index.js';
-import { canKeepCode, releaseReducer, retainCode, stopReducer } from '../src/os/compiled-code.js';
+import {
+  canKeepCode,
+  freeFinishedCompilations,
+  releaseReducer,
+  retainCode,
+  stopReducer,
+} from '../src/os/compiled-code.js';
 import { containerMemoryLimit } from '../src/os/container-memory.js';
 import { collectWhenIdle, PROCESS_HEAP } from '../src/os/idle-collector.js';
 import { SystemClock } from '../src/os/system-clock.js';
@@ -31,7 +37,10 @@ const serve: Serve = async (options) => {
   const keepsCode = canKeepCode(maxMemory === 'auto' ? (containerMemoryLimit() ?? 0) : maxMemory);
   releaseReducer();
   if (keepsCode) stopReducer();
-  const server = await (await import('../src/server/index.js')).serve({
+  const loaded = await import('../src/server/index.js');
+  // Replaying the log compiles code too.
+  freeFinishedCompilations();
+  const server = await loaded.serve({
     ...options,
     consoleFolder: CONSOLE_FOLDER,
     pageBytes: testPageBytes(),

@@ -1,6 +1,6 @@
 /**
- * Keeps V8 from discarding optimized code (`src/docs/storage.md`). In an idle process, V8's memory reducer collects the hidden classes
- * of short-lived objects, and with them all code that handles requests.
+ * Keeps V8 from discarding optimized code, and from wasting memory on compiling it (`src/docs/storage.md`). In an idle process, V8's
+ * memory reducer collects the hidden classes of short-lived objects, and with them all code that handles requests.
  *
  * `--no-memory-reducer` works only on the command line. But the reducer has a single timer, which it first sets when the old generation
  * has grown by 1 MiB, with a delay that it reads from a flag at that moment. If that timer never fires, the reducer never runs.
@@ -49,6 +49,14 @@ export function stopReducer(): void {
 export function retainCode(): void {
   setFlag('--retain-maps-for-n-gc=1000000');
   setFlag('--no-flush-bytecode');
+}
+
+/**
+ * V8's mid-tier compiler frees its finished jobs only once it has nothing left to compile. A new node under load piles up 30 to 40 MiB
+ * of them, which malloc never returns. This frees each job when its code is installed. Like {@link retainCode}, call it after loading.
+ */
+export function freeFinishedCompilations(): void {
+  if (nodeMajor >= 22) setFlag('--no-maglev-destroy-on-background');
 }
 
 function setFlag(flag: string): void {

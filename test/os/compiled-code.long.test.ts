@@ -3,6 +3,7 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
 import { freeAddress } from '../../bench/servers/free-ports.js';
 import { canKeepCode } from '../../src/os/compiled-code.js';
@@ -13,13 +14,17 @@ import { VirtualClock } from '../support/virtual-clock.js';
 const MIB = 1024 * 1024;
 const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
 const REDUCER_TRACE = 'Memory reducer:';
+const REDUCER_FLAG = process.versions.node.startsWith('20.')
+  ? '--trace-gc-verbose'
+  : '--trace-memory-reducer';
 
-/** Resolves once the node serves, with a function that returns its output so far. */
-async function startTraced(t: Test, data: string, maxMemory: string): Promise<() => string> {
+/** Resolves once the node serves. `output` returns what it has printed so far. */
+async function startTraced(t: Test, data: string, maxMemory: string, traceFlag = REDUCER_FLAG) {
+  const address = await freeAddress();
   const args = [
-    process.versions.node.startsWith('20.') ? '--trace-gc-verbose' : '--trace-memory-reducer',
+    traceFlag,
     KVD,
-    ...['--name', 'n1', '--listen', await freeAddress(), '--data', data, '--max-memory', maxMemory],
+    ...['--name', 'n1', '--listen', address, '--data', data, '--max-memory', maxMemory],
   ];
   // With a channel, as under `kvd dev`, Node.js loads more modules before `kvd` can hold the reducer.
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
@@ -33,7 +38,7 @@ async function startTraced(t: Test, data: string, maxMemory: string): Promise<()
     stream.on('data', (chunk: Buffer) => chunks.push(chunk));
   const output = () => chunks.join('');
   await until('the node serves', () => output().includes('serves on'));
-  return output;
+  return { address, output };
 }
 
 async function discardsCode(setUp: string): Promise<boolean> {
@@ -69,9 +74,28 @@ if (canKeepCode(0)) {
     const large = await startTraced(t, `${directory}/large`, '1GiB');
     const small = await startTraced(t, `${directory}/small`, '192MiB');
     // The large node started first, so its reducer would also run first.
-    await until("the small node's reducer runs", () => small().includes(REDUCER_TRACE));
-    t.notOk(large().includes(REDUCER_TRACE));
-    t.notOk(/unrecognized flag|illegal value/.test(large()));
+    await until("the small node's reducer runs", () => small.output().includes(REDUCER_TRACE));
+    t.notOk(large.output().includes(REDUCER_TRACE));
+    t.notOk(/unrecognized flag|illegal value/.test(large.output()));
+  });
+
+  t.test('the compilers free their finished jobs while a new node is busy', async (t) => {
+    const { address, output } = await startTraced(t, `${directory}/busy`, '128MiB', '--trace-zone-stats');
+    const loadingLength = output().length;
+    const redis = new Redis(`redis://${address}`);
+    t.teardown(() => redis.disconnect());
+    const errors = new Set<string>();
+    for (let batch = 0; batch < 200; batch++) {
+      const sets = Array.from({ length: 100 }, (_, i) => ['set', `${batch}:${i}`, 'v', 'EX', 3600]);
+      for (const [error] of (await redis.pipeline(sets).exec())!) if (error) errors.add(error.message);
+    }
+    t.strictSame([...errors], []);
+    // Each sample lists the zones of V8's compilers, and then their total.
+    const samples = output()
+      .slice(loadingLength)
+      .matchAll(/\], "allocated": (\d+)/g);
+    const peakBytes = Math.max(...Array.from(samples, ([, bytes]) => Number(bytes)));
+    t.ok(peakBytes > 0 && peakBytes < 14 * MIB, `at most ${peakBytes} bytes`);
   });
 
   t.test('an idle collection keeps the code of a class without instances', async (t) => {
