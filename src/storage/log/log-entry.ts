@@ -6,8 +6,8 @@
  * Key and value are each zero-padded to whole words. A deletion has no value. Its length field holds the next file
  * number instead: no file with that number or a higher one holds an older value of the key.
  *
- * A merge may be unable to read a deleted key, so it writes deletions by hash. Their key field holds the key's hash (2
- * words) and the prefix of its group.
+ * A merge may be unable to read a deleted key, so it writes deletions by hash, as does the removal of a nameless entry.
+ * Their key field holds the key's hash (2 words) and the prefix of its group.
  *
  * `check` binds the key's hash to the lengths, the flags, the file number and the offset. It rejects an entry that is
  * corrupt, misplaced, or a copy embedded in a value. `sum` detects corruption of the value. Neither is a CRC, because
