@@ -3,7 +3,6 @@
 import type { ReportedStatus } from '../base/node-status.js';
 import { type Absence, isBehindIn } from '../membership/config/absence.js';
 import { type ClusterConfig, quorumOf } from '../membership/config/cluster-config.js';
-import { partOf } from '../membership/config/move.js';
 import type { SlotOwners } from '../membership/config/slot-owners.js';
 import { SLOT_COUNT } from '../ring/slot.js';
 import { isNumber, numberOf } from './status-fields.js';
@@ -57,7 +56,7 @@ export function toleranceOf(
 }
 
 function votes({ isLive, absence, status }: Voter, member: number, slot: number, slots: Owners): boolean {
-  if (!isLive || isBehindIn(absence, partOf(slot))) return false;
+  if (!isLive || isBehindIn(absence, slot)) return false;
   const isNewOwner = slots.previous(slot)?.includes(member) === false;
   if (status === undefined) return !isNewOwner;
   const { state, epoch, nonVoting } = status;

@@ -7,7 +7,6 @@ import { definite, type ErrorCode } from '../base/errors.js';
 import type { Operation, Origin } from '../base/origin.js';
 import { type Absence, isBehindIn, isExcusedIn } from '../membership/config/absence.js';
 import { majority } from '../membership/config/cluster-config.js';
-import { partOf } from '../membership/config/move.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import type { MemoryAccount, Requester } from '../scheduling/memory/account.js';
 import type { EvictionNotice } from '../storage/eviction-notice.js';
@@ -124,16 +123,14 @@ export interface Placement {
 
 /** Whether the member may hold values of the slot whose tombstones are gone. */
 export function isBehind(placement: Placement, { name }: ReplicaPeer, slot: number): boolean {
-  return isBehindIn(placement.absences.get(name), partOf(slot));
+  return isBehindIn(placement.absences.get(name), slot);
 }
 
 /** The owners that a round of tombstone GC needs: all that are not excused. */
 export function collectorsOf(placement: Placement, slot: number): readonly ReplicaPeer[] {
   const { absences } = placement;
   const owners = placement.owners(slot);
-  return absences.size === 0
-    ? owners
-    : owners.filter(({ name }) => !isExcusedIn(absences.get(name), partOf(slot)));
+  return absences.size === 0 ? owners : owners.filter(({ name }) => !isExcusedIn(absences.get(name), slot));
 }
 
 /** A marked member may not know of its mark yet, so the receiver of its records checks it. @throws KvError `SYNCING`. */

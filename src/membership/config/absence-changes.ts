@@ -2,11 +2,19 @@
 import { assert } from '../../base/errors.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { ALL_SLOTS } from '../../ring/slot.js';
-import { type Absence, isExcused } from './absence.js';
+import {
+  type Absence,
+  behindSinceOf,
+  isBehindIn,
+  isExcused,
+  partsBehind,
+  SLOTS_LEFT_MAX,
+  type SlotLeft,
+} from './absence.js';
 import { type ClusterConfig, type Member, majority, memberNamed } from './cluster-config.js';
 import { successor } from './config-changes.js';
-import { ABSENCE_LEVEL, featureLevelOf } from './feature-level.js';
-import { hasPart, PARTS } from './move.js';
+import { ABSENCE_LEVEL, featureLevelOf, SLOTS_LEFT_LEVEL } from './feature-level.js';
+import { hasPart, PARTS, partOf } from './move.js';
 import { SlotOwners } from './slot-owners.js';
 
 /** Excuses a member in all parts, and fences them, so that it cannot vote without knowing that. */
@@ -18,34 +26,54 @@ export function excuse(config: ClusterConfig, { name, identity }: Member, hasher
   const epoch = config.epoch + 1;
   const since = new Array<number>(PARTS).fill(epoch);
   const behindSince = since.map((_, part) => member.absence?.behindSince[part] || epoch);
-  return successor(config, { since, members: marked(config, name, { epoch, behindSince, returning: 0 }) });
+  const absence = { ...member.absence, epoch, behindSince, returning: 0 };
+  return successor(config, { since, members: marked(config, name, absence) });
 }
 
 /**
  * Records that a member has resynced some parts, and which it resyncs next.
  * @param from the mark under which it has worked. Any other voids that work.
+ * @param parts `left` lists the slots of the resynced parts that stay behind.
  */
 export function advanceReturn(
   config: ClusterConfig,
   name: string,
   from: Absence,
-  parts: { readonly resynced: number; readonly returning: number },
+  parts: { readonly resynced: number; readonly returning: number; readonly left?: readonly number[] },
 ): ClusterConfig {
-  const { resynced, returning } = parts;
+  const { resynced, returning, left = [] } = parts;
   assert((resynced & ~from.returning) === 0, 'tombstone GC waits while a member resyncs a part');
   if (memberNamed(config, name)?.absence?.epoch !== from.epoch) return config;
   const behindSince = from.behindSince.map((since, part) => (hasPart(resynced, part) ? 0 : since));
-  return successor(config, {
-    members: marked(config, name, { epoch: config.epoch + 1, behindSince, returning }),
-  });
+  assert(
+    left.every((slot) => hasPart(resynced, partOf(slot)) && isBehindIn(from, slot)),
+    'only a slot that was behind can be left',
+  );
+  const slotsLeft = slotsLeftAfter(from, resynced, left);
+  assert(slotsLeft.length <= slotsLeftMax(config), 'all members can read the mark');
+  const absence = {
+    epoch: config.epoch + 1,
+    behindSince,
+    returning,
+    ...(slotsLeft.length > 0 && { slotsLeft }),
+  };
+  return successor(config, { members: marked(config, name, absence) });
+}
+
+/** The single slots that a mark lists once these parts are resynced, except for the slots `left`. */
+export function slotsLeftAfter(from: Absence, resynced: number, left: readonly number[]): SlotLeft[] {
+  const others = from.slotsLeft?.filter(([slot]) => !hasPart(resynced, partOf(slot))) ?? [];
+  return [...others, ...left.map((slot): SlotLeft => [slot, behindSinceOf(from, slot)])];
+}
+
+/** How many single slots a mark may list. */
+export function slotsLeftMax(config: ClusterConfig): number {
+  return featureLevelOf(config) >= SLOTS_LEFT_LEVEL ? SLOTS_LEFT_MAX : 0;
 }
 
 /** Removes the mark of a member that is behind in no part. */
 export function clearAbsence(config: ClusterConfig, name: string, from: Absence): ClusterConfig {
-  assert(
-    from.behindSince.every((since) => since === 0),
-    'a member keeps its mark until it has resynced all parts',
-  );
+  assert(partsBehind(from) === 0, 'a member keeps its mark until it has resynced all slots');
   if (memberNamed(config, name)?.absence?.epoch !== from.epoch) return config;
   return successor(config, { members: marked(config, name, undefined) });
 }

@@ -70,8 +70,10 @@ export const ABSTENTION_LEVEL = 9;
 export const COMPARE_KEYS_LEVEL = 9;
 /** The fields of a hash may have TTLs. An older release could read neither such a value nor its record's header. */
 export const FIELD_TTLS_LEVEL = 9;
+/** An absence mark may list single slots. An older release would drop them, and take the member for resynced there. */
+export const SLOTS_LEFT_LEVEL = 10;
 /** The highest level that this version supports. */
-export const FEATURE_LEVEL_MAX = ABSENCE_LEVEL;
+export const FEATURE_LEVEL_MAX = SLOTS_LEFT_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
 

@@ -60,3 +60,8 @@ export const moveSchema: s.Schema<Move> = s.where(
   s.map({ to: layoutSchema, moved: s.integer(0, ALL_PARTS), settling: s.integer(0, ALL_PARTS) }),
   ({ moved, settling }) => (settling & ~moved) === 0,
 );
+
+/** The bit mask of these parts. */
+export function maskOf(parts: readonly number[]): number {
+  return parts.reduce((mask, part) => mask | (1 << part), 0);
+}

@@ -6,7 +6,6 @@ import type { ClusterState } from '../../membership/cluster-state.js';
 import { isExcused, isExcusedIn } from '../../membership/config/absence.js';
 import { excuse } from '../../membership/config/absence-changes.js';
 import { holdersOf, type Member, majority, memberNamed } from '../../membership/config/cluster-config.js';
-import { partOf } from '../../membership/config/move.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { ALL_SLOTS } from '../../ring/slot.js';
 import { COUNTER_LIMIT } from '../../version/version.js';
@@ -90,7 +89,7 @@ export class Excusal {
       const isNeeded = placement.owners(slot).includes(link) || isMoving(placement, slot);
       // A member that runs takes part in the rounds, and holds up only those that keep failing.
       const failingMs = (gcWatermarks.proposed(slot) - gcWatermarks.collected(slot)) / COUNTER_LIMIT;
-      return isNeeded && !isExcusedIn(absence, partOf(slot)) && (!link.isLive || failingMs >= afterMs);
+      return isNeeded && !isExcusedIn(absence, slot) && (!link.isLive || failingMs >= afterMs);
     });
   }
 

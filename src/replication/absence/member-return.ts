@@ -6,9 +6,14 @@ import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { Agreement } from '../../membership/agreement.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
-import { type Absence, isBehindIn } from '../../membership/config/absence.js';
-import { advanceReturn, clearAbsence } from '../../membership/config/absence-changes.js';
-import { hasPart, otherParts, partOf, partsOf } from '../../membership/config/move.js';
+import { type Absence, isBehindIn, partsBehind } from '../../membership/config/absence.js';
+import {
+  advanceReturn,
+  clearAbsence,
+  slotsLeftAfter,
+  slotsLeftMax,
+} from '../../membership/config/absence-changes.js';
+import { hasPart, maskOf, partOf, partsOf } from '../../membership/config/move.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
 import { StopSignal } from '../../scheduling/stop-signal.js';
@@ -24,6 +29,14 @@ export interface MemberReturnOptions
   readonly agreement: Pick<Agreement, 'change'>;
   readonly coordinator: Pick<Coordinator, 'placement' | 'rewrite'>;
 }
+
+/** The result of one step: a bit mask of the resynced parts, and those of their slots that stay behind. */
+interface Progress {
+  readonly resynced: number;
+  readonly left: readonly Slot[];
+}
+
+const NOTHING_DONE: Progress = { resynced: 0, left: [] };
 
 /** After a step that was faster than this, the next takes twice as many parts. */
 const STEP_MS = 2000;
@@ -62,7 +75,7 @@ export class MemberReturn {
     votes.behind.clear();
     if (absence === undefined) return;
     for (const slot of ALL_SLOTS)
-      if (isBehindIn(absence, partOf(slot)) && isReplicaOf(placement, slot)) votes.behind.add(slot);
+      if (isBehindIn(absence, slot) && isReplicaOf(placement, slot)) votes.behind.add(slot);
     promises.onVotingStarted(new Set(wereBehind.filter((slot) => !votes.behind.has(slot))), accepted.time);
     if (votes.behind.count > behindBefore) this.#excusedMs = clock.monotonicMs();
     if (behindBefore === 0 && votes.behind.count > 0)
@@ -117,22 +130,21 @@ export class MemberReturn {
     for (let absence = this.#absence(); absence !== undefined; absence = this.#absence()) {
       const from = absence;
       for (const key of promises.nonVotingKeys()) coordinator.rewrite(key);
-      if (from.behindSince.every((since) => since === 0)) return this.#finish(from);
-      const resynced = from.returning === 0 ? 0 : await this.#resync(from);
+      if (partsBehind(from) === 0) return this.#finish(from);
+      const { resynced, left } = from.returning === 0 ? NOTHING_DONE : await this.#resync(from);
       if (this.#stopSignal.isStopped) return;
       const hasFailed = from.returning !== 0 && resynced === 0;
-      const returning = hasFailed ? 0 : this.#nextParts(from, resynced);
+      const returning = hasFailed ? 0 : this.#nextParts(partsBehind(from) & ~resynced);
       if (hasFailed)
         this.#notBeforeMs = clock.monotonicMs() + Math.min(PAUSE_MS_MAX, 250 * 2 ** this.#failedSteps++);
       await agreement.change((config) =>
-        advanceReturn(config, state.identity.name, from, { resynced, returning }),
+        advanceReturn(config, state.identity.name, from, { resynced, returning, left }),
       );
       if (hasFailed || state.me?.absence?.epoch === from.epoch) return;
     }
   }
 
-  /** @returns the parts that are complete. */
-  async #resync(absence: Absence): Promise<number> {
+  async #resync(absence: Absence): Promise<Progress> {
     const { votes, clock } = this.#options;
     const startedMs = clock.monotonicMs();
     const slots = votes.behind.slots().filter((slot) => hasPart(absence.returning, partOf(slot)));
@@ -145,15 +157,26 @@ export class MemberReturn {
     }
     const parts = partsOf(absence.returning).length;
     this.#partsPerStep = clock.monotonicMs() - startedMs < STEP_MS ? 2 * parts : Math.ceil(parts / 2);
-    const resynced = absence.returning & ~maskOf(left.map(partOf));
-    if (resynced !== 0) this.#failedSteps = 0;
+    const progress = this.#progressOf(absence, slots, left);
+    if (progress.resynced !== 0) this.#failedSteps = 0;
     this.#onProblem(left.length === 0 ? '' : resync.problem);
-    return resynced;
+    return progress;
+  }
+
+  /** A part counts as resynced if any of its slots is, provided that the mark can list the others. */
+  #progressOf(absence: Absence, slots: readonly Slot[], left: readonly Slot[]): Progress {
+    const whole = absence.returning & ~maskOf(left.map(partOf));
+    const isLeft = new Set(left);
+    const resynced = whole | maskOf(slots.filter((slot) => !isLeft.has(slot)).map(partOf));
+    const listed = left.filter((slot) => hasPart(resynced, partOf(slot)));
+    const fits =
+      slotsLeftAfter(absence, resynced, listed).length <= slotsLeftMax(this.#options.state.config!);
+    return fits ? { resynced, left: listed } : { resynced: whole, left: [] };
   }
 
   /** The parts take turns, so that one which keeps failing does not hold up the rest. */
-  #nextParts(absence: Absence, resynced: number): number {
-    const behind = partsOf(otherParts(resynced)).filter((part) => isBehindIn(absence, part));
+  #nextParts(candidates: number): number {
+    const behind = partsOf(candidates);
     const next = [...behind.filter((part) => part > this.#lastPart), ...behind].slice(0, this.#partsPerStep);
     this.#lastPart = next.at(-1) ?? -1;
     return maskOf(next);
@@ -176,8 +199,4 @@ export class MemberReturn {
       this.#options.log.info('the resync will retry a step', { problem });
     this.#problem = problem;
   }
-}
-
-function maskOf(parts: readonly number[]): number {
-  return parts.reduce((mask, part) => mask | (1 << part), 0);
 }
