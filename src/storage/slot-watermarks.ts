@@ -15,6 +15,7 @@
  * That is how a replica that has lost a tombstone learns to discard the old value underneath.
  */
 import { encodeU64, readU64, viewOf } from '../base/bytes.js';
+import { assert } from '../base/errors.js';
 import type { EngineRange, StorageEngine } from '../ports/storage-engine.js';
 import { isSlot, SLOT_COUNT, type Slot } from '../ring/slot.js';
 import type { GroupCommitter } from './group-committer.js';
@@ -85,6 +86,7 @@ export class SlotWatermarks {
     const known = this.exclusion(slot);
     if (epoch === 0 || (epoch - known.epoch || horizon - known.horizon) < 0) return;
     this.propose(slot, horizon);
+    assert(this.refuses(slot, horizon), 'a replica accepts no more writes that its exclusion covers');
     this.#exclusions.set(slot, exclusion);
     this.#committer.put(exclusionKey(slot), Uint8Array.of(...encodeU64(horizon), ...encodeU64(epoch)));
   }
@@ -105,6 +107,7 @@ export class SlotWatermarks {
     if (time <= this.#collected[slot]!) return true;
     if (this.#committer.put(floorKey(slot), encodeU64(time)) === 0) return false;
     this.#raise(slot, time);
+    assert(this.refuses(slot, time), 'a replica refuses writes up to its collected time');
     if (this.#retained[slot] !== 0 && this.#retained[slot]! <= time) {
       this.#retained[slot] = 0;
       this.#committer.delete(watermarkKey(slot));
@@ -120,6 +123,7 @@ export class SlotWatermarks {
     if (this.#collected[slot] === 0 || this.keepsCollected) return;
     this.#retain(slot, this.watermark(slot));
     this.#collected[slot] = 0;
+    assert(this.watermark(slot) > 0, 'a reopened slot keeps its GC watermark');
     this.#committer.delete(floorKey(slot));
   }
 
@@ -151,6 +155,7 @@ export class SlotWatermarks {
   }
 
   #retain(slot: Slot, watermark: number): void {
+    assert(watermark >= this.watermark(slot), 'the GC watermark never decreases');
     this.propose(slot, watermark);
     this.#retained[slot] = watermark;
     this.#committer.put(watermarkKey(slot), encodeU64(watermark));

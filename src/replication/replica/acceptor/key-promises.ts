@@ -35,6 +35,7 @@ import { isReplicaOf, type Placement } from '../../peer.js';
 import { RecentKeys } from '../../recent-keys.js';
 import { RoundTrips } from '../../round-trips.js';
 import { KeyPromise } from './key-promise.js';
+import { LostPromises } from './lost-promises.js';
 import { PromiseSpan, type SpanStatus } from './promise-span.js';
 
 /** At this size, ended promises are evicted early. If all are outstanding, new promises are refused. */
@@ -196,16 +197,17 @@ export class KeyPromises {
     return new Set([...this.#nonVoting].map(({ hashHi }) => slotOf(hashHi)));
   }
 
-  /** Loads the promises that earlier runs persisted. */
-  async load(engine: StorageEngine, hasher: KeyHasher): Promise<void> {
+  /** Loads the promises that earlier runs persisted. @returns those that cannot be read. */
+  async load(engine: StorageEngine, hasher: KeyHasher): Promise<LostPromises> {
     const iterator = engine.iterate(PROMISE_RANGE);
+    const corrupt: Uint8Array[] = [];
     try {
       for (;;) {
         const entries = await iterator.next(LOAD_BATCH);
-        if (entries.length === 0) return;
+        if (entries.length === 0) return new LostPromises(corrupt, iterator.nameless ?? []);
         for (const [key, value] of entries)
-          if (value.length === VERSION_BYTES)
-            this.#restore(engine, hashedKey(hasher, keyOfEngineKey(recordKeyOfPromise(key))), value);
+          if (value.length !== VERSION_BYTES) corrupt.push(key.slice());
+          else this.#restore(engine, hashedKey(hasher, keyOfEngineKey(recordKeyOfPromise(key))), value);
       }
     } finally {
       await iterator.close();

@@ -1,0 +1,31 @@
+/** The stored promises that a start could not read. A replica that voted without them could break them, so it recovers their slots. */
+import type { NamelessEntry } from '../../../ports/storage-engine.js';
+import { ALL_SLOTS, type Slot } from '../../../ring/slot.js';
+import type { GroupCommitter } from '../../../storage/group-committer.js';
+import { recordKeyOfPromise, slotOfEngineKey } from '../../../storage/keyspace.js';
+
+export class LostPromises {
+  readonly #corrupt: readonly Uint8Array[];
+  readonly #nameless: readonly NamelessEntry[];
+
+  /**
+   * @param corrupt the engine keys of the promises whose ballots are unreadable.
+   * @param nameless the metadata entries whose keys are unreadable.
+   */
+  constructor(corrupt: readonly Uint8Array[], nameless: readonly NamelessEntry[]) {
+    this.#corrupt = corrupt;
+    this.#nameless = nameless;
+  }
+
+  /** A nameless entry may be any metadata, such as a promise, a GC watermark or an exclusion of any slot. */
+  get slots(): readonly Slot[] {
+    if (this.#nameless.length > 0) return ALL_SLOTS;
+    return this.#corrupt.map((key) => slotOfEngineKey(recordKeyOfPromise(key)));
+  }
+
+  /** Deletes the entries. Call it only after their slots have been recorded as needing recovery. */
+  async drop(committer: GroupCommitter): Promise<void> {
+    for (const key of this.#corrupt) committer.delete(key);
+    for (const entry of this.#nameless) await entry.remove();
+  }
+}
