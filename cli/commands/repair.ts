@@ -2,6 +2,7 @@
 
 import { definite, KvError } from '../../src/base/errors.js';
 import { readStatus } from '../../src/base/node-status.js';
+import { plural } from '../../src/base/quantity.js';
 import type { RepairView } from '../../src/client/requests/views.js';
 import { repairLine } from '../../src/monitoring/progress-text.js';
 import { numberOf, text } from '../../src/monitoring/status-fields.js';
@@ -18,6 +19,7 @@ export interface RepairFlags {
   readonly all: boolean;
   readonly slot: number | undefined;
   readonly quiet: boolean;
+  readonly acceptLoss?: true;
 }
 
 /** Exits 0 if every slot was compared with every peer, otherwise 2. */
@@ -59,7 +61,11 @@ async function repairOne(session: Session, flags: RepairFlags, node: NamedNode):
   const steps = startSteps({ output, clock, label: `repair of ${node.name}`, quiet: isQuiet });
   const ended = new AbortController();
   const slot = flags.slot === undefined ? {} : { slot: flags.slot };
-  const running = client.repair(node.address, { ...slot, signal });
+  const running = client.repair(node.address, {
+    ...slot,
+    ...(flags.acceptLoss && { acceptLoss: true }),
+    signal,
+  });
   const polling = isQuiet ? undefined : watchProgress(session, client, { node, steps, ended: ended.signal });
   let summary: RepairView;
   try {
@@ -99,6 +105,8 @@ async function writeSummary({ output }: Session, node: NamedNode, summary: Repai
   const { yellow, green } = output.colour;
   await writeLine(output, `${node.name}: ${isComplete ? green(outcome) : yellow(outcome)}: ${compared}`);
   await writeLine(output, `  ${transferred}`);
+  if (summary.recordsGivenUp)
+    await writeLine(output, `  ${plural(summary.recordsGivenUp, 'unreadable record')} given up`);
   for (const problem of problems) await writeLine(output, `  ${yellow('!')} ${problem}`);
 }
 

@@ -135,17 +135,23 @@ export function addClusterCommands(program: Command, action: ActionMaker): void 
     )
     .option('--all', 'repair every member in turn')
     .option('--key <key>', 'repair one unreadable key on all its replicas')
-    .option('--accept-loss', 'with --key: fall back to the newest readable copy')
+    .option('--accept-loss', 'replace unreadable records with their newest readable copy, if any')
     .option('--quiet', 'do not show progress')
     .action(
       action<RepairOptions>(
-        ({ key }) => (key === undefined ? 'reads' : 'writes'),
+        ({ key, acceptLoss }) => (key === undefined && acceptLoss !== true ? 'reads' : 'writes'),
         async (session, _, { slot, all, quiet, key, acceptLoss }) => {
           if (key !== undefined && (slot !== undefined || all === true))
             throw new UsageError('--key cannot be combined with --slot or --all');
           if (key !== undefined) return repairKey(session, key, acceptLoss ?? false);
-          if (acceptLoss === true) throw new UsageError('--accept-loss requires --key');
-          return repair(session, { slot, all: all ?? false, quiet: quiet ?? false });
+          if (acceptLoss === true && slot === undefined && all !== true)
+            throw new UsageError('--accept-loss requires --key, --slot or --all');
+          return repair(session, {
+            slot,
+            all: all ?? false,
+            quiet: quiet ?? false,
+            ...(acceptLoss && { acceptLoss }),
+          });
         },
       ),
     );

@@ -162,6 +162,11 @@ const STATUS = {
     waitingFor: [{ address: '', problem: '' }],
     /** Present while the node recovers lost data, or resyncs after an absence. */
     sync: { slotsLeft: 0, slots: 0, etaMs: NUMBER_OR_NULL, problem: '' },
+    /**
+     * Present while slots have records that this node cannot read. `slots` lists the first of them, and `waitsFor` their replicas that
+     * cannot be compared now.
+     */
+    doubt: { slotCount: 0, slots: [0], waitsFor: [''], hasOtherReplicas: false },
     /** Writes with W below a majority that resyncs have dropped since startup. `file` is present while the file of saved ones exists. */
     minorityWrites: { saved: 0, discarded: 0, ...optional({ file: '' }) },
     /** Present while tombstones or hints wait for absent `members`. `memoryBytes` is an estimate; `outlook` is a {@link BacklogOutlook}. */

@@ -8,6 +8,7 @@ import { securityWarnings } from '../base/security-status.js';
 import { STORED_ACCEPTORS_LEVEL } from '../membership/config/feature-level.js';
 import { DOWN_STATES } from './broken-links.js';
 import { targetReplicas } from './cluster-health.js';
+import { doubtWarnings } from './doubt-warnings.js';
 import { evictionWarnings } from './eviction-status.js';
 import { memoryWarnings } from './memory-status.js';
 import { minorityWarnings } from './minority-warnings.js';
@@ -112,6 +113,7 @@ function ownWarnings(status: ReportedStatus): string[] {
   lines.push(...evictionWarnings(status));
   lines.push(...backlogWarnings(status));
   lines.push(...tlsWarnings(status.tls));
+  lines.push(...doubtWarnings(status.doubt));
   lines.push(...minorityWarnings(status.minorityWrites));
   const { corruptRecords } = status.storage ?? {};
   if (isNumber(corruptRecords) && corruptRecords > 0)

@@ -64,7 +64,7 @@ export function composeService(context: ServiceContext) {
   const placement = () => coordinator.placement;
   const startedMs = clock.monotonicMs();
   const counts = new KeyCounts(parts, hasher);
-  const scan = new ReplicaScan(parts, background.scrub);
+  const scan = new ReplicaScan(parts);
   const replicaSpace = new ReplicaSpace(parts, ports, options.surveyLimits);
   const leasing = { ...parts, random, leases: background.pageTasks.leases };
   const streams = new ReplyStreams(leasing, options.pieceBytes);
@@ -86,7 +86,7 @@ export function composeService(context: ServiceContext) {
       coordinator.events?.enabled.includes('expired') ? background.expiryReports : undefined,
     );
   });
-  const repairs = new Repairs(parts, background.antiEntropy, name, clock);
+  const repairs = new Repairs(parts, background, name, clock);
   const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
   const backups = new Backups(parts, ports, reads);
   const flushes = new Flushes(parts, ports, reads, () => tracking.onFlushed());

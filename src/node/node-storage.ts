@@ -88,15 +88,18 @@ export async function openStorage(
   const gcWatermarks = new SlotWatermarks(committer);
   const damaged = await gcWatermarks.load(engine);
   gcWatermarks.keepsCollected = original !== undefined && hasOldRecords(ports);
+  const promises = new KeyPromises(clock, committer, roundTrips);
+  const lostPromises = await promises.load(engine, hasher);
   const history = await beginRun({
     ...ports,
     committer,
     fsync,
     identity: identity.id,
     runId: randomId(random),
-    damaged,
+    damaged: [...damaged, ...lostPromises.slots],
   });
   gcWatermarks.drop(damaged);
+  await lostPromises.drop(committer);
   const hybridClock = new HybridClock({
     clock: { wallMs: () => checkedClock.plausibleMs(), monotonicMs: () => clock.monotonicMs() },
     agreedMs: () => checkedClock.majorityMs(),
@@ -118,11 +121,14 @@ export async function openStorage(
   const young = new YoungHashes(horizonStep(options.tombstoneGraceMs), accepted.time);
   const hasLoss = storedLoss(engine) !== undefined;
   const trees = await openTrees(engine, committer, store, hasLoss, young);
+  // Whichever reader meets such an entry, the next build of the slot's tree then puts the slot in doubt.
+  engine.watchNameless?.((slot) => {
+    trees.forget(slot);
+    store.forgetLogged(slot);
+  });
   if (hasLoss) orderedKeys.onLoss();
   await orderedKeys.load();
   orderedKeys.onStorageOpen();
-  const promises = new KeyPromises(clock, committer, roundTrips);
-  await promises.load(engine, hasher);
   const parts = {
     committer,
     notes,

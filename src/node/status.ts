@@ -47,6 +47,7 @@ export function statusOf(input: StatusInput): NodeStatus {
   const connections = input.connections();
   const sync = background.memberReturn.status() ?? background.recovery.status();
   const minorityWrites = background.minorityWrites.status();
+  const doubt = background.doubtfulSlots.status();
   const usage = ports.usage();
   const disk = parts.diskWatch.status();
   const backlog = backlogStatus(parts, background.detection, options);
@@ -100,6 +101,7 @@ export function statusOf(input: StatusInput): NodeStatus {
     hints: parts.hints.status(),
     antiEntropy: { ...background.antiEntropy.status(), repair: input.repairs.status() },
     ...(sync && { sync }),
+    ...(doubt && { doubt }),
     ...(minorityWrites && { minorityWrites }),
     copied: background.moving.intake.pace.total,
     purged: background.moving.purged,

@@ -15,9 +15,9 @@ export function checkedAdministration(
   const begin = (permission: permissions.Permission, fields?: Body): void =>
     authorize(permission, fields && shortFields(fields));
   return {
-    repair: async (slot) => {
-      begin(permissions.REPAIR, { slot });
-      return administration.repair(slot);
+    repair: async (slot, acceptLoss) => {
+      begin(permissions.REPAIR, { slot, ...(acceptLoss && { acceptLoss }) });
+      return administration.repair(slot, acceptLoss);
     },
     changeCluster: async (body) => {
       begin(

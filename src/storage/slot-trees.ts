@@ -13,7 +13,7 @@
 
 import { assert } from '../base/errors.js';
 import type { KeyRef } from '../ring/key-ref.js';
-import { SLOT_COUNT, slotOf } from '../ring/slot.js';
+import { SLOT_COUNT, type Slot, slotOf } from '../ring/slot.js';
 import {
   hasDueTime,
   headerOf,
@@ -89,6 +89,8 @@ export interface SlotCounts {
 
 export class SlotTrees {
   readonly databases = new DatabaseCounts();
+  /** The slots *in doubt*: their last build failed, because it met an entry that it could not read. */
+  readonly doubtful = new Set<Slot>();
   readonly #counts = new RecordCounts();
   readonly #pages: (Uint32Array | undefined)[] = new Array(PAGE_COUNT).fill(undefined);
   readonly #states = new Uint8Array(SLOT_COUNT);
@@ -311,6 +313,7 @@ export class SlotTrees {
       if (header !== undefined) this.#swap(slot, hashHi, hashLo, header, -1, header, 0, database);
     }
     this.#bufferedWrites.delete(slot);
+    this.doubtful.delete(slot as Slot);
     this.#states[slot] = BUILT;
     this.#builtCount++;
     return true;

@@ -8,8 +8,8 @@
  *    its other keys update the tree directly.
  * 4. Add the newest buffered write of each key.
  *
- * A slot with a corrupt record gets no tree, because its content is unknown, and is retried later. The provisional
- * records that a sweep reads are added to their index.
+ * A slot with an entry whose record or key is unreadable is *in doubt*. It gets no tree, because that would pass for the
+ * slot's whole content, and it is retried later. The provisional records that a sweep reads are added to their index.
  */
 
 import { messageOf } from '../base/errors.js';
@@ -123,7 +123,7 @@ export class TreeBuilder {
     const { trees, committer, store, scheduler } = this.#options;
     for (const slot of slots) {
       this.#retryAtMs.delete(slot);
-      // The tree will lack a record whose key is unreadable, so an overwrite must not take that record's version out of it.
+      // A record may have become unreadable, and its version must not stand in for it.
       store.forgetLogged(slot);
       trees.beginBuilding(slot);
     }
@@ -144,6 +144,7 @@ export class TreeBuilder {
         this.recordsRead += chunk.length;
         await scheduler.turn('trees', { read: chunk.length, bytes });
       }
+      for (const slot of slots) if (iterator.corruptSlots?.has(slot) === true) this.#onDoubt(slot);
     } finally {
       await iterator.close();
     }
@@ -152,7 +153,7 @@ export class TreeBuilder {
   }
 
   #add(engineKey: Uint8Array, record: Uint8Array): void {
-    const { trees, provisional, onCorrupt, clock } = this.#options;
+    const { trees, provisional, onCorrupt } = this.#options;
     const slot = slotOfEngineKey(engineKey);
     // Also in a slot that gets no tree, which may last for as long as one of its records is corrupt.
     if (isProvisional(record)) provisional.fill(this.#keyOf(engineKey), record);
@@ -160,9 +161,15 @@ export class TreeBuilder {
     if (!trees.isBuilding(slot)) return;
     const key = this.#keyOf(engineKey);
     if (checkRecord(record, key.hashLo)) return trees.add(key, record, 0);
-    trees.forget(slot);
-    this.#retryAtMs.set(slot, clock.monotonicMs() + RETRY_MS);
+    this.#onDoubt(slot);
     onCorrupt(engineKey, record);
+  }
+
+  #onDoubt(slot: Slot): void {
+    const { trees, clock } = this.#options;
+    trees.forget(slot);
+    trees.doubtful.add(slot);
+    this.#retryAtMs.set(slot, clock.monotonicMs() + RETRY_MS);
   }
 
   /** Valid until the next call. */

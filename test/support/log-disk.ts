@@ -238,14 +238,26 @@ export class LogDisk extends VirtualDisk {
     if (this.#opened === undefined) super.loseEntry(key);
   }
 
+  /** Overwrites the key and the record with zeros, so that nothing shows which record it was. */
+  zeroEntry(key: Uint8Array): void {
+    for (const entry of this.#entriesOf(key)) entry.fill(0);
+  }
+
   #flipInEntries(key: Uint8Array, part: 'key' | 'value'): void {
-    const padded = Buffer.concat([key], 4 * Math.ceil(key.length / 4));
-    const entry = Buffer.concat([padded, this.get(key)!]);
+    const at = part === 'key' ? key.length - 1 : 4 * Math.ceil(key.length / 4);
+    for (const entry of this.#entriesOf(key)) entry[at]! ^= 1;
+  }
+
+  /** Views of the files, each of the padded key and its current record. */
+  #entriesOf(key: Uint8Array): Uint8Array[] {
+    const entry = Buffer.concat([Buffer.concat([key], 4 * Math.ceil(key.length / 4)), this.get(key)!]);
+    const found: Uint8Array[] = [];
     for (const { bytes } of this.#disk.files.values()) {
       const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
       for (let at = file.indexOf(entry); at >= 0; at = file.indexOf(entry, at + 1))
-        file[at + (part === 'key' ? key.length - 1 : padded.length)]! ^= 1;
+        found.push(file.subarray(at, at + entry.length));
     }
+    return found;
   }
 }
 

@@ -63,7 +63,7 @@ const LIST: Names<ListOptions> = {
 };
 const WATCH: Names<WatchOptions> = { values: true, signal: true, onSynced: true };
 const LOG_LEVEL: Names<LogLevelOptions> = { ...OPERATION, level: true };
-const REPAIR: Names<RepairOptions> = { slot: true, signal: true };
+const REPAIR: Names<RepairOptions> = { slot: true, acceptLoss: true, signal: true };
 const SUBSCRIBE: Names<SubscribeOptions> = { onGap: true, bufferBytesMax: true, signal: true };
 const EVAL: Names<EvalOptions> = { keys: true, args: true, readOnly: true, ...OPERATION };
 const CONNECT: Names<ConnectOptions> = {

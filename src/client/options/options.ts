@@ -156,6 +156,8 @@ export interface LogLevelOptions extends OperationOptions {
 export interface RepairOptions {
   /** Repair only this slot: 0 to 4095. Default: all slots of the node. */
   readonly slot?: number | undefined;
+  /** First gives up the records that the node cannot read. Their keys get the newest readable copy, or are deleted. */
+  readonly acceptLoss?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 

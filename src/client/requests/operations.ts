@@ -110,7 +110,7 @@ export function changeRequest(
 export function repairRequest(options: RepairOptions): Request {
   checkNames(options, 'repair');
   const request = callRequest(
-    { rpc: REPAIR_RPC, body: encodable({ slot: options.slot }) },
+    { rpc: REPAIR_RPC, body: encodable({ slot: options.slot, acceptLoss: options.acceptLoss || undefined }) },
     REPAIR_MS_MAX,
     signalOf(options),
   );

@@ -48,6 +48,8 @@ export interface RepairView {
   readonly slotsDiffering: number;
   /** Slots that could not be repaired with some peer. */
   readonly slotsFailed: number;
+  /** With `acceptLoss`, the unreadable records that the node has given up. */
+  readonly recordsGivenUp?: number | undefined;
   /** Records received from peers, and sent to them. */
   readonly keysFetched: number;
   readonly keysSent: number;

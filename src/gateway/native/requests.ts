@@ -114,7 +114,7 @@ export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
   serve(RING_RPC, ring),
   serve(STATUS_RPC, status),
   serve(TOP_RPC, (request, { store }) => store.top(request)),
-  serve(REPAIR_RPC, ({ slot }, { store }) => store.admin().repair(slot)),
+  serve(REPAIR_RPC, ({ slot, acceptLoss }, { store }) => store.admin().repair(slot, acceptLoss)),
   serve(LOG_LEVEL_RPC, ({ level }, { store }) => store.admin().logLevel(level)),
   // These read their own requests, because the body selects the declaration, or the access check comes first.
   [CHANGE, change],

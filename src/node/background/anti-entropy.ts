@@ -1,6 +1,9 @@
 /** Builds the initiator and responder sides of anti-entropy from the node's components. */
 
-import { AntiEntropyHandlers } from '../../replication/anti-entropy/handlers.js';
+import {
+  AntiEntropyHandlers,
+  type AntiEntropyHandlersOptions,
+} from '../../replication/anti-entropy/handlers.js';
 import { RecordApplier } from '../../replication/anti-entropy/record-applier.js';
 import { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import type { Slot } from '../../ring/slot.js';
@@ -16,11 +19,11 @@ export interface AntiEntropyParts {
 export function antiEntropyOf(
   parts: NodeParts,
   { clock, random, log, hasher }: NodePorts,
-  hasOldRecords: (slot: Slot) => boolean,
+  recovery: Pick<AntiEntropyHandlersOptions, 'hasOldRecords' | 'onOffered'>,
 ): AntiEntropyParts {
   const { store, committer, trees, replica, hybridClock, coordinator, isSound, state, peers, hints } = parts;
   const { scheduler, unsynced, space, pages, pagedRecords } = parts;
-  const applier = new RecordApplier({ scheduler, hasher, hybridClock, replica, pagedRecords });
+  const applier = new RecordApplier({ scheduler, hasher, hybridClock, replica, trees, pagedRecords });
   const epoch = (): number => state.epoch;
   const ports = { store, committer, trees, hasher, isSound, applier, scheduler, space, epoch };
   const { provisional } = parts.dueIndex;
@@ -44,7 +47,7 @@ export function antiEntropyOf(
     ...ports,
     clock,
     votes: parts.votes,
-    hasOldRecords,
+    ...recovery,
     placement: () => coordinator.placement,
     isRebuilding: (slot) => unsynced.has(slot) && antiEntropy.isRebuilding,
   });

@@ -13,6 +13,7 @@ import type { AntiEntropyHandlers } from '../../replication/anti-entropy/handler
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import type { HintReceiver } from '../../replication/hints/hint-receiver.js';
 import type { SlotIntake } from '../../replication/moving/slot-intake.js';
+import { DoubtfulSlots } from '../../replication/recovery/doubtful-slots.js';
 import { RecordScrub } from '../../replication/recovery/record-scrub.js';
 import type { PullSlots } from '../../replication/recovery/recovery-reports.js';
 import { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js';
@@ -57,6 +58,7 @@ export interface BackgroundTasks {
   readonly confirmation: StartConfirmation;
   readonly pageTasks: PageTasks;
   readonly scrub: RecordScrub;
+  readonly doubtfulSlots: DoubtfulSlots;
   readonly collector: TombstoneCollector;
   readonly hintReceiver: HintReceiver;
   readonly moving: SlotMoves;
@@ -88,9 +90,11 @@ export function createBackgroundTasks(
   const { clock, engine, log, hasher, positionNote } = ports;
   const { name, tombstoneGraceMs: graceMs, autoRemoveAfterMs: afterMs = 0 } = options;
   const { peers, versions } = parts;
-  const { antiEntropy, handlers } = antiEntropyOf(parts, ports, (slot): boolean =>
-    recovery.hasOldRecords(slot),
-  );
+  const { antiEntropy, handlers } = antiEntropyOf(parts, ports, {
+    hasOldRecords: (slot): boolean => recovery.hasOldRecords(slot),
+    onOffered: (records): void => doubtfulSlots.onOffered(records),
+  });
+  const doubtfulSlots = new DoubtfulSlots({ ...parts, log, hasher, antiEntropy, peers: () => peers.links() });
   const pageTasks = pageTasksOf(parts, ports, antiEntropy);
   const { verifier, treeRepair } = pageTasks;
   const pull: PullSlots = async (peer, slots, deadUpTo) =>
@@ -127,7 +131,6 @@ export function createBackgroundTasks(
     engine,
     log,
     isLevelReached: () => featureLevelOf(parts.state.config) >= ORDERED_KEYS_LEVEL,
-    onUnreadable: (slots) => scrub.onUnreadable(slots),
   });
   const collector = new TombstoneCollector({
     ...parts,
@@ -179,6 +182,7 @@ export function createBackgroundTasks(
     confirmation,
     pageTasks,
     scrub,
+    doubtfulSlots,
     collector,
     hintReceiver: handoff.receiver,
     pubsub,
@@ -206,6 +210,7 @@ export function createBackgroundTasks(
       confirmation,
       pageTasks,
       scrub,
+      doubtfulSlots,
       collector,
       excusal,
       memberReturn,

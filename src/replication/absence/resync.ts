@@ -3,13 +3,12 @@
  * were collected meanwhile (`src/docs/outages.md`). `member-return.ts` chooses the slots.
  */
 import { nearestFirst } from '../../base/distance.js';
-import { definite, messageOf } from '../../base/errors.js';
-import type { Absence } from '../../membership/config/absence.js';
-import { partOf } from '../../membership/config/move.js';
+import { assert, definite, messageOf } from '../../base/errors.js';
+import { type Absence, behindSinceOf, isBehindIn } from '../../membership/config/absence.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Exclusion } from '../../storage/slot-watermarks.js';
-import { COPY } from '../anti-entropy/exchange.js';
+import { COPY, causeOfFailure } from '../anti-entropy/exchange.js';
 import type { ResyncOptions as ExchangeRules } from '../anti-entropy/key-comparison.js';
 import type { AntiEntropy } from '../anti-entropy/schedule.js';
 import type { Coordinator } from '../coordinator.js';
@@ -39,6 +38,10 @@ export class Resync {
   constructor(options: ResyncOptions, absence: Absence, slots: readonly Slot[]) {
     this.#options = options;
     this.#absence = absence;
+    assert(
+      slots.every((slot) => isBehindIn(absence, slot)),
+      'a member resyncs only slots in which it is behind',
+    );
     this.#left = new Set(slots);
     this.#failures = options.committer.failures;
   }
@@ -72,7 +75,7 @@ export class Resync {
 
   /** The time up to which a record that the source lacks is dead. An exclusion from before this absence proves nothing. */
   deadUpTo(slot: Slot, { epoch, horizon }: Exclusion): number {
-    return epoch >= this.#absence.behindSince[partOf(slot)]! ? horizon : 0;
+    return epoch >= behindSinceOf(this.#absence, slot) ? horizon : 0;
   }
 
   #sourcesOf(slot: Slot): readonly ReplicaPeer[] {
@@ -113,9 +116,13 @@ export class Resync {
       });
     // A copy ends at the first refused record, before it has dropped the ones that take the room.
     if (space.shortage !== undefined) await exchange(true);
-    const { completed, problem } = await exchange(false);
-    for (const slot of completed) {
-      gcWatermarks.collect(slot, reports.deadUpTo.get(slot) ?? 0);
+    const result = await exchange(false);
+    for (const slot of result.completed) {
+      assert(this.#left.has(slot), 'a resync completes only the slots that it has requested, and each once');
+      const collected = reports.deadUpTo.get(slot) ?? 0;
+      // The source's lack of a key proves nothing after it has given up a record, so the lack that was copied proves nothing either.
+      if (collected === 0 && reports.reportOn(slot) === 'sure') gcWatermarks.reopen(slot);
+      gcWatermarks.collect(slot, collected);
       gcWatermarks.inherit(
         slot,
         Math.max(reports.watermarkOf(slot), deadUpTo.get(slot)!),
@@ -123,8 +130,7 @@ export class Resync {
       );
       this.#left.delete(slot);
     }
-    if (completed.length < deadUpTo.size)
-      this.problem = `${peer.name}: ${problem ?? 'a record is corrupt, or could not be transferred'}`;
+    if (result.completed.length < deadUpTo.size) this.problem = causeOfFailure(result, peer.name);
   }
 
   /** The others wait for this member's copy of these slots, so it cannot wait for theirs. */

@@ -7,9 +7,10 @@
  *
  * Recovery and slot moves rely on `completed`, so a slot is listed there only when the result is in the logs. For equal
  * trees, both sides wait for their queued writes. For differing trees, key lists contain only logged records, and each
- * transferred record is awaited. A slot with a corrupt record on either side is not completed.
+ * transferred record is awaited. A slot with an unreadable entry on either side has no tree there, and is not completed.
  */
-import { definite, messageOf } from '../../base/errors.js';
+import { assert, definite, messageOf } from '../../base/errors.js';
+import { BLOCKED_BY_CORRUPTION } from '../../base/node-status.js';
 import type { Slot } from '../../ring/slot.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import { GROUP_COUNT, type SlotTrees } from '../../storage/slot-trees.js';
@@ -64,6 +65,8 @@ export interface ExchangeOptions {
   readonly deadUpTo?: ReadonlyMap<Slot, number>;
   /** Set if this replica is behind. Only valid with `pull`. */
   readonly resync?: ResyncOptions;
+  /** Has the peer list all keys, whatever the trees say, and receives each. The key is valid only during the call. */
+  readonly onListed?: (engineKey: Uint8Array) => void;
 }
 
 /** The options with which recovery and slot moves copy a peer's slots. */
@@ -83,6 +86,10 @@ export interface ExchangeResult {
    * log (except for `push`), and vice versa (except for `pull`).
    */
   readonly completed: readonly Slot[];
+  /** The completed slots, and those that were compared to their end but have failed. */
+  readonly finished: readonly Slot[];
+  /** Slots in which either side has an entry that it cannot read. */
+  readonly unreadable: Readonly<Record<'here' | 'onPeer', ReadonlySet<Slot>>>;
   /** Slots whose trees differ although their keys do not: either a concurrent write, or one tree is wrong. */
   readonly suspect: readonly Slot[];
   /** Slots skipped because their differing leaves were still being written at the recheck. */
@@ -115,6 +122,15 @@ export async function exchange(
   return run.result(slots.length, problem);
 }
 
+/** Why an exchange has left slots incomplete, for the log and the status. It names the node that has the damage. */
+export function causeOfFailure({ unreadable, problem }: ExchangeResult, peer: string): string {
+  const [[here], [onPeer]] = [unreadable.here, unreadable.onPeer];
+  if (problem !== undefined) return `${peer}: ${problem}`;
+  if (here !== undefined) return `a record of slot ${here} on this node ${BLOCKED_BY_CORRUPTION}`;
+  if (onPeer !== undefined) return `a record of slot ${onPeer} on ${peer} ${BLOCKED_BY_CORRUPTION}`;
+  return `a record could not be copied from ${peer}, or ${BLOCKED_BY_CORRUPTION}`;
+}
+
 class ExchangeRun {
   readonly #ports: ExchangePorts;
   readonly #peer: ExchangePeer;
@@ -137,8 +153,10 @@ class ExchangeRun {
     this.#rpc = new ExchangeRpc(ports, peer, options.task ?? 'antiEntropy', options.resync !== undefined);
     this.#trees = new TreeComparison(ports.trees, ports.committer, this.#rpc);
     this.#mover = new RecordMover(ports, this.#rpc);
-    const { direction = 'both', deadUpTo = new Map(), resync } = options;
-    this.#keys = new KeyComparison(ports, this.#rpc, this.#mover, { direction, deadUpTo, resync }, () => {
+    const { direction = 'both', deadUpTo = new Map(), resync, onListed } = options;
+    assert(resync === undefined || direction === 'pull', 'a replica that is behind sends no records');
+    const rules = { direction, deadUpTo, resync, onListed };
+    this.#keys = new KeyComparison(ports, this.#rpc, this.#mover, rules, () => {
       // A round finishes its batch, so that the tombstones in later pages reach a full node too.
       if (direction === 'pull') this.#requireRoom();
     });
@@ -146,6 +164,7 @@ class ExchangeRun {
 
   async run(slots: readonly Slot[]): Promise<void> {
     const { recheckMs = 0, equalOnly = false, bulkCopy = false, unbuilt = 'skip' } = this.#options;
+    if (this.#options.onListed !== undefined) return this.#compareKeys(slots.map(allLeaves), false);
     let differing = this.#differingOf(await this.#trees.roots(slots, bulkCopy));
     if (differing.length > 0 && recheckMs > 0) {
       await this.#pause(recheckMs);
@@ -177,6 +196,8 @@ class ExchangeRun {
       keysSent: this.#mover.sent,
       bytesMoved: this.#rpc.bytesMoved,
       completed: [...this.#completed].filter((slot) => !this.#mover.failed.has(slot)),
+      finished: [...this.#completed],
+      unreadable: this.#keys.unreadable,
       suspect: this.#suspect,
       unsettled: this.#unsettled,
       failed: [...this.#mover.failed],

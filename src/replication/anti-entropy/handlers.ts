@@ -21,7 +21,7 @@ import { type ExchangeTask, readWork } from './exchange-task.js';
 import { type LeafKeys, type LeafKeysPorts, LeafListing } from './leaf-keys.js';
 import { RECORDS_BYTES_MAX } from './limits.js';
 import { OpenListings } from './open-listings.js';
-import { bitsOf, packLeaves } from './packed.js';
+import { bitsOf, type KeyedRecord, packLeaves } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
 import { RECORDS, RECORDS_PUSH, TREE_DIGEST, TREE_KEYS, TREE_LEAVES } from './rpcs.js';
 
@@ -35,6 +35,8 @@ export interface AntiEntropyHandlersOptions
   /** Whether it lacks at most the end of its log in the slot. */
   readonly hasOldRecords: (slot: Slot) => boolean;
   readonly placement: () => Pick<Placement, 'absences'>;
+  /** Receives the records of a marked member, which may be deleted values. */
+  readonly onOffered: (records: readonly KeyedRecord[]) => void;
 }
 
 /** Records per storage read. Limited because records can be large. */
@@ -164,11 +166,13 @@ export class AntiEntropyHandlers {
     request: RequestOf<typeof RECORDS_PUSH>,
   ): Promise<ReplyOf<typeof RECORDS_PUSH>> {
     requireEpochReached(request, this.#options.epoch());
-    requireUnmarked(this.#options.placement(), sender);
     const { task, records } = request;
-    const { applier } = this.#options;
+    const { applier, onOffered } = this.#options;
+    const placement = this.#options.placement();
     if (!records.every((each) => applier.isValid(each))) throw malformedRequest(RECORDS_PUSH);
     this.#checkStorage();
+    if (placement.absences.has(sender)) onOffered(records);
+    requireUnmarked(placement, sender);
     const outcomes = await applier.apply(records, { task, sender, isPushed: true });
     return { logged: Uint8Array.from(outcomes, (isInLog) => (isInLog ? 1 : 0)) };
   }

@@ -5,6 +5,9 @@
  * A local record that the peer lacks is either new to the peer, or dead: deleted, with its tombstone already collected.
  * Normally it is treated as new. A recovering replica may have lost the tombstone, so it passes the peer's GC watermark
  * as `deadUpTo`, and such records at or below the watermark are removed locally.
+ *
+ * A listing omits the entries that its replica cannot read. In a slot with such an entry, all other records are still
+ * transferred, but the lack of a key proves nothing.
  */
 import { compareBytes } from '../../base/bytes.js';
 import type { Slot } from '../../ring/slot.js';
@@ -32,6 +35,7 @@ interface ComparisonRules {
   readonly direction: ExchangeDirection;
   readonly deadUpTo: ReadonlyMap<Slot, number>;
   readonly resync: ResyncOptions | undefined;
+  readonly onListed: ((engineKey: Uint8Array) => void) | undefined;
 }
 
 export interface KeyComparisonPorts extends LeafKeysPorts {
@@ -56,16 +60,19 @@ export class KeyComparison {
   readonly #direction: ExchangeDirection;
   readonly #deadUpTo: ReadonlyMap<Slot, number>;
   readonly #resync: ResyncOptions | undefined;
+  readonly #onListed: ComparisonRules['onListed'];
   /** Runs between two pages, and throws to end the listing. */
   readonly #beforeNextPage: () => void;
   /** Slots in which the versions of some key differ. */
   readonly differing = new Set<Slot>();
+  /** Slots in which either side has an entry that it cannot read. */
+  readonly unreadable = { here: new Set<Slot>(), onPeer: new Set<Slot>() };
 
   constructor(
     ports: KeyComparisonPorts,
     rpc: ExchangeRpc,
     mover: RecordMover,
-    { direction, deadUpTo, resync }: ComparisonRules,
+    { direction, deadUpTo, resync, onListed }: ComparisonRules,
     beforeNextPage: () => void,
   ) {
     this.#ports = ports;
@@ -74,6 +81,7 @@ export class KeyComparison {
     this.#direction = direction;
     this.#deadUpTo = deadUpTo;
     this.#resync = resync;
+    this.#onListed = onListed;
     this.#beforeNextPage = beforeNextPage;
   }
 
@@ -113,7 +121,8 @@ export class KeyComparison {
       const isOrdered = upTo === undefined || isBefore(from, upTo);
       if (entries === undefined || !isOrdered || !isWithinRequest(entries, leaves, from, upTo))
         throw this.#rpc.malformedResponse(TREE_KEYS);
-      for (const slot of response.corrupt) this.#mover.failed.add(slot);
+      this.#onUnreadable('onPeer', response.corrupt);
+      for (const { engineKey } of entries) this.#onListed?.(engineKey);
       yield { entries, upTo };
       from = upTo;
       cursor = response.cursor ?? 0;
@@ -125,7 +134,7 @@ export class KeyComparison {
     const toFetch: Uint8Array[] = [];
     for (let hasMore = true; hasMore; ) {
       const ours = await listing.nextPage(page.upTo);
-      for (const slot of ours.corrupt) this.#mover.failed.add(slot);
+      this.#onUnreadable('here', ours.corrupt);
       const toPush: Uint8Array[] = [];
       const dead: KeyVersion[] = [];
       const newer: KeyVersion[] = [];
@@ -149,11 +158,24 @@ export class KeyComparison {
       this.#markDiffering(dead.map(({ engineKey }) => engineKey));
       await this.#ports.applier.dropDead(dead, this.#rpc.task);
       if (this.#direction !== 'pull') await this.#mover.send(toPush);
+      else if (this.#resync !== undefined) await this.#offer(toPush);
       hasMore = ours.upTo !== undefined;
     }
     for (const { engineKey } of theirs.values()) toFetch.push(engineKey); // Missing locally.
     this.#markDiffering(toFetch);
     if (this.#direction !== 'push' && this.#resync?.dropsOnly !== true) await this.#mover.fetch(toFetch);
+  }
+
+  #onUnreadable(side: keyof KeyComparison['unreadable'], slots: readonly Slot[]): void {
+    for (const slot of slots) {
+      this.unreadable[side].add(slot);
+      this.#mover.failed.add(slot);
+    }
+  }
+
+  /** This replica is behind, so the peer cannot read its records. But one of them may be the last copy of the peer's unreadable entry. */
+  #offer(engineKeys: readonly Uint8Array[]): Promise<void> {
+    return this.#mover.offer(engineKeys.filter((key) => this.unreadable.onPeer.has(slotOfEngineKey(key))));
   }
 
   /**

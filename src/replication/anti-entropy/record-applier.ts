@@ -4,7 +4,7 @@
  */
 
 import { KeyRef } from '../../ring/key-ref.js';
-import { keyOfEngineKey } from '../../storage/keyspace.js';
+import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import { holdsRoot, isRecordShape, recordTime } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import type { Delivery, PagedRecord, PagedRecords } from '../pages/paged-records.js';
@@ -15,7 +15,8 @@ import type { ExchangeTask } from './exchange-task.js';
 import { STEP_BYTES } from './limits.js';
 import type { KeyedRecord, KeyVersion } from './packed.js';
 
-export interface RecordApplierOptions extends Parts<'scheduler' | 'hasher' | 'hybridClock' | 'replica'> {
+export interface RecordApplierOptions
+  extends Parts<'scheduler' | 'hasher' | 'hybridClock' | 'replica' | 'trees'> {
   readonly pagedRecords: Pick<PagedRecords, 'apply'>;
 }
 
@@ -65,9 +66,10 @@ export class RecordApplier {
 
   /** @param paged receives the record instead, if it needs pages. */
   #applyOne({ engineKey, record }: KeyedRecord, client: Outcomes, id: number, paged: PagedRecord[]): void {
-    const { hybridClock, replica } = this.#options;
+    const { hybridClock, replica, trees } = this.#options;
     this.#record.setWhole(record);
     this.#setKey(keyOfEngineKey(engineKey));
+    if (trees.doubtful.has(slotOfEngineKey(engineKey))) replica.maintenance.restoreIfSame(this.#key, record);
     hybridClock.observe(recordTime(this.#record.bytes));
     if (holdsRoot(record)) paged.push({ key: this.#key.copy(), record, index: id });
     else replica.apply(this.#key, this.#record, true, client, id, true);

@@ -1,5 +1,6 @@
 /** Transfers the records that an exchange found to differ: fetches some from the peer and pushes others to it. */
 
+import { KvError } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
 import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import { checkRecord, isTombstone } from '../../version/record.js';
@@ -66,7 +67,23 @@ export class RecordMover {
   }
 
   /** Pushes the records of these keys, and waits until they or newer versions are in the peer's log. */
-  async send(engineKeys: readonly Uint8Array[]): Promise<void> {
+  send(engineKeys: readonly Uint8Array[]): Promise<void> {
+    return this.#inBatches(engineKeys, (records) => this.#push(records));
+  }
+
+  /** Pushes the records of a replica that is behind. The peer takes only those that it cannot read itself, and replies with an error. */
+  offer(engineKeys: readonly Uint8Array[]): Promise<void> {
+    return this.#inBatches(engineKeys, (records) =>
+      this.#push(records).catch((error: unknown) => {
+        if (!(error instanceof KvError) || error.code !== 'SYNCING') throw error;
+      }),
+    );
+  }
+
+  async #inBatches(
+    engineKeys: readonly Uint8Array[],
+    push: (records: readonly KeyedRecord[]) => Promise<void>,
+  ): Promise<void> {
     let batch: KeyedRecord[] = [];
     let bytes = 0;
     for (let at = 0; at < engineKeys.length; at += READ_BATCH) {
@@ -80,7 +97,7 @@ export class RecordMover {
         if (!this.#isValid(keyed)) continue;
         const size = keyedRecordBytes(keyed);
         if (batch.length > 0 && (bytes + size > RECORDS_BYTES_MAX || batch.length >= KEYS_PER_MESSAGE)) {
-          await this.#push(batch);
+          await push(batch);
           batch = [];
           bytes = 0;
         }
@@ -88,7 +105,7 @@ export class RecordMover {
         bytes += size;
       }
     }
-    if (batch.length > 0) await this.#push(batch);
+    if (batch.length > 0) await push(batch);
   }
 
   /** Applies the peer's records, and waits until they or newer versions are in the local log. */

@@ -37,7 +37,7 @@ const KEYS_MAX = 64;
  */
 const RETRY_MS = 1000;
 /** The time from detection until the peers are read (step 2). */
-const WAIT_MS = REQUEST_TIMEOUT_MS_MAX + 1000;
+export const WAIT_MS = REQUEST_TIMEOUT_MS_MAX + 1000;
 /** Corrupt keys tracked at once. Further ones are picked up when they are found again. */
 const PENDING_MAX = 4096;
 /** A key that has not been found again for this long after its wait has most likely moved to other replicas. */

@@ -2,14 +2,12 @@
  * The scrubber: reads all local records and pages once a day, so that corruption in cold data is found while the other replicas
  * still have good copies. It has the lowest weight in the scheduler.
  *
- * A record that fails its checksum is repaired by `corrupt-recovery.ts`. If even the key is unreadable, the slot's
- * Merkle tree is rebuilt from the remaining records. It then differs from the peers' trees, and anti-entropy restores
- * the missing keys.
+ * A record that fails its checksum is repaired by `corrupt-recovery.ts`, and an entry whose key is unreadable by
+ * `doubtful-slots.ts`.
  */
 
 import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
-import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
 import { slotRange } from '../../storage/keyspace.js';
@@ -18,7 +16,7 @@ import type { Parts } from '../replica/local-parts.js';
 import type { VersionAudit } from './version-audit.js';
 
 export interface RecordScrubOptions
-  extends Parts<'clock' | 'log' | 'scheduler' | 'store' | 'committer' | 'trees' | 'replica' | 'isSound'> {
+  extends Parts<'clock' | 'log' | 'scheduler' | 'store' | 'committer' | 'isSound'> {
   /** Receives the valid records. */
   readonly audit: VersionAudit;
   /** Reads and repairs the pages of a record. */
@@ -29,12 +27,9 @@ export interface RecordScrubOptions
 const FIRST_PASS_DELAY_MS = 5 * 60_000;
 /** The time between the starts of two passes. */
 const PASS_MS = 24 * 3_600_000;
-/** The minimum time between rebuilds of one tree, so that anti-entropy can use it in between. */
-const REBUILD_MS = 60_000;
 
 export class RecordScrub {
   readonly #options: RecordScrubOptions;
-  readonly #rebuiltAtMs = new Map<number, number>();
   readonly #chunk = new ChunkSize();
   #nextMs: number;
   #isStopped = false;
@@ -74,28 +69,6 @@ export class RecordScrub {
     return { passes: this.#passes, percent, records: this.#records, damaged: this.#corrupt, ambiguous };
   }
 
-  /** Handles slots that contain entries with unreadable keys. */
-  onUnreadable(slots: Iterable<number>): void {
-    const { clock, trees, store, replica, log } = this.#options;
-    const nowMs = clock.monotonicMs();
-    const ref = new KeyRef();
-    for (const slot of slots) {
-      store.forgetLogged(slot);
-      if (nowMs < (this.#rebuiltAtMs.get(slot) ?? -Infinity) + REBUILD_MS) continue;
-      this.#rebuiltAtMs.set(slot, nowMs);
-      this.#corrupt++;
-      trees.forget(slot);
-      // Cached records can be restored without the peers.
-      for (const { key, hashHi, hashLo } of store.cachedKeys(slot)) {
-        ref.set(key, 0, key.length, hashHi, hashLo);
-        replica.onCorruptFound(ref);
-      }
-      log.error('unreadable records found; repairing the slot from other replicas', {
-        slot,
-      });
-    }
-  }
-
   async #readAll(): Promise<void> {
     for (this.#slots = 0; this.#slots < SLOT_COUNT && !this.#isStopped; this.#slots++)
       await this.#read(this.#slots as Slot);
@@ -121,7 +94,7 @@ export class RecordScrub {
         await scheduler.turn('scrub', { read: chunk.length + (await audit.compare(valid)), bytes });
         for (const [engineKey, record] of valid) if (holdsRoot(record)) await verifyTree(engineKey);
       }
-      this.onUnreadable(iterator.corruptSlots ?? []);
+      this.#corrupt += iterator.nameless?.length ?? 0;
     } finally {
       await iterator.close();
     }

@@ -47,6 +47,21 @@ export class Maintenance {
     return 'done';
   }
 
+  /**
+   * Restores a corrupt record from a copy that provably is the same. That needs no quorum, and the copy may come from any replica,
+   * because this replica then holds exactly what it held before. @returns whether it has queued the copy.
+   */
+  restoreIfSame(key: KeyRef, record: Uint8Array): boolean {
+    return (
+      this.isCorrupt(key) && this.#matchesRemains(key, record) && this.restore(key, record, true) === 'done'
+    );
+  }
+
+  /** Whether the key's entry itself is unreadable, rather than one of its pages. */
+  isCorrupt(key: KeyRef): boolean {
+    return !this.#parts.committer.isFailed && this.#records.findEvenIfIncomplete(key) === CORRUPT;
+  }
+
   /** Whether the held record lacks only pages, and is newer than `record`, which is undefined for none. */
   holdsNewerRoot(key: KeyRef, record: Uint8Array | undefined): boolean {
     const { committer, incomplete } = this.#parts;
@@ -58,11 +73,15 @@ export class Maintenance {
 
   /** Whether `record` provably is the key's corrupt record or a later one. It is undefined for none. */
   isSupersededBy(key: KeyRef, record: Uint8Array | undefined): boolean {
-    const { committer, incomplete, store } = this.#parts;
+    const { committer, incomplete } = this.#parts;
     if (committer.isFailed || record === undefined) return false;
     if (incomplete.has(key)) return !this.holdsNewerRoot(key, record);
     if (recordVersion(record, 0).time > this.#records.corruptKeys.boundOf(key)) return true;
-    const remains = store.readRemains(key.hashHi, key.bytes, key.start, key.length);
+    return this.#matchesRemains(key, record);
+  }
+
+  #matchesRemains(key: KeyRef, record: Uint8Array): boolean {
+    const remains = this.#parts.store.readRemains(key.hashHi, key.bytes, key.start, key.length);
     return remains !== undefined && isCorruptCopy(remains, record);
   }
 

@@ -5,7 +5,7 @@ import { type ClusterConfig, memberNamed } from '../../membership/config/cluster
 import { LOG_LEVELS, type Log } from '../../ports/log.js';
 import { pause } from '../../ports/pause.js';
 import type { KeyHasher } from '../../ring/hash.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { Body } from '../../wire/body.js';
 import type { LOG_LEVEL_RPC, REPAIR_RPC } from '../../wire/requests/admin.js';
 import type { ReplyOf } from '../../wire/requests/client-rpc.js';
@@ -76,11 +76,11 @@ export class Admin {
    * Repairs this node's slots, or one of them, against its live peers. Resolves with the totals.
    * @throws KvError as `Repairs.repair` does, or `NOT_A_MEMBER`.
    */
-  async repair(slot: unknown): Promise<ReplyOf<typeof REPAIR_RPC>> {
+  async repair(slot: unknown, acceptLoss = false): Promise<ReplyOf<typeof REPAIR_RPC>> {
     if (slot !== undefined && s.parse(s.integer(0, SLOT_COUNT - 1), slot) === undefined)
       throw definite('BAD_REQUEST', `slot must be an integer from 0 to ${SLOT_COUNT - 1}`);
     if (this.#options.parts.state.config === undefined) throw notAMember();
-    return this.#options.repairs.repair(slot as number | undefined);
+    return this.#options.repairs.repair(slot as Slot | undefined, acceptLoss);
   }
 
   /** Begins a graceful shutdown. */

@@ -7,10 +7,16 @@ import type { NodeStatus } from '../../base/node-status.js';
 import type { Clock } from '../../ports/clock.js';
 import type { AntiEntropy, RepairProgress } from '../../replication/anti-entropy/schedule.js';
 import type { ReplicaPeer } from '../../replication/peer.js';
+import type { DoubtfulSlots } from '../../replication/recovery/doubtful-slots.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { REPAIR_RPC } from '../../wire/requests/admin.js';
 import type { ReplyOf } from '../../wire/requests/client-rpc.js';
 import type { ClusterParts } from './parts.js';
+
+interface RepairTasks {
+  readonly antiEntropy: AntiEntropy;
+  readonly doubtfulSlots: DoubtfulSlots;
+}
 
 /** The slots to compare, and how many of them each peer shares. */
 interface Plan {
@@ -30,13 +36,13 @@ interface RunningRepair {
 
 export class Repairs {
   readonly #parts: ClusterParts;
-  readonly #antiEntropy: AntiEntropy;
+  readonly #tasks: RepairTasks;
   readonly #name: string;
   readonly #clock: Clock;
   #running: RunningRepair | undefined;
 
-  constructor(parts: ClusterParts, antiEntropy: AntiEntropy, name: string, clock: Clock) {
-    this.#antiEntropy = antiEntropy;
+  constructor(parts: ClusterParts, tasks: RepairTasks, name: string, clock: Clock) {
+    this.#tasks = tasks;
     this.#parts = parts;
     this.#name = name;
     this.#clock = clock;
@@ -62,10 +68,11 @@ export class Repairs {
 
   /**
    * Resolves with the body of the REPAIR response.
+   * @param acceptLoss first gives up the records that this node cannot read.
    * @throws KvError `BUSY` if a repair is running; `STORAGE_FAILED`; `BAD_REQUEST` for a slot that this node does not
    *   replicate.
    */
-  async repair(slot: number | undefined): Promise<ReplyOf<typeof REPAIR_RPC>> {
+  async repair(slot: Slot | undefined, acceptLoss: boolean): Promise<ReplyOf<typeof REPAIR_RPC>> {
     const { committer } = this.#parts;
     const startedMs = this.#clock.monotonicMs();
     this.#requireIdle();
@@ -84,7 +91,8 @@ export class Repairs {
     };
     this.#running = running;
     try {
-      const result = await this.#antiEntropy.repair(
+      const released = acceptLoss ? { recordsGivenUp: await this.#tasks.doubtfulSlots.release(slot) } : {};
+      const result = await this.#tasks.antiEntropy.repair(
         slot === undefined ? undefined : plan.slots,
         (progress) => {
           const last = running.progress;
@@ -95,6 +103,7 @@ export class Repairs {
       const missing = [...plan.shared.keys()].map(({ name }) => name);
       return {
         ...result,
+        ...released,
         slots: plan.slots.length,
         missing: missing.filter((name) => !result.peers.includes(name)).sort(),
         tookMs: Math.round(this.#clock.monotonicMs() - startedMs),

@@ -1,7 +1,6 @@
 /** Serves ranges of this replica's records to the coordinator of a scan or backup, which is a peer or the local node. */
 
 import { KEY_BYTES_MAX } from '../../base/limits.js';
-import type { RecordScrub } from '../../replication/recovery/record-scrub.js';
 import {
   type ScanRangeRequest,
   type ScanRangeResult,
@@ -17,11 +16,9 @@ import type { ClusterParts } from './parts.js';
 export class ReplicaScan {
   readonly handlers = [handle(REPLICA_SCAN, (request) => this.onScan(request))];
   readonly #parts: ClusterParts;
-  readonly #scrub: RecordScrub;
 
-  constructor(parts: ClusterParts, scrub: RecordScrub) {
+  constructor(parts: ClusterParts) {
     this.#parts = parts;
-    this.#scrub = scrub;
   }
 
   /**
@@ -36,7 +33,6 @@ export class ReplicaScan {
     const nonVoting = this.#parts.votes.nonVotingSlots();
     const result = await scanRange(store, request, isSound);
     const unreadable = result.voteless ?? [];
-    this.#scrub.onUnreadable(unreadable);
     if (coordinator.placement !== placement) throw epochMismatch(coordinator.placement.epoch);
     return { ...result, voteless: slotsInRun([...nonVoting, ...unreadable], request.from, result.upTo) };
   }

@@ -199,11 +199,17 @@ export class Eviction {
     return [ofNode('memory'), ofNode('disk'), ...sizes];
   }
 
-  /** The counts of records and tombstones come from the Merkle trees, which are rebuilt after a crash. */
+  /**
+   * The counts of records and tombstones come from the Merkle trees, which are rebuilt after a crash. A slot in doubt may have no
+   * tree for long, and eviction does not wait for it.
+   */
   #canMeasure(): boolean {
     const { committer, scheduler, trees, coordinator } = this.#options;
     if (committer.isFailed || scheduler.isStopped) return false;
-    return ALL_SLOTS.every((slot) => trees.isBuilt(slot) || !hasSelf(coordinator.placement.owners(slot)));
+    return ALL_SLOTS.every(
+      (slot) =>
+        trees.isBuilt(slot) || trees.doubtful.has(slot) || !hasSelf(coordinator.placement.owners(slot)),
+    );
   }
 
   #adjust(cache: Cache, nowMs: number): void {

@@ -32,8 +32,6 @@ export interface IndexTaskOptions extends Omit<IndexStorage, 'random'> {
   readonly isLevelReached: () => boolean;
   /** Checks a record, and starts its repair if it is corrupt. */
   readonly isSound: (engineKey: Uint8Array, record: Uint8Array) => boolean;
-  /** Starts the repair of slots that have entries with unreadable keys. */
-  readonly onUnreadable: (slots: Iterable<number>) => void;
 }
 
 export class IndexTask {
@@ -117,9 +115,8 @@ export class IndexTask {
     } finally {
       build.endSlots(incomplete);
     }
-    if (incomplete.length === 0) return;
-    this.#options.onUnreadable(incomplete);
-    if (build.hasReadAll) throw definite('STORAGE_FAILED', 'a stored key is unreadable');
+    if (incomplete.length > 0 && build.hasReadAll)
+      throw definite('STORAGE_FAILED', 'a stored key is unreadable');
   }
 
   /** Reads a snapshot that includes all that is queued now. @returns the slots with unreadable keys. */

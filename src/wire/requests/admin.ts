@@ -87,13 +87,14 @@ const amount = s.fallback(s.count, 0);
 
 export const REPAIR_RPC = {
   type: REPAIR,
-  request: s.map({ slot: s.opaque }),
+  request: s.map({ slot: s.opaque, acceptLoss: s.flag }),
   reply: s.map({
     slots: amount,
     peers: s.validItems(s.string),
     missing: names,
     slotsDiffering: amount,
     slotsFailed: amount,
+    recordsGivenUp: s.lenient(s.count),
     keysFetched: amount,
     keysSent: amount,
     bytesMoved: amount,

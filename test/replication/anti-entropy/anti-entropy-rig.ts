@@ -138,6 +138,7 @@ export class Side implements ExchangePeer {
       hasher,
       hybridClock,
       replica: this.replica,
+      trees,
       pagedRecords: { apply: () => Promise.reject(new Error('no record here has pages')) },
     });
     const isSound = (key: Uint8Array): boolean => {
@@ -159,6 +160,7 @@ export class Side implements ExchangePeer {
       clock,
       votes,
       hasOldRecords: () => true,
+      onOffered: () => {},
       placement: () => ({ absences: new Map() }),
       isRebuilding: () => this.isRebuilding,
     });

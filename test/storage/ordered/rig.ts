@@ -59,7 +59,6 @@ export async function openRig({ content = new Map(), ...options }: RigOptions = 
     scheduler,
     isLevelReached: () => true,
     isSound: () => true,
-    onUnreadable() {},
   });
   await Promise.all([orderedKeys.load(), clock.settle()]);
   orderedKeys.onStorageOpen();

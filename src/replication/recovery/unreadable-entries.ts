@@ -1,0 +1,62 @@
+/** Finds the entries of a slot that this replica cannot read, and discards them. `doubtful-slots.ts` decides when. */
+import { copyBytes } from '../../base/bytes.js';
+import type { NamelessEntry } from '../../ports/storage-engine.js';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
+import { type Slot, slotOf } from '../../ring/slot.js';
+import { ChunkSize } from '../../storage/chunk-size.js';
+import { engineKey, keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
+import type { Parts } from '../replica/local-parts.js';
+
+export type UnreadableParts = Parts<'store' | 'scheduler' | 'hasher' | 'isSound' | 'replica' | 'pages'>;
+
+export interface UnreadableEntries {
+  /** The keys whose records fail their checksum. */
+  readonly corrupt: readonly KeyRef[];
+  readonly nameless: readonly NamelessEntry[];
+}
+
+/** Reads the whole slot. This also advances the repair of its corrupt records. */
+export async function findUnreadable(parts: UnreadableParts, slot: Slot): Promise<UnreadableEntries> {
+  const { store, scheduler, hasher, isSound } = parts;
+  const { from, to } = slotRange(slot);
+  const iterator = store.iterate(from, to);
+  const size = new ChunkSize();
+  const corrupt: KeyRef[] = [];
+  try {
+    for (;;) {
+      const chunk = await iterator.next(size.records);
+      if (chunk.length === 0) return { corrupt, nameless: iterator.nameless ?? [] };
+      for (const [key, record] of chunk)
+        if (!isSound(key, record)) corrupt.push(hashedKey(hasher, copyBytes(keyOfEngineKey(key))));
+      const bytes = chunk.reduce((sum, [, record]) => sum + record.length, 0);
+      size.onRead(chunk.length, bytes);
+      await scheduler.turn('antiEntropy', { read: chunk.length, bytes });
+    }
+  } finally {
+    await iterator.close();
+  }
+}
+
+/** Rewrites the nameless entries whose records are still cached. It reads the whole cache once. */
+export function restoreFromCache(
+  { store, hasher, replica }: UnreadableParts,
+  nameless: ReadonlyMap<Slot, readonly NamelessEntry[]>,
+): void {
+  for (const { key, hashHi } of store.cachedKeys(new Set(nameless.keys()))) {
+    const stored = engineKey(slotOf(hashHi), key);
+    if (nameless.get(slotOf(hashHi))!.some((entry) => entry.isOf(stored)))
+      replica.onCorruptFound(hashedKey(hasher, key));
+  }
+}
+
+/** Removes the entries, except those whose keys have been written since they were found. */
+export async function discard(
+  { replica, pages }: UnreadableParts,
+  slot: Slot,
+  { corrupt, nameless }: UnreadableEntries,
+): Promise<void> {
+  for (const key of corrupt) replica.maintenance.restore(key, undefined, true);
+  await Promise.all(nameless.map((entry) => entry.remove()));
+  // A nameless record may have had pages, which only a listing can find.
+  if (nameless.length > 0 && pages.slots.has(slot)) pages.slots.requestListing(slot);
+}
