@@ -176,6 +176,24 @@ t.test('repair of a key that most replicas cannot read requires --accept-loss', 
     t.equal((await kvcli(cluster, 'a', 'repair', ...words)).exitCode, 2, words.join(' '));
 });
 
+t.test('status names a slot with an unreadable key, and repair --accept-loss releases it', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'], storage: 'log' });
+  await writeAll(cluster, ['key', 'other']);
+  await cluster.restart('a');
+  cluster.crash('a');
+  cluster.disk('a').loseEntry(cluster.engineKey('key'));
+  await cluster.until(cluster.start('a'));
+  await cluster.run(3000);
+  const { text } = await kvcli(cluster, 'a', 'status');
+  const advice = /unreadable records in slot 1095; no other replica has them: .* "kvcli (.*)"/.exec(text);
+  const released = await kvcli(cluster, 'a', ...advice![1]!.split(' '));
+  t.matchStrict(released, { exitCode: 0, text: /1 unreadable record given up/ });
+  await cluster.run(3000);
+  t.notMatch((await kvcli(cluster, 'a', 'status')).text, /unreadable/);
+  t.equal((await kvcli(cluster, 'a', 'get', 'key')).exitCode, 1);
+  t.equal((await kvcli(cluster, 'a', 'get', 'other')).text, 'v');
+});
+
 t.test('repair of a key is refused while a replica is down or recovering', async (t) => {
   const cluster = await Cluster.formed();
   await writeAll(cluster, ['k']);

@@ -221,7 +221,7 @@ t.test('a running move is suspended, and its copies do not bring keys back', asy
   }
 });
 
-t.test('a corrupt record on the only source blocks its part until the others are removed', async (t) => {
+t.test('a corrupt record on the only source blocks its slot until the others are removed', async (t) => {
   const { cluster, outage, start, read, write, status } = await filled();
   await outage();
   const [key, ...others] = DELETED as [string, ...string[]];
@@ -231,7 +231,7 @@ t.test('a corrupt record on the only source blocks its part until the others are
   cluster.loseDisk('b');
   await start('a', 'b', 'c');
   await cluster.run(40_000);
-  t.hasStrict((await status('c')).sync, { slotsLeft: 256 });
+  t.hasStrict((await status('c')).sync, { slotsLeft: 1 });
   t.matchStrict((await status('c')).sync?.problem, /corrupt/);
   t.strictSame(await read('c', [key]), ['error']);
   for (const name of 'bc') cluster.crash(name);

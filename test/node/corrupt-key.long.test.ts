@@ -117,7 +117,7 @@ t.test('a key that is corrupt for a second time waits again before it is fetched
     // These evict it from the cache.
     for (let i = 0; i < 500; i++) await ask(cluster, 'a', (client) => client.set(`k${i}`, value.repeat(200)));
     await cluster.run(REQUEST_TIMEOUT_MS_MAX * 2);
-    cluster.disk('a').corrupt(cluster.engineKey('k'), 19);
+    cluster.disk('a').garble(cluster.engineKey('k'));
     t.equal(await ask(cluster, 'a', (client) => client.get('k')), 'QUORUM_UNAVAILABLE!');
     await cluster.run(1000);
     t.notOk(cluster.isSound('a', 'k'), `${value} corruption`);

@@ -204,12 +204,15 @@ t.test('a corrupt record on a peer does not block recovery from a lost disk fore
   await cluster.run(3000);
   cluster.crash('a');
   cluster.disk('a').corrupt(cluster.engineKey('key-7'), 8);
+  cluster.disk('a').garble(cluster.engineKey('key-8'));
   await cluster.until(cluster.start('a'));
   cluster.crash('c');
   cluster.disk('c').lose();
   await cluster.until(cluster.start('c'));
   await cluster.run(5000);
   t.matchStrict(await cluster.status('c'), { sync: { problem: /is corrupt/ } }, 'the status gives the cause');
+  // No copy of this record is provably the same, so only a write can replace it.
+  await cluster.until(cluster.client('a').set('key-8', 'v'));
   await cluster.eventually(async () => (await stateOf(cluster, 'c')) === 'serving');
   cluster.crash('b');
   await cluster.run(3000);

@@ -198,11 +198,10 @@ t.test('a key that only one replica cannot read is not left out while another on
   await fill(cluster, keys);
   await cluster.run(3000);
   cluster.crash('a');
-  cluster.disk('a').corrupt(cluster.engineKey(keys[0]!), 18);
-  await cluster.until(cluster.start('a'));
-  await cluster.linked();
+  cluster.disk('a').garble(cluster.engineKey(keys[0]!));
   cluster.crash('c');
-  await cluster.run(3000);
+  await cluster.until(cluster.start('a'));
+  await cluster.run(5000);
   const answer = await cluster.until(cluster.client('b').call(SCAN, { limit: 100, takesUnreadable: true }));
   t.matchStrict(answer, { kind: 'error', code: 'QUORUM_UNAVAILABLE', message: /others are unavailable/ });
   await cluster.until(cluster.start('c'));

@@ -191,7 +191,7 @@ function damagedLog(stage: Stage): Struck | undefined {
   return { what: `damage the log of ${name}, whose writes fail`, end: () => (disk.failure = undefined) };
 }
 
-/** One bit of one stored record, unless another replica's record of that key is damaged already. */
+/** One or two bits of one stored record, unless another replica's record of that key is damaged already. */
 function bitFlip(stage: Stage): Struck | undefined {
   const { cluster, random } = stage;
   const key = pick(stage.keys, random);
@@ -203,6 +203,11 @@ function bitFlip(stage: Stage): Struck | undefined {
   if (bytes === undefined) return undefined;
   const at = random.below(bytes.length);
   if (!stage.damagedSince.has(key)) stage.damagedSince.set(key, cluster.clock.monotonicMs());
+  // A peer's copy restores one flipped bit at once. Only worse damage needs the repair by a quorum.
+  if (at % 2 === 0) {
+    cluster.disk(name).garble(cluster.engineKey(key));
+    return { what: `garble ${key} at ${name}`, end: undefined };
+  }
   cluster.disk(name).corrupt(cluster.engineKey(key), at);
   return { what: `flip a bit of byte ${at} of ${key} at ${name}`, end: undefined };
 }

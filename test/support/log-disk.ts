@@ -227,6 +227,12 @@ export class LogDisk extends VirtualDisk {
     if (this.#opened === undefined) super.corrupt(key, byte);
   }
 
+  override garble(key: Uint8Array): void {
+    const start = 4 * Math.ceil(key.length / 4);
+    for (const entry of this.#entriesOf(key)) for (const byte of [0, 8]) entry[start + byte]! ^= 1;
+    if (this.#opened === undefined) super.garble(key);
+  }
+
   override corruptEntry(key: Uint8Array): void {
     this.#flipInEntries(key, 'value');
     if (this.#opened === undefined) super.corrupt(key, 0);
