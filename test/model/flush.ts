@@ -2,8 +2,10 @@
  * A flush of one key (`src/docs/flush.md`). Nodes 0 to 2 are its replicas, and node 3 coordinates one more write, plain or atomic.
  * No clock moves by itself, and the flush may leave out any minority at each step. A write is one step on a majority.
  * The writer may lose its hold or its fence at any time.
+ *
+ * That model leaves open what a writer does if it never hears of the flush. The second one, {@link rewriteModel}, covers that writer.
  */
-import { includes, type Model } from './search.js';
+import { includes, type Model, replaced } from './search.js';
 
 const OLD_REMAINS = 'the old value is gone';
 const LATER_LOST = 'a later write survives';
@@ -69,7 +71,7 @@ const stored = ({ held }: State, set: number, record: Held) =>
 const raised = (clocks: readonly number[], set: number, time: number) =>
   clocks.map((each, i) => (includes(set, 1 << i) ? Math.max(each, time) : each));
 
-type Steps = Iterable<readonly [string, Partial<State>]>;
+type Steps<Of = State> = Iterable<readonly [string, Partial<Of>]>;
 
 export function flushModel(without?: keyof typeof FLUSH_RULES): Model<State> {
   const has = (rule: keyof typeof FLUSH_RULES) => rule !== without;
@@ -141,7 +143,7 @@ export function flushModel(without?: keyof typeof FLUSH_RULES): Model<State> {
       const isAbsent =
         writer === 'aware' && base <= fence && has('an atomic operation finds an old key absent');
       const result = content === 'old' && !isAbsent ? 'old' : 'new';
-      // The documented exception: a node that the flush cannot reach builds on the old value.
+      // Only the replicas can stop a node that the flush cannot reach; see `rewriteModel`.
       const isExcepted = writer === 'missed' && result === 'old';
       const held = stored(state, set, [version, result]);
       const isBreached = writer === 'unfenced' && phase !== 'done' && content !== 'none' && base <= fence;
@@ -203,6 +205,96 @@ export function flushModel(without?: keyof typeof FLUSH_RULES): Model<State> {
       // The unfinished delete may take effect at any time.
       const isLost = ([version, content]: Held) => content === 'none' && version !== OLD_VERSION + 4;
       return state.write === 'later' && reads.some(isLost) ? LATER_LOST : undefined;
+    },
+  };
+}
+
+/** The rules by which the replicas stop a proposer that has not heard of the flush. */
+export const REWRITE_RULES = {
+  'a promise names the fence': OLD_REMAINS,
+  'grant no promise during the hold': OLD_REMAINS,
+  'fail unless a majority has guarded the fence': OLD_REMAINS,
+  'a promise before the fence arrived ends the guard': OLD_REMAINS,
+  'a promise during a lapse ends the guard': OLD_REMAINS,
+  'a restart counts as a promise': OLD_REMAINS,
+} as const;
+
+interface Acceptor {
+  readonly knows: 'nothing' | 'hold' | 'fence' | 'lapsed';
+  readonly hasReported: boolean;
+  readonly hasPromised: boolean;
+  /** As far as it can tell, it has named the fence in every promise above it. */
+  readonly hasGuarded: boolean;
+}
+
+interface RewriteState {
+  /** Sorted, because the replicas are symmetric. */
+  readonly acceptors: readonly Acceptor[];
+  readonly phase: 'hold' | 'delete' | 'succeeded';
+  /** A replica promised the ballot before its report, so the ballot is not above the fence. */
+  readonly isBelowFence: boolean;
+  readonly isFenceNamed: boolean;
+}
+
+/**
+ * A background task rewrites the old value unchanged, on a node that never hears of the flush. Each promise is a step of its own, and
+ * comes before the replica stores the tombstone, which would only help. Any replica may miss the hold, lose its hold or its fence,
+ * restart, and get the fence from a renewal.
+ */
+export function rewriteModel(without?: keyof typeof REWRITE_RULES): Model<RewriteState> {
+  const has = (rule: keyof typeof REWRITE_RULES) => rule !== without;
+  const hasMajority = ({ acceptors }: RewriteState, field: Exclude<keyof Acceptor, 'knows'>) =>
+    acceptors.filter((each) => each[field]).length >= 2;
+
+  function* replicaSteps(state: RewriteState, acceptor: Acceptor, i: number): Steps<RewriteState> {
+    const { knows, hasReported, hasPromised, hasGuarded } = acceptor;
+    const change = (fields: Partial<Acceptor>) => ({
+      acceptors: replaced(state.acceptors, i, { ...acceptor, ...fields }).sort((a, b) =>
+        JSON.stringify(a) < JSON.stringify(b) ? -1 : 1,
+      ),
+    });
+    if (state.phase === 'hold' && !hasReported) {
+      const holding = change({ knows: 'hold', hasReported: true, hasGuarded: true });
+      yield ['a replica holds', { ...holding, isBelowFence: state.isBelowFence || hasPromised }];
+    }
+    if (state.phase === 'delete') yield ['a replica gets the fence', change({ knows: 'fence' })];
+    if (knows === 'hold') yield ['a hold lapses', change({ knows: 'nothing' })];
+    if (knows === 'fence') yield ['a fence lapses', change({ knows: 'lapsed' })];
+    yield ['a restart', change({ knows: 'nothing', hasGuarded: !has('a restart counts as a promise') })];
+    if (hasPromised || hasMajority(state, 'hasPromised')) return;
+    if (knows === 'hold' && has('grant no promise during the hold')) return;
+    const endsGuard =
+      (knows === 'nothing' && has('a promise before the fence arrived ends the guard')) ||
+      (knows === 'lapsed' && has('a promise during a lapse ends the guard'));
+    const isFenceNamed = state.isFenceNamed || (knows === 'fence' && has('a promise names the fence'));
+    const promised = change({ hasPromised: true, hasGuarded: hasGuarded && !endsGuard });
+    yield [`a promise from a replica that knows ${knows}`, { ...promised, isFenceNamed }];
+  }
+
+  return {
+    initial: {
+      acceptors: REPLICAS.map(() => ({
+        knows: 'nothing',
+        hasReported: false,
+        hasPromised: false,
+        hasGuarded: true,
+      })),
+      phase: 'hold',
+      isBelowFence: false,
+      isFenceNamed: false,
+    },
+    *steps(state) {
+      if (state.phase === 'succeeded') return;
+      if (state.phase === 'hold' && hasMajority(state, 'hasReported'))
+        yield ['the fence is chosen', { phase: 'delete' }];
+      const maySucceed =
+        hasMajority(state, 'hasGuarded') || !has('fail unless a majority has guarded the fence');
+      if (state.phase === 'delete' && maySucceed) yield ['the flush replies OK', { phase: 'succeeded' }];
+      for (const [i, acceptor] of state.acceptors.entries()) yield* replicaSteps(state, acceptor, i);
+    },
+    violation(state) {
+      const isCarried = hasMajority(state, 'hasPromised') && !state.isBelowFence && !state.isFenceNamed;
+      return state.phase === 'succeeded' && isCarried ? OLD_REMAINS : undefined;
     },
   };
 }
