@@ -13,9 +13,17 @@ export const COMPARES = 'compare';
 /** The node understands APPLIED with the version that a tombstone replaced. */
 export const READS_REPLACED = 'replaced';
 
+/** The node understands a promise that names the fence of a flush. */
+export const READS_FENCES = 'fences';
+
 /** Advertised to peers: the features above, and those that peer RPCs declare. */
 export function linkFeatures(): string[] {
-  return [COMPARES, READS_REPLACED, ...new Set(declaredRpcs().flatMap(({ feature }) => feature ?? []))];
+  return [
+    COMPARES,
+    READS_REPLACED,
+    READS_FENCES,
+    ...new Set(declaredRpcs().flatMap(({ feature }) => feature ?? [])),
+  ];
 }
 
 /** Advertised to clients. */

@@ -40,7 +40,7 @@ import type { PeerRpc } from '../wire/peer-rpc.js';
 import { readHashesAhead, readPingEvictionField, readPingWallField } from '../wire/replica-messages.js';
 import { parse } from '../wire/schema.js';
 import { DiallerLogin } from './dialler-login.js';
-import { COMPARES, READS_REPLACED } from './features.js';
+import { COMPARES, READS_FENCES, READS_REPLACED } from './features.js';
 import { clockVerdictIn, reachIn, shortageIn, writeHeartbeat } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import { dispatchPeerFrame } from './peer-frames.js';
@@ -458,6 +458,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.client = new LinkClient(channel.outbox, this.#context.hybridClock, {
       watermarks: supportsReceipts,
       replacedVersions: this.#features.includes(READS_REPLACED),
+      fences: this.#features.includes(READS_FENCES),
     });
     this.client.peer = this;
     this.#context.log.info('peer connected', { peer: this.name, address: this.address });

@@ -15,7 +15,6 @@ import {
   FLAG_NON_VOTING,
   FLAG_PASSED,
   FLAG_REPLACED,
-  FLAG_WATERMARK,
   READ_SAME,
   READ_VERSION,
   STALE,
@@ -24,10 +23,11 @@ import {
 import type { Outbox } from '../wire/outbox.js';
 import {
   REPLY_PREFIX_BYTES,
+  readFenceField,
   readReplyNodeField,
   readReplyTimeField,
   readWatermarkField,
-  WATERMARK_BYTES,
+  trailingBytesOf,
   writeApplied,
   writeAppliedReplacing,
   writeReadRecord,
@@ -41,6 +41,7 @@ import {
 export interface ReplyFields {
   readonly watermarks: boolean;
   readonly replacedVersions: boolean;
+  readonly fences: boolean;
 }
 
 /** Writes the local replica's replies to a peer. */
@@ -64,13 +65,14 @@ export class LinkClient extends ReplicaClient {
     const outbox = this.#outbox;
     const clock = this.#clock.current();
     const watermark = this.#fields.watermarks ? reply.watermark : 0;
+    const fence = this.#fields.fences ? reply.fence : 0;
     switch (reply.kind) {
       case 'same':
-        return writeReadSame(outbox, id, clock, watermark);
+        return writeReadSame(outbox, id, clock, watermark, fence);
       case 'version':
-        return writeReadVersion(outbox, id, clock, reply.time, reply.node, watermark);
+        return writeReadVersion(outbox, id, clock, reply.time, reply.node, watermark, fence);
       case 'record':
-        return writeReadRecord(outbox, id, clock, reply.record, watermark);
+        return writeReadRecord(outbox, id, clock, reply.record, watermark, fence);
       case 'applied': {
         const flags = reply.existed ? FLAG_EXISTED : 0;
         return reply.time !== 0 && this.#fields.replacedVersions
@@ -101,12 +103,16 @@ export class LinkClient extends ReplicaClient {
 /** Decodes any reply other than ERROR. @returns false for a malformed frame, which the caller ignores. */
 export function readReply(frame: Frame, reply: Reply): boolean {
   const bytes = frame.bodyLength - REPLY_PREFIX_BYTES;
-  if ((frame.flags & FLAG_WATERMARK) === 0) return readBody(frame, bytes, reply);
-  if (!readBody(frame, bytes - WATERMARK_BYTES, reply)) return false;
-  return reply.withWatermark(readWatermarkField(frame)).watermark <= VERSION_TIME_MAX;
+  const trailing = trailingBytesOf(frame.flags);
+  if (trailing === 0) return readBody(frame, bytes, reply);
+  if (!readBody(frame, bytes - trailing, reply)) return false;
+  const { watermark, fence } = reply
+    .withWatermark(readWatermarkField(frame))
+    .withFence(readFenceField(frame));
+  return watermark <= VERSION_TIME_MAX && fence <= VERSION_TIME_MAX;
 }
 
-/** @param bytes the size of the body after the clock and before any watermark. */
+/** @param bytes the size of the body after the clock and before any fence or watermark. */
 function readBody(frame: Frame, bytes: number, reply: Reply): boolean {
   switch (frame.type) {
     case READ_SAME:

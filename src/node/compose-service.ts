@@ -136,6 +136,8 @@ export function composeService(context: ServiceContext) {
   const tracking = new Tracking({ clock, memory, transactions, subscriptions, placement, isFlushing });
   const blocking = new Blocking({
     clock,
+    hybridClock: parts.hybridClock,
+    flushFences: coordinator.flushFences,
     log,
     memory,
     transactions,

@@ -102,6 +102,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const replica: Replica = new Replica({
     ...held,
     legacyTable: legacy.table,
+    flushFences: storage.flushFences,
     clock,
     recentRepairs: new RecentRepairs(clock, !storage.isNew, options.rememberedMax),
     hasMajorityWithRoom: (key, growth) =>
@@ -127,6 +128,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     hybridClock,
     replica,
     heldVersions,
+    flushFences: storage.flushFences,
     flusher,
     hints,
     memory: budget,

@@ -6,6 +6,7 @@ import { encodeU64 } from '../base/bytes.js';
 import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.js';
 import type { CheckedClock } from '../membership/time/checked-clock.js';
 import { randomId } from '../ports/random-id.js';
+import { FlushFences } from '../replication/coordinator/flush-fences.js';
 import type { LogHistory } from '../replication/recovery/log-history.js';
 import { AcceptedBound } from '../replication/replica/accepted-bound.js';
 import { KeyPromises } from '../replication/replica/acceptor/key-promises.js';
@@ -51,6 +52,7 @@ export interface NodeStorage
   /** Only with the log engine. LevelDB is chosen to need no memory per key. */
   readonly versions: LoggedVersions | undefined;
   readonly history: LogHistory;
+  readonly flushFences: FlushFences;
 }
 
 /** @param ports its engine must be open. */
@@ -100,10 +102,11 @@ export async function openStorage(
   });
   gcWatermarks.drop(damaged);
   await lostPromises.drop(committer);
+  const storedBound = readBound(engine.getSync(CLOCK_KEY));
   const hybridClock = new HybridClock({
     clock: { wallMs: () => checkedClock.plausibleMs(), monotonicMs: () => clock.monotonicMs() },
     agreedMs: () => checkedClock.majorityMs(),
-    storedBound: readBound(engine.getSync(CLOCK_KEY)),
+    storedBound,
     persist: (bound, done) => committer.putDurable(CLOCK_KEY, encodeU64(bound), done),
   });
   const versions = engine.use === undefined ? undefined : new LoggedVersions(random);
@@ -135,6 +138,8 @@ export async function openStorage(
     identity,
     isNew,
     hybridClock,
+    // The clock has observed every ballot that earlier runs promised.
+    flushFences: new FlushFences(clock, storedBound),
     cache,
     versions,
     store,

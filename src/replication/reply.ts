@@ -54,6 +54,8 @@ export class Reply {
    * For `same`, `version` and `record` in reply to a promise request, or to a read that asks for it: the slot's tombstone GC watermark. Otherwise 0.
    */
   watermark = 0;
+  /** For the same replies to a promise request: the time of a flush's fence that the ballot would pass. Otherwise 0. */
+  fence = 0;
   /** For `refused`. */
   code: ErrorCode = 'INTERNAL';
   message = '';
@@ -65,14 +67,14 @@ export class Reply {
 
   plain(kind: 'same' | 'lost'): this {
     this.kind = kind;
-    this.watermark = 0;
+    this.watermark = this.fence = 0;
     this.isPassed = false;
     return this;
   }
 
   unsure(isNonVoting: boolean): this {
     this.kind = 'unsure';
-    this.watermark = 0;
+    this.watermark = this.fence = 0;
     this.isPassed = false;
     this.isNonVoting = isNonVoting;
     return this;
@@ -80,7 +82,7 @@ export class Reply {
 
   named(kind: 'version' | 'stale' | 'barred', time: number, node: number): this {
     this.kind = kind;
-    this.watermark = 0;
+    this.watermark = this.fence = 0;
     this.isPassed = false;
     this.time = time;
     this.node = node;
@@ -98,9 +100,14 @@ export class Reply {
     return this;
   }
 
+  withFence(fence: number): this {
+    this.fence = fence;
+    return this;
+  }
+
   found(bytes: Uint8Array, view: DataView, start: number, length: number): this {
     this.kind = 'record';
-    this.watermark = 0;
+    this.watermark = this.fence = 0;
     this.record.set(bytes, view, start, length);
     return this;
   }
@@ -109,14 +116,14 @@ export class Reply {
     this.kind = 'applied';
     this.time = replacedTime;
     this.node = replacedNode;
-    this.watermark = 0;
+    this.watermark = this.fence = 0;
     this.existed = existed;
     return this;
   }
 
   refused(code: ErrorCode, message: string): this {
     this.kind = 'refused';
-    this.watermark = 0;
+    this.watermark = this.fence = 0;
     this.code = code;
     this.message = message;
     return this;
@@ -131,6 +138,7 @@ export class Reply {
     this.isNonVoting = other.isNonVoting;
     this.existed = other.existed;
     this.watermark = other.watermark;
+    this.fence = other.fence;
     this.code = other.code;
     this.message = other.message;
     if (other.kind !== 'record') return this;

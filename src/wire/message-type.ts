@@ -120,6 +120,8 @@ export const FLAG_MISSED = 0xfe;
 export const FLAG_RELEASE = 1;
 /** READ_SAME, READ_VERSION, READ_RECORD: the body ends with a tombstone GC watermark. */
 export const FLAG_WATERMARK = 4;
+/** READ_SAME, READ_VERSION, READ_RECORD: the body ends with the time of a flush's fence, or has it before the watermark. */
+export const FLAG_FENCE = 8;
 /** STALE, UNSURE: an atomic operation may have skipped this write. */
 export const FLAG_PASSED = 1;
 /** STALE: blocked by a promise, not superseded by a record. The replica may still accept the version later. */

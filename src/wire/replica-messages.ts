@@ -11,6 +11,7 @@ import { NO_VERSION, VERSION_BYTES, type Version } from '../version/version.js';
 import { type Frame, HEADER_BYTES, KEY_LENGTH_OFFSET, LENGTH_BYTES, TYPE_OFFSET } from './frame.js';
 import {
   APPLIED,
+  FLAG_FENCE,
   FLAG_MISSED,
   FLAG_RELEASE,
   FLAG_REPAIR,
@@ -38,7 +39,8 @@ export const REPLICA_READ_BYTES = REPLICA_PREFIX_BYTES + VERSION_BYTES;
 export const REPLICA_PROMISE_BYTES = REPLICA_READ_BYTES + VERSION_BYTES;
 /** Replies: u64 clock. */
 export const REPLY_PREFIX_BYTES = 8;
-export const WATERMARK_BYTES = 8;
+/** The fence or the watermark at the end of a reply. */
+const TRAILING_TIME_BYTES = 8;
 /** PING and PONG: u64 clock · u32 epoch · u64 wall time in ms. */
 export const PING_BYTES = 20;
 
@@ -225,9 +227,9 @@ export function readReplyNodeField(frame: Frame): number {
   return frame.view.getUint32(frame.bodyStart + REPLY_PREFIX_BYTES + 8);
 }
 
-/** @param watermark a tombstone GC watermark to append; 0 for none. Likewise below. */
-export function writeReadSame(outbox: Outbox, id: number, clock: number, watermark = 0): void {
-  beginHeldReply(outbox, READ_SAME, id, clock, 0, watermark);
+/** @param watermark a tombstone GC watermark to append, after the time of a flush's `fence`; 0 for none. Likewise below. */
+export function writeReadSame(outbox: Outbox, id: number, clock: number, watermark = 0, fence = 0): void {
+  beginHeldReply(outbox, READ_SAME, id, clock, 0, watermark, fence);
 }
 
 export function writeReadVersion(
@@ -237,8 +239,9 @@ export function writeReadVersion(
   time: number,
   node: number,
   watermark = 0,
+  fence = 0,
 ): void {
-  const at = beginHeldReply(outbox, READ_VERSION, id, clock, VERSION_BYTES, watermark);
+  const at = beginHeldReply(outbox, READ_VERSION, id, clock, VERSION_BYTES, watermark, fence);
   writeU64(outbox.view, at, time);
   outbox.view.setUint32(at + 8, node);
 }
@@ -249,12 +252,13 @@ export function writeReadRecord(
   clock: number,
   record: RecordRef,
   watermark = 0,
+  fence = 0,
 ): void {
-  const at = beginHeldReply(outbox, READ_RECORD, id, clock, record.length, watermark);
+  const at = beginHeldReply(outbox, READ_RECORD, id, clock, record.length, watermark, fence);
   copyBetween(outbox.view, at, record.view, record.start, record.length);
 }
 
-/** Writes the clock and the watermark. @returns the offset of the `bytes` between them. */
+/** Writes the clock, the fence and the watermark. @returns the offset of the `bytes` that follow the clock. */
 function beginHeldReply(
   outbox: Outbox,
   type: number,
@@ -262,19 +266,30 @@ function beginHeldReply(
   clock: number,
   bytes: number,
   watermark: number,
+  fence: number,
 ): number {
-  const at =
-    watermark === 0
-      ? beginReply(outbox, type, 0, id, bytes)
-      : beginReply(outbox, type, FLAG_WATERMARK, id, bytes + WATERMARK_BYTES);
+  const flags = (fence === 0 ? 0 : FLAG_FENCE) | (watermark === 0 ? 0 : FLAG_WATERMARK);
+  const size = bytes + trailingBytesOf(flags);
+  const at = beginReply(outbox, type, flags, id, size);
   writeU64(outbox.view, at, clock);
-  if (watermark !== 0) writeU64(outbox.view, at + REPLY_PREFIX_BYTES + bytes, watermark);
+  if (fence !== 0) writeU64(outbox.view, at + REPLY_PREFIX_BYTES + bytes, fence);
+  if (watermark !== 0) writeU64(outbox.view, at + REPLY_PREFIX_BYTES + size - TRAILING_TIME_BYTES, watermark);
   return at + REPLY_PREFIX_BYTES;
 }
 
-/** The watermark at the end of a reply that has FLAG_WATERMARK. */
-export function readWatermarkField(frame: Frame): number {
-  return readU64(frame.view, frame.bodyStart + frame.bodyLength - WATERMARK_BYTES);
+/** The size of the fence and the watermark in a reply with these flags. */
+export function trailingBytesOf(flags: number): number {
+  return (flags & FLAG_FENCE ? TRAILING_TIME_BYTES : 0) + (flags & FLAG_WATERMARK ? TRAILING_TIME_BYTES : 0);
+}
+
+/** 0 if the reply has none. */
+export function readFenceField({ flags, view, bodyStart, bodyLength }: Frame): number {
+  return flags & FLAG_FENCE ? readU64(view, bodyStart + bodyLength - trailingBytesOf(flags)) : 0;
+}
+
+/** 0 if the reply has none. */
+export function readWatermarkField({ flags, view, bodyStart, bodyLength }: Frame): number {
+  return flags & FLAG_WATERMARK ? readU64(view, bodyStart + bodyLength - TRAILING_TIME_BYTES) : 0;
 }
 
 export function writeApplied(outbox: Outbox, id: number, clock: number, flags: number): void {

@@ -2,6 +2,7 @@
 
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
+import { FlushFences } from '../../src/replication/coordinator/flush-fences.js';
 import { Coordinator } from '../../src/replication/coordinator.js';
 import type { Hints } from '../../src/replication/hints/hints.js';
 import type { PageLoader } from '../../src/replication/pages/page-loader.js';
@@ -59,6 +60,7 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
   };
   const replica: Partial<Replica> = {};
   const coordinator = new Coordinator({
+    flushFences: new FlushFences(clock, 0),
     roundTrips: new RoundTrips(),
     work: new WorkBudget(clock),
     clock,

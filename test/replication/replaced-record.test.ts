@@ -13,7 +13,7 @@ const tombstone = (time: number, node = 0) => new Reply().applied(false, time, n
 
 function frameOf(reply: Reply, replacedVersions: boolean): Uint8Array {
   return written((outbox) =>
-    new LinkClient(outbox, CLOCK, { watermarks: true, replacedVersions }).onReply(1, reply),
+    new LinkClient(outbox, CLOCK, { watermarks: true, fences: true, replacedVersions }).onReply(1, reply),
   );
 }
 

@@ -3,6 +3,7 @@
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { TransferableAttemptTable } from '../../src/legacy-retries/legacy-retries.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
+import { FlushFences } from '../../src/replication/coordinator/flush-fences.js';
 import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
 import { IncompleteKeys } from '../../src/replication/replica/incomplete-keys.js';
@@ -128,6 +129,7 @@ export async function replicaRig(
   votes.confirm();
   const { unsynced, incoming } = votes;
   const replica: Replica = new Replica({
+    flushFences: new FlushFences(clock, 0),
     space: new Space('a', { monotonicMs: () => 0 }, log),
     incomplete,
     hasMajorityWithRoom: () => true,

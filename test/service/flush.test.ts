@@ -1,17 +1,22 @@
 /** FLUSHALL and FLUSHDB beside later writes, wrong clocks and faults. */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { definite } from '../../src/base/errors.js';
 import { boundaryPast, positionOf } from '../../src/base/key-range.js';
 import { PeerLink } from '../../src/links/peer-link.js';
 import { pause } from '../../src/ports/pause.js';
-import { FlushFences } from '../../src/replication/coordinator/flush-fences.js';
+import { FENCE_LEASE_MS, FlushFences } from '../../src/replication/coordinator/flush-fences.js';
+import { Coordinator } from '../../src/replication/coordinator.js';
+import { FieldSweep } from '../../src/replication/tombstones/field-sweep.js';
 import { Grants } from '../../src/service/access/grants.js';
 import { FULL_ACCESS } from '../../src/service/access/rules.js';
+import { OwnSteps } from '../../src/service/blocking/own-steps.js';
 import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
 import { FLUSH_FENCE } from '../../src/service/flush/rpcs.js';
 import { LeafStore } from '../../src/storage/ordered/leaf-store.js';
 import { Space } from '../../src/storage/space.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
+import { isSameVersion } from '../../src/version/version.js';
+import { refOf } from '../replication/anti-entropy/anti-entropy-rig.js';
 import { listerOn, numberedKeys } from '../replication/listing/rig.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
@@ -19,6 +24,7 @@ import { longTest } from '../support/long-test.js';
 import { encodeCommand, RespClient } from '../support/resp-client.js';
 import { leaveCommitted } from '../transactions/readers/rig.js';
 import { add, bytes, get, sessionOn, transfer } from '../transactions/rig.js';
+import { Rig } from './blocking/rig.js';
 
 const OLD = numberedKeys('old', 30);
 const LATER = [...numberedKeys('new', 10), ...OLD.slice(0, 5)];
@@ -217,7 +223,7 @@ const stallOf =
     cluster.resume('a');
   };
 
-const LOST_HOLDS: Record<string, { fault: Fault; delayMs?: number; isMixed?: true }> = {
+const LOST_HOLDS: Record<string, { fault: Fault; delayMs?: number; isMixed?: true; appended?: string }> = {
   'its node stalls': { fault: stallOf(1500) },
   'its node stalls until its links close': { fault: stallOf(8000) },
   'a member gets the hold late': { delayMs: 600, fault: (_, append) => append() },
@@ -225,6 +231,8 @@ const LOST_HOLDS: Record<string, { fault: Fault; delayMs?: number; isMixed?: tru
   'a member gets the fence late': { fault: delayFence },
   'a member of release 0.5.0 gets the fence late': { fault: delayFence, isMixed: true },
   'a member restarts': {
+    // The other replicas have the fence by then.
+    appended: ':1',
     async fault(cluster, append) {
       await cluster.restart('c');
       await append();
@@ -243,7 +251,7 @@ async function delayFence(cluster: Cluster, append: () => Promise<unknown>): Pro
 const appendOn = async (cluster: Cluster) =>
   (await RespClient.connect(cluster, 'c')).run('APPEND', OLD[0]!, 'x');
 
-for (const [name, { fault, delayMs = 0, isMixed }] of Object.entries(LOST_HOLDS))
+for (const [name, { fault, delayMs = 0, isMixed, appended = ':5' }] of Object.entries(LOST_HOLDS))
   t.test(`a flush deletes a key that an atomic operation has extended, if ${name}`, async (t) => {
     const cluster = await filled();
     if (isMixed) t.teardown(withOldPeers());
@@ -255,7 +263,7 @@ for (const [name, { fault, delayMs = 0, isMixed }] of Object.entries(LOST_HOLDS)
     redis.send(encodeCommand(['FLUSHALL']));
     await cluster.run(15);
     t.equal(holds().length, delayMs > 0 ? 2 : 3);
-    await fault(cluster, async () => t.equal(await appendOn(cluster), ':5'));
+    await fault(cluster, async () => t.equal(await appendOn(cluster), appended));
     await cluster.eventually(() => redis.replies.length > 0, 60_000);
     t.strictSame(redis.replies, ['+OK']);
     t.strictSame(await keysOn(cluster, 'b'), []);
@@ -276,6 +284,162 @@ for (const [name, isUsed, isMixed] of [
     await cluster.linked();
     t.matchStrict(await finish(), isUsed ? /^-TIMEOUT old keys may remain.*may have happened/ : /^\+OK/);
     t.strictSame(await keysOn(cluster), isUsed ? ['later', OLD[0]] : ['later']);
+  });
+
+/** Each hash has a field that stays, and one that is due within three seconds after `ttlMs`. */
+async function writeTimedHashes(cluster: Cluster, ttlMs: number): Promise<void> {
+  const redis = await RespClient.connect(cluster, 'b');
+  const lines = numberedKeys('hash', 30).flatMap((key, i) => [
+    `HSET ${key} due old stays old`,
+    `HPEXPIRE ${key} ${ttlMs + 100 * i} FIELDS 1 due`,
+  ]);
+  for (const line of lines) redis.send(encodeCommand(line.split(' ')));
+  await cluster.eventually(() => redis.replies.length === lines.length);
+}
+
+longTest('a flush deletes hashes with due fields, if a node reconnects while it runs', async (t) => {
+  const cluster = await filled();
+  await writeTimedHashes(cluster, 6000);
+  cluster.isolate('c');
+  await cluster.run(7500);
+  const finish = await stalledFlush(cluster);
+  await cluster.run(200);
+  cluster.heal();
+  await cluster.run(3000);
+  t.equal(await finish(), '+OK');
+  t.strictSame(await keysOn(cluster), []);
+});
+
+/** As if each relay had come while the node's link was down. @returns the undo. */
+function keepFencesFrom(name: string): () => void {
+  const { call } = PeerLink.prototype;
+  return patch(PeerLink.prototype, {
+    call(rpc, request, timeoutMs) {
+      const isLost = rpc.type === FLUSH_FENCE.type && this.name === name;
+      return (isLost ? Promise.resolve({}) : call.call(this, rpc, request, timeoutMs)) as never;
+    },
+  });
+}
+
+async function coordinatorOn(cluster: Cluster, name: string): Promise<Coordinator> {
+  let found: Coordinator | undefined;
+  const { get: read } = Coordinator.prototype;
+  const undo = patch(Coordinator.prototype, {
+    get(this: Coordinator, ...args) {
+      found ??= this;
+      read.apply(this, args);
+    },
+  });
+  await cluster.until(get(sessionOn(cluster, name), 'unused')).finally(undo);
+  return found!;
+}
+
+/** What promise resolution, corruption repair, the version audit, moves and resyncs all do. */
+async function rewriteOn(cluster: Cluster, name: string, key: string): Promise<void> {
+  const before = cluster.stored(name, key)!.version;
+  (await coordinatorOn(cluster, name)).rewrite(refOf(key));
+  await cluster.eventually(() => !isSameVersion(before, cluster.stored(name, key)!.version));
+}
+
+/** `prepare` runs before the flush, and returns the write that `c` makes during it. */
+const UNASKED_WRITES: Record<string, (cluster: Cluster, t: Test) => Promise<() => Promise<unknown>>> = {
+  async 'the field sweep'(cluster) {
+    await writeTimedHashes(cluster, 1000);
+    return () => cluster.run(5000);
+  },
+  async 'a read of due fields'(cluster, t) {
+    await writeTimedHashes(cluster, 1000);
+    t.teardown(patch(FieldSweep.prototype, { onTick() {} }));
+    return async () => {
+      await cluster.run(1500);
+      return (await RespClient.connect(cluster, 'c')).run('HGETALL', 'hash0000');
+    };
+  },
+  'an unchanged rewrite': async (cluster) => () => rewriteOn(cluster, 'c', OLD[0]!),
+  async 'the resolution of an intent'(cluster) {
+    await leaveCommitted(cluster, { first: 'old', locked: 'old' });
+    return () => cluster.until(get(sessionOn(cluster, 'c'), 'locked'));
+  },
+};
+
+for (const [name, prepare] of Object.entries(UNASKED_WRITES))
+  t.test(`${name} carries nothing over a flush, on a node that has not heard of it`, async (t) => {
+    const cluster = await filled();
+    cluster.cut('a', 'c');
+    await cluster.run(3000);
+    t.teardown(keepFencesFrom('c'));
+    const write = await prepare(cluster, t);
+    const finish = await stalledFlush(cluster);
+    await write();
+    t.equal(await finish(), '+OK');
+    t.strictSame(await keysOn(cluster), []);
+  });
+
+t.test('a node that the flush cannot reach rewrites no key during the hold', async (t) => {
+  const cluster = await filled();
+  cluster.cut('a', 'c');
+  await cluster.run(3000);
+  cluster.network.setDelayOneWay('b', 'a', [200, 200]);
+  const redis = await RespClient.connect(cluster, 'a');
+  redis.send(encodeCommand(['FLUSHALL']));
+  await cluster.run(50);
+  await rewriteOn(cluster, 'c', OLD[0]!);
+  await cluster.eventually(() => redis.replies.length > 0);
+  t.strictSame([redis.replies, await keysOn(cluster)], [['+OK'], []]);
+});
+
+/** `c` is cut off before the flush, and rewrites a key with `b`'s promise while both are cut off from `a`. */
+const LOST_FENCES: Record<string, (cluster: Cluster, rewrite: () => Promise<void>) => Promise<void>> = {
+  async 'has restarted'(cluster, rewrite) {
+    await cluster.restart('b');
+    await rewrite();
+  },
+  async 'has restarted before and after'(cluster, rewrite) {
+    await cluster.restart('b');
+    await rewrite();
+    await cluster.restart('b');
+  },
+  async 'has let the fence lapse'(cluster, rewrite) {
+    await cluster.run(FENCE_LEASE_MS);
+    await rewrite();
+  },
+};
+
+for (const [name, fault] of Object.entries(LOST_FENCES))
+  longTest(`a flush fails after a rewrite that no replica could stop, because one ${name}`, async (t) => {
+    const cluster = await filled();
+    cluster.isolate('c');
+    await cluster.run(3000);
+    const undo = keepFencesFrom('c');
+    const finish = await stalledFlush(cluster);
+    cluster.heal();
+    cluster.isolate('a');
+    await fault(cluster, () => cluster.run(5000).then(() => rewriteOn(cluster, 'c', OLD[0]!))).finally(undo);
+    cluster.heal();
+    await cluster.linked();
+    t.matchStrict(await finish(), /^-TIMEOUT old keys may remain.*without the fence.*may have happened/);
+    t.strictSame(await keysOn(cluster), [OLD[0]]);
+  });
+
+for (const [name, elements, isCutOff] of [
+  ['has taken part in', 'old', false],
+  ['has missed', 'old other', true],
+] as const)
+  t.test(`a node puts no popped element back after a flush that it ${name}`, async (t) => {
+    const rig = await Rig.formed({ delayMs: [5, 5] });
+    const { cluster } = rig;
+    await rig.write(`rpush queue ${elements}`);
+    const undo = patch(OwnSteps.prototype, { putBack: () => Promise.reject(definite('NO_SPACE', 'full')) });
+    const waiter = rig.start('blpop queue 0', 'c');
+    await cluster.run(25);
+    waiter.cancel('gone');
+    await cluster.run(100);
+    if (isCutOff) cluster.isolate('c');
+    await cluster.run(3000);
+    t.equal(await (await RespClient.connect(cluster, 'a')).run('FLUSHALL').finally(undo), '+OK');
+    cluster.heal();
+    await cluster.run(3000);
+    t.strictSame(await keysOn(cluster), []);
   });
 
 longTest('a flush outlasts the tombstone grace period, and its tombstones are collected', async (t) => {

@@ -1,4 +1,4 @@
-/** A coordinator that missed a flag of UNSURE would count the reply towards a majority. */
+/** A coordinator that missed a flag of UNSURE would count the reply towards a majority, and one that missed a fence would pass it. */
 import t from 'tap';
 import { LinkClient, readReply } from '../../src/links/reply-frames.js';
 import { Reply } from '../../src/replication/reply.js';
@@ -7,7 +7,7 @@ import { withFrame, written } from '../support/wire.js';
 
 t.test('both flags of UNSURE cross a link, into a reused reply', async (t) => {
   const clock = { current: () => 1 } as HybridClock;
-  const fields = { watermarks: true, replacedVersions: true };
+  const fields = { watermarks: true, fences: true, replacedVersions: true };
   const received = new Reply();
   for (const isNonVoting of [true, false])
     for (const isPassed of [true, false]) {
@@ -15,5 +15,18 @@ t.test('both flags of UNSURE cross a link, into a reused reply', async (t) => {
       const bytes = written((outbox) => new LinkClient(outbox, clock, fields).onReply(1, sent));
       t.ok(withFrame(bytes, (frame) => readReply(frame, received)));
       t.hasStrict(received, { kind: 'unsure', isNonVoting, isPassed });
+    }
+});
+
+t.test('the fence of a promise crosses a link beside a watermark, if the peer reads fences', async (t) => {
+  const clock = { current: () => 1 } as HybridClock;
+  const received = new Reply();
+  for (const fences of [true, false])
+    for (const watermark of [7, 0]) {
+      const fields = { watermarks: true, fences, replacedVersions: true };
+      const sent = new Reply().named('version', 5, 6).withWatermark(watermark).withFence(9);
+      const bytes = written((outbox) => new LinkClient(outbox, clock, fields).onReply(1, sent));
+      t.ok(withFrame(bytes, (frame) => readReply(frame, received)));
+      t.hasStrict(received, { kind: 'version', time: 5, node: 6, watermark, fence: fences ? 9 : 0 });
     }
 });

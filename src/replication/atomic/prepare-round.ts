@@ -38,6 +38,8 @@ export class PrepareRound {
   /** The newest record returned so far. Meaningless while `quorum.base` has time 0. */
   readonly base = new OwnRecord();
   ballot: Version = NO_VERSION;
+  /** The time of the latest flush fence that a promise of this ballot has named; 0 for none. */
+  fence = 0;
   readonly #request: Request;
   readonly #context: RequestContext;
   readonly #objections: Objections;
@@ -73,6 +75,7 @@ export class PrepareRound {
   start(ballot: Version, legacy: LegacyCheck | undefined): void {
     legacy?.onBallot(this.#request.key, ballot, this.#request.owners);
     this.ballot = ballot;
+    this.fence = 0;
     this.#legacy = legacy;
     this.#isReleased = false;
     this.#askAll(NO_VERSION);
@@ -114,6 +117,7 @@ export class PrepareRound {
     if (this.#states[replica] !== PENDING) return false;
     this.#states[replica] = DECLINED;
     this.quorum.onWatermark(reply.watermark);
+    if (reply.fence > this.fence) this.fence = reply.fence;
     switch (reply.kind) {
       case 'same':
         this.#onPromise(replica, this.quorum.sentBase);

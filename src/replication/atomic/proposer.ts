@@ -174,10 +174,7 @@ export class Proposer extends Request {
     if (this.#batch.isEmpty) return this.#abandon();
     this.#attempts.onBase(base);
     const onBase = this.#proposal.stepOn(prepare.base, base, prepare.ballot, watermark);
-    const step = afterFlush(
-      onBase,
-      this.#shared.flushFences.between(this.key, base.time, prepare.ballot.time),
-    );
+    const step = afterFlush(onBase, this.#fenceAbove(base));
     let changed = this.#batch.run(step);
     if (changed instanceof VoidRun) return this.#load(changed, base);
     if (changed === undefined && (!prepare.canReplyFromBase || step !== onBase))
@@ -185,6 +182,13 @@ export class Proposer extends Request {
     if (changed !== undefined) return this.#propose(changed, step, 'prepare');
     prepare.release();
     this.#succeed(step.found.version, false);
+  }
+
+  /** The time of a flush's fence between the base and the ballot. Acceptors of release 0.6.0 name none, so this node's own count too. */
+  #fenceAbove(base: Version): number | undefined {
+    const { fence, ballot } = this.#prepare;
+    if (fence !== 0 && base.time <= fence) return fence;
+    return this.#shared.flushFences.between(this.key, base.time, ballot.time);
   }
 
   /**

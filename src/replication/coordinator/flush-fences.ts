@@ -1,8 +1,12 @@
 /**
  * The running flushes that this node has heard of (`src/docs/flush.md`). An atomic operation must not carry a key's contents past a
  * fence, because its result would outlive the flush.
+ *
+ * The node's proposers consult the fences, and so does its acceptor, for the sake of proposers that have not heard of a flush. The
+ * acceptor *guards* a fence as long as it names the fence in every promise that could pass it.
  */
 import { databaseOf } from '../../base/databases.js';
+import { FLOAT_ZERO } from '../../base/float-zero.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
@@ -31,6 +35,7 @@ interface Entry extends FlushScope {
   /** Monotonic. */
   readonly untilMs: number;
   readonly isHeld: boolean;
+  isGuarded: boolean;
 }
 
 export type FenceReport = {
@@ -38,6 +43,8 @@ export type FenceReport = {
   readonly held: boolean;
   /** An atomic operation may have built on an old key while the fence had lapsed. */
   readonly breached: boolean;
+  /** The acceptor has granted no promise that could pass the fence without naming it. */
+  readonly guarded: boolean;
 };
 
 export function holdMsOf(roundTrips: RoundTrips): number {
@@ -67,28 +74,37 @@ export class FlushFences {
   readonly #breached = new Set<string>();
   /** When to forget each ended flush, oldest first. A relayed renewal can arrive after the end. */
   readonly #ended = new Map<string, number>();
+  /** The time of the latest fence for each scope, also after its flush has ended. */
+  readonly #latest = new Map<FlushScope['database'], number>();
   /** The fence's time of the flush that has last deleted keys here. */
   #deleting = { time: 0, untilMs: 0 };
+  /** No ballot that the acceptor has promised has a later time. */
+  #promisedTime = FLOAT_ZERO;
 
-  constructor(clock: Clock) {
+  /** @param promisedTime a bound on the ballots that this node has promised before it started. */
+  constructor(clock: Clock, promisedTime: number) {
     this.#clock = clock;
+    this.#promisedTime = promisedTime;
   }
 
   /** Delays new proposals until the flush's fence is {@link set}, or for `holdMs`. */
   hold({ id, database }: FlushScope, holdMs: number): void {
     if (!this.#running.has(id))
-      this.#put({ id, database, untilMs: this.#clock.monotonicMs() + holdMs, isHeld: true });
+      this.#put({ id, database, untilMs: this.#clock.monotonicMs() + holdMs, isHeld: true, isGuarded: true });
   }
 
   /** Sets or renews a fence. The hybrid clock must have reached its time. */
   set({ id, database }: FlushScope, time: number): void {
+    const { held, guarded } = this.reportOn(id);
     this.#put({
       id,
       database,
       time,
       untilMs: this.#clock.monotonicMs() + FENCE_LEASE_MS,
-      isHeld: this.reportOn(id).held,
+      isHeld: held,
+      isGuarded: this.#running.has(id) ? guarded : this.#promisedTime <= time,
     });
+    this.#latest.set(database, Math.max(time, this.#latest.get(database) ?? 0));
   }
 
   /** Whether any hold or fence is in force. */
@@ -99,7 +115,8 @@ export class FlushFences {
 
   reportOn(id: string): FenceReport {
     this.#expire();
-    return { held: this.#running.get(id)?.isHeld === true, breached: this.#breached.has(id) };
+    const { isHeld = false, isGuarded = false } = this.#running.get(id) ?? {};
+    return { held: isHeld, breached: this.#breached.has(id), guarded: isGuarded };
   }
 
   end(id: string): void {
@@ -113,7 +130,7 @@ export class FlushFences {
     if (!this.#ended.has(id)) this.#ended.set(id, nowMs + FENCE_LEASE_MS);
   }
 
-  /** Whether a proposer must wait before it takes a version for this key. */
+  /** Whether a proposer must wait before it takes a version for this key, and the acceptor before it promises one. */
   holds(key: KeyRef): boolean {
     return this.#running.size > 0 && this.#covering(key).some(({ time }) => time === undefined);
   }
@@ -125,10 +142,31 @@ export class FlushFences {
   between(key: KeyRef, from: number, to = Number.POSITIVE_INFINITY): number | undefined {
     if (this.#running.size === 0) return undefined;
     const nowMs = this.#clock.monotonicMs();
-    const fences = this.#covering(key).filter(({ time }) => time !== undefined && from <= time && time < to);
+    const fences = this.#fencesBetween(key, from, to);
     const inForce = fences.find(({ untilMs }) => untilMs > nowMs);
     if (inForce === undefined) for (const { id } of fences) this.#breach(id);
     return inForce?.time;
+  }
+
+  /**
+   * The acceptor promises a ballot for a key whose record has the time `heldTime`.
+   * @returns the time of the latest fence between the two, for the reply; 0 if none is in force.
+   */
+  onPromise(key: KeyRef, heldTime: number, ballotTime: number): number {
+    if (ballotTime > this.#promisedTime) this.#promisedTime = ballotTime;
+    if (this.#running.size === 0) return 0;
+    const nowMs = this.#clock.monotonicMs();
+    let latest = 0;
+    for (const fence of this.#fencesBetween(key, heldTime, ballotTime)) {
+      if (fence.untilMs > nowMs) latest = Math.max(latest, fence.time!);
+      else fence.isGuarded = false;
+    }
+    return latest;
+  }
+
+  /** Whether this node has had a fence for the stored key at or above this version time. */
+  hasFencedSince(key: Uint8Array, time: number): boolean {
+    return [...this.#latest].some(([database, latest]) => latest >= time && isFlushed(database, key));
   }
 
   onDelete(time: number): void {
@@ -155,6 +193,10 @@ export class FlushFences {
       if (time === undefined && untilMs <= nowMs) this.#running.delete(id);
       else if (untilMs + LAPSED_MS_MAX <= nowMs) this.#breach(id);
     }
+  }
+
+  #fencesBetween(key: KeyRef, from: number, to: number): Entry[] {
+    return this.#covering(key).filter(({ time }) => time !== undefined && from <= time && time < to);
   }
 
   #covering({ bytes, start, length }: KeyRef): Entry[] {

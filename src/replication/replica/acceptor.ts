@@ -56,7 +56,7 @@ export class Acceptor {
   /**
    * Promises to accept nothing below a ballot, and replies with the held record like a read. Replies `stale` if the
    * ballot is too low. If another proposer has a recent outstanding promise, the request waits briefly for it to end,
-   * and is otherwise `barred`.
+   * and is otherwise `barred`. So is a request during the hold of a flush. Afterwards, the reply names the flush's fence.
    * @param base a record to store first, if it is newer than the one held.
    */
   promise(
@@ -69,7 +69,7 @@ export class Acceptor {
     client: ReplicaClient,
     id: number,
   ): void {
-    const { votes, promises, gcWatermarks } = this.#parts;
+    const { votes, promises, gcWatermarks, flushFences } = this.#parts;
     const records = this.#records;
     const replier = this.#replier;
     const { hashHi } = key;
@@ -77,6 +77,9 @@ export class Acceptor {
     // An inherited promise does not prevent this: only an atomic operation can resolve it.
     const vote = votes.onSlot(slotOf(hashHi));
     if (vote !== 'granted') return replier.refuseVote(client, id, vote);
+    // Every release retries after this reply, and takes no higher time than it would anyway.
+    if (flushFences.holds(key))
+      return client.onReply(id, replier.reply.named('barred', ballotTime, ballotNode));
     const isShort = base !== undefined && this.#parts.space.shortage !== undefined;
     if (isShort && !this.#gates.growth.admits(key, base, 'write-back'))
       return replier.refuseGrowth(client, id);
@@ -120,12 +123,9 @@ export class Acceptor {
     // The record commits in the same batch as the promise, or earlier.
     records.findWhole(key);
     this.promisedBytes = records.heldTime === 0 ? 0 : this.#parts.store.length;
-    replier.afterCommit.add(
-      seq,
-      client,
-      id,
-      replier.held(haveTime, haveNode, false).withWatermark(watermark),
-    );
+    const fence = flushFences.onPromise(key, held.time, ballotTime);
+    const reply = replier.held(haveTime, haveNode, false).withWatermark(watermark).withFence(fence);
+    replier.afterCommit.add(seq, client, id, reply);
   }
 
   /**

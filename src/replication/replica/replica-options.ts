@@ -41,7 +41,14 @@ export interface ReplicaParts {
   readonly orderedKeys: OrderedKeys;
 }
 
+/** What the acceptor asks of the running flushes (`coordinator/flush-fences.ts`). */
+export interface FlushGuard {
+  holds(key: KeyRef): boolean;
+  onPromise(key: KeyRef, heldTime: number, ballotTime: number): number;
+}
+
 export interface ReplicaOptions extends ReplicaParts {
+  readonly flushFences: FlushGuard;
   /** Whether the replicas of a slot that are not short of space form a quorum. */
   readonly hasQuorumWithRoom: (slot: number) => boolean;
   /** Whether coordinators let an atomic operation add this key, or bytes to it. */

@@ -17,7 +17,7 @@ import { lineBytesOf, WaitedKeys, type WaitedKeysParts } from './waited-keys.js'
 import { type Blocked, Waiter, type WaiterParts } from './waiter.js';
 
 export interface BlockingOptions
-  extends Pick<ReturnsParts, 'clock' | 'log' | 'memory'>,
+  extends Pick<ReturnsParts, 'clock' | 'hybridClock' | 'flushFences' | 'log' | 'memory'>,
     Pick<BarrierParts, 'hasher' | 'roundTrips'>,
     Pick<PeerInterestsParts, 'peers' | 'links'>,
     Pick<WaitedKeysParts, 'subscriptions'> {

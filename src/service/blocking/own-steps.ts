@@ -41,18 +41,29 @@ export class OwnSteps {
     );
   }
 
-  /** @param expiryMs that of the key before the pop, which may have deleted it. @throws KvError */
-  putBack(key: Uint8Array, undo: Undo, expiryMs: number): Promise<void> {
+  /**
+   * @param expiryMs that of the key before the pop, which may have deleted it.
+   * @param isFlushed whether a flush has come since the pop, given the key's version.
+   * @returns false if so. @throws KvError
+   */
+  putBack(
+    key: Uint8Array,
+    undo: Undo,
+    expiryMs: number,
+    isFlushed: (found: Version) => boolean,
+  ): Promise<boolean> {
     return this.#transact({
       keys: [key],
       settles: true,
       run(view) {
         const found = view.read(key);
+        if (isFlushed(found.version)) return false;
         const keys = workspaceOf(found.value === undefined ? { ...found, expiryMs } : found, view);
         undo.apply(keys);
         const changes = keys.changes();
         for (const [, state] of changes) view.write(key, state);
         for (const [, event] of keys.events('', changes) ?? []) view.notify(key, event);
+        return true;
       },
     });
   }

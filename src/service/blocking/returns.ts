@@ -1,16 +1,21 @@
-/** Puts back the elements whose client left while their pop was committing. */
+/** Puts back the elements whose client left while their pop was committing, unless a later flush would have deleted them. */
 import type { BlockingCounters } from '../../base/counters.js';
 import { asKvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import { pause } from '../../ports/pause.js';
+import type { FlushFences } from '../../replication/coordinator/flush-fences.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
+import type { HybridClock } from '../../version/hybrid-clock.js';
+import { FLUSH_NODE, type Version } from '../../version/version.js';
 import type { Taken } from './blocked-command.js';
 import { isTransient } from './failures.js';
 import type { OwnSteps } from './own-steps.js';
 
 export interface ReturnsParts {
   readonly clock: Clock;
+  readonly hybridClock: Pick<HybridClock, 'current'>;
+  readonly flushFences: Pick<FlushFences, 'hasFencedSince'>;
   readonly log: Log;
   readonly memory: MemoryBudget;
   readonly steps: OwnSteps;
@@ -29,11 +34,12 @@ export class Returns {
 
   /** Never rejects. It tries for as long as the node runs, because no other node has these elements. */
   async add(taken: Taken): Promise<void> {
-    const { clock, memory, counts, log } = this.#parts;
+    const { clock, hybridClock, memory, counts, log } = this.#parts;
+    // A fence that this node knew before the pop is below this time.
+    const poppedTime = hybridClock.current();
     memory.addBlocked(taken.bytes);
     try {
-      while (!(await this.#tryOnce(taken))) await pause(clock, RETRY_PAUSE_MS);
-      counts.returned++;
+      while (!(await this.#tryOnce(taken, poppedTime))) await pause(clock, RETRY_PAUSE_MS);
     } catch (error) {
       counts.dropped++;
       log.warn('could not put back elements that were popped for a disconnected client', {
@@ -48,14 +54,18 @@ export class Returns {
     this.#isStopped = true;
   }
 
-  async #tryOnce({ key, undo, expiryMs }: Taken): Promise<boolean> {
+  async #tryOnce({ key, undo, expiryMs }: Taken, poppedTime: number): Promise<boolean> {
+    const { steps, flushFences, counts } = this.#parts;
+    // A node that has missed the flush can still meet its tombstone.
+    const isFlushed = ({ time, node }: Version) =>
+      flushFences.hasFencedSince(key, poppedTime) || (node === FLUSH_NODE && time >= poppedTime);
     try {
-      await this.#parts.steps.putBack(key, undo, expiryMs);
+      if (await steps.putBack(key, undo, expiryMs, isFlushed)) counts.returned++;
       return true;
     } catch (error) {
       const { code, definite } = asKvError(error);
       if (this.#isStopped || !(isTransient(error) || code === 'NO_SPACE')) throw error;
-      if (!definite) this.#parts.counts.inDoubt++;
+      if (!definite) counts.inDoubt++;
       return false;
     }
   }

@@ -1,9 +1,10 @@
 /** The fence of one flush, on the node that runs it (`src/docs/flush.md`): sets it, deletes keys up to it, and ends it. */
 import { definite, indefinite, KvError } from '../../base/errors.js';
+import { majority } from '../../membership/config/cluster-config.js';
 import type { Timer } from '../../ports/clock.js';
 import { FENCE_LEASE_MS, type FlushScope } from '../../replication/coordinator/flush-fences.js';
 import type { Placement, ReplicaPeer } from '../../replication/peer.js';
-import { slotOf } from '../../ring/slot.js';
+import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { isObservable } from '../backup/clock-advance.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
 import { Hold } from './hold.js';
@@ -132,33 +133,47 @@ export class Fence {
   }
 
   /**
-   * Confirms that no live member has built on an old key after its fence lapsed. Starting again would not do, because a second fence
-   * would delete all writes since this one.
+   * Confirms that no live member has built on an old key after its fence lapsed, and that the replicas have kept all other nodes from
+   * doing so. Starting again would not do, because a second fence would delete all writes since this one.
    * @throws KvError
    */
   async requireUnbreached(): Promise<void> {
     const { rounds } = this.#options;
     const step = { step: 'set', ...this.#scope, time: this.time, relays: false } as const;
-    await rounds.repeat(async () => {
+    await rounds.repeat(async (placement) => {
       await rounds.awaitReturn(this.#hold.members);
       const names: string[] = [];
+      const guards = new Set<ReplicaPeer>();
       const failures = await rounds.askEach(
         rounds.liveMembers(),
         FLUSH_FENCE,
         step,
-        ({ name }, { breached }) => {
+        (member, { breached, guarded }) => {
           // Release 0.5.0 does not report `breached`.
-          if (breached ?? this.#mayHaveLapsed()) names.push(name);
+          if (breached ?? this.#mayHaveLapsed()) names.push(member.name);
+          // An older release guards no fence, but a flush must still succeed during an upgrade.
+          if (guarded !== false) guards.add(member);
         },
       );
-      if (names.length > 0)
-        throw definite(
-          'TIMEOUT',
-          `old keys may remain, so run the flush again: a stall let its fence lapse on ${names.join(', ')}`,
-        );
+      if (names.length > 0) throw mayRemain(`a stall let its fence lapse on ${names.join(', ')}`);
       const failure = failures.find(({ error }) => !isBehindFence(error));
-      return failure && new Retry(failure.error);
+      return failure === undefined ? this.#checkGuards(placement, guards) : new Retry(failure.error);
     }, ATTEMPTS_MIN);
+  }
+
+  /** Every prepare round has reached a guard if the other owners of its slot are no majority. A smaller R asks for less. */
+  #checkGuards(placement: Placement, guards: ReadonlySet<ReplicaPeer>): Retry | undefined {
+    for (let slot = 0; slot < SLOT_COUNT; slot++) {
+      const owners = placement.owners(slot);
+      const others = owners.filter((owner) => !guards.has(owner));
+      if (others.length < majority(owners.length)) continue;
+      if (owners.length - others.length >= neededOf(this.#options.r, placement.readQuorum, owners)) continue;
+      const names = others.map(({ name }) => name).join(', ');
+      return new Retry(
+        mayRemain(`a majority of slot ${slot} is down, or was without the fence for a time: ${names}`),
+      );
+    }
+    return undefined;
   }
 
   /** A member that misses this ends the hold or the fence by itself. */
@@ -183,4 +198,8 @@ export class Fence {
     const sinceMs = this.#options.ports.clock.monotonicMs() - this.#renewedMs;
     return this.#hasMissedRenewal || sinceMs >= FENCE_LEASE_MS - RENEWAL_MS;
   }
+}
+
+function mayRemain(cause: string): KvError {
+  return definite('TIMEOUT', `old keys may remain, so run the flush again: ${cause}`);
 }

@@ -38,8 +38,12 @@ export const FLUSH_FENCE = peerRpc('FLUSH_FENCE', 0x89, {
     set: { ...scope, time, relays: s.boolean, ifHeld: s.optional(s.boolean) },
     end: { id, relays: s.boolean },
   }),
-  /** The reply to `set` is a `FenceReport`, except from release 0.5.0. */
-  reply: s.map({ held: s.optional(s.boolean), breached: s.optional(s.boolean) }),
+  /** The reply to `set` is a `FenceReport`, of which release 0.6.0 omits `guarded`, and 0.5.0 everything. */
+  reply: s.map({
+    held: s.optional(s.boolean),
+    breached: s.optional(s.boolean),
+    guarded: s.optional(s.boolean),
+  }),
 });
 export type FenceStep = RequestOf<typeof FLUSH_FENCE>;
 

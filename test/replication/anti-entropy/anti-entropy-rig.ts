@@ -12,6 +12,7 @@ import {
 } from '../../../src/replication/anti-entropy/exchange.js';
 import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handlers.js';
 import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.js';
+import { FlushFences } from '../../../src/replication/coordinator/flush-fences.js';
 import { AcceptedBound } from '../../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
 import { IncompleteKeys } from '../../../src/replication/replica/incomplete-keys.js';
@@ -107,6 +108,7 @@ export class Side implements ExchangePeer {
     const votes = new Votes(committer, promises);
     votes.confirm();
     this.replica = new Replica({
+      flushFences: new FlushFences(clock, 0),
       orderedKeys: new OrderedKeys({ random: new SeededRandom(1), clock, engine, committer, log }),
       space: new Space('a', { monotonicMs: () => 0 }, log),
       incomplete: new IncompleteKeys(),
