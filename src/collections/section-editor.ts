@@ -35,7 +35,10 @@ export interface SectionEditor {
   countAtEnd(ranks: readonly [from: number, to: number], bytesMax: number, isLast: boolean): number;
   /** Removes the entries with ranks in [from, to). Pages that lie within the range are not read. */
   removeRange(from: number, to: number): void;
-  /** Reports the missing pages of all these entries at once, so that a loop over them is not repeated for each. */
+  /**
+   * Reports the missing pages of all these entries at once, so that a loop over them is not repeated for each. If the source blocks, it
+   * plans them instead, until {@link forgetReads}. Pass the entries in about the order of their use.
+   */
   prefetchRanks(ranks: readonly number[]): void;
   /** The same for the ranks in [from, to), which must not be empty. */
   prefetchRange(from: number, to: number): void;

@@ -1,4 +1,4 @@
-/** Long commands at any size, and what they cost on a transaction's view whose pages can be read at once, as on the worker. */
+/** Long commands at any size, and what they cost on a transaction's view with the worker's pages, which start cold. */
 import assert from 'node:assert/strict';
 import { latin1, latin1Bytes } from '../../src/base/bytes.js';
 import { definite } from '../../src/base/errors.js';
@@ -9,9 +9,11 @@ import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
 import { runCommand } from '../../src/ops/collections/operations.js';
 import { Workspace } from '../../src/ops/collections/workspace.js';
 import { ABSENT, type FoundKey } from '../../src/ops/key-view.js';
+import { bytesOfPages } from '../../src/replication/pages/batches.js';
+import { BlockingPages } from '../../src/transactions/long/blocking-pages.js';
 import { TransactionView } from '../../src/transactions/view.js';
 import { NO_VERSION } from '../../src/version/version.js';
-import { PageShelf } from './page-shelf.js';
+import { HASH_LO, PageShelf } from './page-shelf.js';
 
 type Words = readonly string[];
 
@@ -19,16 +21,10 @@ const UNLIMITED = Number.POSITIVE_INFINITY;
 const SETTINGS = { bytesMax: 2 ** 30, seed: 1 };
 const ARGUMENTS_MAX = 2000;
 
-class BlockingShelf extends PageShelf {
-  readonly blocks = true;
-
-  override get({ name }: PageRef): Uint8Array | undefined {
-    return this.stored.get(name);
-  }
-}
-
 export interface Cost {
   readonly steps: number;
+  /** The bytes of each fetch of pages. */
+  readonly fetches: readonly number[];
   /** The most that the view has reserved, and the size of the new pages and the last reply. */
   readonly peakBytes: number;
   readonly resultBytes: number;
@@ -38,19 +34,35 @@ export interface Cost {
 
 export class Store {
   readonly #states = new Map<string, FoundKey>();
-  readonly #shelves = new Map<string, BlockingShelf>();
+  readonly #shelves = new Map<string, PageShelf>();
+  readonly #pageBytes: number;
+  #fetches: number[] = [];
+  #runs = 0;
+
+  constructor(pageBytes = 2048) {
+    this.#pageBytes = pageBytes;
+  }
 
   /** Stores a collection. @param argumentsOf those of the command for one element. */
   fill([command, key]: Words, count: number, argumentsOf: (i: number) => Words): void {
-    const view = this.#view();
+    const commands: Words[] = [];
     for (let first = 0; first < count; first += ARGUMENTS_MAX) {
       const args = Array.from({ length: Math.min(ARGUMENTS_MAX, count - first) }, (_, i) =>
         argumentsOf(first + i),
       );
-      run(view, [command!, key!, ...args.flat()]);
+      commands.push([command!, key!, ...args.flat()]);
     }
-    const value = this.#shelfOf(key!).write(view.writes.get(key!)!.value as Collection);
-    this.#states.set(key!, { value, expiryMs: 0, version: NO_VERSION });
+    this.apply(commands);
+  }
+
+  /** Runs the commands on one view, and stores their collections. */
+  apply(commands: Iterable<Words>): void {
+    const view = this.#view();
+    for (const words of commands) run(view, words);
+    for (const [key, written] of view.writes) {
+      const stored = this.#shelfOf(key).write(written.value as Collection);
+      this.#states.set(key, { value: stored, expiryMs: 0, version: NO_VERSION });
+    }
   }
 
   /** Runs the commands on one view, and stores nothing. */
@@ -70,6 +82,7 @@ export class Store {
       resultBytes += (value as Collection | undefined)?.freshBytes ?? 0;
     return {
       steps: meter.steps,
+      fetches: this.#fetches,
       peakBytes,
       resultBytes,
       reply: latin1(reply.subarray(0, 20)).split('\r')[0]!,
@@ -77,9 +90,15 @@ export class Store {
   }
 
   #view(onKept: (bytes: number) => void = () => {}): TransactionView {
+    this.#fetches = [];
+    const questions = {
+      pages: (key: string, refs: readonly PageRef[]) => this.#fetch(key, refs),
+      hash: () => HASH_LO,
+    };
+    const paging = { pageBytes: this.#pageBytes, mayPage: true, serial: [++this.#runs, 0] } as const;
     return new TransactionView({
       states: { get: (name) => this.#states.get(name) ?? { ...ABSENT, version: NO_VERSION }, size: 0 },
-      pages: { missingCount: 0, sourceOf: (name) => this.#shelfOf(name), onMissing: () => assert.fail() },
+      pages: new BlockingPages(questions, { onLeaf() {} }, paging),
       access: { requireRead() {}, requireWrite() {}, requireOperation() {} },
       limits: {
         keysMax: UNLIMITED,
@@ -93,8 +112,14 @@ export class Store {
     });
   }
 
-  #shelfOf(key: string): BlockingShelf {
-    if (!this.#shelves.has(key)) this.#shelves.set(key, new BlockingShelf(2048, key));
+  #fetch(key: string, refs: readonly PageRef[]): Uint8Array[] {
+    assert.equal(new Set(refs.map(({ name }) => name)).size, refs.length, 'a fetch names each page once');
+    this.#fetches.push(bytesOfPages(refs));
+    return refs.map(({ name }) => this.#shelfOf(key).stored.get(name)!);
+  }
+
+  #shelfOf(key: string): PageShelf {
+    if (!this.#shelves.has(key)) this.#shelves.set(key, new PageShelf(this.#pageBytes, key));
     return this.#shelves.get(key)!;
   }
 }

@@ -10,7 +10,7 @@ import {
 } from '../../src/collections/tree/page-source.js';
 import { checkPage, childRefs, pageName, rootRefs } from '../../src/collections/tree/refs.js';
 
-const HASH_LO = 0x9abcdef0;
+export const HASH_LO = 0x9abcdef0;
 
 export class PageShelf implements PageSource {
   readonly keyId: string;

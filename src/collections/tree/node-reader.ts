@@ -1,4 +1,4 @@
-/** Opens the pages that one command reads in one section. It counts their memory, and collects those that are missing. */
+/** Opens the pages that one command reads in one section. It counts their memory, and collects those that are missing or planned. */
 import { assert, definite } from '../../base/errors.js';
 import { holdScratch, isScratchCounted, releaseScratch, STRING_BYTES } from '../../base/scratch-memory.js';
 import { spend, spendOnCopy, spendOnScan } from '../../base/work-meter.js';
@@ -8,6 +8,7 @@ import { Inner } from './inner.js';
 import { Leaf } from './leaf.js';
 import type { Node } from './node.js';
 import { type PageName, type PageRef, type PageSource, PagesMissing, type ReadAhead } from './page-source.js';
+import { ReadPlan } from './read-plan.js';
 
 /** The most bytes of leaves that a command may keep if its memory is not counted. */
 const READ_BYTES_MAX = 32 * 1024 * 1024;
@@ -30,6 +31,7 @@ export class NodeReader {
   /** Null for a missing page. Most edits in a batch meet only drafts, and need no map. */
   #opened: Map<PageName, Node | null> | undefined;
   readonly #missing: PageRef[] = [];
+  #plan: ReadPlan | undefined;
   #leafBytes = 0;
   #decodedBytes = 0;
   /** What it holds for opened pages, and for the strings that were decoded from them. */
@@ -46,6 +48,28 @@ export class NodeReader {
   get source(): PageSource {
     assert(this.#source !== undefined, 'a tree is bound to a source before its pages are used');
     return this.#source;
+  }
+
+  /** Whether the source waits for pages. A prefetch then plans its pages, instead of reporting them as missing. */
+  get blocks(): boolean {
+    return this.#source?.wouldBlock !== undefined;
+  }
+
+  /** Tells a blocking source that the command will read this child, after those that it has planned so far. @throws KvError */
+  plan(parent: Inner, index: number): void {
+    const name = parent.pageAt(index);
+    if (typeof name !== 'string' || this.#fresh.has(name)) return;
+    this.#plan ??= new ReadPlan();
+    this.#plan.add(refAt(parent, index, name));
+  }
+
+  get plannedCount(): number {
+    return this.#plan?.count ?? 0;
+  }
+
+  /** Forgets the pages that were planned after the first `count`. */
+  cutPlan(count: number): void {
+    this.#plan?.cut(count);
   }
 
   /** Undefined if the page is missing, and then the caller must end with {@link requireAll}. @throws KvError */
@@ -77,7 +101,7 @@ export class NodeReader {
     const ref = refAt(parent, index, name);
     spend(OPEN_STEPS);
     spendOnCopy(ref.length);
-    const page = this.#fresh.get(name) ?? this.source.get(ref);
+    const page = this.#fresh.get(name) ?? this.source.get(ref, this.#plan);
     if (page === undefined) this.#missing.push(ref);
     return page;
   }
@@ -86,7 +110,11 @@ export class NodeReader {
   childIfPresent(parent: Inner, index: number): Node | undefined {
     const name = parent.pageAt(index);
     if (typeof name !== 'string') return name;
-    return this.#opened?.get(name) ?? this.#open(refAt(parent, index, name), parent.countAt(index));
+    const opened = this.#opened?.get(name);
+    if (opened) return opened;
+    const ref = refAt(parent, index, name);
+    if (!this.#fresh.has(name) && this.source.wouldBlock?.(ref)) return undefined;
+    return this.#open(ref, parent.countAt(index));
   }
 
   /** Pays for strings. HMGET could copy one element without end, whereas a pop decodes each at most twice. @throws KvError */
@@ -98,8 +126,9 @@ export class NodeReader {
     this.#stringBytes += bytes + count * STRING_BYTES;
   }
 
-  /** The caller no longer uses the strings that were decoded. */
+  /** The caller no longer uses the strings that were decoded, nor the plan. */
   forgetReads(): void {
+    this.cutPlan(0);
     releaseScratch(this.#stringBytes);
     this.#stringBytes = this.#decodedBytes = this.#leafBytes = 0;
     if (this.#openedBytes > OPENED_BYTES_MIN) this.#dropOpened();
@@ -135,7 +164,7 @@ export class NodeReader {
 
   #open(ref: PageRef, count: number): Node | undefined {
     spend(OPEN_STEPS);
-    const page = this.#fresh.get(ref.name) ?? this.source.get(ref);
+    const page = this.#fresh.get(ref.name) ?? this.source.get(ref, this.#plan);
     if (page === undefined) return undefined;
     const node = decodeNode(page, this.#width, ref.name);
     if (node.height !== ref.height || node.count !== count || count === 0)

@@ -27,12 +27,20 @@ export interface PageSource {
   readonly pageBytes: number;
   /** False below the feature level that has pages. */
   readonly mayPage: boolean;
-  /** Set if {@link get} waits for a page, and reads ahead by itself. Commands then ask for each page only when they need it. */
-  readonly blocks?: boolean;
-  /** The verified page, or undefined if it must be loaded first. */
-  get(ref: PageRef): Uint8Array | undefined;
+  /** Whether {@link get} would have to wait for this page. Only a *blocking* source has this method; it never lacks a page. */
+  wouldBlock?(ref: PageRef): boolean;
+  /**
+   * The verified page, or undefined if it must be loaded first.
+   * @param plan lets a blocking source load the command's next pages together with this one.
+   */
+  get(ref: PageRef, plan?: UpcomingPages): Uint8Array | undefined;
   /** Names a new page. */
   nameOf(bytes: Uint8Array): PageName;
+}
+
+export interface UpcomingPages {
+  /** The pages that the command expects to read after this one, up to `bytesMax` in all. They may repeat. */
+  after(ref: PageRef, bytesMax: number): readonly PageRef[];
 }
 
 /** For a read at one end of a section: the pages that this many pops of its length would need. */

@@ -20,7 +20,14 @@ interface Placed<N extends Node> {
   readonly start: number;
 }
 
+/** @param start the rank of the child's first entry. */
+type VisitChild = (parent: Inner, index: number, start: number) => void;
+
 const LEVEL_STEPS = 15;
+/** The searches that are planned together. */
+const PLANNED_KEYS_MAX = 4096;
+/** The same for the children in a range. With pages of the default size, they fill one fetch. */
+const PLANNED_CHILDREN_MAX = 256;
 
 /** The position of the entry with this key, or where it belongs. */
 export function pathToKey(reader: NodeReader, top: Node, key: string): Path<Leaf> | undefined {
@@ -63,6 +70,47 @@ export function pathToRank(reader: NodeReader, top: Node, rank: number, wholeMax
     node = reader.child(node, index);
   }
   return node && { node, index: offset, parent };
+}
+
+/** Plans the pages on the paths to these keys, for a blocking source. It reads the inner pages, and no leaf. */
+export function planKeys(reader: NodeReader, top: Node, keys: Iterable<string>): void {
+  const route = (node: Inner, key: string) => ({ index: childIndexOf(reader, node, key)!, target: key });
+  const batch: string[] = [];
+  for (const key of keys)
+    if (batch.push(key) === PLANNED_KEYS_MAX) planPaths(reader, top, batch.splice(0), route);
+  planPaths(reader, top, batch, route);
+}
+
+/** {@link planKeys} for ranks. */
+export function planRanks(reader: NodeReader, top: Node, ranks: readonly number[]): void {
+  for (let at = 0; at < ranks.length; at += PLANNED_KEYS_MAX)
+    planPaths(reader, top, ranks.slice(at, at + PLANNED_KEYS_MAX), (node, rank) => {
+      const { index, start } = childWithRank(node, rank);
+      return { index, target: rank - start };
+    });
+}
+
+/**
+ * Plans a whole level before it opens any page of it, so that those are loaded together too. It spends no steps on the searches:
+ * the command repeats each of them, and pays then.
+ * @param route finds the child for a target, and what to look for in that child.
+ */
+function planPaths<T>(
+  reader: NodeReader,
+  top: Node,
+  targets: readonly T[],
+  route: (node: Inner, target: T) => { readonly index: number; readonly target: T },
+): void {
+  let level = targets.map((target) => ({ node: top, target }));
+  for (let height = top.height; height > 0; height--) {
+    const steps = level.map(({ node, target }) => ({
+      parent: node as Inner,
+      ...route(node as Inner, target),
+    }));
+    for (const { parent, index } of steps) reader.plan(parent, index);
+    if (height > 1)
+      level = steps.map(({ parent, index, target }) => ({ node: reader.child(parent, index)!, target }));
+  }
 }
 
 export function rankOf(path: Path<Leaf>): number {
@@ -170,7 +218,7 @@ export function leavesIn(reader: NodeReader, top: Node, from: number, to: number
   return descend(reader, top, [from, to], true);
 }
 
-/** Like {@link leavesIn}, but it only makes sure that they can be read. */
+/** Like {@link leavesIn}, but it only makes sure that they can be read. For a blocking source, it plans them. */
 export function requireLeaves(reader: NodeReader, top: Node, from: number, to: number): void {
   descend(reader, top, [from, to], false);
 }
@@ -178,32 +226,67 @@ export function requireLeaves(reader: NodeReader, top: Node, from: number, to: n
 function descend(
   reader: NodeReader,
   top: Node,
-  [from, to]: readonly [number, number],
+  ranks: readonly [number, number],
   opensLeaves: boolean,
 ): Placed<Leaf>[] {
   let level: Placed<Node>[] = [{ node: top, start: 0 }];
   for (let height = top.height; height > 0; height--) {
+    const parents = level as Placed<Inner>[];
     const below: Placed<Node>[] = [];
-    let coveredBytes = 0;
-    for (const { node, start: nodeStart } of level as Placed<Inner>[]) {
-      spend(LEVEL_STEPS);
-      const first = childWithRank(node, Math.max(0, from - nodeStart));
-      for (let i = first.index, start = nodeStart + first.start; i < node.size && start < to; i++) {
-        const end = start + node.countAt(i);
-        if (start >= from && end <= to) coveredBytes += node.bytesAt(i);
-        requireReadable(coveredBytes);
-        if (height === 1 && !opensLeaves) reader.pageOf(node, i);
-        else {
-          const child = reader.child(node, i);
-          if (child !== undefined) below.push({ node: child, start });
-        }
-        start = end;
-      }
-    }
-    reader.requireAll(readAheadOf(reader, level as Placed<Inner>[], [from, to], top.count));
+    spend(parents.length * LEVEL_STEPS);
+    const open: VisitChild = (node, i, start) => {
+      const child = reader.child(node, i);
+      if (child !== undefined) below.push({ node: child, start });
+    };
+    if (height === 1 && !opensLeaves)
+      forEachChild(parents, ranks, (node, i) =>
+        reader.blocks ? reader.plan(node, i) : reader.pageOf(node, i),
+      );
+    else if (reader.blocks && ranks[1] - ranks[0] > 1) openPlanned(reader, parents, ranks, open);
+    else forEachChild(parents, ranks, open);
+    reader.requireAll(readAheadOf(reader, parents, ranks, top.count));
     level = below;
   }
   return level as Placed<Leaf>[];
+}
+
+/** {@link forEachChild} for a blocking source. It plans the children batch by batch, so that the plan of a long range stays small. */
+function openPlanned(
+  reader: NodeReader,
+  parents: readonly Placed<Inner>[],
+  ranks: readonly [number, number],
+  open: VisitChild,
+): void {
+  const batch: Parameters<VisitChild>[] = [];
+  const openBatch = (): void => {
+    const before = reader.plannedCount;
+    for (const [parent, index] of batch) reader.plan(parent, index);
+    for (const child of batch.splice(0)) open(...child);
+    reader.cutPlan(before);
+  };
+  forEachChild(parents, ranks, (...child) => {
+    if (batch.push(child) === PLANNED_CHILDREN_MAX) openBatch();
+  });
+  openBatch();
+}
+
+/** Visits the children with entries in [from, to). @throws KvError `TOO_LARGE` */
+function forEachChild(
+  parents: readonly Placed<Inner>[],
+  [from, to]: readonly [number, number],
+  visit: VisitChild,
+): void {
+  let coveredBytes = 0;
+  for (const { node, start: nodeStart } of parents) {
+    const first = childWithRank(node, Math.max(0, from - nodeStart));
+    for (let i = first.index, start = nodeStart + first.start; i < node.size && start < to; i++) {
+      const end = start + node.countAt(i);
+      if (start >= from && end <= to) coveredBytes += node.bytesAt(i);
+      requireReadable(coveredBytes);
+      visit(node, i, start);
+      start = end;
+    }
+  }
 }
 
 function readAheadOf(

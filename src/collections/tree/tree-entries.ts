@@ -21,6 +21,8 @@ import {
   pathNear,
   pathToKey,
   pathToRank,
+  planKeys,
+  planRanks,
   rankOf,
   requireLeaves,
 } from './search.js';
@@ -33,6 +35,8 @@ const NEW_PAGE_STEPS = 400;
 /** A draft keeps the page that it was copied from, which may be larger. A new entry is an array of strings. */
 const DRAFT_COPIES = 1.5;
 const ENTRY_BYTES = 96;
+/** A range of any length is read with little memory, so only its start is planned. The source then reads ahead by itself. */
+const PLANNED_RANGE_BYTES = 512 * 1024;
 
 export class TreeEntries implements SectionEditor {
   readonly #reader: NodeReader;
@@ -109,7 +113,8 @@ export class TreeEntries implements SectionEditor {
   }
 
   prefetchRange(from: number, to: number): void {
-    if (!this.#reader.source.blocks) requireLeaves(this.#reader, this.#top, from, to);
+    const end = this.#reader.blocks ? from + this.countAtEnd([from, to], PLANNED_RANGE_BYTES, false) : to;
+    requireLeaves(this.#reader, this.#top, from, end);
   }
 
   forgetReads(): void {
@@ -143,7 +148,7 @@ export class TreeEntries implements SectionEditor {
   }
 
   prefetchRanks(ranks: readonly number[]): void {
-    if (this.#reader.source.blocks) return;
+    if (this.#reader.blocks) return planRanks(this.#reader, this.#top, ranks);
     for (const rank of ranks) pathToRank(this.#reader, this.#top, rank);
     this.#reader.requireAll();
   }
@@ -182,7 +187,7 @@ export class TreeEntries implements SectionEditor {
   }
 
   prefetch(keys: Iterable<string>): void {
-    if (this.#reader.source.blocks) return;
+    if (this.#reader.blocks) return planKeys(this.#reader, this.#top, keys);
     let path: Path<Leaf> | undefined;
     for (const key of keys) path = this.#find(key, path);
     this.#reader.requireAll();

@@ -119,7 +119,11 @@ export class Tree {
   /** The same pages under new names, for another key. The leaves share their bytes. @throws PagesMissing, or KvError */
   copyFor(source: PageSource): Tree {
     spendOnScan(this.tops.reduce((sum, top) => sum + top.bytesBelow, 0));
-    for (const [section, { count }] of this.tops.entries()) this.open(section).prefetchRange(0, count);
+    const readers = this.tops.map((top, section) => {
+      const reader = this.#readerOf(section);
+      new TreeEntries(top, this.#context.shapes[section]!, reader).prefetchRange(0, top.count);
+      return reader;
+    });
     const pages = new Map<PageName, Uint8Array>();
     const copyBelow = (node: Node, reader: NodeReader): Node => {
       if (!(node instanceof Inner)) return node;
@@ -135,7 +139,7 @@ export class Tree {
       }
       return copy;
     };
-    const tops = this.tops.map((top, section) => copyBelow(top, this.#readerOf(section)));
+    const tops = this.tops.map((top, section) => copyBelow(top, readers[section]!));
     return new Tree({ ...this.#context, source }, freshOf(pages), encodeRoot(this.#context.code, tops));
   }
 

@@ -311,7 +311,7 @@ function remove([key, countText, element]: readonly string[], keys: Workspace): 
     countMax: Math.abs(count),
   });
   if (list.isPaged || indexes.length <= SINGLE_REMOVALS_MAX)
-    removeEach(list, count < 0 ? indexes : indexes.reverse());
+    removeEach(list, count < 0 ? indexes : indexes.reverse(), element!.length);
   else {
     const removed = new Uint8Array(list.size);
     for (const at of indexes) removed[at] = 1;
@@ -322,12 +322,24 @@ function remove([key, countText, element]: readonly string[], keys: Workspace): 
   return indexes.length;
 }
 
+/** The removals whose pages are loaded together. */
+const REMOVALS_PER_BATCH = 256;
+/** A longer element has a leaf to itself, which its removal does not read. */
+const BATCHED_ELEMENT_BYTES_MAX = 2048;
+
 /** Removes adjacent elements together. @param indexes in descending order. */
-function removeEach(list: ListEditor, indexes: readonly number[]): void {
-  for (let i = 0; i < indexes.length; i++) {
-    const end = indexes[i]! + 1;
-    while (indexes[i + 1] === indexes[i]! - 1) i++;
-    list.removeRange(indexes[i]!, end);
+function removeEach(list: ListEditor, indexes: readonly number[], elementBytes: number): void {
+  // The search has read the pages, but those of a long list may have left the worker's cache since.
+  const isBatched = list.bytes > CHUNK_BYTES_MAX && elementBytes <= BATCHED_ELEMENT_BYTES_MAX;
+  for (let i = 0; i < indexes.length; ) {
+    const batch: Ranks[] = [];
+    for (; i < indexes.length && batch.length < (isBatched ? REMOVALS_PER_BATCH : 1); i++) {
+      const end = indexes[i]! + 1;
+      while (indexes[i + 1] === indexes[i]! - 1) i++;
+      batch.push([indexes[i]!, end]);
+    }
+    list.prefetchRanks(batch.map(([from]) => from));
+    for (const ranks of batch) list.removeRange(...ranks);
     list.forgetReads();
   }
 }

@@ -1,11 +1,13 @@
 /**
- * The pages of a long run, on the worker. A page that is not in the cache is asked for, together with its nearest siblings. Each page
- * that the run uses pays for reading two ahead, so a scan soon gets all siblings at once, and random access wastes little.
+ * The pages of a long run, on the worker. The worker asks for a page that is not in the cache together with the next pages of the
+ * command's plan (`collections/tree/read-plan.ts`), and then with its nearest siblings. Those are a guess. Each page that the run uses
+ * pays for two of them, so a scan or a loop of commands soon gets all siblings at once, and random access wastes little.
  */
 import { assert } from '../../base/errors.js';
 import { RecencyMap } from '../../base/recency-map.js';
-import type { PageRef, PageSource } from '../../collections/tree/page-source.js';
+import type { PageName, PageRef, PageSource, UpcomingPages } from '../../collections/tree/page-source.js';
 import { childRefs, pageName } from '../../collections/tree/refs.js';
+import { bytesOfPages } from '../../replication/pages/batches.js';
 import type { ViewPages } from '../view.js';
 import type { GrowingAllowance } from './allowance.js';
 import { BoundedCache } from './bounded-cache.js';
@@ -62,8 +64,8 @@ export class BlockingPages implements ViewPages {
       keyId: key,
       pageBytes,
       mayPage,
-      blocks: true,
-      get: (ref: PageRef) => this.#get(key, prefix, ref),
+      wouldBlock: (ref: PageRef) => !this.#cache.has(prefix + ref.name),
+      get: (ref: PageRef, plan?: UpcomingPages) => this.#get(key, prefix, ref, plan),
       nameOf: (bytes: Uint8Array) => {
         hashLo ??= this.#questions.hash(key);
         return pageName(serial[0], (serial[1] + ++this.#named) >>> 0, bytes, hashLo);
@@ -72,10 +74,10 @@ export class BlockingPages implements ViewPages {
     return source;
   }
 
-  #get(key: string, prefix: string, ref: PageRef): Uint8Array {
+  #get(key: string, prefix: string, ref: PageRef, plan: UpcomingPages | undefined): Uint8Array {
     const id = prefix + ref.name;
     const cached = this.#cache.get(id);
-    const page = cached ?? this.#load(key, prefix, ref);
+    const page = cached ?? this.#load(key, prefix, ref, plan?.after(ref, AHEAD_BYTES_MAX) ?? []);
     const isNew = !this.#used.has(id);
     if (ref.height > 0 && (isNew || cached === undefined)) this.#noteFamily(prefix, childRefs(page));
     if (isNew || cached === undefined) this.#ahead += AHEAD_PER_USE;
@@ -91,9 +93,14 @@ export class BlockingPages implements ViewPages {
     while (this.#families.size > FAMILY_ENTRIES_MAX) this.#families.delete(this.#families.oldest!.key);
   }
 
-  #load(key: string, prefix: string, ref: PageRef): Uint8Array {
-    const refs = [...this.#siblingsOf(prefix, ref), ref];
-    this.#ahead -= refs.length - 1;
+  #load(key: string, prefix: string, ref: PageRef, planned: readonly PageRef[]): Uint8Array {
+    const ahead = new Map<PageName, PageRef>();
+    // The lookup also renews a cached page, which this load could otherwise evict just before its use.
+    for (const each of planned)
+      if (each.name !== ref.name && this.#cache.get(prefix + each.name) === undefined)
+        ahead.set(each.name, each);
+    this.#addSiblings(prefix, ref, ahead);
+    const refs = [...ahead.values(), ref];
     // A view would keep the whole answer in memory.
     const pages = this.#questions.pages(key, refs).map((page) => page.slice());
     for (const [i, page] of pages.entries())
@@ -101,19 +108,19 @@ export class BlockingPages implements ViewPages {
     return pages.at(-1)!;
   }
 
-  /** The nearest that are not cached, on both sides. */
-  #siblingsOf(prefix: string, { name }: PageRef): PageRef[] {
+  /** Adds the nearest that are not cached, on both sides. */
+  #addSiblings(prefix: string, { name }: PageRef, ahead: Map<PageName, PageRef>): void {
     const family = this.#families.get(prefix + name) ?? [];
     const at = family.findIndex((each) => each.name === name);
-    const siblings: PageRef[] = [];
-    let bytes = 0;
+    let bytes = bytesOfPages([...ahead.values()]);
     for (let distance = 1; distance < family.length; distance++)
       for (const sibling of [family[at + distance], family[at - distance]]) {
-        if (sibling === undefined || this.#cache.has(prefix + sibling.name)) continue;
+        if (sibling === undefined || ahead.has(sibling.name) || this.#cache.has(prefix + sibling.name))
+          continue;
         bytes += sibling.length;
-        if (siblings.length >= this.#ahead || bytes > AHEAD_BYTES_MAX) return siblings;
-        siblings.push(sibling);
+        if (this.#ahead === 0 || bytes > AHEAD_BYTES_MAX) return;
+        ahead.set(sibling.name, sibling);
+        this.#ahead--;
       }
-    return siblings;
   }
 }
