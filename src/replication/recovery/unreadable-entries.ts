@@ -37,15 +37,15 @@ export async function findUnreadable(parts: UnreadableParts, slot: Slot): Promis
   }
 }
 
-/** Rewrites the nameless entries whose records are still cached. It reads the whole cache once. */
+/** Rewrites the nameless entries whose records are still in memory. It reads the whole cache once. */
 export function restoreFromCache(
   { store, hasher, replica }: UnreadableParts,
   nameless: ReadonlyMap<Slot, readonly NamelessEntry[]>,
 ): void {
-  for (const { key, hashHi } of store.cachedKeys(new Set(nameless.keys()))) {
-    const stored = engineKey(slotOf(hashHi), key);
-    if (nameless.get(slotOf(hashHi))!.some((entry) => entry.isOf(stored)))
-      replica.onCorruptFound(hashedKey(hasher, key));
+  for (const bytes of store.keysInMemory(new Set(nameless.keys()))) {
+    const key = hashedKey(hasher, bytes);
+    const stored = engineKey(slotOf(key.hashHi), bytes);
+    if (nameless.get(slotOf(key.hashHi))?.some((entry) => entry.isOf(stored))) replica.onCorruptFound(key);
   }
 }
 
