@@ -49,12 +49,13 @@ async function started({ options, ...more }: ClusterOptions = {}) {
       );
     },
     /** Damages the key's entry in a closed file, and leaves the node killed. */
-    async damage(name: string, key: string, how: 'name' | 'zeros' = 'name') {
+    async damage(name: string, key: string, how: 'name' | 'value' | 'zeros' = 'name') {
       if (cluster.isRunning(name)) await cluster.stop(name);
       await cluster.until(cluster.start(name));
       cluster.crash(name);
       const disk = cluster.disk(name) as LogDisk;
       if (how === 'name') disk.loseEntry(cluster.engineKey(key));
+      else if (how === 'value') disk.corruptEntry(cluster.engineKey(key));
       else disk.zeroEntry(cluster.engineKey(key));
     },
     async healed(...names: string[]) {
@@ -86,7 +87,7 @@ t.test('a resync from a damaged source leaves one slot, and loses no write', asy
   await cluster.run(40_000);
   t.matchStrict((await status('c')).sync, { slotsLeft: 1, problem: new RegExp(`slot ${slot} on a `) });
   t.hasStrict((await status('a')).doubt, { slots: [slot], waitsFor: ['b', 'c'] });
-  t.strictSame(await read('c', [NEIGHBOUR, KEY]), ['old', 'error']);
+  t.strictSame(await read('c', [NEIGHBOUR, GONE]), ['old', 'error']);
   await start('b');
   await healed('a', 'b', 'c');
   cluster.losePower('b');
@@ -143,8 +144,8 @@ t.test('the entry of a deleted key on the returning member is removed', async (t
 
 t.test('two damaged sources restore each other, and the member returns', async (t) => {
   const { damage, start, read, healed } = await duringOutage();
-  await damage('a', KEY);
-  await damage('b', SECOND);
+  await damage('a', KEY, 'value');
+  await damage('b', SECOND, 'value');
   await start('a', 'b', 'c');
   await healed('a', 'b', 'c');
   t.strictSame(await read('c', [KEY, SECOND, GONE], 3), ['new', 'old', 'absent']);
@@ -153,7 +154,7 @@ t.test('two damaged sources restore each other, and the member returns', async (
 t.test('a damaged source takes its record back from the returning member', async (t) => {
   const { cluster, damage, start, read, healed } = await duringOutage();
   cluster.loseDisk('b');
-  await damage('a', SECOND);
+  await damage('a', SECOND, 'value');
   await start('a', 'b', 'c');
   await healed('a', 'b', 'c');
   t.strictSame(await read('c', [KEY, SECOND, GONE], 3), ['new', 'old', 'absent']);
@@ -187,7 +188,7 @@ t.test('two damaged replicas wait for the dead third one, which has the write', 
   await start('a', 'b');
   await cluster.run(40_000);
   for (const name of 'ab') t.hasStrict((await status(name)).doubt, { slots: [slot], waitsFor: ['c'] });
-  t.strictSame(await read('a', [KEY, SECOND]), ['error', 'old'], 'the other keys of the slot still work');
+  t.strictSame(await read('a', [SECOND]), ['old'], 'the other keys of the slot still work');
   await start('c');
   await healed('a', 'b');
   t.strictSame(await read('a', [KEY], 3), ['old']);
@@ -199,7 +200,7 @@ t.test('a write that no other owner has is given up with an error in the log', a
   });
   await cluster.stop('c');
   await write([KEY, SECOND], 'new');
-  for (const name of 'ab') await damage(name, KEY);
+  for (const name of 'ab') await damage(name, KEY, 'zeros');
   await start('a', 'b', 'c');
   await healed('a', 'b', 'c');
   t.ok(count('writes may be permanently lost') > 0);
@@ -211,7 +212,7 @@ t.test('a single node waits for its operator', async (t) => {
     nodes: ['a'],
   });
   await write([KEY], 'old');
-  await damage('a', KEY);
+  await damage('a', KEY, 'zeros');
   await start('a');
   await cluster.run(40_000);
   t.hasStrict((await status('a')).doubt, { slots: [slot], hasOtherReplicas: false });
@@ -220,6 +221,16 @@ t.test('a single node waits for its operator', async (t) => {
   await healed('a');
   t.strictSame(await read('a', [KEY]), ['absent']);
   t.equal((await cluster.until(cluster.client('a').call(SCAN, { limit: 100 }))).kind, 'result');
+});
+
+t.test('a record with a damaged name is rewritten once a request names it', async (t) => {
+  const { write, damage, start, read, healed } = await started({ nodes: ['a'] });
+  await write([KEY], 'old');
+  await damage('a', KEY);
+  await start('a');
+  await read('a', [KEY]);
+  await healed('a');
+  t.strictSame(await read('a', [KEY]), ['old']);
 });
 
 t.test('a recovery does not complete a slot from a damaged peer', async (t) => {

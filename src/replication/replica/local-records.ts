@@ -180,15 +180,31 @@ export class LocalRecords {
     this.#parts.pages.onRecord(key, root);
   }
 
-  /** The record on disk fails its checksum. Rewrites it from the cache if possible, and otherwise starts recovery from the peers. */
+  /**
+   * The entry on disk is unreadable. Rewrites it if the record is in memory or only its name is damaged, and otherwise starts recovery
+   * from the peers.
+   */
   onCorruptFound(key: KeyRef): void {
     this.#parts.trees.forget(slotOf(key.hashHi));
     const state = this.findWhole(key);
-    if (state === CORRUPT) this.#parts.onCorrupt(key, this.corruptKeys.boundOf(key));
-    else if (state === COMMITTED) {
-      const store = this.#store;
-      const cached = new RecordRef().setWhole(store.bytes.slice(store.start, store.start + store.length));
-      store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, cached);
-    }
+    const record = this.#intactCopy(key, state);
+    if (record !== undefined) {
+      this.#parts.onStored?.(key);
+      this.#store.put(
+        key.hashHi,
+        key.hashLo,
+        key.bytes,
+        key.start,
+        key.length,
+        new RecordRef().setWhole(record),
+      );
+    } else if (state === CORRUPT) this.#parts.onCorrupt(key, this.corruptKeys.boundOf(key));
+  }
+
+  #intactCopy(key: KeyRef, state: FindState): Uint8Array | undefined {
+    const store = this.#store;
+    if (state === COMMITTED) return store.bytes.slice(store.start, store.start + store.length);
+    const { committer, incomplete } = this.#parts;
+    return state !== CORRUPT || committer.isFailed || incomplete.has(key) ? undefined : store.salvage(key);
   }
 }

@@ -64,12 +64,17 @@ export class KeyReader {
     return 4 * lengthAt(this.#entry[3]!);
   }
 
-  /** Reads the value into memory of its own. Returns undefined if it is unreadable or corrupt. */
-  read(): Uint8Array | undefined {
+  /**
+   * Reads the value into memory of its own. Returns undefined if it is unreadable or corrupt.
+   * @param ignoresName trusts the check word alone, which binds the entry to the key's hash and to its place in the log.
+   */
+  read(ignoresName = false): Uint8Array | undefined {
     // Small buffers come from a shared slab, aligned to 8 bytes.
     const { buffer, byteOffset, length } = Buffer.allocUnsafe(this.entryBytes);
     const words = new Int32Array(buffer, byteOffset, length / 4);
-    if (!this.#fill(new Uint8Array(buffer, byteOffset, length)) || !this.#isIntact(words)) return undefined;
+    if (!this.#fill(new Uint8Array(buffer, byteOffset, length))) return undefined;
+    if (ignoresName) words.set(this.#key.subarray(0, (this.#keyLength + 3) >>> 2), HEADER_WORDS);
+    if (!this.#isIntact(words)) return undefined;
     return new Uint8Array(buffer, byteOffset + valueStartAt(words, 0) * 4, valueLengthAt(words, 0));
   }
 

@@ -50,6 +50,7 @@ t.test('an iterator skips the entry, and reports it', async (t) => {
   t.strictSame([keys, seen], [[INTACT], [SLOT]]);
   t.strictSame([DAMAGED, INTACT, keyOf('absent')].map(entry.isOf), [true, false, false]);
   t.throws(() => engine.getSync(DAMAGED), { code: 'STORAGE_FAILED' });
+  t.strictSame(engine.salvage(DAMAGED), Uint8Array.of(2));
 });
 
 for (const end of ['close', 'kill'])
