@@ -2,6 +2,7 @@
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { FROM_FRAME } from '../../src/base/origin.js';
+import { PARTS } from '../../src/membership/config/move.js';
 import type { Responder } from '../../src/replication/peer.js';
 import { Reply } from '../../src/replication/reply.js';
 import { coordinating } from './coordinator-rig.js';
@@ -162,3 +163,19 @@ for (const [before, needed] of [
     }
     t.equal(answer(), 'done');
   });
+
+t.test('a write that crosses an excusal stops counting the acceptance of the excused member', async (t) => {
+  const rig = coordinating(3);
+  const { coordinator, clock, peers, placement, sent } = rig;
+  const { first, id: firstId, answer } = writing(rig, 2);
+  coordinator.onReply(first, firstId, reply.applied(false));
+  const absences = new Map([[first.name, { epoch: 2, behindSince: new Array(PARTS).fill(2), returning: 0 }]]);
+  coordinator.setPlacement({ ...placement, epoch: 2, since: () => 2, absences });
+  clock.advance(100);
+  const { id } = sent()[0]!;
+  for (const peer of peers.slice(1)) {
+    t.equal(answer(), '');
+    coordinator.onReply(peer, id, reply.applied(false));
+  }
+  t.equal(answer(), 'done');
+});

@@ -9,10 +9,11 @@
 import { assert, unreachable } from '../../base/errors.js';
 import { FLOAT_ZERO } from '../../base/float-zero.js';
 import { RECEIPTS_LEVEL } from '../../membership/config/feature-level.js';
+import { slotOf } from '../../ring/slot.js';
 import { recordNode } from '../../version/record.js';
 import { isInChain } from '../../version/version.js';
 import { writeReplicaApply } from '../../wire/replica-messages.js';
-import type { ReplicaPeer } from '../peer.js';
+import { isBehind, type ReplicaPeer } from '../peer.js';
 import type { Reply } from '../reply.js';
 import type { CarriedPages } from './carried-pages.js';
 import type { Objections } from './objections.js';
@@ -87,12 +88,16 @@ export class AcceptRound {
     this.#sendAll();
   }
 
-  /** Continues with the same version on a new replica set. Acceptances by nodes that are still replicas keep counting. */
+  /**
+   * Continues with the same version on a new replica set. Acceptances by nodes that are still replicas keep counting, unless they have
+   * been excused: a recovery that skips such a member relies on it being in no majority after the fence.
+   */
   resume(needed: number, acceptedBy: readonly ReplicaPeer[]): void {
     this.#open(needed, true);
+    const slot = slotOf(this.#request.key.hashHi);
     for (const peer of acceptedBy) {
       const replica = this.#request.replicaIndexOf(peer);
-      if (replica < 0) continue;
+      if (replica < 0 || isBehind(this.#context.placement, peer, slot)) continue;
       this.#states[replica] = GRANTED;
       this.quorum.accepted++;
     }
