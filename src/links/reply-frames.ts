@@ -22,6 +22,7 @@ import {
 } from '../wire/message-type.js';
 import type { Outbox } from '../wire/outbox.js';
 import {
+  type HeldExtras,
   REPLY_PREFIX_BYTES,
   readFenceField,
   readReplyNodeField,
@@ -64,15 +65,13 @@ export class LinkClient extends ReplicaClient {
   override onReply(id: number, reply: Reply): void {
     const outbox = this.#outbox;
     const clock = this.#clock.current();
-    const watermark = this.#fields.watermarks ? reply.watermark : 0;
-    const fence = this.#fields.fences ? reply.fence : 0;
     switch (reply.kind) {
       case 'same':
-        return writeReadSame(outbox, id, clock, watermark, fence);
+        return writeReadSame(outbox, id, clock, this.#extrasOf(reply));
       case 'version':
-        return writeReadVersion(outbox, id, clock, reply.time, reply.node, watermark, fence);
+        return writeReadVersion(outbox, id, clock, reply.time, reply.node, this.#extrasOf(reply));
       case 'record':
-        return writeReadRecord(outbox, id, clock, reply.record, watermark, fence);
+        return writeReadRecord(outbox, id, clock, reply.record, this.#extrasOf(reply));
       case 'applied': {
         const flags = reply.existed ? FLAG_EXISTED : 0;
         return reply.time !== 0 && this.#fields.replacedVersions
@@ -98,6 +97,17 @@ export class LinkClient extends ReplicaClient {
         return unreachable(reply.kind);
     }
   }
+
+  /** The extras that the peer understands. Allocates only for an older release. */
+  #extrasOf(reply: Reply): HeldExtras {
+    const { watermarks, fences } = this.#fields;
+    if (fences && watermarks) return reply;
+    return {
+      watermark: watermarks ? reply.watermark : 0,
+      fence: fences ? reply.fence : 0,
+      isNonVoting: reply.isNonVoting,
+    };
+  }
 }
 
 /** Decodes any reply other than ERROR. @returns false for a malformed frame, which the caller ignores. */
@@ -116,10 +126,10 @@ export function readReply(frame: Frame, reply: Reply): boolean {
 function readBody(frame: Frame, bytes: number, reply: Reply): boolean {
   switch (frame.type) {
     case READ_SAME:
-      reply.plain('same');
+      reply.plain('same').nonVoting(isNonVoting(frame));
       return bytes === 0;
     case UNSURE:
-      reply.unsure((frame.flags & FLAG_NON_VOTING) !== 0).passed((frame.flags & FLAG_PASSED) !== 0);
+      reply.unsure(isNonVoting(frame)).passed((frame.flags & FLAG_PASSED) !== 0);
       return bytes === 0;
     case APPLIED: {
       const existed = (frame.flags & FLAG_EXISTED) !== 0;
@@ -133,17 +143,22 @@ function readBody(frame: Frame, bytes: number, reply: Reply): boolean {
     case STALE:
       if (bytes !== VERSION_BYTES) return false;
       reply.named(namedKind(frame), readReplyTimeField(frame), readReplyNodeField(frame));
-      reply.passed(frame.type === STALE && (frame.flags & FLAG_PASSED) !== 0);
+      if (frame.type === STALE) reply.passed((frame.flags & FLAG_PASSED) !== 0);
+      else reply.nonVoting(isNonVoting(frame));
       return true;
     default: {
       const start = frame.bodyStart + REPLY_PREFIX_BYTES;
       if (bytes < 0) return false;
       if (!isRecordShape(frame.bytes, start, bytes))
         reply.refused('PROTOCOL', 'the record it sent is malformed');
-      else reply.found(frame.bytes, frame.view, start, bytes);
+      else reply.found(frame.bytes, frame.view, start, bytes).nonVoting(isNonVoting(frame));
       return true;
     }
   }
+}
+
+function isNonVoting({ flags }: Frame): boolean {
+  return (flags & FLAG_NON_VOTING) !== 0;
 }
 
 function namedKind({ type, flags }: Frame): 'version' | 'stale' | 'barred' {

@@ -44,7 +44,10 @@ export class Reply {
    * For `stale` and `unsure`: the higher version may derive from an atomic operation that did not see the version sent.
    */
   isPassed = false;
-  /** For `unsure`: the replica is non-voting, so it does not know what was promised. */
+  /**
+   * For `unsure`: the replica is non-voting, so it does not know what was promised. For `same`, `version` and `record` in reply to a
+   * promise request: it is non-voting on the key, so its record does not show that a version is committed.
+   */
   isNonVoting = false;
   /** For `applied`: the key had a value before. */
   existed = false;
@@ -69,6 +72,7 @@ export class Reply {
     this.kind = kind;
     this.watermark = this.fence = 0;
     this.isPassed = false;
+    this.isNonVoting = false;
     return this;
   }
 
@@ -84,6 +88,7 @@ export class Reply {
     this.kind = kind;
     this.watermark = this.fence = 0;
     this.isPassed = false;
+    this.isNonVoting = false;
     this.time = time;
     this.node = node;
     return this;
@@ -92,6 +97,11 @@ export class Reply {
   /** Sets {@link isPassed} on a `stale` or `unsure` reply. */
   passed(isPassed: boolean): this {
     this.isPassed = isPassed;
+    return this;
+  }
+
+  nonVoting(isNonVoting: boolean): this {
+    this.isNonVoting = isNonVoting;
     return this;
   }
 
@@ -108,6 +118,7 @@ export class Reply {
   found(bytes: Uint8Array, view: DataView, start: number, length: number): this {
     this.kind = 'record';
     this.watermark = this.fence = 0;
+    this.isNonVoting = false;
     this.record.set(bytes, view, start, length);
     return this;
   }

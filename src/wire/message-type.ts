@@ -126,7 +126,7 @@ export const FLAG_FENCE = 8;
 export const FLAG_PASSED = 1;
 /** STALE: blocked by a promise, not superseded by a record. The replica may still accept the version later. */
 export const FLAG_BARRED = 2;
-/** UNSURE: the replica is non-voting. Older versions ignore the flag. */
+/** UNSURE, and a granted REPLICA_PROMISE: the replica is non-voting on the key. Older versions ignore the flag. */
 export const FLAG_NON_VOTING = 2;
 /** PING, PONG: the sender's storage has failed, so it is excluded from quorums. */
 export const FLAG_NOT_SERVING = 1;

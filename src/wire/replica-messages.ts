@@ -13,6 +13,7 @@ import {
   APPLIED,
   FLAG_FENCE,
   FLAG_MISSED,
+  FLAG_NON_VOTING,
   FLAG_RELEASE,
   FLAG_REPAIR,
   FLAG_REPLACED,
@@ -227,9 +228,19 @@ export function readReplyNodeField(frame: Frame): number {
   return frame.view.getUint32(frame.bodyStart + REPLY_PREFIX_BYTES + 8);
 }
 
-/** @param watermark a tombstone GC watermark to append, after the time of a flush's `fence`; 0 for none. Likewise below. */
-export function writeReadSame(outbox: Outbox, id: number, clock: number, watermark = 0, fence = 0): void {
-  beginHeldReply(outbox, READ_SAME, id, clock, 0, watermark, fence);
+/** What a reply that shows the held record may add. Both times are 0 for none. */
+export interface HeldExtras {
+  /** The slot's tombstone GC watermark. */
+  readonly watermark: number;
+  /** The time of a flush's fence. */
+  readonly fence: number;
+  readonly isNonVoting: boolean;
+}
+
+const NO_EXTRAS: HeldExtras = { watermark: 0, fence: 0, isNonVoting: false };
+
+export function writeReadSame(outbox: Outbox, id: number, clock: number, extras = NO_EXTRAS): void {
+  beginHeldReply(outbox, READ_SAME, id, clock, 0, extras);
 }
 
 export function writeReadVersion(
@@ -238,10 +249,9 @@ export function writeReadVersion(
   clock: number,
   time: number,
   node: number,
-  watermark = 0,
-  fence = 0,
+  extras = NO_EXTRAS,
 ): void {
-  const at = beginHeldReply(outbox, READ_VERSION, id, clock, VERSION_BYTES, watermark, fence);
+  const at = beginHeldReply(outbox, READ_VERSION, id, clock, VERSION_BYTES, extras);
   writeU64(outbox.view, at, time);
   outbox.view.setUint32(at + 8, node);
 }
@@ -251,10 +261,9 @@ export function writeReadRecord(
   id: number,
   clock: number,
   record: RecordRef,
-  watermark = 0,
-  fence = 0,
+  extras = NO_EXTRAS,
 ): void {
-  const at = beginHeldReply(outbox, READ_RECORD, id, clock, record.length, watermark, fence);
+  const at = beginHeldReply(outbox, READ_RECORD, id, clock, record.length, extras);
   copyBetween(outbox.view, at, record.view, record.start, record.length);
 }
 
@@ -265,10 +274,12 @@ function beginHeldReply(
   id: number,
   clock: number,
   bytes: number,
-  watermark: number,
-  fence: number,
+  { watermark, fence, isNonVoting }: HeldExtras,
 ): number {
-  const flags = (fence === 0 ? 0 : FLAG_FENCE) | (watermark === 0 ? 0 : FLAG_WATERMARK);
+  const flags =
+    (fence === 0 ? 0 : FLAG_FENCE) |
+    (watermark === 0 ? 0 : FLAG_WATERMARK) |
+    (isNonVoting ? FLAG_NON_VOTING : 0);
   const size = bytes + trailingBytesOf(flags);
   const at = beginReply(outbox, type, flags, id, size);
   writeU64(outbox.view, at, clock);

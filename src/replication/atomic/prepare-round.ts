@@ -51,6 +51,8 @@ export class PrepareRound {
   #hasConflict = false;
   /** A bit for each replica that has refused temporarily. A new owner, or one that copies the base's pages, can take seconds. */
   #deferring = 0;
+  /** A replica that has promised is non-voting on the key. */
+  #hasNonVoter = false;
 
   /** @param onSize called with the size of the key's record, as soon as it is known. */
   constructor(
@@ -146,6 +148,7 @@ export class PrepareRound {
       default:
         return unreachable(reply.kind);
     }
+    if (this.#states[replica] === GRANTED && reply.isNonVoting) this.#hasNonVoter = true;
     return this.#states[replica] !== DEFERRED;
   }
 
@@ -171,10 +174,16 @@ export class PrepareRound {
   /**
    * Whether a reply that changes nothing, including a receipt or a refusal, needs no write. That takes a committed base, and
    * owners that have caught up after a move. A new owner may have copied the base, and so make it look committed, while an
-   * unreachable previous owner holds a higher proposal that was computed without it. See `key-promises.ts`.
+   * unreachable previous owner holds a higher proposal that was computed without it. See `key-promises.ts`. The
+   * same holds for a replica that is non-voting on the key after a resync or a recovery.
    */
   get canReplyFromBase(): boolean {
-    return this.quorum.isBaseCommitted && this.#legacy?.mustWrite !== true && !this.#request.isCatchingUp;
+    return (
+      this.quorum.isBaseCommitted &&
+      !this.#hasNonVoter &&
+      this.#legacy?.mustWrite !== true &&
+      !this.#request.isCatchingUp
+    );
   }
 
   /** Replicas that may still promise this ballot. */
@@ -246,6 +255,7 @@ export class PrepareRound {
     this.#context.renew(this.#request);
     this.#hasConflict = false;
     this.#deferring = 0;
+    this.#hasNonVoter = false;
     this.quorum.restart(owners.length, sentBase);
     resetArray(this.#states, owners.length, IDLE);
     let self = -1;

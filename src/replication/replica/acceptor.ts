@@ -125,7 +125,7 @@ export class Acceptor {
     this.promisedBytes = records.heldTime === 0 ? 0 : this.#parts.store.length;
     const fence = flushFences.onPromise(key, held.time, ballotTime);
     const reply = replier.held(haveTime, haveNode, false).withWatermark(watermark).withFence(fence);
-    replier.afterCommit.add(seq, client, id, reply);
+    replier.afterCommit.add(seq, client, id, reply.nonVoting(promises.isNonVotingKey(hashHi, key.hashLo)));
   }
 
   /**
