@@ -90,3 +90,35 @@ t.test('after a blackout a majority that lacks only the end of the log may go on
     t.equal(decide(words, { replicas, loss, hasPendingPeer: hasPendingPeer }), expected, what);
   }
 });
+
+t.test(
+  'a skipped member counts as a sure report, but not beside a doubtful one with a promise',
+  async (t) => {
+    const cases: [
+      reports: RecoveryReport[],
+      skipped: number,
+      replicas: number,
+      hasPromise: boolean,
+      RecoveryDecision,
+    ][] = [
+      [['sure'], 1, 3, false, 'sure'],
+      [['sure'], 1, 3, true, 'sure'],
+      [['weak'], 1, 3, false, 'wait'],
+      [['lost'], 1, 3, false, 'wait'],
+      [['sure'], 1, 5, false, 'wait'],
+      [['sure'], 2, 5, false, 'sure'],
+      [['sure', 'sure'], 1, 5, false, 'sure'],
+      [['sure', 'sure'], 1, 5, true, 'wait'],
+      [['sure', 'sure', 'weak'], 1, 5, true, 'wait'],
+      [['sure', 'sure', 'sure'], 1, 5, true, 'sure'],
+    ];
+    for (const [reports, skips, replicas, hasPromise, expected] of cases) {
+      const others = Array.from({ length: replicas - 1 }, (_, i) => `n${i}`);
+      const quorum = new RecoveryQuorum();
+      for (const [i, report] of reports.entries()) quorum.addReport(`n${i}`, report, hasPromise);
+      const situation = { replicas, others, skipped: others.slice(-skips), hasPendingPeer: true };
+      const what = `${reports.join(' ')} and ${skips} skipped of ${replicas}${hasPromise ? ', with a promise' : ''}`;
+      t.equal(quorum.decide({ ...situation, loss: 'end' }), expected, what);
+    }
+  },
+);

@@ -72,8 +72,13 @@ export const COMPARE_KEYS_LEVEL = 9;
 export const FIELD_TTLS_LEVEL = 9;
 /** An absence mark may list single slots. An older release would drop them, and take the member for resynced there. */
 export const SLOTS_LEFT_LEVEL = 10;
+/**
+ * A replica may recover its log tail without an excused member. An older coordinator would go on counting that member's acceptance of a
+ * write in flight, and would reply from a record that the replica has only copied.
+ */
+export const SKIPPED_MEMBERS_LEVEL = 10;
 /** The highest level that this version supports. */
-export const FEATURE_LEVEL_MAX = SLOTS_LEFT_LEVEL;
+export const FEATURE_LEVEL_MAX = SKIPPED_MEMBERS_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
 

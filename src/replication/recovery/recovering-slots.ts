@@ -13,6 +13,7 @@ import { assert, definite } from '../../base/errors.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
 import { LOST_CONFIGS_LEVEL, WITNESS_LEVEL } from '../../membership/config/feature-level.js';
+import { hasPart, partOf } from '../../membership/config/move.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { epochMismatch } from '../../wire/epoch.js';
@@ -29,6 +30,7 @@ import {
   type RecoverySituation,
 } from './recovery-quorum.js';
 import type { BARRIER } from './recovery-reports.js';
+import type { Skips } from './skippable-members.js';
 
 /** The flags in the first byte of the stored state. Two bitmaps follow: the non-voting slots and the weak slots. */
 const LOST_TAIL = 1;
@@ -40,7 +42,7 @@ type Recovered = ReadonlyMap<Slot, Exclude<RecoveryDecision, 'wait'>>;
 type OwnReport = Omit<ReplyOf<typeof BARRIER>, 'promising'> & { readonly promising: readonly Slot[] };
 
 export interface RecoveringSlotsOptions
-  extends Parts<'committer' | 'gcWatermarks' | 'promises' | 'unsynced' | 'votes'> {
+  extends Parts<'accepted' | 'committer' | 'gcWatermarks' | 'promises' | 'unsynced' | 'votes'> {
   readonly state: ClusterState;
   readonly coordinator: Coordinator;
 }
@@ -61,6 +63,10 @@ export class RecoveringSlots {
    */
   readonly #weak = new NonVotingSlots();
   readonly #others = new WeakMap<readonly ReplicaPeer[], Others>();
+  /** The excused members that this recovery need not wait for; undefined until that is proved. */
+  #skips: Skips | undefined;
+  /** Slots that vote except on some keys, and are stored as lost until those are resolved; see {@link #withholdPromisedKeys}. */
+  readonly #unresolved = new Set<Slot>();
   /** The recovery that is being written to disk. A new loss cancels it. */
   #storing: Recovered | undefined;
   /** The last write of the state has failed. */
@@ -76,9 +82,26 @@ export class RecoveringSlots {
     this.#options = options;
   }
 
-  /** The number of slots that still need reports. */
+  /** The number of slots whose recovery has not ended. */
   get left(): number {
-    return this.#options.unsynced.count + this.#weak.count;
+    return this.#options.unsynced.count + this.#weak.count + this.#unresolved.size;
+  }
+
+  /** Whether the recovery could skip excused members, and has yet to learn which. */
+  get lacksSkips(): boolean {
+    return this.#skips === undefined && this.loss === 'end' && this.#options.unsynced.count > 0;
+  }
+
+  /** Earlier reports are dropped, because their senders may not have fsynced the promises that they reported. */
+  skip(skips: Skips): void {
+    assert(this.lacksSkips && this.#storing === undefined, 'members are skipped once per lost tail');
+    this.#skips = skips;
+    this.#quorums.clear();
+  }
+
+  /** Whether the member is skipped in any part. */
+  skips(member: string): boolean {
+    return this.#skips?.has(member) === true;
   }
 
   /** Restores the stored state. Without one, the node must recover everything. */
@@ -119,7 +142,7 @@ export class RecoveringSlots {
     // Losing the log tail during a full recovery does not reduce the loss to the tail.
     if (unsynced.count === 0 || loss === 'everything') this.loss = loss;
     this.#quorums.clear();
-    this.#storing = undefined;
+    this.#storing = this.#skips = undefined;
     for (const slot of lost ?? Array(SLOT_COUNT).keys()) {
       this.#weak.delete(slot);
       if (isReplicaOf(coordinator.placement, slot)) unsynced.add(slot);
@@ -209,12 +232,13 @@ export class RecoveringSlots {
   async commitRecovered(): Promise<number> {
     assert(this.#storing === undefined, 'one recovery is written at a time');
     const { unsynced, coordinator } = this.#options;
-    const hasDropped = this.#dropMoved();
+    const [hasDropped, hasResolved] = [this.#dropMoved(), this.#resolveKeys()];
     // If a move leaves this node as the only owner, it has already caught up from the previous owners: the move waits
     // for that.
     if (coordinator.placement.epoch > 0) this.dropUnreplicated();
     const recovered = this.#recovered();
-    if (recovered.size === 0 && !hasDropped) return 0;
+    if (recovered.size === 0 && !hasDropped && !hasResolved) return 0;
+    if (this.#skips !== undefined) this.#withholdPromisedKeys(recovered);
     this.#storing = recovered;
     const error = await this.#store();
     if (this.#storing !== recovered) return 0;
@@ -225,11 +249,35 @@ export class RecoveringSlots {
     for (const [slot, decision] of recovered) {
       if (decision !== 'sure') continue;
       const { placement } = coordinator;
-      const situation = this.#situation(placement.previousOwners(slot) ?? placement.owners(slot));
+      const situation = this.#situation(slot, placement.previousOwners(slot) ?? placement.owners(slot));
       if (situation !== undefined && this.#quorums.get(slot)?.mayHaveLostWrites(situation)) doubtful++;
       this.#quorums.delete(slot);
     }
     return doubtful;
+  }
+
+  /**
+   * The copy may have stored records below this replica's own promises, whose proposals may exist only on a skipped member. Like a new
+   * owner, the replica does not vote on those keys until an atomic operation has rewritten them. A restart would forget that, so their
+   * slots stay stored as lost meanwhile.
+   */
+  #withholdPromisedKeys(recovered: Recovered): void {
+    const { promises, accepted } = this.#options;
+    const promised = promises.slotsWithOutstanding();
+    const slots = new Set([...recovered.keys()].filter((slot) => promised.has(slot)));
+    promises.onVotingStarted(slots, accepted.time);
+    for (const slot of slots) this.#unresolved.add(slot);
+  }
+
+  /** Rewrites the withheld keys. @returns whether a slot has none left. */
+  #resolveKeys(): boolean {
+    const { promises, coordinator } = this.#options;
+    const before = this.#unresolved.size;
+    if (before === 0) return false;
+    const withheld = promises.slotsWithNonVotingKeys;
+    for (const slot of this.#unresolved) if (!withheld.has(slot)) this.#unresolved.delete(slot);
+    for (const key of promises.nonVotingKeys()) coordinator.rewrite(key);
+    return this.#unresolved.size < before;
   }
 
   #recovered(): Recovered {
@@ -261,14 +309,14 @@ export class RecoveringSlots {
   #decide(slot: Slot, quorum: RecoveryQuorum): RecoveryDecision {
     const { placement } = this.#options.coordinator;
     const former = placement.previousOwners(slot);
-    const now = this.#decideAmong(placement.owners(slot), quorum);
+    const now = this.#decideAmong(slot, placement.owners(slot), quorum);
     if (former === undefined || now === 'wait') return now;
-    const before = this.#decideAmong(former, quorum);
+    const before = this.#decideAmong(slot, former, quorum);
     return before === 'sure' ? now : before;
   }
 
-  #decideAmong(owners: readonly ReplicaPeer[], quorum: RecoveryQuorum): RecoveryDecision {
-    const situation = this.#situation(owners);
+  #decideAmong(slot: Slot, owners: readonly ReplicaPeer[], quorum: RecoveryQuorum): RecoveryDecision {
+    const situation = this.#situation(slot, owners);
     if (situation === undefined) return 'sure';
     const { peers } = this.#othersAmong(owners);
     const { absences } = this.#options.coordinator.placement;
@@ -280,10 +328,11 @@ export class RecoveringSlots {
   }
 
   /** Undefined if this node is not in that replica set, so that none of its commits relied on this node. */
-  #situation(owners: readonly ReplicaPeer[]): RecoverySituation | undefined {
+  #situation(slot: Slot, owners: readonly ReplicaPeer[]): RecoverySituation | undefined {
     const { names } = this.#othersAmong(owners);
     if (names.length === owners.length) return undefined;
-    return { replicas: owners.length, others: names, loss: this.loss, hasPendingPeer: false };
+    const skipped = names.filter((name) => hasPart(this.#skips?.get(name) ?? 0, partOf(slot)));
+    return { replicas: owners.length, others: names, loss: this.loss, hasPendingPeer: false, skipped };
   }
 
   /** Cached, because many slots share one owner list. */
@@ -360,7 +409,7 @@ export class RecoveringSlots {
   #store(): Promise<Error | undefined> {
     const [unsynced, weak] = [copyOf(this.#options.unsynced), copyOf(this.#weak)];
     if (this.#storing !== undefined) markRecovered(this.#storing, unsynced, weak);
-    for (const slot of [...this.#expected.values()].flat()) unsynced.add(slot);
+    for (const slot of [...this.#expected.values(), [...this.#unresolved]].flat()) unsynced.add(slot);
     const isTail = this.loss === 'end' && this.#expected.size === 0;
     const hasLevel = this.#options.coordinator.placement.featureLevel >= LOST_CONFIGS_LEVEL;
     const first = (isTail ? LOST_TAIL : 0) | (hasLevel && this.mayLackConfigs ? MAY_LACK_CONFIGS : 0);

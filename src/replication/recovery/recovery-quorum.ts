@@ -17,6 +17,9 @@
  * 4. **An outstanding promise disables rule 1.** The proposal assumes that nothing older is accepted after it, and this replica may have
  *    promised that too. With reports from all peers it copies the proposal if one exists, and the proposer has ended. Some peers may
  *    never report, so a peer with an outstanding promise is asked again: once the promise is resolved, its report counts normally.
+ * 5. **A skipped member counts as a sure report for rule 1.** It was excused throughout the lost tail (`skippable-members.ts`), so it was
+ *    in no majority that relied on that. With an outstanding promise, all other peers must be sure. That promise may stay outstanding,
+ *    because it takes this replica's vote to resolve it, and a sure peer keeps blocking what this replica has forgotten to block.
  *
  * Rule 3 never applies to a replica that lost its disk, or whose files are damaged or rolled back, because
  * an old version may survive only on a peer that is down. Nor does it
@@ -45,6 +48,8 @@ export interface RecoverySituation {
   readonly loss: Loss;
   /** Whether a reachable replica has not reported yet. */
   readonly hasPendingPeer: boolean;
+  /** Those of `others` that rule 5 applies to. */
+  readonly skipped?: readonly string[];
 }
 
 export class RecoveryQuorum {
@@ -74,20 +79,26 @@ export class RecoveryQuorum {
     return !this.#reports.has(peer) || this.#promising.has(peer);
   }
 
-  decide({ replicas, others, loss, hasPendingPeer }: RecoverySituation): RecoveryDecision {
+  decide({ replicas, others, loss, hasPendingPeer, skipped = [] }: RecoverySituation): RecoveryDecision {
     assert(others.length <= replicas, 'a recovery counts only replicas of the slot');
     const { sure, weak, lost } = this.#count(others);
     if (sure + weak + lost >= others.length) return 'sure';
-    if (sure >= replicas - majority(replicas) + 1 && this.#promising.size === 0) return 'sure';
+    assert(skipped.length === 0 || loss === 'end', 'only a recovery of the log tail skips a member');
+    const needed = this.#promising.size === 0 ? replicas - majority(replicas) + 1 : others.length;
+    if (this.#countSure(others, skipped) >= needed) return 'sure';
     if (loss === 'everything' || hasPendingPeer || weak === 0) return 'wait';
     // These peers lack at most the end of their logs.
     return sure + weak >= majority(replicas) - 1 ? 'weak' : 'wait';
   }
 
   /** Whether a majority of the replicas may lack a write, one of them after losing more than the end of its log. */
-  mayHaveLostWrites({ replicas, others, loss }: RecoverySituation): boolean {
-    const { sure, lost } = this.#count(others);
+  mayHaveLostWrites({ replicas, others, loss, skipped = [] }: RecoverySituation): boolean {
+    const [sure, { lost }] = [this.#countSure(others, skipped), this.#count(others)];
     return sure < replicas - majority(replicas) + 1 && (loss === 'everything' || lost > 0);
+  }
+
+  #countSure(others: readonly string[], skipped: readonly string[]): number {
+    return others.filter((name) => skipped.includes(name) || this.#reports.get(name) === 'sure').length;
   }
 
   #count(others: readonly string[]): Record<RecoveryReport, number> {

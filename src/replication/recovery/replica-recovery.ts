@@ -6,6 +6,7 @@
  *    the copy, and commit with only one real copy. After a lost disk the node rejoins under a new epoch, and peers that
  *    serve its requests reject older ones. After any other loss the epoch is unchanged, so it waits out the maximum
  *    request timeout.
+ *    After a lost tail, it then finds the excused members that it need not wait for (`skippable-members.ts`).
  * 2. Send BARRIER to a peer, which reports how complete its own copy of each slot is.
  * 3. Pull the slots in an anti-entropy exchange. BARRIER does not flush the peer's write queue; the exchange's first
  *    response does.
@@ -33,6 +34,7 @@ import { ROLLBACK_MESSAGE } from './log-history.js';
 import { RecoveringSlots, type RecoveringSlotsOptions } from './recovering-slots.js';
 import type { Loss, LostSlots } from './recovery-quorum.js';
 import { BARRIER, type PullSlots, requestReports } from './recovery-reports.js';
+import { SkippableMembers, type SkippableMembersOptions } from './skippable-members.js';
 
 /** Slots copied from one peer before moving on to the next. */
 const SLOTS_PER_ROUND = 256;
@@ -44,6 +46,7 @@ const LOSSES: Readonly<Record<Loss, string>> = {
 
 export interface ReplicaRecoveryOptions
   extends RecoveringSlotsOptions,
+    Pick<SkippableMembersOptions, 'agreement'>,
     Parts<'clock' | 'engine' | 'hasher' | 'log'> {
   /** This node's name. */
   readonly name: string;
@@ -61,6 +64,7 @@ export class ReplicaRecovery {
   readonly handlers = [handle(BARRIER, (request) => this.onBarrier(request))];
   readonly #options: ReplicaRecoveryOptions;
   readonly #slots: RecoveringSlots;
+  readonly #skippable: SkippableMembers;
   readonly #backoff: ShortageBackoff;
   /** By peer, the last slot requested from it. */
   readonly #lastRequested = new Map<string, Slot>();
@@ -80,6 +84,7 @@ export class ReplicaRecovery {
   constructor(options: ReplicaRecoveryOptions) {
     this.#options = options;
     this.#slots = new RecoveringSlots(options);
+    this.#skippable = new SkippableMembers(options);
     this.#backoff = new ShortageBackoff(options.clock, () => options.space.shortage !== undefined);
   }
 
@@ -94,6 +99,7 @@ export class ReplicaRecovery {
       return;
     }
     this.#loadedFor = clusterId;
+    this.#skippable.load(clusterId);
     const lost = storedLoss();
     // Votes are fsynced, and damage that is confined to some slots has spared the node's metadata.
     if (!isNew && lost?.loss === 'everything' && lost.slots.length === SLOT_COUNT) this.#onVotesLost();
@@ -190,6 +196,7 @@ export class ReplicaRecovery {
     this.#losses++;
     this.#options.gcWatermarks.keepsCollected = false;
     this.#slots.markLost(loss, slots);
+    this.#skippable.withdraw();
     this.#begin(REQUEST_TIMEOUT_MS_MAX);
   }
 
@@ -200,6 +207,7 @@ export class ReplicaRecovery {
 
   onTick(nowMs: number): void {
     this.#confirmConfig();
+    this.#skippable.onTick(nowMs);
     if (this.#slots.left === 0 || this.#isBusy || this.#isStopped || nowMs < this.#notBeforeMs) return;
     if (this.#backoff.mustWait || !this.#options.votes.isConfirmed) return;
     this.#isBusy = true;
@@ -259,12 +267,19 @@ export class ReplicaRecovery {
 
   async #recoveryRound(): Promise<void> {
     const losses = this.#losses;
+    if (this.#slots.lacksSkips) await this.#skipExcused();
     for (let hasProgressed = true; hasProgressed && !this.#isStopped && losses === this.#losses; ) {
       hasProgressed = await this.#recoverFromEachPeer();
       this.#backoff.onAttempt(hasProgressed);
     }
     // A peer whose report was needed may have been removed meanwhile.
     await this.#commitRecovered();
+  }
+
+  async #skipExcused(): Promise<void> {
+    const losses = this.#losses;
+    const skips = await this.#skippable.prove().catch((error) => void this.#onError(error));
+    if (skips !== undefined && losses === this.#losses && this.#slots.lacksSkips) this.#slots.skip(skips);
   }
 
   /**
@@ -355,9 +370,12 @@ export class ReplicaRecovery {
   #waitsFor(): string {
     if (this.#options.clock.monotonicMs() < this.#notBeforeMs)
       return 'waiting a few seconds for requests from before the loss to end';
-    const needed = [...this.#options.peers()].filter(
+    const unheard = [...this.#options.peers()].filter(
       (link) => this.#slots.slotsToRequest(link, 1).length > 0,
     );
+    // A skipped member is needed only if the reports of all others have not sufficed.
+    const unskipped = unheard.filter(({ name }) => !this.#slots.skips(name));
+    const needed = unskipped.length > 0 ? unskipped : unheard;
     const [marked] = this.#options.coordinator.placement.absences.keys();
     if (needed.length === 0 && marked !== undefined) return `waiting for ${marked} to resync`;
     if (needed.length === 0) return 'all replicas have sent their data';
