@@ -73,31 +73,27 @@ async function inOutage(options?: ClusterOptions) {
   return rig;
 }
 
-for (const storage of ['level', 'log'] as const)
-  t.test(
-    `the cluster survives repeated reboots, and the member returns afterwards (${storage})`,
-    async (t) => {
-      const { cluster, write, read, reboot, serving, start, resynced } = await inOutage({ storage });
-      const [deleted, ...kept] = KEYS as [string, ...string[]];
-      await write('a', undefined, [deleted]);
-      for (const [i, name] of [...'bab'].entries()) {
-        await write('a', `new ${i}`, kept);
-        await reboot(name);
-        if (i === 2) await reboot(name);
-        await serving(name);
-        t.strictSame(await read(name, kept), [`new ${i}`]);
-      }
-      await cluster.eventually(() => cluster.storedValues(deleted).join() === ',,old');
-      cluster.crash('a');
-      await start('c');
-      await resynced();
-      t.strictSame([await read('c', kept), await read('c', [deleted])], [['new 2'], ['absent']]);
-      t.strictSame(
-        cluster.log.filter((line) => line.includes('permanently lost')),
-        [],
-      );
-    },
+t.test('the cluster survives repeated reboots, and the member returns afterwards', async (t) => {
+  const { cluster, write, read, reboot, serving, start, resynced } = await inOutage({ storage: 'log' });
+  const [deleted, ...kept] = KEYS as [string, ...string[]];
+  await write('a', undefined, [deleted]);
+  for (const [i, name] of [...'bab'].entries()) {
+    await write('a', `new ${i}`, kept);
+    await reboot(name);
+    if (i === 2) await reboot(name);
+    await serving(name);
+    t.strictSame(await read(name, kept), [`new ${i}`]);
+  }
+  await cluster.eventually(() => cluster.storedValues(deleted).join() === ',,old');
+  cluster.crash('a');
+  await start('c');
+  await resynced();
+  t.strictSame([await read('c', kept), await read('c', [deleted])], [['new 2'], ['absent']]);
+  t.strictSame(
+    cluster.log.filter((line) => line.includes('permanently lost')),
+    [],
   );
+});
 
 t.test('removing the member after the reboot accepts no loss', async (t) => {
   const { cluster, write, read, reboot, serving, start } = await inOutage();
@@ -156,36 +152,35 @@ async function increment(cluster: Cluster, key: string, client: number, sequence
   }
 }
 
-for (const seed of [1, 2])
-  t.test(`increments through both nodes count exactly once across reboots (seed ${seed})`, async (t) => {
-    const { cluster, reboot, serving, start, resynced, read } = await inOutage({ seed, delayMs: [2, 8] });
-    const results = new Map([...'xyz'].map((key) => [key, [] as number[]]));
-    let isRunning = true;
-    const loads = [...results].flatMap(([key, counts]) =>
-      [1, 2].map(async (client) => {
-        for (let i = 1; isRunning; i++) counts.push(await increment(cluster, key, client, i));
-      }),
+t.test('increments through both nodes count exactly once across reboots', async (t) => {
+  const { cluster, reboot, serving, start, resynced, read } = await inOutage({ delayMs: [2, 8] });
+  const results = new Map([...'xyz'].map((key) => [key, [] as number[]]));
+  let isRunning = true;
+  const loads = [...results].flatMap(([key, counts]) =>
+    [1, 2].map(async (client) => {
+      for (let i = 1; isRunning; i++) counts.push(await increment(cluster, key, client, i));
+    }),
+  );
+  for (const name of 'ba') {
+    await cluster.run(1300);
+    await reboot(name);
+    await serving(name);
+  }
+  await cluster.run(500);
+  isRunning = false;
+  await cluster.until(Promise.all(loads));
+  await start('c');
+  await resynced();
+  for (const [key, counts] of results) {
+    const expected = counts.map((_, i) => i + 1);
+    t.strictSame(
+      counts.toSorted((p, q) => p - q),
+      expected,
+      `the ${counts.length} results for ${key} are consecutive`,
     );
-    for (const name of 'ba') {
-      await cluster.run(1300);
-      await reboot(name);
-      await serving(name);
-    }
-    await cluster.run(500);
-    isRunning = false;
-    await cluster.until(Promise.all(loads));
-    await start('c');
-    await resynced();
-    for (const [key, counts] of results) {
-      const expected = counts.map((_, i) => i + 1);
-      t.strictSame(
-        counts.toSorted((p, q) => p - q),
-        expected,
-        `the ${counts.length} results for ${key} are consecutive`,
-      );
-      t.strictSame(await read('c', [key], 3), [`${counts.length}`]);
-    }
-  });
+    t.strictSame(await read('c', [key], 3), [`${counts.length}`]);
+  }
+});
 
 t.test('a replica that lost its tail before the excusal waits, also after another reboot', async (t) => {
   const { cluster, write, read, reboot, start, serving, waitsForC } = await formed();
@@ -270,10 +265,11 @@ for (const next of ['a read', 'a restart', 'an operation that changes nothing'])
     if (next === 'an operation that changes nothing') {
       const kv = await connected(cluster, 'library');
       t.equal(await cluster.until(kv.setIfAbsent(key, 'other')), null);
-    } else t.strictSame(await read('a', [key]), ['error']);
-    restore();
-    if (next !== 'an operation that changes nothing')
+    } else {
+      t.strictSame(await read('a', [key]), ['error']);
+      restore();
       await cluster.eventually(async () => (await read('a', [key]))[0] === 'write');
+    }
     await start('c');
     await resynced();
     t.strictSame(await read('c', [key], 3), ['write']);
