@@ -2,8 +2,9 @@
 import t from 'tap';
 import { latin1 } from '../../src/base/bytes.js';
 import { ColdReads } from '../../src/replication/replica/cold-reads.js';
+import { COLD } from '../../src/storage/record-store.js';
 import { VirtualClock } from '../support/virtual-clock.js';
-import { keyRef } from './replica-rig.js';
+import { keyRef, replicaRig } from './replica-rig.js';
 
 /** A key is its record's size in KiB. */
 function rig() {
@@ -71,3 +72,14 @@ t.test(
     t.strictSame(dropped, ['16002', '16003', '16004', '16005']);
   },
 );
+
+t.test('a read that a fence overtakes while it loads is refused', async (t) => {
+  const { replica, promises, store, client, key, settle } = await replicaRig();
+  t.intercept(store, 'findForRead', { value: () => COLD });
+  replica.read(key('k'), 0, 0, 0, client, 1);
+  await settle();
+  replica.read(key('k'), 0, 0, 0, client, 2);
+  t.intercept(promises, 'since', { value: () => 5 });
+  await settle();
+  t.equal(client.take(), '1 same; 2 refused EPOCH_MISMATCH');
+});

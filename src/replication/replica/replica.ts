@@ -173,11 +173,16 @@ export class Replica {
     client: ReplicaClient,
     id: number,
   ): void {
+    const { promises } = this.#parts;
+    const since = promises.since(slotOf(key.hashHi));
     this.#coldReads.add(key, {
       reader: (flags & FLAG_FOR_WRITE) === 0 ? client : undefined,
       isAwaited: () => client.awaits(id),
       onDropped: () => this.#replier.refuse(client, id, 'readsFull'),
       onLoaded: (warmed) => {
+        // A record from after the fence must not count in a quorum from before it.
+        if (promises.since(slotOf(warmed.hashHi)) !== since)
+          return this.#replier.refuse(client, id, 'fenced');
         if (this.#refusesRead(warmed, flags, client, id)) return;
         this.#replyToRead(this.#records.findWhole(warmed), warmed, haveTime, haveNode, flags, client, id);
       },

@@ -27,6 +27,7 @@ const REFUSALS = {
   behind: ['SYNCING', 'this replica is still resyncing the slot of this key, after a long absence'],
   unconfirmed: ['SYNCING', 'this replica has just started, and is waiting to hear from its peers'],
   lacksPages: ['SYNCING', 'this replica is still copying the pages of this collection'],
+  fenced: ['EPOCH_MISMATCH', 'the cluster configuration changed while this replica read its disk'],
   readsFull: ['BUSY', 'this replica has too many large reads waiting for its disk'],
   promisesFull: ['BUSY', 'this replica has too many atomic operations in flight'],
 } as const satisfies Record<string, readonly [ErrorCode, string]>;
