@@ -97,8 +97,8 @@ export function createBackgroundTasks(
   const doubtfulSlots = new DoubtfulSlots({ ...parts, log, hasher, antiEntropy, peers: () => peers.links() });
   const pageTasks = pageTasksOf(parts, ports, antiEntropy);
   const { verifier, treeRepair } = pageTasks;
-  const pull: PullSlots = async (peer, slots, deadUpTo) =>
-    (await verifier.exchange(peer, slots, { ...COPY, task: 'rebuild', deadUpTo }, true)).completed;
+  const pull: PullSlots = (peer, slots, deadUpTo) =>
+    verifier.exchange(peer, slots, { ...COPY, task: 'rebuild', deadUpTo }, true);
   const recovery = new ReplicaRecovery({
     ...parts,
     name,

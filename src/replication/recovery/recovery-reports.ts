@@ -6,6 +6,7 @@ import type { Body } from '../../wire/body.js';
 import { senderEpoch } from '../../wire/epoch.js';
 import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
+import type { ExchangeResult } from '../anti-entropy/exchange.js';
 import type { RemotePeer } from '../peer.js';
 import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
 import { promiseSchema, promisesBySlot } from '../replica/acceptor/promise-transfer.js';
@@ -41,14 +42,14 @@ export const BARRIER = peerRpc('BARRIER', 0x67, {
 });
 
 /**
- * Copies a peer's records of these slots, and removes local records up to `deadUpTo` that the peer lacks. Resolves with the slots
+ * Copies a peer's records of these slots, and removes local records up to `deadUpTo` that the peer lacks. The result lists the slots
  * that are completely in the local log.
  */
 export type PullSlots = (
   peer: RemotePeer,
   slots: readonly Slot[],
   deadUpTo: ReadonlyMap<Slot, number>,
-) => Promise<readonly Slot[]>;
+) => Promise<ExchangeResult>;
 
 export interface RecoveryReports {
   reportOn(slot: Slot): RecoveryReport;

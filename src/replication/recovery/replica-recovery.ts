@@ -15,7 +15,7 @@
 import { isFarther, nearestFirst } from '../../base/distance.js';
 import { messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { BLOCKED_BY_CORRUPTION, type NodeStatus } from '../../base/node-status.js';
+import type { NodeStatus } from '../../base/node-status.js';
 import { type ClusterConfig, memberNamed } from '../../membership/config/cluster-config.js';
 import { isDead } from '../../membership/config/config-changes.js';
 import { SlotOwners } from '../../membership/config/slot-owners.js';
@@ -26,6 +26,7 @@ import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import type { Space } from '../../storage/space.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
+import { causeOfFailure } from '../anti-entropy/exchange.js';
 import { isReplicaOf, type RemotePeer } from '../peer.js';
 import { promisesToTransfer } from '../replica/acceptor/promise-transfer.js';
 import type { Parts } from '../replica/local-parts.js';
@@ -324,7 +325,8 @@ export class ReplicaRecovery {
     );
     this.#slots.prepareToCopy(slots);
     const ownPromises = this.#options.promises.slotsWithOutstanding();
-    const completed = await this.#options.pull(link, slots, deadUpTo);
+    const result = await this.#options.pull(link, slots, deadUpTo);
+    const { completed } = result;
     // Another loss during the copy may have taken the copied records with it.
     if (losses !== this.#losses) return 0;
     let newReports = 0;
@@ -336,10 +338,8 @@ export class ReplicaRecovery {
     }
     await this.#commitRecovered();
     const missing = slots.length - completed.length;
-    if (missing > 0) {
-      const cause = `a record could not be transferred, or ${BLOCKED_BY_CORRUPTION}`;
-      this.#onProblem(`${missing} slots are not fully copied from ${link.name} yet: ${cause}`);
-    }
+    if (missing > 0)
+      this.#onProblem(`${missing} slots are not fully copied yet: ${causeOfFailure(result, link.name)}`);
     return newReports;
   }
 
