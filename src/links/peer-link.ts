@@ -335,7 +335,9 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.rttMs = clock.monotonicMs() - this.#pingSentAtMs;
     this.onPing(frame);
     if (this.#isClosed) return;
-    this.#roundTrip.onPong(this.rttMs, coordinator.isQueueing);
+    const { lag } = this.replyTimes;
+    lag.onSample(this.rttMs, false);
+    this.#roundTrip.onPong(this.rttMs, coordinator.isQueueing || lag.isLagging);
     coordinator.roundTrips.set(this, this.roundTripMs);
     if (this.#roundTrip.needsConfirmation) this.#measureRoundTrip();
   }
@@ -485,7 +487,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   #sendPing(nowMs: number): void {
-    const expectsPong = this.#pings++ % HEARTBEATS_PER_PONG === 0;
+    const isProbe = this.replyTimes.lag.needsSamples && !this.#roundTrip.awaitsPong;
+    const expectsPong = this.#pings++ % HEARTBEATS_PER_PONG === 0 || isProbe;
     if (expectsPong) {
       this.#pingSentAtMs = nowMs;
       this.#roundTrip.onPing();

@@ -21,6 +21,10 @@ export class RoundTripEstimate {
     return this.#unanswered === 0 && this.ms >= DISTANT_MS_MIN && this.#samples.length < CONFIRMING_SAMPLES;
   }
 
+  get awaitsPong(): boolean {
+    return this.#unanswered > 0;
+  }
+
   onConnected(): void {
     this.#unanswered = 0;
   }
@@ -31,11 +35,12 @@ export class RoundTripEstimate {
 
   /**
    * @param elapsedMs since the last PING. It is too short for a PONG that answers an earlier one.
-   * @param isQueueing a standing queue delays every sample. Mistaking it for distance would let the queue grow further.
+   * @param isDelayed a standing queue or a lagging peer delays every sample. Mistaken for distance, the queue would grow further, and
+   *   requests would wait for the peer again.
    */
-  onPong(elapsedMs: number, isQueueing: boolean): void {
+  onPong(elapsedMs: number, isDelayed: boolean): void {
     if (this.#unanswered === 0 || --this.#unanswered > 0) return;
-    if (isQueueing && elapsedMs > this.ms && this.#samples.length >= CONFIRMING_SAMPLES) return;
+    if (isDelayed && elapsedMs > this.ms && this.#samples.length >= CONFIRMING_SAMPLES) return;
     if (this.#samples.push(elapsedMs) > SAMPLES_MAX) this.#samples.shift();
     this.ms = Math.min(ROUND_TRIP_MS_MAX, ...this.#samples);
   }

@@ -1,6 +1,7 @@
 /** Represents the local node in a list of replicas. */
 
 import { FLOAT_ZERO } from '../base/float-zero.js';
+import type { Clock } from '../ports/clock.js';
 import type { ReplicaPeer } from '../replication/peer.js';
 import type { Replica } from '../replication/replica/replica.js';
 import { ReplyTimes } from '../replication/reply-times.js';
@@ -18,11 +19,12 @@ export class SelfPeer implements ReplicaPeer {
   readonly roundTripMs = 0;
   latencyMs = FLOAT_ZERO;
   unsureUntilMs = FLOAT_ZERO;
-  /** Never updated: local requests do not use the network. */
-  readonly replyTimes = new ReplyTimes({ monotonicMs: () => 0 });
+  /** Times only writes, which show a slow disk. */
+  readonly replyTimes: ReplyTimes;
   readonly #replica: Replica;
 
-  constructor(name: string, address: string, replica: Replica) {
+  constructor(name: string, address: string, replica: Replica, clock: Clock) {
+    this.replyTimes = new ReplyTimes(clock);
     this.name = name;
     this.address = address;
     this.#replica = replica;

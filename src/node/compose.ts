@@ -115,7 +115,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     onAbandoned: (key) => coordinator.rewrite(key),
   });
   const heldVersions = new HeldVersions(held);
-  const self = new SelfPeer(options.name, options.listen, replica);
+  const self = new SelfPeer(options.name, options.listen, replica, clock);
   const { hintsMax, memoryLimitBytes } = options;
   const hints = new Hints(new HintStore({ engine, committer, hasher, space, hintsMax, memoryLimitBytes }));
   const limitBytes = options.memoryLimitBytes ?? 0;
@@ -214,6 +214,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       worker: ports.worker,
       isOutOfMemory: () => memory.isAtLimit,
       peers: () => [...peers.links()],
+      isSlow: () => self.replyTimes.isSlow,
       recentVersionTime: () => node.background()?.collector.horizon.recentVersionTime() ?? 0,
     }),
     state,

@@ -61,6 +61,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.collector,
     targets.counts,
     targets.detection.detector,
+    targets.lagDetection,
     targets.expiryReports,
     targets.eviction.deletes.earlyExpiry,
     targets.eviction.recency,

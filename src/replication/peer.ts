@@ -165,7 +165,7 @@ export function keepsSlot(placement: Placement, slot: number): boolean {
 }
 
 export function isResponsive({ isLive, isSuspect, replyTimes }: ReplicaPeer): boolean {
-  return isLive && !isSuspect && !replyTimes.isStalled;
+  return isLive && !isSuspect && !replyTimes.isSlow;
 }
 
 export function hasSelf(replicas: readonly ReplicaPeer[]): boolean {

@@ -4,12 +4,13 @@
  * too, so a slow replica is visible.
  *
  * A replica that owes a reply and answers no request is *stalled*. This is detected long before heartbeats report it. Its other frames
- * prove nothing, because a link can be silent in one direction.
+ * prove nothing, because a link can be silent in one direction. A replica is *slow* if it is stalled, or if it lags (`lag.ts`).
  */
 import { FLOAT_ZERO } from '../base/float-zero.js';
 import { Histogram } from '../base/histogram.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
 import type { Clock } from '../ports/clock.js';
+import { Lag } from './lag.js';
 import { RoundTrips } from './round-trips.js';
 
 /** The timed request is considered lost after this many further requests. */
@@ -20,6 +21,7 @@ const STALLED_ROUND_TRIPS = 4;
 
 export class ReplyTimes {
   readonly times = new Histogram();
+  readonly lag = new Lag();
   /** The latest of {@link times}; 0 if there is none since the link was lost. */
   latestMs = FLOAT_ZERO;
   /** Set by each reply to a request on a key. The member's watch channel clears it when it starts. */
@@ -29,6 +31,7 @@ export class ReplyTimes {
   /** The id of the timed request; 0 for none. */
   #id = 0;
   #sentMs = 0;
+  #isWrite = false;
   #sentSince = 0;
   /** When the first request after the replica's last frame was sent (monotonic). */
   #askedMs = Number.POSITIVE_INFINITY;
@@ -40,7 +43,12 @@ export class ReplyTimes {
     this.#clock = clock;
   }
 
-  /** Requests avoid depending on a stalled replica. Safety never rests on this. */
+  /** Requests avoid depending on a slow replica, but still use it if they need it. Safety never rests on this. */
+  get isSlow(): boolean {
+    return this.lag.isLagging || this.isStalled;
+  }
+
+  /** Unlike a replica that only lags, it may never answer. */
   get isStalled(): boolean {
     // Every write asks, and nearly always ends here.
     if (this.#clock.monotonicMs() - Math.min(this.#askedMs, this.#requestedMs) <= STALLED_MS) return false;
@@ -83,10 +91,16 @@ export class ReplyTimes {
   }
 
   /** @param id 0 if no reply is expected. */
-  onSent(id: number): void {
+  onSent(id: number, isWrite = false): void {
     if (id !== 0) this.onRequest();
+    this.time(id, isWrite);
+  }
+
+  /** Times the request, unless another one is being timed. The local replica gets only this call, so it is never stalled. */
+  time(id: number, isWrite: boolean): void {
     if (this.#id !== 0 && ++this.#sentSince < REQUESTS_MAX) return;
     this.#id = id;
+    this.#isWrite = isWrite;
     this.#sentSince = 0;
     if (id !== 0) this.#sentMs = this.#clock.monotonicMs();
   }
@@ -98,6 +112,17 @@ export class ReplyTimes {
     this.#id = 0;
     this.latestMs = this.#clock.monotonicMs() - this.#sentMs;
     this.times.record(this.latestMs);
+    this.lag.onSample(this.latestMs, this.#isWrite);
+  }
+
+  /** A heartbeat interval has ended. The timed request counts with its age so far, because its reply may take many intervals. */
+  endInterval(): void {
+    const ageMs = this.#clock.monotonicMs() - this.#sentMs;
+    // A request whose reply was lost must not make the replica lag for good.
+    if (ageMs > REQUEST_TIMEOUT_MS_MAX) this.#id = 0;
+    // A single freeze is no lag, however long it lasts. The replica is avoided as stalled meanwhile.
+    if (this.#id !== 0 && !this.isStalled) this.lag.onSample(ageMs, false);
+    this.lag.endInterval();
   }
 
   /** The outstanding replies will never arrive. */

@@ -65,6 +65,8 @@ export interface TransactionsOptions {
   /** How it reaches the replicas' leases. */
   readonly leasing: Pick<LeaseContext, 'self' | 'peers' | 'leases'>;
   readonly peers: () => readonly RemotePeer[];
+  /** Whether this node is slow itself. */
+  readonly isSlow: () => boolean;
   readonly recentVersionTime: SnapshotParts['recentVersionTime'];
   readonly limits: TransactionLimits;
   readonly worker: Worker;

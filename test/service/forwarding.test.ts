@@ -78,7 +78,13 @@ async function node(
   const executor = new Executor(clock, await loadKeyHasher(), coordinator);
   const random = new SeededRandom(1);
   const legacy = new LegacyRetries(clock, false, () => 'never').forwarder(executor, random);
-  const members = new Members({ name: 'b', clock, roundTrips: coordinator.roundTrips, peers: () => [] });
+  const members = new Members({
+    name: 'b',
+    clock,
+    roundTrips: coordinator.roundTrips,
+    peers: () => [],
+    isSlow: () => false,
+  });
   const forwarder = new ReceiptForwarder(executor, random, new Inquiries(clock, random, members));
   const forwarding = new Forwarding(executor, forwarder, legacy);
   const write: Node['write'] = async (operation = COUNT, execution = {}) =>

@@ -35,6 +35,7 @@ import {
   BACKUP_RESUME,
 } from '../../src/replication/backup/rpcs.js';
 import { HINT, HINTS_OFFER } from '../../src/replication/hints/rpcs.js';
+import { LAGGING } from '../../src/replication/lag-detection.js';
 import { PAGES_FETCH, PAGES_PIN } from '../../src/replication/pages/rpcs.js';
 import { REPLICA_LIST } from '../../src/replication/ranges/by-key/rpc.js';
 import { RunWriter } from '../../src/replication/ranges/by-key/run.js';
@@ -326,6 +327,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   SENTINEL_STATE: map(SENTINEL_STATE.type, { rank: 5 }),
   CLIENT_LIST: map(CLIENT_LIST.type, { after: 0 }),
   CLIENT_END: map(CLIENT_END.type, { step: 'kill', id: 9 }),
+  LAGGING: map(LAGGING.type, { disks: ['a'] }),
   MONITOR_INTEREST: map(MONITOR_INTEREST.type, { wanted: true }),
   MONITOR_LINES: map(MONITOR_LINES.type, MONITOR_LINES.request.write({ lines: '1.0 [0 c:1] "PING"' })),
   INTEREST: map(

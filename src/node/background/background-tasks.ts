@@ -12,6 +12,7 @@ import { COPY } from '../../replication/anti-entropy/exchange.js';
 import type { AntiEntropyHandlers } from '../../replication/anti-entropy/handlers.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import type { HintReceiver } from '../../replication/hints/hint-receiver.js';
+import { LagDetection } from '../../replication/lag-detection.js';
 import type { SlotIntake } from '../../replication/moving/slot-intake.js';
 import { DoubtfulSlots } from '../../replication/recovery/doubtful-slots.js';
 import { RecordScrub } from '../../replication/recovery/record-scrub.js';
@@ -51,6 +52,7 @@ import { WatchLinks } from './watch-links.js';
 
 export interface BackgroundTasks {
   readonly detection: FailureDetection;
+  readonly lagDetection: LagDetection;
   readonly antiEntropy: AntiEntropy;
   readonly antiEntropyHandlers: AntiEntropyHandlers;
   readonly recovery: ReplicaRecovery;
@@ -142,6 +144,7 @@ export function createBackgroundTasks(
     peer: (member) => peers.get(member),
   });
   const detection = new FailureDetection(parts, ports, name);
+  const lagDetection = new LagDetection({ clock, self: parts.self, peers: () => peers.links() });
   const { excusal, memberReturn, minorityWrites } = absenceTasks(parts, ports, options, {
     antiEntropy,
     detection,
@@ -175,6 +178,7 @@ export function createBackgroundTasks(
   const watchLinks = new WatchLinks(parts, hasher, options);
   return {
     detection,
+    lagDetection,
     antiEntropy,
     antiEntropyHandlers: handlers,
     recovery,
@@ -197,6 +201,7 @@ export function createBackgroundTasks(
     minorityWrites,
     tasks: [
       detection,
+      lagDetection,
       parts.memory,
       indexTask,
       ...(versions === undefined ? [] : [new VersionLoader({ ...parts, versions, engine, hasher, log })]),

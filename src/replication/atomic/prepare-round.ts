@@ -153,7 +153,7 @@ export class PrepareRound {
   }
 
   decide(): PromiseDecision {
-    const outstanding = this.outstanding - (this.#hasConflict ? this.#countStalled() : 0);
+    const outstanding = this.outstanding - (this.#hasConflict ? this.#countSlow() : 0);
     const decision = this.quorum.decide(outstanding);
     if (decision !== COMPUTE) return decision;
     this.#expireBase();
@@ -202,17 +202,17 @@ export class PrepareRound {
     );
   }
 
-  /** After a conflict, a new ballot gets a majority sooner than a stalled or deferring replica would complete this one. */
-  #countStalled(): number {
-    let stalled = 0;
-    for (const [i, { replyTimes }] of this.#request.owners.entries()) {
+  /** After a conflict, a new ballot gets a majority sooner than a slow or deferring replica would complete this one. */
+  #countSlow(): number {
+    let slow = 0;
+    for (const [i, { replyTimes, isSelf }] of this.#request.owners.entries()) {
       const isDeferring = (this.#deferring & (1 << i)) !== 0;
-      if (isDeferring && this.#states[i] === DEFERRED) stalled++;
+      if (isDeferring && this.#states[i] === DEFERRED) slow++;
       if (this.#states[i] !== PENDING) continue;
-      replyTimes.onAsked();
-      if (isDeferring || replyTimes.isStalled) stalled++;
+      if (!isSelf) replyTimes.onAsked();
+      if (isDeferring || replyTimes.isSlow) slow++;
     }
-    return stalled;
+    return slow;
   }
 
   /** @returns whether the replica holds the newest version so far. */

@@ -181,8 +181,8 @@ export class AcceptRound {
     const isOverdue = this.#isOverdue();
     const silentMsMin = this.#context.roundTrips.waitMs(SILENT_MS_MIN, SILENT_ROUND_TRIPS);
     for (let i = 0; i < this.#states.length; i++) {
-      if (this.#states[i] !== PENDING) continue;
-      const { replyTimes } = this.#request.owners[i]!;
+      const { replyTimes, isSelf } = this.#request.owners[i]!;
+      if (this.#states[i] !== PENDING || isSelf) continue;
       replyTimes.onAsked();
       if (!isOverdue || replyTimes.silentMs < silentMsMin) continue;
       this.#stopWaiting(i);
@@ -361,10 +361,12 @@ export class AcceptRound {
     const { key, id } = request;
     const peer = request.owners[replica]!;
     this.pages?.sendTo(peer, key);
-    if (peer.isSelf) this.#context.replica.apply(key, this.record, false, this.#context.localClient, id);
-    else {
+    if (peer.isSelf) {
+      peer.replyTimes.time(id, true);
+      this.#context.replica.apply(key, this.record, false, this.#context.localClient, id);
+    } else {
       const prefix = request.messagePrefix();
-      peer.replyTimes.onSent(id);
+      peer.replyTimes.onSent(id, true);
       writeReplicaApply(peer.outbox, id, prefix, key.bytes, key.length, this.record, false, hintFor);
     }
   }

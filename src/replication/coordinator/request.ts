@@ -296,13 +296,13 @@ export abstract class Request implements InFlight {
    */
   protected maySkipFirstRound(): boolean {
     const { owners } = this;
-    let hasStalled = false;
+    let hasSlow = false;
     for (let i = 0; i < owners.length; i++) {
       const peer = owners[i]!;
       if (!peer.isLive || peer.shortage !== undefined || peer.unsureUntilMs > this.startMs) return false;
-      if (peer.replyTimes.isStalled) hasStalled = true;
+      if (peer.replyTimes.isSlow) hasSlow = true;
     }
-    if (hasStalled && this.#hasTimeForTwoRounds()) return false;
+    if (hasSlow && this.#hasTimeForTwoRounds()) return false;
     return !this.context.overwritten.has(this.key);
   }
 

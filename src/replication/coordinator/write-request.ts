@@ -1,7 +1,7 @@
 /**
  * One write in flight: takes a version, runs an {@link AcceptRound}, and responds once W replicas have accepted it.
  *
- * When a replica is down or stalled, or the key is contended, the write has two phases: it first queries a majority for their versions.
+ * When a replica is down or slow, or the key is contended, the write has two phases: it first queries a majority for their versions.
  * While a replica is short of space, a delete ends after that query if the key has no record.
  */
 import { latin1 } from '../../base/bytes.js';

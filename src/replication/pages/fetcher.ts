@@ -90,7 +90,7 @@ export class PageFetcher {
     const peers = [...new Set(from === undefined ? owners : [from, ...owners])];
     return peers
       .filter((peer): peer is RemotePeer => !peer.isSelf && peer.isLive)
-      .sort((a, b) => Number(isStalled(a)) - Number(isStalled(b)));
+      .sort((a, b) => Number(a.replyTimes.isSlow) - Number(b.replyTimes.isSlow));
   }
 
   async #ask(

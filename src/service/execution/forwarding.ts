@@ -1,5 +1,5 @@
 /**
- * Decides where a write runs. While several coordinators contend for a key, each forwards its writes to the key's first live replica, where
+ * Decides where a write runs. While several coordinators contend for a key, each forwards its writes to the key's first responsive replica, where
  * they share one queue. The writes that wait for a key travel as one batch, and one batch per key is in flight at a time.
  * A node also forwards single commands on a paged collection whose pages it would have to fetch.
  *

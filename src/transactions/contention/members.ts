@@ -3,7 +3,7 @@
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import { within } from '../../ports/pause.js';
-import type { RemotePeer } from '../../replication/peer.js';
+import { isResponsive, type RemotePeer } from '../../replication/peer.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import type { PeerRpc, ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
 import { CONTEND } from './rpcs.js';
@@ -24,6 +24,8 @@ export interface MembersOptions {
   readonly clock: Clock;
   readonly roundTrips: RoundTrips;
   readonly peers: () => readonly RemotePeer[];
+  /** Whether this node is slow itself. */
+  readonly isSlow: () => boolean;
 }
 
 export class Members {
@@ -52,9 +54,8 @@ export class Members {
   get arbiter(): RemotePeer | undefined {
     let best: RemotePeer | undefined;
     for (const peer of this.live)
-      if (!peer.isSuspect && !peer.replyTimes.isStalled && peer.name < (best?.name ?? this.ownName))
-        best = peer;
-    return best;
+      if (isResponsive(peer) && (best === undefined || peer.name < best.name)) best = peer;
+    return best !== undefined && (best.name < this.ownName || this.#options.isSlow()) ? best : undefined;
   }
 
   /**

@@ -79,7 +79,7 @@ export class Precedence {
     contention.onClaim(members.ownName, claim.id, hashes, holdsWrites);
     const body = { step: 'claim', id: claim.id, hashes, hold: holdsWrites } as const;
     await Promise.all(
-      peers.map((peer) => (peer.replyTimes.isStalled ? members.tell(peer, body) : members.ask(peer, body))),
+      peers.map((peer) => (peer.replyTimes.isSlow ? members.tell(peer, body) : members.ask(peer, body))),
     );
   }
 

@@ -246,6 +246,7 @@ export class Rig {
           length: 0,
         },
         leasing: {} as never,
+        isSlow: () => false,
         peers: () => [],
         limits: transactionLimits(),
         recentVersionTime: () => 0,
