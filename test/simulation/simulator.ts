@@ -43,6 +43,7 @@ import { PageWatch, pageOptionsOf } from './pages/page-watch.js';
 import { QueueWorkload } from './queues/workload.js';
 import type { SimulationResult } from './result.js';
 import { watchSlots } from './slot-watch.js';
+import { drawSlowCase, findWaits } from './slow/waits.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
 import { groupsOf } from './transactions/groups.js';
 import { largeOptionsOf } from './transactions/large.js';
@@ -282,6 +283,10 @@ class Simulation {
     const repair = () =>
       watchSlots((slots) => cluster.until(new Operator(context).repairInTheEnd(slots), CLIENT_TIMEOUT_MS));
     const repaired = isSound ? await repair() : [];
+    // Last, because it writes keys that the other checkers do not know.
+    const slowCase = drawSlowCase(this.#options, cluster.names);
+    if (slowCase !== undefined)
+      this.#unrecovered.push(...(await cluster.until(findWaits(cluster, slowCase))));
     const leftovers = await this.#stop();
     return this.#check({
       replicas: replicasMax(this.#options),

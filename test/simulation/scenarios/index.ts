@@ -104,6 +104,7 @@ import { scanOverFailures } from './scan-over-failures.js';
 import { separatorsInValues } from './separators-in-values.js';
 import { slowJoinerBlocksNoWrite } from './slow-joiner-blocks-no-write.js';
 import { slowMemberBlocksNoWrite } from './slow-member-blocks-no-write.js';
+import { slowReplicaIsAvoided } from './slow-replica-is-avoided.js';
 import { stalledNodeSuspectsNoPeer } from './stalled-node-suspects-no-peer.js';
 import { strictQuorumWrites } from './strict-quorum-writes.js';
 import { tombstoneLostWithTheLog } from './tombstone-lost-with-the-log.js';
@@ -214,6 +215,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map(
     separatorsInValues,
     slowJoinerBlocksNoWrite,
     slowMemberBlocksNoWrite,
+    slowReplicaIsAvoided,
     stalledNodeSuspectsNoPeer,
     strictQuorumWrites,
     tombstoneLostWithTheLog,
