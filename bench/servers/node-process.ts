@@ -33,6 +33,8 @@ export class NodeProcess extends ServerProcess {
   readonly name: string;
   readonly data: string;
   readonly advertised: Address;
+  /** A module that the process imports first, from its next start on. */
+  preload: URL | undefined;
   readonly #options: readonly string[];
   readonly #kvd: string;
 
@@ -57,7 +59,8 @@ export class NodeProcess extends ServerProcess {
   start(join: readonly Address[], more: readonly string[]): void {
     const args = ['--name', this.name, '--listen', this.address, '--data', this.data, ...this.#options];
     if (join.length > 0) args.push('--join', join.join(','));
-    const child = spawn(process.execPath, [this.#kvd, ...args, ...more, '--exit-with-parent'], {
+    const imports = this.preload === undefined ? [] : ['--import', this.preload.href];
+    const child = spawn(process.execPath, [...imports, this.#kvd, ...args, ...more, '--exit-with-parent'], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: { ...process.env, QUORAL_FOUNDER_WAIT: '0' },
     });

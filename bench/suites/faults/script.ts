@@ -2,6 +2,7 @@
 import { rm } from 'node:fs/promises';
 import type { NodeProcess } from '../../servers/node-process.js';
 import { fetchState, untilResponds } from '../../servers/node-state.js';
+import { measureConflicts } from './conflicts.js';
 import { clusterProblem, type PhaseContext, type PhaseSpec } from './phase.js';
 import type { SmallDisk } from './small-disk.js';
 
@@ -11,6 +12,10 @@ const STOPPED_MS = 10_000;
 const FAULT_SHARE = 2 / 3;
 const START_MS_MAX = 10_000;
 const REFILL_MS = 500;
+/** A starved node runs for a tenth of the time, as under a CPU quota. */
+const STARVED_MS = 90;
+const SLICE_MS = 10;
+const SLOW_DISK = new URL('./slow-disk-preload.js', import.meta.url);
 
 /** The target of each fault. In a small cluster, some nodes get several. */
 export interface Victims {
@@ -34,6 +39,8 @@ export function faultScript(victims: Victims, disk: SmallDisk | undefined): Phas
     { name: 'quiet', act: async () => {} },
     { name: `${killed.name} killed`, act: (context) => kill(context, killed), leavesFault: true },
     { name: `${killed.name} back`, act: (context) => restartAndReplay(context, killed) },
+    { name: `disk of ${killed.name} slow`, act: (context) => slowDisk(context, killed) },
+    { name: `${killed.name} starved of CPU`, act: (context) => starve(context, killed) },
     { name: `${stopped.name} stopped, continued`, act: (context) => pauseNode(context, stopped) },
     { name: `${emptied.name} without its data`, act: (context) => empty(context, emptied), waitsUpTo: 2 },
     { name: 'rolling restart', act: restartAll, waitsUpTo: 3 },
@@ -45,6 +52,27 @@ export function faultScript(victims: Victims, disk: SmallDisk | undefined): Phas
 async function kill(context: PhaseContext, node: NodeProcess): Promise<void> {
   await node.kill();
   context.note(`${node.name} was killed at the start of the phase and stays down`);
+  await measureConflicts(context, node);
+}
+
+/** The node has had the preloaded module since its restart. */
+async function slowDisk(context: PhaseContext, node: NodeProcess): Promise<void> {
+  node.signal('SIGUSR2');
+  context.note(`each write of ${node.name} took 200 ms longer, and each fsync 2 s`);
+  await measureConflicts(context, node).finally(() => node.signal('SIGUSR2'));
+}
+
+async function starve(context: PhaseContext, node: NodeProcess): Promise<void> {
+  const throttle = async (): Promise<void> => {
+    while (!context.isOver) {
+      node.signal('SIGSTOP');
+      await context.sleep(STARVED_MS);
+      node.signal('SIGCONT');
+      await context.sleep(SLICE_MS);
+    }
+  };
+  context.note(`${node.name} ran for ${SLICE_MS} ms in every ${STARVED_MS + SLICE_MS}`);
+  await Promise.all([throttle(), measureConflicts(context, node)]);
 }
 
 async function restartAndReplay(context: PhaseContext, node: NodeProcess): Promise<void> {
@@ -56,6 +84,7 @@ async function restartAndReplay(context: PhaseContext, node: NodeProcess): Promi
   };
   let hints = await hintsLeft();
   context.note(`${hints} hints were stored for ${node.name}`);
+  node.preload = SLOW_DISK;
   await restart(context, node);
   const isDrained = await context.until(async () => {
     hints = await hintsLeft();

@@ -19,9 +19,10 @@ export const faultsSuite = defineSuite({
   about: `
 Measures client latency and errors while nodes of a temporary cluster fail. The client library, with
 its retries and failover, sends operations at a constant rate (open loop), so a stall shows in every
-operation that was due during it. Phases: no fault; a node killed; the same node restarted; a node
-paused with SIGSTOP; a node restarted without its data; a rolling restart; a full disk (needs
-permission to mount a file system); no fault.`,
+operation that was due during it. Phases: no fault; a node killed; the same node restarted, then with
+a slow disk, then starved of CPU; a node paused with SIGSTOP; a node restarted without its data; a
+rolling restart; a full disk (needs permission to mount a file system); no fault. While that node is
+dead or slow, two other nodes also get conflicting commands, whose latencies should be the same.`,
   options: phaseOptions(
     { rate: 3000, keys: 100_000 },
     integer('nodes', 5, [3, 20], 'nodes to start, at least 3'),
