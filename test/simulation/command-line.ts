@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { parseLatencyMs } from '../../cli/dev/latency.js';
+import { type Cell, cellsMatching } from './aimed/cells.js';
 import { FAULT_NAMES } from './faults.js';
 import { ENGINES, type GivenOptions, type SimulatedEngine, VIRTUAL_SECONDS_DEFAULT } from './options.js';
 
@@ -25,6 +26,8 @@ export const USAGE = `npm run sim -- [options]
   --colliding             with four keys that have the same hash
   --latency 300ms         in three regions, with unequal round trips up to this, and jitter
   --beyond                losses beyond the tolerated faults, on 1 to 5 nodes; takes only --nodes, --engine and --trace
+  --aimed [--cell NAME]   damage at one step of a procedure: the cell that each seed draws, or all whose names start with NAME,
+                          in which * stands for any segment; with --list, their names
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
   --explore [--runs 10000] explorations of the order of messages; with --seed 42 that one, with --minutes 10 for so long
   --planted [--name PART] runs the planted bugs, or those with PART in their names, and renews their hints;
@@ -43,6 +46,8 @@ export interface CommandLine {
   readonly explore: boolean;
   /** Runs beyond the tolerated faults (`beyond/`). */
   readonly beyond: boolean;
+  /** Aimed faults (`aimed/`): these cells, or the one that each seed draws; undefined: none are asked for. */
+  readonly aimed: readonly Cell[] | 'drawn' | undefined;
   /** Only planted bugs with this in their names; undefined: none are asked for. */
   readonly planted: string | undefined;
   /** Numbers of members to be compared; undefined: that is not asked for. */
@@ -84,6 +89,8 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       scenario: { type: 'string' },
       explore: { type: 'boolean', default: false },
       beyond: { type: 'boolean', default: false },
+      aimed: { type: 'boolean', default: false },
+      cell: { type: 'string' },
       runs: { type: 'string' },
       planted: { type: 'boolean', default: false },
       name: { type: 'string' },
@@ -125,6 +132,9 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   const hasOthers = Object.keys(given).some((option) => option !== 'nodes' && option !== 'engine');
   if (beyond && (hasOthers || explore || messages))
     throw new Error('--beyond takes only --nodes, --engine and --trace');
+  if (values.aimed && (Object.keys(given).length > 0 || beyond || explore || messages))
+    throw new Error('--aimed takes only --cell, --list and --trace');
+  if (values.cell !== undefined && !values.aimed) throw new Error('--cell is for --aimed');
   if (name !== undefined && !values.planted) throw new Error('--name is for --planted');
   const planted = values.planted ? (name ?? '') : undefined;
   const sizes = values.sizes?.split(',').map((size) => numberIn(size, 'sizes', 3, 200)!);
@@ -135,6 +145,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     scenario,
     explore,
     beyond,
+    aimed: values.aimed ? cellsOf(values.cell) : undefined,
     planted,
     sizes,
     list,
@@ -214,6 +225,13 @@ function explorationsOf(values: GivenSeeds & { readonly runs?: string }): Comman
   const runs = numberIn(values.runs, 'runs', 1, 1e9) ?? (values.seed === undefined ? RUNS_DEFAULT : 1);
   const from = numberIn(values.seed, 'seed', 0, Number.MAX_SAFE_INTEGER) ?? freshSeed();
   return { from, to: from + runs - 1 };
+}
+
+function cellsOf(pattern: string | undefined): CommandLine['aimed'] {
+  if (pattern === undefined) return 'drawn';
+  const cells = cellsMatching(pattern);
+  if (cells.length === 0) throw new Error(`no cell is called ${pattern}; --aimed --list names them`);
+  return cells;
 }
 
 function faultsText(faults: readonly string[]): string {

@@ -4,6 +4,8 @@
  */
 import { exploreSeeds } from '../explorer/report.js';
 import { collectGarbage } from '../support/collect-garbage.js';
+import { CELLS } from './aimed/cells.js';
+import { aimedRuns, runCells } from './aimed/report.js';
 import { runBeyondSeeds } from './beyond/report.js';
 import { type CommandLine, commandOf, freshSeed, parseCommandLine, USAGE } from './command-line.js';
 import { measureShares, recordSeeds } from './planted/known-seeds.js';
@@ -65,8 +67,9 @@ async function playScenarios(name: string, seed: number): Promise<void> {
 }
 
 async function main(): Promise<void> {
-  const { given, seeds, scenario, explore, beyond, planted, sizes, list, trace, messages } = commandLine();
-  const mode = `${explore ? ' --explore' : ''}${beyond ? ' --beyond' : ''}`;
+  const { given, seeds, scenario, explore, beyond, aimed, planted, sizes, list, trace, messages } =
+    commandLine();
+  const mode = `${explore ? ' --explore' : ''}${beyond ? ' --beyond' : ''}${aimed ? ' --aimed' : ''}`;
   process.on('unhandledRejection', (error) => {
     console.error(
       `seed ${running}: unhandled rejection`,
@@ -75,6 +78,13 @@ async function main(): Promise<void> {
     );
     process.exit(1);
   });
+  if (aimed !== undefined) {
+    const cells = aimed === 'drawn' ? undefined : aimed;
+    if (list) return console.log((cells ?? CELLS).map(({ name }) => name).join('\n'));
+    const failed = await runCells(aimedRuns(seedsToRun(seeds), cells), (text) => console.log(text), trace);
+    process.exitCode = failed.length === 0 ? 0 : 1;
+    return;
+  }
   if (list) return console.log(listText());
   if (scenario !== undefined) return playScenarios(scenario, 'from' in seeds ? seeds.from : freshSeed());
   if (sizes !== undefined) return printSizes(sizes, 'from' in seeds ? seeds.from : freshSeed());

@@ -249,16 +249,22 @@ export class LogDisk extends VirtualDisk {
     for (const entry of this.#entriesOf(key)) entry.fill(0);
   }
 
-  #flipInEntries(key: Uint8Array, part: 'key' | 'value'): void {
+  /** Flips a bit of the key's entry in the synced bytes too, so that a power loss does not undo the damage. */
+  rot(key: Uint8Array, part: 'key' | 'value'): void {
+    this.#flipInEntries(key, part, true);
+  }
+
+  #flipInEntries(key: Uint8Array, part: 'key' | 'value', isLasting = false): void {
     const at = part === 'key' ? key.length - 1 : 4 * Math.ceil(key.length / 4);
-    for (const entry of this.#entriesOf(key)) entry[at]! ^= 1;
+    for (const entry of this.#entriesOf(key, isLasting)) entry[at]! ^= 1;
   }
 
   /** Views of the files, each of the padded key and its current record. */
-  #entriesOf(key: Uint8Array): Uint8Array[] {
+  #entriesOf(key: Uint8Array, withSynced = false): Uint8Array[] {
     const entry = Buffer.concat([Buffer.concat([key], 4 * Math.ceil(key.length / 4)), this.get(key)!]);
     const found: Uint8Array[] = [];
-    for (const { bytes } of this.#disk.files.values()) {
+    const files = [...this.#disk.files.values()];
+    for (const bytes of files.flatMap(({ bytes, synced }) => (withSynced && synced ? [bytes, synced] : [bytes]))) {
       const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
       for (let at = file.indexOf(entry); at >= 0; at = file.indexOf(entry, at + 1))
         found.push(file.subarray(at, at + entry.length));

@@ -15,7 +15,7 @@ import { patch } from '../planted/planted-bug.js';
 const OPTIONS = { tombstoneGraceMs: 2000, excuseAfterMs: 1000, excuseAboveBytes: 0 };
 const SYNCED_MS = 1100;
 
-interface Call {
+export interface Call {
   readonly rpc: PeerRpc;
   readonly to: string;
   readonly request: { readonly task?: string; readonly vouch?: boolean };
