@@ -147,6 +147,7 @@ export const INSTRUMENTS: readonly Instrument[] = [
   simulator('simulator-regions', ...REGIONS),
   simulator('simulator-regions-transactions', '--transactions', '--watch', ...REGIONS),
   { ...simulator('simulator-beyond', '--beyond'), weight: 8, batch: 10 },
+  { ...simulator('simulator-aimed', '--aimed'), weight: 8, batch: 10 },
   CLOCKS,
   EXPLORER,
   EXPLORER_TRANSACTIONS,

@@ -65,8 +65,9 @@ export class Machines {
     const nodes = names.map((name) => this.#cluster.machine(name).node);
     const epoch = Math.max(...nodes.map((node) => node?.config?.epoch ?? 0));
     return names.flatMap((name, i) => {
-      const { state, sync } = nodes[i]?.status() ?? {};
+      const { state, sync, move } = nodes[i]?.status() ?? {};
       if (state !== 'serving') return `${name} is ${state ?? 'starting'}${sync ? ` (${sync.problem})` : ''}`;
+      if (move) return `${name} waits for a move (${move.slotsLeft} slots left) ${move.problem}`.trim();
       const problem = pendingChange(nodes[i]!.config!, name, epoch);
       return problem === undefined ? [] : `${name} ${problem}`;
     });
@@ -76,6 +77,6 @@ export class Machines {
 function pendingChange(config: ClusterConfig, name: string, epoch: number): string | undefined {
   if (config.epoch < epoch) return 'has an old configuration';
   if (config.members.some((member) => member.name === name && member.absence)) return 'keeps its mark';
-  if (config.move !== undefined || config.members.some(({ goal }) => goal)) return 'waits for a move';
+  if (config.members.some(({ goal }) => goal)) return 'waits for a move to begin';
   return undefined;
 }

@@ -32,7 +32,9 @@ const LATE_WRITE_MS = 50;
 /** Outlasts the waits of recovery and of corruption repair. */
 const DOWN_MS = 15_000;
 /** Outlasts the longest pause between the attempts of a resync or a recovery. */
-const HEAL_MS = 75_000;
+const HEAL_MS = 45_000;
+/** The cluster has this long to heal before the operator reads the logs. */
+const OPERATOR_MS = 30_000;
 /** A node's first scrub is due within this time. */
 const SCRUB_MS = 5 * 60_000;
 const LOSS_REPORT = /^\w+ error .*(may be permanently lost|may be the last copy)/;
@@ -64,8 +66,11 @@ class Run {
   readonly #script: Script;
   readonly #machines: Machines;
   readonly #client: Client;
+  readonly #corrupted = new Set<Key>();
   readonly #overwritten = new Set<Key>();
   #flush: 'none' | 'running' | 'failed' | 'done' = 'none';
+  /** A node other than the victim has lost data. */
+  #hasAnotherLostData = false;
   #fillers = 0;
 
   constructor(cell: Cell, cluster: Cluster, transcript: Transcript, isCold: boolean) {
@@ -91,6 +96,11 @@ class Run {
     } finally {
       this.#script.close();
     }
+    for (const key of this.violations.length > 0 ? this.#client.keys : [])
+      this.#transcript.tell(
+        'disks',
+        `${key.name} in slot ${key.slot}: [${this.#copies(key, this.#cluster.names)}]`,
+      );
   }
 
   async #strikeAtStep(): Promise<void> {
@@ -186,8 +196,10 @@ class Run {
     if (damage === 'disk') return cluster.loseDisk(victim);
     if (damage === 'tail') return cluster.losePower(victim);
     if (damage.endsWith('killed')) cluster.crash(victim);
-    for (const { name, isTarget } of this.#client.keys) {
+    for (const key of this.#client.keys) {
+      const { name, isTarget } = key;
       if (!isTarget || cluster.storedBytes(victim, name) === undefined) continue;
+      this.#corrupted.add(key);
       this.#machines.disk(victim).rot(cluster.engineKey(name), damage.startsWith('name') ? 'key' : 'value');
       this.#transcript.tell('fault', `a bit flips in ${name}`);
     }
@@ -199,6 +211,7 @@ class Run {
     const { procedure, damage, victim } = this.#cell;
     if (procedure.cause !== 'lost disk' && procedure.cause !== 'lost tail') return;
     if (victim === 'c') return;
+    this.#hasAnotherLostData = true;
     for (const key of this.#client.keys) {
       const last = key.register.current === 0 ? ['', '-'] : [`${key.register.current}`];
       // On the emptied disk, a missing record is no copy of a delete.
@@ -249,29 +262,31 @@ class Run {
     if (this.#flush === 'failed') this.#onViolation('no healing: a flush fails with all nodes up');
   }
 
-  /** The only step of an operator is to overwrite a key whose last copy is corrupt. */
+  /** Waits until every node has finished its work. The operator overwrites a key only if a log asks for that. */
   async #healed(when: string): Promise<boolean> {
     const machines = this.#machines;
     const isHealed = () => this.#flush !== 'running' && machines.unfinished().length === 0;
+    if (await machines.within(OPERATOR_MS, isHealed)) return true;
+    const advice = this.#cluster.log.filter((line) => line.includes('write or delete the key'));
+    await this.#overwrite(
+      this.#client.keys.filter(({ name }) => advice.some((line) => line.includes(`"${name}"`))),
+    );
     if (await machines.within(HEAL_MS, isHealed)) return true;
-    if ((await this.#overwrite(this.#client.keys)) && (await machines.within(HEAL_MS, isHealed))) return true;
     this.#onViolation(`no healing: ${when}, ${machines.unfinished().join('; ') || 'the flush does not end'}`);
     return false;
   }
 
-  /** @returns whether any of these keys may need it. */
-  async #overwrite(keys: readonly Key[]): Promise<boolean> {
-    const corrupt = keys.filter(
-      (key) => key.isTarget && key.exception === 'all copies lost' && this.#cell.damage !== 'disk',
-    );
+  /** A key may need this if it is corrupt on one replica, and another has lost data. Any other key is left alone. */
+  async #overwrite(keys: readonly Key[]): Promise<void> {
+    if (!this.#hasAnotherLostData) return;
+    const corrupt = keys.filter((key) => this.#corrupted.has(key) && !this.#overwritten.has(key));
     for (const key of corrupt) this.#overwritten.add(key);
     await this.#all(corrupt.map((key) => this.#client.write('b', key, 'set')));
-    return corrupt.length > 0;
   }
 
   /**
-   * Each node loses power once, which shows a write that only it still has. The victim and the node that copied from it come last,
-   * because their own recovery could fetch that write.
+   * Each node loses power once, which shows a write that only it still has. The victim comes last, because its own recovery
+   * could fetch that write.
    */
   async #powerLosses(): Promise<void> {
     const { victim } = this.#cell;
@@ -279,6 +294,7 @@ class Run {
       await this.#cluster.run(SYNCED_MS);
       this.#transcript.tell('fault', `${name} loses power`);
       this.#cluster.losePower(name);
+      this.#hasAnotherLostData = true;
       if (!(await this.#healed(`after ${name} has lost power`))) return;
     }
   }
@@ -287,11 +303,9 @@ class Run {
     const cluster = this.#cluster;
     const { keys } = this.#client;
     const owners = this.#cell.procedure.cause === 'join' ? ['a', 'b', 'd'] : ['a', 'b', 'c'];
-    const copiesOf = ({ name }: Key) =>
-      owners.map((at) => (cluster.isSound(at, name) ? cluster.storedValues(name, [at])[0] : 'corrupt'));
     const differing = () =>
       keys.filter((key) => {
-        const copies = copiesOf(key).map((copy) => (copy === '-' ? '' : copy));
+        const copies = this.#copies(key, owners).map((copy) => (copy === '-' ? '' : copy));
         return key.exception === undefined && copies.some((copy) => copy === 'corrupt' || copy !== copies[0]);
       });
     const { onTick } = RecordScrub.prototype;
@@ -305,17 +319,23 @@ class Run {
       await this.#machines.within(HEAL_MS, () => differing().length === 0).finally(undo);
     }
     for (const key of differing())
-      this.#onViolation(`no repair: ${owners} hold [${copiesOf(key)}] of ${key.name}`);
+      this.#onViolation(`no repair: ${owners} hold [${this.#copies(key, owners)}] of ${key.name}`);
     const unreadable = async () => {
       const isRead = await this.#all(keys.map((key) => this.#client.read('a', key, owners.length)));
       return keys.filter((_, i) => !isRead[i]);
     };
     let failing = await unreadable();
-    if (await this.#overwrite(failing)) failing = await unreadable();
+    await this.#overwrite(failing.filter(({ exception }) => exception === 'all copies lost'));
+    if (failing.length > 0) failing = await unreadable();
     if (failing.length > 0) this.#onViolation(`no healing: cannot read ${failing.map(({ name }) => name)}`);
     const silent = keys.filter(({ isLost, exception }) => isLost && exception === 'all copies lost');
     if (silent.length > 0 && !cluster.log.some((line) => LOSS_REPORT.test(line)))
       this.#onViolation(`silent loss: no node has logged the loss of ${silent.map(({ name }) => name)}`);
+  }
+
+  #copies({ name }: Key, nodes: readonly string[]): string[] {
+    const cluster = this.#cluster;
+    return nodes.map((at) => (cluster.isSound(at, name) ? cluster.storedValues(name, [at])[0]! : 'corrupt'));
   }
 
   #all<T>(requests: readonly Promise<T>[]): Promise<T[]> {

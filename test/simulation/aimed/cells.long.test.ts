@@ -1,0 +1,35 @@
+/** The aimed faults: the cells that have found bugs, and in the long form also two for each step. */
+import t from 'tap';
+import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { IS_LONG } from '../../support/long.js';
+import { pick } from '../fault.js';
+import { type Cell, cellsMatching } from './cells.js';
+import { PROCEDURES } from './procedures.js';
+import { aimedRuns, runCells } from './report.js';
+
+const REGRESSIONS = {
+  'a resync from a source with an unreadable name loses no write':
+    'resync/before/name-killed/source/other-down',
+  'a member with an unreadable name finishes its resync': 'resync/before/name-killed/member/all-up',
+  'a move from an owner with an unreadable name loses no write': 'move/copy/name-killed/holder/all-up',
+};
+
+const failuresOf = (runs: Iterable<[Cell, number]>) => runCells(runs, (line) => t.comment(line));
+
+for (const [title, name] of Object.entries(REGRESSIONS))
+  t.test(title, async (t) => {
+    const cells = cellsMatching(name);
+    t.equal(cells.length, 1, 'the cell exists');
+    t.strictSame(await failuresOf(aimedRuns([1], cells)), [], 'cells that failed');
+  });
+
+const random = new SeededRandom(1);
+for (const [procedure, { steps }] of IS_LONG ? Object.entries(PROCEDURES) : [])
+  for (const step of Object.keys(steps)) {
+    const cells = cellsMatching(`${procedure}/${step}`);
+    const [cold, cached] = [pick(cells, random), pick(cells, random)];
+    t.test(`damage at the step ${procedure}/${step} loses no write, and heals`, async (t) => {
+      const runs = [...aimedRuns([1], [cold]), ...aimedRuns([2], [cached])];
+      t.strictSame(await failuresOf(runs), [], 'cells that failed');
+    });
+  }
