@@ -264,7 +264,9 @@ export class LogDisk extends VirtualDisk {
     const entry = Buffer.concat([Buffer.concat([key], 4 * Math.ceil(key.length / 4)), this.get(key)!]);
     const found: Uint8Array[] = [];
     const files = [...this.#disk.files.values()];
-    for (const bytes of files.flatMap(({ bytes, synced }) => (withSynced && synced ? [bytes, synced] : [bytes]))) {
+    for (const bytes of files.flatMap(({ bytes, synced }) =>
+      withSynced && synced ? [bytes, synced] : [bytes],
+    )) {
       const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
       for (let at = file.indexOf(entry); at >= 0; at = file.indexOf(entry, at + 1))
         found.push(file.subarray(at, at + entry.length));

@@ -27,6 +27,11 @@ export function cellsMatching(pattern: string): Cell[] {
   return CELLS.filter(({ name }) => wanted.every((part, i) => part === '*' || part === name.split('/')[i]));
 }
 
+/** Whether the damage strikes one node while another recovers lost data. */
+export function isSecondLoss({ procedure: { cause }, victim }: Cell): boolean {
+  return (cause === 'lost disk' || cause === 'lost tail') && victim !== 'c';
+}
+
 function cellsOf(prefix: string, procedure: Procedure, step: string): Cell[] {
   const roles = Object.entries(procedure.roles);
   return DAMAGES.flatMap((damage) =>

@@ -12,6 +12,8 @@ export type Exception = 'all copies lost' | 'power outage';
 
 export interface Key extends KeyPlan {
   readonly register: Register;
+  /** A bit has flipped in one replica's entry. */
+  isCorrupted?: boolean;
   /** Set if the key may lose its last write. */
   exception?: Exception;
   /** A read has shown that loss. */
@@ -23,6 +25,8 @@ const PATIENCE_MS = 15_000;
 
 export class Client {
   readonly keys: readonly Key[] = keyPlans().map((plan) => ({ ...plan, register: new Register() }));
+  /** The state of the last FLUSHALL. */
+  flush: 'none' | 'running' | 'failed' | 'done' = 'none';
   readonly #cluster: Cluster;
   readonly #transcript: Transcript;
   readonly #onViolation: (what: string) => void;
@@ -62,8 +66,18 @@ export class Client {
     return true;
   }
 
+  /** Lets time pass until these requests have ended. */
+  all<T>(requests: readonly Promise<T>[]): Promise<T[]> {
+    return this.#cluster.until(Promise.all(requests));
+  }
+
+  startFlush(): void {
+    this.flush = 'running';
+    void this.#flush('a').then((isDone) => (this.flush = isDone ? 'done' : 'failed'));
+  }
+
   /** Runs FLUSHALL, which must delete the keys that have a value by now. @returns whether it replied OK. */
-  async flush(via: string): Promise<boolean> {
+  async #flush(via: string): Promise<boolean> {
     const old = this.keys.filter(({ register }) => register.current !== 0);
     for (const { register } of old) register.onWrite(0, 'in doubt', 0);
     const client = await RespClient.open(this.#cluster, via);

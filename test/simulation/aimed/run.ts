@@ -2,17 +2,16 @@
  * One cell of the aimed faults: writes the keys, brings a procedure to a step, strikes, and checks that the cluster heals and keeps its
  * writes. See `../README.md`.
  */
-import { HINTS_OFFER } from '../../../src/replication/hints/rpcs.js';
 import { RecordScrub } from '../../../src/replication/recovery/record-scrub.js';
 import { Cluster } from '../../support/cluster.js';
 import { TINY_CACHE_BYTES } from '../options.js';
 import { Script } from '../outages/script.js';
 import { patch } from '../planted/planted-bug.js';
 import { type LineSink, Transcript } from '../transcript.js';
-import type { Cell } from './cells.js';
+import { type Cell, isSecondLoss } from './cells.js';
 import { Client, type Key } from './client.js';
-import { HISTORIES } from './keys.js';
 import { Machines } from './machines.js';
+import { Strike, SYNCED_MS } from './strike.js';
 
 export interface AimedResult {
   readonly violations: readonly string[];
@@ -22,13 +21,6 @@ export interface AimedResult {
 }
 
 const OPTIONS = { tombstoneGraceMs: 1000, excuseAfterMs: 1000, excuseAboveBytes: 0 };
-/** With `fsync=everysec`, a write is on disk after this time. */
-const SYNCED_MS = 1100;
-/** A few of these close a log file. */
-const FILLER = 'x'.repeat(16_000);
-const STEP_MS = 60_000;
-/** The step is held for at most this long, for the write just before the damage. */
-const LATE_WRITE_MS = 50;
 /** Outlasts the waits of recovery and of corruption repair. */
 const DOWN_MS = 15_000;
 /** Outlasts the longest pause between the attempts of a resync or a recovery. */
@@ -41,7 +33,7 @@ const LOSS_REPORT = /^\w+ error .*(may be permanently lost|may be the last copy)
 
 export async function runAimed(cell: Cell, seed: number, onLine?: LineSink): Promise<AimedResult> {
   let transcript: Transcript | undefined;
-  // In even seeds, the damaged entries are still in the open log, which a start reads whole, and in the cache.
+  // In even seeds, the damaged entries are still cached, and may be in the open log, which a start reads whole.
   const isCold = seed % 2 === 1;
   const cluster = await Cluster.formed({
     seed,
@@ -66,18 +58,16 @@ class Run {
   readonly #script: Script;
   readonly #machines: Machines;
   readonly #client: Client;
-  readonly #corrupted = new Set<Key>();
   readonly #overwritten = new Set<Key>();
-  #flush: 'none' | 'running' | 'failed' | 'done' = 'none';
   /** A node other than the victim has lost data. */
-  #hasAnotherLostData = false;
-  #fillers = 0;
+  #hasAnotherLostData: boolean;
 
   constructor(cell: Cell, cluster: Cluster, transcript: Transcript, isCold: boolean) {
     this.#cell = cell;
     this.#cluster = cluster;
     this.#transcript = transcript;
     this.#isCold = isCold;
+    this.#hasAnotherLostData = isSecondLoss(cell);
     this.#script = new Script(cluster);
     this.#machines = new Machines(cluster, transcript);
     this.#client = new Client(cluster, transcript, (what) => this.#onViolation(what));
@@ -104,126 +94,16 @@ class Run {
   }
 
   async #strikeAtStep(): Promise<void> {
-    const { clock } = this.#cluster;
-    const { procedure, step } = this.#cell;
-    const allowRepairs = await this.#prepare();
-    const matches = procedure.steps[step]!;
-    if (procedure.cause === 'lost disk') this.#cluster.loseDisk('c');
-    if (procedure.cause === 'lost tail') this.#cluster.losePower('c');
-    if (matches === 'before') this.#strike();
-    else {
-      const gate = this.#script.delay(matches);
-      this.#begin();
-      await clock.runUntil(clock.monotonicMs() + STEP_MS, () => gate.isReached);
-      if (!gate.isReached) return this.#onViolation(`step not reached: ${step}`);
-      await this.#writeLate();
-      this.#strike();
-      gate.open();
-    }
-    allowRepairs();
-  }
-
-  /** Writes the keys' histories. @returns a function that lets hints and anti-entropy reach the lagging replica again. */
-  async #prepare(): Promise<() => void> {
-    const cluster = this.#cluster;
-    const { lag } = this.#cell.procedure;
-    await this.#writeAll('first');
-    await this.#collected(['a', 'b', 'c']);
-    const allowRepairs = this.#script.lose(
-      ({ rpc, request }) => lag === 'stale' && (rpc === HINTS_OFFER || request.task === 'antiEntropy'),
-    );
-    const lagging = lag === 'stale' ? 'b' : 'c';
-    if (lag === 'away') cluster.crash(lagging);
-    else cluster.isolate(lagging);
-    await this.#writeAll('later');
-    if (lag === 'away') await this.#collected(['a', 'b']);
-    if (lag === 'stale') {
-      for (const name of 'ac') cluster.network.reset(name, lagging);
-      cluster.heal();
-      await cluster.linked();
-      await cluster.run(SYNCED_MS);
-    }
-    return allowRepairs;
-  }
-
-  async #writeAll(when: 'first' | 'later'): Promise<void> {
-    const { keys } = this.#client;
-    const write = async (key: Key) => {
-      for (const what of HISTORIES[key.history][when])
-        if (!(await this.#client.write('a', key, what))) throw new Error(`cannot ${what} ${key.name}`);
-    };
-    await this.#all(keys.filter(({ history }) => history !== 'transient').map(write));
-    await this.#all(keys.filter(({ history }) => history === 'transient').map(write));
-    // A start reads only the index of a closed file, and so does not see the damage.
-    for (let i = 0; this.#isCold && i < 5; i++) await this.#script.write(`filler${this.#fillers++}`, FILLER);
-  }
-
-  async #collected(names: readonly string[]): Promise<void> {
-    const cluster = this.#cluster;
-    await cluster.eventually(() =>
-      this.#client.keys.every(({ name }) => !cluster.storedValues(name, names).includes('-')),
-    );
-    await cluster.run(SYNCED_MS);
-  }
-
-  #begin(): void {
-    const { cause } = this.#cell.procedure;
-    if (cause === 'join') this.#cluster.add('d');
-    if (cause === 'flush') this.#startFlush();
-    this.#machines.startAll();
-  }
-
-  #startFlush(): void {
-    this.#flush = 'running';
-    void this.#client.flush('a').then((isDone) => (this.#flush = isDone ? 'done' : 'failed'));
-  }
-
-  async #writeLate(): Promise<void> {
-    const { procedure, step } = this.#cell;
-    const late = this.#client.keys.filter(({ history }) => history === 'late');
-    await this.#all(late.map((key) => this.#client.write('a', key, 'set', { budgetMs: LATE_WRITE_MS })));
-    // A flush may delete a write that overlaps its fence.
-    if (procedure.cause === 'flush' && (step === 'hold' || step === 'fence'))
-      for (const { register } of late) register.onWrite(0, 'in doubt', 0);
-  }
-
-  #strike(): void {
-    const cluster = this.#cluster;
-    const { damage, victim, down, step } = this.#cell;
-    this.#transcript.tell('fault', `at the step ${step}: ${damage} on ${victim}`);
-    this.#grantExceptions();
-    if (down !== undefined) this.#machines.takeDown(down);
-    if (damage === 'disk') return cluster.loseDisk(victim);
-    if (damage === 'tail') return cluster.losePower(victim);
-    if (damage.endsWith('killed')) cluster.crash(victim);
-    for (const key of this.#client.keys) {
-      const { name, isTarget } = key;
-      if (!isTarget || cluster.storedBytes(victim, name) === undefined) continue;
-      this.#corrupted.add(key);
-      this.#machines.disk(victim).rot(cluster.engineKey(name), damage.startsWith('name') ? 'key' : 'value');
-      this.#transcript.tell('fault', `a bit flips in ${name}`);
-    }
-  }
-
-  /** Decides from the disks, just before the damage, which keys may lose their last write. One fault alone excuses nothing. */
-  #grantExceptions(): void {
-    const cluster = this.#cluster;
-    const { procedure, damage, victim } = this.#cell;
-    if (procedure.cause !== 'lost disk' && procedure.cause !== 'lost tail') return;
-    if (victim === 'c') return;
-    this.#hasAnotherLostData = true;
-    for (const key of this.#client.keys) {
-      const last = key.register.current === 0 ? ['', '-'] : [`${key.register.current}`];
-      // On the emptied disk, a missing record is no copy of a delete.
-      const holds = (name: string, value: string) => last.includes(value) && (value !== '' || name !== 'c');
-      const hasCopy = cluster.names.some(
-        (name) => name !== victim && holds(name, cluster.storedValues(key.name, [name])[0]!),
-      );
-      const isDestroyed = damage === 'disk' || (damage !== 'tail' && (key.isTarget || !this.#isCold));
-      if (isDestroyed && !hasCopy) key.exception = 'all copies lost';
-      if (damage === 'tail' && procedure.cause === 'lost tail' && key.history === 'late')
-        key.exception = 'power outage';
-    }
+    const strike = new Strike({
+      cell: this.#cell,
+      cluster: this.#cluster,
+      transcript: this.#transcript,
+      script: this.#script,
+      machines: this.#machines,
+      client: this.#client,
+      isCold: this.#isCold,
+    });
+    if (!(await strike.play())) this.#onViolation(`step not reached: ${this.#cell.step}`);
   }
 
   /** Lets the procedure go as far as it can while a node is down or cut off, and reads some keys through each node. */
@@ -234,13 +114,14 @@ class Run {
     if (down === undefined && !isCutOff) return;
     await machines.within(
       DOWN_MS,
-      () => this.#flush !== 'running' && machines.unfinished().length === 0 && this.#isCollectedWithout(),
+      () =>
+        this.#client.flush !== 'running' && machines.unfinished().length === 0 && this.#isCollectedWithout(),
     );
     // A read beside a flush is not ordered with its reply.
-    if (this.#flush === 'running') return;
+    if (this.#client.flush === 'running') return;
     const probed = this.#client.keys.filter(({ isProbed }) => isProbed);
     for (const via of machines.running.filter((name) => !isCutOff || name !== 'c'))
-      await this.#all(probed.map((key) => this.#client.read(via, key)));
+      await this.#client.all(probed.map((key) => this.#client.read(via, key)));
   }
 
   /** Whether an excusal has had its effect. */
@@ -256,16 +137,16 @@ class Run {
       for (const name of 'ab') this.#cluster.network.reset(name, 'c');
     this.#cluster.heal();
     this.#machines.down.clear();
-    if (!(await this.#healed('with all nodes up')) || this.#flush !== 'failed') return;
-    this.#startFlush();
+    if (!(await this.#healed('with all nodes up')) || this.#client.flush !== 'failed') return;
+    this.#client.startFlush();
     await this.#healed('after a second flush');
-    if (this.#flush === 'failed') this.#onViolation('no healing: a flush fails with all nodes up');
+    if (this.#client.flush === 'failed') this.#onViolation('no healing: a flush fails with all nodes up');
   }
 
   /** Waits until every node has finished its work. The operator overwrites a key only if a log asks for that. */
   async #healed(when: string): Promise<boolean> {
     const machines = this.#machines;
-    const isHealed = () => this.#flush !== 'running' && machines.unfinished().length === 0;
+    const isHealed = () => this.#client.flush !== 'running' && machines.unfinished().length === 0;
     if (await machines.within(OPERATOR_MS, isHealed)) return true;
     const advice = this.#cluster.log.filter((line) => line.includes('write or delete the key'));
     await this.#overwrite(
@@ -279,9 +160,9 @@ class Run {
   /** A key may need this if it is corrupt on one replica, and another has lost data. Any other key is left alone. */
   async #overwrite(keys: readonly Key[]): Promise<void> {
     if (!this.#hasAnotherLostData) return;
-    const corrupt = keys.filter((key) => this.#corrupted.has(key) && !this.#overwritten.has(key));
+    const corrupt = keys.filter((key) => key.isCorrupted && !this.#overwritten.has(key));
     for (const key of corrupt) this.#overwritten.add(key);
-    await this.#all(corrupt.map((key) => this.#client.write('b', key, 'set')));
+    await this.#client.all(corrupt.map((key) => this.#client.write('b', key, 'set')));
   }
 
   /**
@@ -321,7 +202,7 @@ class Run {
     for (const key of differing())
       this.#onViolation(`no repair: ${owners} hold [${this.#copies(key, owners)}] of ${key.name}`);
     const unreadable = async () => {
-      const isRead = await this.#all(keys.map((key) => this.#client.read('a', key, owners.length)));
+      const isRead = await this.#client.all(keys.map((key) => this.#client.read('a', key, owners.length)));
       return keys.filter((_, i) => !isRead[i]);
     };
     let failing = await unreadable();
@@ -336,10 +217,6 @@ class Run {
   #copies({ name }: Key, nodes: readonly string[]): string[] {
     const cluster = this.#cluster;
     return nodes.map((at) => (cluster.isSound(at, name) ? cluster.storedValues(name, [at])[0]! : 'corrupt'));
-  }
-
-  #all<T>(requests: readonly Promise<T>[]): Promise<T[]> {
-    return this.#cluster.until(Promise.all(requests));
   }
 
   #onViolation(what: string): void {
