@@ -1,4 +1,4 @@
-/** The aimed faults: the cells that have found bugs, and in the long form also two for each step. */
+/** The aimed faults: two cells that have found bugs, and in the long form more of those, and two for each step. */
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { IS_LONG } from '../../support/long.js';
@@ -11,7 +11,11 @@ const REGRESSIONS = {
   'a resync from a source with an unreadable name loses no write':
     'resync/before/name-killed/source/other-down',
   'a member with an unreadable name finishes its resync': 'resync/before/name-killed/member/all-up',
-  'a move from an owner with an unreadable name loses no write': 'move/copy/name-killed/holder/all-up',
+  ...(IS_LONG && {
+    'a move from an owner with an unreadable name loses no write': 'move/copy/name-killed/holder/all-up',
+    'a nameless entry is repaired although its record is still in memory':
+      'excusal/exclusion/name-running/member/leader-down',
+  }),
 };
 
 const failuresOf = (runs: Iterable<[Cell, number]>) => runCells(runs, (line) => t.comment(line));

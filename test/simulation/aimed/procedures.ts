@@ -7,7 +7,7 @@ import { REPLICA_LIST } from '../../../src/replication/ranges/by-key/rpc.js';
 import { BARRIER } from '../../../src/replication/recovery/recovery-reports.js';
 import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE } from '../../../src/replication/tombstones/rpcs.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../../src/service/flush/rpcs.js';
-import type { PeerRpc, RequestOf } from '../../../src/wire/peer-rpc.js';
+import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
 import type { Call } from '../outages/script.js';
 import { FIRST_PART, keyPlans } from './keys.js';
 
@@ -27,8 +27,8 @@ export interface Procedure {
   readonly steps: Readonly<Record<string, Step>>;
 }
 
-function sending<R extends PeerRpc<never>>(rpc: R, matches = (_request: RequestOf<R>) => true) {
-  return (call: Call) => call.rpc.type === rpc.type && matches(call.request as RequestOf<R>);
+function sending<Q, R>(rpc: PeerRpc<Q, R>, matches: (request: NoInfer<Q>) => boolean = () => true) {
+  return (call: Call) => call.rpc.type === rpc.type && matches(call.request as Q);
 }
 
 const proposing = (matches: (config: ClusterConfig) => boolean) =>

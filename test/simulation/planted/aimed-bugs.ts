@@ -3,8 +3,16 @@ import { DoubtfulSlots } from '../../../src/replication/recovery/doubtful-slots.
 import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
 import { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
 import { SlotTrees } from '../../../src/storage/slot-trees.js';
-import { aimed } from './finders.js';
+import { cellsMatching } from '../aimed/cells.js';
+import { runAimed } from '../aimed/run.js';
+import { type Finder, finder } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
+
+/** The run of one cell. */
+function aimed(name: string): Finder {
+  const problems = async (seed: number) => (await runAimed(cellsMatching(name)[0]!, seed)).violations;
+  return finder('simulator', problems, name);
+}
 
 export const AIMED_BUGS: readonly PlantedBug[] = [
   {

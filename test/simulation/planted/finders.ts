@@ -1,8 +1,6 @@
 /** The runs in which planted bugs show. */
 import { explore, type GivenPlan, planOf } from '../../explorer/exploration.js';
 import { runWorkload, type WorkloadOptions } from '../../support/workload.js';
-import { cellsMatching } from '../aimed/cells.js';
-import { runAimed } from '../aimed/run.js';
 import { runBeyond } from '../beyond/run.js';
 import type { Shape } from '../beyond/site.js';
 import type { GivenOptions } from '../options.js';
@@ -41,12 +39,6 @@ export function simulated(given: GivenOptions): Finder {
 export function beyond(given: Partial<Shape>): Finder {
   const problems = async (seed: number) => (await runBeyond(seed, given)).violations;
   return finder('simulator', problems, `beyond ${JSON.stringify(given)}`);
-}
-
-/** One cell of the aimed faults. */
-export function aimed(name: string): Finder {
-  const problems = async (seed: number) => (await runAimed(cellsMatching(name)[0]!, seed)).violations;
-  return finder('simulator', problems, name);
 }
 
 /** A scenario, for a bug that random runs rarely reach. */
