@@ -98,11 +98,11 @@ t.test('the phases begin and end with a quiet one', async (t) => {
   );
 });
 
-t.test('by default everything takes less than five minutes', async (t) => {
+t.test('by default everything takes less than four and a half minutes', async (t) => {
   const script = faultScript(victimsOf(nodes(5)), undefined);
   // Adds the full-disk phase, and leaves a minute for recovery between the phases.
   const seconds = script.reduce((sum, { waitsUpTo = 1 }) => sum + 15 * waitsUpTo, 15 * 1.7);
-  t.ok(seconds <= 240, `${seconds} s in phases`);
+  t.ok(seconds <= 210, `${seconds} s in phases`);
 });
 
 t.test('a small disk can be filled and freed', async (t) => {
