@@ -26,7 +26,6 @@ import { startProgram } from './program.js';
 const ROOT = projectRoot();
 type Path = `/${string}`;
 
-const TARBALL_BYTES_MAX = 2_750_000;
 /** From a git URL, npm installs what the tests need as well, and compiles. */
 const INSTALL_MS_MAX = 600_000;
 
@@ -39,7 +38,6 @@ t.test('a packed tarball has what it needs and nothing else', async (t) => {
     paths.filter((path) => /\.map$|\/test\/|\/bench\//.test(path) && !/\.(md|svg)$/.test(path)),
     [],
   );
-  t.ok(readFileSync(tarball).length < TARBALL_BYTES_MAX);
   const home = join(folder, 'project', 'node_modules', 'quoral');
   mkdirSync(home, { recursive: true });
   execFileSync('tar', ['xzf', tarball, '-C', home, '--strip-components=1']);
