@@ -193,7 +193,7 @@ longTest('a large DEL does not wait for a missing quorum, and deletes the other 
 longTest('a DEL whose commit is in doubt is not repeated', async (t) => {
   const { cluster, fill, remove } = await start({ delayMs: [1, 1] });
   const inDoubt: string[] = [];
-  for (let cutMs = 7; cutMs < 14; cutMs += 2) {
+  for (let cutMs = 7; cutMs < 18; cutMs += 2) {
     await fill(keysOf(2));
     cluster.machine('b').clock.setTimer(cutMs, () => cluster.isolate('a'));
     const reply = await remove(keysOf(2));

@@ -176,7 +176,7 @@ if (IS_LONG)
     async (t) => {
       const { cluster, client } = await start({ delayMs: [1, 1] });
       const outcomes = new Set<string>();
-      for (let cutMs = 1; cutMs < 16; cutMs += 2) {
+      for (let cutMs = 1; cutMs < 20; cutMs += 2) {
         const [a, b] = [`a${cutMs}`, `b${cutMs}`];
         const sent = ['MULTI', `SET ${a} 1`, `SET ${b} 1`, 'EXEC', 'GET other'].map((line) =>
           lastOf(client, line),
