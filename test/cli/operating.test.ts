@@ -200,7 +200,7 @@ t.test('repair of a key is refused while a replica is down or recovering', async
   await cluster.run(3000);
   cluster.crash('c');
   cluster.crash('b');
-  cluster.disk('b').corrupt(cluster.engineKey('k'), 17);
+  cluster.disk('b').garble(cluster.engineKey('k'));
   await cluster.until(cluster.start('b'));
   await cluster.linked();
   const repaired = () => kvcli(cluster, 'a', 'repair', '--key', 'k', '--accept-loss');

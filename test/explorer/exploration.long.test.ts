@@ -31,7 +31,7 @@ t.test('a failing schedule is shrunk and printed step by step', async (t) => {
     const { schedule, problems } = await explore(plan);
     if (problems.length === 0) continue;
     const text = await failureText(plan, schedule);
-    t.matchStrict(text, /client \d at [a-e]: (set|append) k\d+ \+?v\d+/);
+    t.matchStrict(text, /client \d at [a-e]: (set|brief|append) k\d+ \+?v\d+/);
     t.matchStrict(text, /a majority is without it/);
     t.ok(Number(/(\d+) of \d+ steps/.exec(text)![1]) < 25, text);
     return;
