@@ -250,7 +250,7 @@ table(
 table(
   'the node is full after a wait for held keys',
   {
-    'redis forwarded http http-timeout native patient': 'BUSY@1s passes BUSY@1s BUSY@1s BUSY@1s waits',
+    'redis forwarded http http-timeout native patient': 'BUSY@1s passes BUSY@1s BUSY@1s waits waits',
   },
   async ({ coordinator, sendAll, after, holdKeys }, t) => {
     await holdKeys(1000);

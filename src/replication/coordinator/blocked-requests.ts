@@ -166,7 +166,6 @@ function withFieldCutoff(responder: Responder, onElapsed: () => void, fieldCutof
     ...readStandIn(responder, onElapsed, () => {}),
     fieldCutoffMs,
     isAdmitted: true,
-    isTransactionStep: responder.isTransactionStep === true,
     isPatient: responder.isPatient,
     isForwarded: responder.isForwarded,
     onIntent: responder.onIntent?.bind(responder),
@@ -183,6 +182,7 @@ function readStandIn(
     origin: responder.origin,
     account: responder.account,
     replyIndex: responder.replyIndex,
+    isTransactionStep: responder.isTransactionStep === true,
     fieldCutoffMs: responder.fieldCutoffMs,
     onIntent: (_token, bytes, start, length) => done(copyBytes(recordValue(bytes, start, length))),
     onRead(token, bytes, start, length) {
