@@ -262,8 +262,7 @@ table(
 table(
   'the load limit is reached after a wait for held keys',
   {
-    'redis forwarded http http-timeout': 'waits passes waits waits waits waits',
-    'native patient': 'BUSY@1s passes waits BUSY@1s waits waits',
+    'redis forwarded http http-timeout native patient': 'waits passes waits waits waits waits',
   },
   async ({ coordinator, sendAll, after, holdKeys }) => {
     await holdKeys(1000);

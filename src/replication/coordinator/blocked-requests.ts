@@ -165,7 +165,6 @@ function withFieldCutoff(responder: Responder, onElapsed: () => void, fieldCutof
   return {
     ...readStandIn(responder, onElapsed, () => {}),
     fieldCutoffMs,
-    isAdmitted: true,
     isPatient: responder.isPatient,
     isForwarded: responder.isForwarded,
     onIntent: responder.onIntent?.bind(responder),
@@ -182,6 +181,7 @@ function readStandIn(
     origin: responder.origin,
     account: responder.account,
     replyIndex: responder.replyIndex,
+    isAdmitted: true,
     isTransactionStep: responder.isTransactionStep === true,
     fieldCutoffMs: responder.fieldCutoffMs,
     onIntent: (_token, bytes, start, length) => done(copyBytes(recordValue(bytes, start, length))),
