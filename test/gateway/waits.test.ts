@@ -277,9 +277,8 @@ table(
 table(
   'the replicas are slow after a wait for held keys',
   {
-    redis: 'outlasts passes TIMEOUT@5s outlasts outlasts outlasts',
+    'redis http': 'outlasts passes outlasts outlasts outlasts outlasts',
     forwarded: 'outlasts passes passes outlasts outlasts outlasts',
-    http: 'outlasts passes TIMEOUT@5s outlasts outlasts TIMEOUT@5s',
     'http-timeout native': 'TIMEOUT@2s passes TIMEOUT@2s TIMEOUT@2s TIMEOUT@2s TIMEOUT@2s',
     patient: 'TIMEOUT@5s passes TIMEOUT@5s TIMEOUT@5s TIMEOUT@5s TIMEOUT@5s',
   },

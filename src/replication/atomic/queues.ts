@@ -309,12 +309,13 @@ export class AtomicQueues {
   }
 }
 
-function hasNoTimeout({ hasOwnTimeout, operation }: Entry): boolean {
-  return !hasOwnTimeout && operation.requester?.account?.waitsWithoutDeadline === true;
+function hasNoTimeout({ operation }: Entry): boolean {
+  return operation.requester?.account?.waitsWithoutDeadline === true;
 }
 
 function extendDeadline(entry: Entry, { progressMs }: Queue, { requestTimeoutMs }: RoundTrips): void {
-  if (!entry.hasOwnTimeout) entry.deadlineMs = Math.max(entry.deadlineMs, progressMs + requestTimeoutMs);
+  if (!entry.hasOwnTimeout || hasNoTimeout(entry))
+    entry.deadlineMs = Math.max(entry.deadlineMs, progressMs + requestTimeoutMs);
 }
 
 /** How many operations from the head of the queue form the next batch. Two attempts with one legacy id cannot share one. */

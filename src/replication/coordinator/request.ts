@@ -110,7 +110,6 @@ export abstract class Request implements InFlight {
   #waitedMs = FLOAT_ZERO;
   deadlineMs = 0;
   #resendAtMs = FLOAT_ZERO;
-  #hasDefaultTimeout = false;
   hasFailed = false;
   #isStepping = false;
   #stepAgain = false;
@@ -183,7 +182,7 @@ export abstract class Request implements InFlight {
 
   /** @returns whether a client without a timeout waits for this request. */
   protected keepClientsUntil(_untilMs: number): boolean {
-    return this.#hasDefaultTimeout && this.responder?.account?.waitsWithoutDeadline === true;
+    return this.responder?.account?.waitsWithoutDeadline === true;
   }
 
   protected abstract get neededReplicas(): number;
@@ -206,7 +205,6 @@ export abstract class Request implements InFlight {
     this.#waitedMs = waitedMs;
     this.startMs = this.context.clock.monotonicMs() - this.#waitedMs;
     this.deadlineMs = this.startMs + timeoutMs;
-    this.#hasDefaultTimeout = timeoutMs === this.context.roundTrips.requestTimeoutMs;
     this.#resendAtMs = 0;
     this.slot = slotOf(key.hashHi);
     this.lookUpReplicas();
