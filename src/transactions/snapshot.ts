@@ -208,7 +208,11 @@ export class Snapshot {
       if (reading === undefined || isHolder(reading)) readAlone(token, watch, reading);
       else finish(i, watch, reading);
     };
-    const options = { account: this.#memory?.reads, wantsWatermark: this.#wantsWatermark };
+    const options = {
+      account: this.#memory?.reads,
+      isPatient: this.#memory?.isPatient,
+      wantsWatermark: this.#wantsWatermark,
+    };
     const responder = new ReadResponder({ onFound, onFailed }, options);
     const start = (token: number): void => {
       const i = indexes[token]!;
@@ -241,7 +245,14 @@ export class Snapshot {
     const { contention, registers, resolver } = this.#parts;
     const key = this.#keys[i]!;
     const pick = (found: FoundKey): Reading => this.#readingOf(i, watch, found);
-    const read = () => readWatched(registers, key, watch, { account: this.#memory?.reads }, pick);
+    const read = () =>
+      readWatched(
+        registers,
+        key,
+        watch,
+        { account: this.#memory?.reads, isPatient: this.#memory?.isPatient },
+        pick,
+      );
     // The wait also leaves the coordinator's callback, in which the last read still counts as in flight.
     const reading: Reading = await (holder ?? read());
     if (!isHolder(reading)) return reading;

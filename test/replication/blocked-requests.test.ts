@@ -1,11 +1,15 @@
-/** An operation that has waited for a transaction starts again as the same operation. */
+/** A request that has waited for a transaction starts again as the same request. */
 import t from 'tap';
+import { wholeOf } from '../../src/base/bytes.js';
+import { FROM_FRAME } from '../../src/base/origin.js';
 import type { AtomicOperation } from '../../src/replication/atomic/operation.js';
 import { BlockedRequests } from '../../src/replication/coordinator/blocked-requests.js';
+import type { Responder } from '../../src/replication/peer.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
+import { encodeRecord } from '../../src/version/record.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
-t.test('it keeps its time bound and its budgets, but is not forwarded', async (t) => {
+t.test('an operation keeps its time bound and its budgets, but is not forwarded', async (t) => {
   const settings = { timeMax: 7, isPaced: true, givesUp: 'early', requester: { isPatient: true } } as const;
   const operation = { ...settings, reroute: () => true, apply: () => undefined, onDone() {}, onError() {} };
   const restarted = await new Promise<AtomicOperation>((resolve) => {
@@ -20,4 +24,29 @@ t.test('it keeps its time bound and its budgets, but is not forwarded', async (t
   });
   t.hasStrict(restarted, settings);
   t.equal(restarted.reroute, undefined);
+});
+
+t.test("a read still has its client's patience", async (t) => {
+  const bytes = encodeRecord(
+    { time: 1, node: 2, tombstone: false, expiryMs: 0, value: new Uint8Array(1) },
+    0,
+  );
+  const responder = {
+    origin: FROM_FRAME,
+    isPatient: true,
+    onRead() {},
+    onWritten() {},
+    onError() {},
+  } as const;
+  const restarted = await new Promise<Responder>((resolve) => {
+    const blocked = new BlockedRequests({
+      clock: new VirtualClock(),
+      execute() {},
+      read: (_key, _r, _timeoutMs, again) => resolve(again),
+      onReadFailed() {},
+    });
+    blocked.handler = () => ({ pass: async () => 100, end() {} });
+    blocked.addRead(new KeyRef(), wholeOf(bytes), 0, 100, responder, 0);
+  });
+  t.equal(restarted.isPatient, true);
 });

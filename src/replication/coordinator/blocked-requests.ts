@@ -165,8 +165,6 @@ function withFieldCutoff(responder: Responder, onElapsed: () => void, fieldCutof
   return {
     ...readStandIn(responder, onElapsed, () => {}),
     fieldCutoffMs,
-    isPatient: responder.isPatient,
-    isForwarded: responder.isForwarded,
     onIntent: responder.onIntent?.bind(responder),
     onWatermark: responder.onWatermark?.bind(responder),
   };
@@ -182,6 +180,8 @@ function readStandIn(
     account: responder.account,
     replyIndex: responder.replyIndex,
     isAdmitted: true,
+    isPatient: responder.isPatient,
+    isForwarded: responder.isForwarded,
     isTransactionStep: responder.isTransactionStep === true,
     fieldCutoffMs: responder.fieldCutoffMs,
     onIntent: (_token, bytes, start, length) => done(copyBytes(recordValue(bytes, start, length))),
