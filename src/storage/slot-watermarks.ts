@@ -1,6 +1,6 @@
 /**
  * Tracks the progress of tombstone GC in each slot, as three version times. All replicas of a slot collect together
- * (see `replication/tombstones/tombstone-collector.ts` and `src/docs/repair.md`).
+ * (see `replication/tombstones/tombstone-collector.ts` and `src/docs/expiry.md`).
  *
  * - *Proposed*: the replica accepts no more writes at or below this time. It is not persisted, because any write that
  *   was in flight before a restart was lost with its connection.

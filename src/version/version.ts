@@ -9,7 +9,7 @@
  * name for members that joined under 0.1.0. Its lowest bit is 0 in every issued version. Setting that bit gives the
  * *expired form* of a record: a tombstone that sorts immediately after the record and before any other version. The
  * first reader that finds a record expired can therefore commit that fact with an ordinary write-back (see
- * `src/docs/quorums.md`).
+ * `src/docs/expiry.md`).
  *
  * A plain write whose W is below a majority sets bit 29, which lies between the numbered nodes and the chains. A resync
  * saves such a record before it drops it (see `src/docs/outages.md`). Older releases take the value for a name hash.

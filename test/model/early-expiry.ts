@@ -1,5 +1,5 @@
 /**
- * Eviction without Paxos (`src/docs/eviction.md`). Three replicas hold a value. Two evictors send its expired form, while a proposer
+ * Eviction without Paxos (`src/docs/expiry.md`). Three replicas hold a value. Two evictors send its expired form, while a proposer
  * increments it, and repairs copy records. A reader can see whatever a majority has stored.
  */
 import { includes, type Model, replaced } from './search.js';

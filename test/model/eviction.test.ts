@@ -1,4 +1,4 @@
-/** The rules of `src/docs/eviction.md` are sufficient in their models, and each one is necessary. */
+/** The rules of `src/docs/eviction.md` and `src/docs/expiry.md` are sufficient in their models, and each one is necessary. */
 import t from 'tap';
 import { checkRules } from './check-rules.js';
 import { EARLY_EXPIRY_RULES, earlyExpiryModel } from './early-expiry.js';

@@ -1,4 +1,4 @@
-/** Models of `expired` events (`src/docs/events.md`), for one value and one node with a subscriber. Sets of replicas are bit masks. */
+/** Models of `expired` events (`src/docs/expiry.md`), for one value and one node with a subscriber. Sets of replicas are bit masks. */
 import { includes, type Model, replaced } from './search.js';
 
 const FALSE_EVENT = 'a renewed key is reported as expired';

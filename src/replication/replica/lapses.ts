@@ -1,4 +1,4 @@
-/** Decides whether a record that a replica stores ends a value by expiry. Only `expired` events need that (`src/docs/events.md`). */
+/** Decides whether a record that a replica stores ends a value by expiry. Only `expired` events need that (`src/docs/expiry.md`). */
 import type { KeyRef } from '../../ring/key-ref.js';
 import { isTombstone, recordExpiryMs, recordVersion } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';

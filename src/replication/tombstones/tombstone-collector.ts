@@ -1,6 +1,6 @@
 /**
  * Reclaims the space of deleted and expired keys. A slot's first live replica leads: this file chooses the slots that are
- * due, `rounds.ts` runs the protocol, and the handlers here serve other leaders. See `src/docs/repair.md`.
+ * due, `rounds.ts` runs the protocol, and the handlers here serve other leaders. See `src/docs/expiry.md`.
  *
  * Expired records first become tombstones. That needs only a majority, so their values are freed even while a replica is
  * down. A tombstone may be removed once every replica has it, or a newer version, on disk, and no older version can still

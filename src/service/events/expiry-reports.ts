@@ -1,5 +1,5 @@
 /**
- * The source of `expired` events (`src/docs/events.md`). A replica reports each lapse to the nodes with subscribers, and each of those
+ * The source of `expired` events (`src/docs/expiry.md`). A replica reports each lapse to the nodes with subscribers, and each of those
  * counts the reports for itself. Until they have published the event, the replica delays its replies to writes of the key, so that no
  * event of those writes comes first.
  */

@@ -1,6 +1,6 @@
 /**
  * Completes the reports of a lapse that only some replicas saw before a cutover. A new owner may copy the record that ended the value, and
- * then has nothing to report (`src/docs/events.md`).
+ * then has nothing to report (`src/docs/expiry.md`).
  */
 import { latin1Bytes } from '../../base/bytes.js';
 import { spend } from '../../base/work-meter.js';

@@ -1,4 +1,4 @@
-/** The replica's side of an eviction without Paxos: replaces given versions with their expired forms (`src/docs/eviction.md`). */
+/** The replica's side of an eviction without Paxos: replaces given versions with their expired forms (`src/docs/expiry.md`). */
 import { spend } from '../../base/work-meter.js';
 import { EARLY_EXPIRY_LEVEL } from '../../membership/config/feature-level.js';
 import { EARLY_MS } from '../../replication/replica/lapses.js';
