@@ -101,8 +101,6 @@ const [server, programs] = await Promise.all([
     ...shared,
     entryPoints: ['src/client/index.ts'],
     outfile: CLIENT_MODULE,
-    // Keeps the names and the line breaks, so stack traces stay readable.
-    minifySyntax: true,
     format: 'esm',
     sourcemap: false,
   }),

@@ -14,13 +14,13 @@ import { join } from 'node:path';
 import t from 'tap';
 import { projectRoot } from '../support/project-root.js';
 import { runLibraryPage } from './library-page.js';
+import { missingFiles, strayFiles } from './packed-files.js';
 import { freePorts, HOST } from './ports.js';
 import { startProgram } from './program.js';
 import { writeRecipes } from './recipes-page.js';
 
 const DIST = join(projectRoot(), 'dist');
 const MODULES = join(projectRoot(), 'node_modules');
-const BYTES_MAX = 2_500_000;
 
 t.test('the library works as a separate package', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'quoral-client-'));
@@ -31,6 +31,8 @@ t.test('the library works as a separate package', async (t) => {
   const home = join(folder, 'node_modules', 'quoral-client');
   mkdirSync(home, { recursive: true });
   execFileSync('tar', ['xzf', join(DIST, name), '-C', home, '--strip-components=1']);
+  t.strictSame(strayFiles(home), []);
+  t.strictSame(missingFiles(home), []);
   const readme = readFileSync(join(home, 'README.md'), 'utf8');
   t.strictSame(readme.match(/\]\((?!https?:|#).*|'quoral'/g), null, 'the README stands alone');
   const { dependencies } = JSON.parse(readFileSync(join(home, 'package.json'), 'utf8'));
@@ -39,8 +41,6 @@ t.test('the library works as a separate package', async (t) => {
   mkdirSync(join(folder, 'node_modules', '@msgpack'));
   // What npm would fetch is here already; nothing else can be found.
   for (const each of external) symlinkSync(join(MODULES, each), join(folder, 'node_modules', each));
-  const kilobytes = execFileSync('du', ['-skL', join(folder, 'node_modules')], { encoding: 'utf8' });
-  t.ok(Number.parseInt(kilobytes, 10) * 1024 < BYTES_MAX, kilobytes);
 
   const [port] = await freePorts(1);
   const address = `${HOST}:${port}`;

@@ -20,6 +20,7 @@ import { IS_LONG } from '../support/long.js';
 import { projectRoot } from '../support/project-root.js';
 import { checkEmbedding } from './embedding.js';
 import { runLibraryPage } from './library-page.js';
+import { missingFiles, strayFiles } from './packed-files.js';
 import { freePorts, HOST } from './ports.js';
 import { startProgram } from './program.js';
 
@@ -33,14 +34,15 @@ const tarball = pack(makeFolder(t));
 
 t.test('a packed tarball has what it needs and nothing else', async (t) => {
   const folder = makeFolder(t);
-  const paths = execFileSync('tar', ['tzf', tarball], { encoding: 'utf8' }).split('\n');
-  t.strictSame(
-    paths.filter((path) => /\.map$|\/test\/|\/bench\//.test(path) && !/\.(md|svg)$/.test(path)),
-    [],
-  );
   const home = join(folder, 'project', 'node_modules', 'quoral');
   mkdirSync(home, { recursive: true });
   execFileSync('tar', ['xzf', tarball, '-C', home, '--strip-components=1']);
+  t.strictSame(strayFiles(home), []);
+  t.strictSame(
+    missingFiles(home, ['dist/cli/lock-watchdog.js']),
+    [],
+    'if not, add them to "files" in package.json',
+  );
   t.strictSame(brokenLinks(home), [], 'the package contains every page that its pages link to');
   // What npm would fetch is here already.
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
