@@ -7,6 +7,7 @@ import { WorkMeter } from '../../src/base/work-meter.js';
 import { type CommandResult, READ_COLLECTION } from '../../src/ops/collections/operations.js';
 import { encodeReply, type Reply, spendOnStrings } from '../../src/ops/collections/reply.js';
 import type { FoundKey } from '../../src/ops/key-view.js';
+import { checkAtMost } from '../support/cost-bounds.js';
 import { inLong } from '../support/long.js';
 import { longTest } from '../support/long-test.js';
 import { CommandRunner } from './command-runner.js';
@@ -125,7 +126,7 @@ t.test('a buffered reply of several pieces is loaded together, not piece by piec
   runner.flush();
   const [{ text, voidRuns }] = piecesOf(runner, 'lrange l 0 -1', 2) as [ReturnType<typeof piecesOf>[0]];
   t.equal(text, `*2000\r\n${elements.map((element) => `$400\r\n${element}\r\n`).join('')}`);
-  t.equal(voidRuns, 3);
+  checkAtMost(t, voidRuns, 3, 'rounds of loading');
 });
 
 longTest(

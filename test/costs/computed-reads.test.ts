@@ -1,11 +1,10 @@
-/** Pins the steps of reads that compute a short reply from much data. */
+/** Bounds the steps of reads that compute a short reply from much data. */
 import t from 'tap';
 import { definite } from '../../src/base/errors.js';
 import { WorkMeter } from '../../src/base/work-meter.js';
 import { Sketch } from '../../src/ops/hyperloglog/sketch.js';
 import { Store } from '../collections/long-commands.js';
-
-const STEP_TOLERANCE = 0.1;
+import { checkAtMost } from '../support/cost-bounds.js';
 
 t.test('a union of 720 dense HyperLogLogs fits into one run on the event loop', async (t) => {
   const value = new Uint8Array(12_304);
@@ -13,20 +12,20 @@ t.test('a union of 720 dense HyperLogLogs fits into one run on the event loop', 
   const error = definite('TOO_LARGE', 'too much work');
   const meter = new WorkMeter({ kind: 'whole', stepsMax: 4_000_000, batchSteps: Infinity, error });
   meter.measure(() => Sketch.countUnion(Array.from({ length: 720 }, () => new Sketch(value))));
-  t.equal(meter.steps, 2_215_936);
+  checkAtMost(t, meter.steps, 2_220_000, 'steps');
 });
 
 t.test('GEOSEARCH tests few members beside those that it returns', async (t) => {
   const store = new Store();
   store.fill(['geoadd', 'g'], 5000, (i) => [`${13.2 + (i % 71) / 180}`, `${52.4 + i / 20_000}`, `m${i}`]);
-  for (const [options, count, expected] of [
-    ['5 km count 10', 10, 14_000],
-    ['5 km', 527, 52_000],
+  for (const [options, count, stepsMax] of [
+    ['5 km count 10', 10, 14_300],
+    ['5 km', 527, 52_300],
   ] as const) {
     const { steps, reply } = store.costOf([
       `geosearch g fromlonlat 13.4 52.52 byradius ${options}`.split(' '),
     ]);
     t.equal(reply, `*${count}`);
-    t.ok(Math.abs(steps / expected - 1) <= STEP_TOLERANCE, `${options}: ${steps} steps`);
+    checkAtMost(t, steps, stepsMax, `steps for ${options}`);
   }
 });

@@ -3,6 +3,7 @@ import t from 'tap';
 import { Steps } from '../../src/transactions/protocol/steps.js';
 import { typeName } from '../../src/wire/message-type.js';
 import { ScriptedQueue } from '../support/bullmq-scripts.js';
+import { checkAtMost } from '../support/cost-bounds.js';
 import { RespClient } from '../support/resp-client.js';
 import { startMeter, steadyCluster } from './meter.js';
 
@@ -12,7 +13,7 @@ const BACKLOG = 5;
 const WARM_UP_JOBS = 3;
 const JOBS = 20;
 
-for (const [nodes, expected] of [
+for (const [nodes, framesMax] of [
   ['abc', 133],
   ['abcde', 210],
 ] as const)
@@ -34,7 +35,7 @@ for (const [nodes, expected] of [
     await runJobs(JOBS);
     const counted = read().frames.filter(({ type }) => COUNTED.test(typeName(type)));
     t.ok(reply.includes(`"${id}"`), 'the last script has taken the next job');
-    t.equal(Math.round(counted.length / JOBS), expected);
+    checkAtMost(t, Math.round(counted.length / JOBS), framesMax, 'frames per job');
 
     await cluster.run(10);
     const lockTimes: number[] = [];

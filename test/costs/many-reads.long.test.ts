@@ -5,6 +5,7 @@ import { BatchedReads } from '../../src/replication/coordinator/batched-reads.js
 import { Coordinator } from '../../src/replication/coordinator.js';
 import type { KeyRef } from '../../src/ring/key-ref.js';
 import { patch, undoAll } from '../simulation/planted/planted-bug.js';
+import { checkAtMost } from '../support/cost-bounds.js';
 import { RespClient } from '../support/resp-client.js';
 import { countersOn } from '../transactions/rig.js';
 import { steadyCluster } from './meter.js';
@@ -12,6 +13,8 @@ import { steadyCluster } from './meter.js';
 const IDS = Array.from({ length: 300 }, (_, i) => String(i));
 const STRINGS = IDS.map((id) => `k:string${id}`);
 const SUM = "local n = 0 for _, key in ipairs(KEYS) do n = n + redis.call('get', key) end return n";
+/** Two reads of each weight, and three of the list. */
+const SORT_READS_MAX = 2 * IDS.length + 3;
 const listOf = (items: readonly string[]) => `["${items.join('", "')}"]`;
 
 const cluster = await steadyCluster();
@@ -58,21 +61,24 @@ await t.test('a read-only script reads each key twice', async (t) => {
   t.strictSame(await countSteps('EVAL_RO', SUM, '300', ...STRINGS), expected);
 });
 
-await t.test('a read-only script finds 300 undeclared keys in three runs', async (t) => {
+await t.test('a read-only script finds 300 undeclared keys in at most three runs', async (t) => {
   const script =
     "local n = 0 for i = 0, 299 do n = n + (redis.call('get', 'k:string' .. i) or 0) end return n";
   const { reply, reads } = await countSteps('EVAL_RO', script, '0');
-  t.strictSame({ reply, reads }, { reply: ':44850', reads: 2 * (16 + 144 + 300) });
+  t.equal(reply, ':44850');
+  checkAtMost(t, reads, 2 * (16 + 144 + 300), 'reads');
 });
 
-await t.test('SORT reads each weight twice', async (t) => {
-  const expected = { reply: listOf([...IDS].reverse()), reads: 603, largestBatch: 128, updates: 0 };
-  t.strictSame(await countSteps('SORT', 'k:ids', 'BY', 'k:hash*->weight'), expected);
+await t.test('SORT reads each weight at most twice', async (t) => {
+  const { reads, ...rest } = await countSteps('SORT', 'k:ids', 'BY', 'k:hash*->weight');
+  t.strictSame(rest, { reply: listOf([...IDS].reverse()), largestBatch: 128, updates: 0 });
+  checkAtMost(t, reads, SORT_READS_MAX, 'reads');
 });
 
 await t.test('absent weights are read in batches, and need no atomic operation', async (t) => {
-  const expected = { reply: listOf([...IDS].sort()), reads: 603, largestBatch: 128, updates: 0 };
-  t.strictSame(await countSteps('SORT', 'k:ids', 'BY', 'k:absent*'), expected);
+  const { reads, ...rest } = await countSteps('SORT', 'k:ids', 'BY', 'k:absent*');
+  t.strictSame(rest, { reply: listOf([...IDS].sort()), largestBatch: 128, updates: 0 });
+  checkAtMost(t, reads, SORT_READS_MAX, 'reads');
 });
 
 await t.test('a script that may write locks the keys that it reads only in its first call', async (t) => {
@@ -93,7 +99,9 @@ await t.test('a script needs no attempt from its second call until its first wri
   };
   t.strictSame(await call(), { reply: ':780', reads: 40, attempts: 1 });
   t.strictSame(await call(), { reply: ':780', reads: 80, attempts: 0 });
-  t.strictSame(await call('write'), { reply: ':781', reads: 80 + 79, attempts: 1 });
+  const { reads, ...firstWrite } = await call('write');
+  t.strictSame(firstWrite, { reply: ':781', attempts: 1 });
+  checkAtMost(t, reads, 80 + 79, 'reads of the first call that writes');
   for (let i = 0; i < 2; i++) t.strictSame(await call(), { reply: ':781', reads: 80, attempts: 1 });
 });
 

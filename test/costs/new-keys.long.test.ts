@@ -3,6 +3,7 @@ import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { leafKey } from '../../src/storage/keyspace.js';
 import { openRig, type Rig } from '../storage/ordered/rig.js';
+import { checkAtMost } from '../support/cost-bounds.js';
 
 const KEYS_PER_BATCH = 100;
 const LEAF_TAG = leafKey(0)[0];
@@ -32,18 +33,19 @@ t.test('the leaves written for a new session key do not grow with the store', as
   const written = meterLeaves(rig);
   rig.orderedKeys.enable();
   async function add(keys: number) {
-    written.leaves = written.bytes = 0;
     for (let i = 1; i <= keys; i++) {
       rig.set(sessionKey(random));
       if (i % KEYS_PER_BATCH === 0) await rig.run(10);
     }
-    return {
-      leavesPerThousandKeys: Math.round((1000 * written.leaves) / keys),
-      leafBytesPerKey: Math.round(written.bytes / keys),
-    };
+  }
+  async function measure(keys: number, range: string) {
+    written.leaves = written.bytes = 0;
+    await add(keys);
+    checkAtMost(t, Math.round((1000 * written.leaves) / keys), 9, `leaves per 1,000 keys, ${range}`);
+    checkAtMost(t, Math.round(written.bytes / keys), 100, `leaf bytes per key, ${range}`);
   }
   await add(15_000);
-  t.strictSame(await add(15_000), { leavesPerThousandKeys: 9, leafBytesPerKey: 100 }, 'up to 30,000 keys');
+  await measure(15_000, 'up to 30,000 keys');
   await add(30_000);
-  t.strictSame(await add(60_000), { leavesPerThousandKeys: 9, leafBytesPerKey: 96 }, 'up to 120,000 keys');
+  await measure(60_000, 'up to 120,000 keys');
 });

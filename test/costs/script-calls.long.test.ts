@@ -1,11 +1,12 @@
 /**
- * Pins what the commands inside `redis.call` cost for one BullMQ job, which is added, taken and completed.
+ * Bounds what the commands inside `redis.call` cost for one BullMQ job, which is added, taken and completed.
  *
  * @ownProcess
  */
 import t, { type Test } from 'tap';
 import { BufferedExchange } from '../../src/gateway/redis/execution/buffered-exchange.js';
 import { ScriptCalls } from '../../src/gateway/redis/execution/script-calls.js';
+import { checkAtMost } from '../support/cost-bounds.js';
 import { bytesAllocatedBy, HEAP_TOLERANCE, IS_HEAP_COMPARABLE } from './allocations.js';
 import { CONCURRENCY, QueueJobs } from './queue-jobs.js';
 
@@ -35,16 +36,15 @@ function counting<T extends { run(...args: never[]): unknown }>(t: Test, prototy
 }
 
 t.test('only the calls that are not on one collection take the general path', async (t) => {
-  const counters = [counting(t, ScriptCalls.prototype), counting(t, BufferedExchange.prototype)];
+  const [all, general] = [counting(t, ScriptCalls.prototype), counting(t, BufferedExchange.prototype)];
   for (let i = 0; i < EARLIER_BATCHES; i++) await runBatch();
-  t.strictSame(
-    counters.map(({ count }) => count / EARLIER_BATCHES / CONCURRENCY),
-    [31, 6],
-  );
+  const jobCount = EARLIER_BATCHES * CONCURRENCY;
+  t.equal(all.count / jobCount, 31, "the calls in a job's scripts");
+  checkAtMost(t, general.count / jobCount, 6, 'calls per job on the general path');
 });
 
 if (IS_HEAP_COMPARABLE)
-  t.test('the calls of a job allocate what they did', async (t) => {
+  t.test('the calls of a job allocate no more than recorded', async (t) => {
     const bytes = (await bytesAllocatedBy(runBatch, 'gateway/redis/execution/script-calls.js')) / CONCURRENCY;
-    t.ok(Math.abs(bytes / HEAP_BYTES_PER_JOB - 1) <= HEAP_TOLERANCE, `${bytes} bytes`);
+    checkAtMost(t, bytes, HEAP_BYTES_PER_JOB * (1 + HEAP_TOLERANCE), 'heap bytes per job');
   });

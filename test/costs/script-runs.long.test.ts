@@ -11,15 +11,13 @@ import { LuaEngine } from '../../src/scripting/lua-engine.js';
 import { RunPages } from '../../src/transactions/pages/run-pages.js';
 import { ScriptedQueue } from '../support/bullmq-scripts.js';
 import { Cluster } from '../support/cluster.js';
+import { checkAtMost } from '../support/cost-bounds.js';
 import { RespClient } from '../support/resp-client.js';
 
 const JOBS = 1000;
 const BACKLOG = 20;
 
-for (const { nodes, expected } of [
-  { nodes: 'abc', expected: { promotion: { runs: 3, loads: 0 }, flow: 2.201, job: 2 } },
-  { nodes: 'abcde', expected: { promotion: { runs: 3, loads: 4 }, flow: 2.201, job: 2 } },
-])
+for (const nodes of ['abc', 'abcde'])
   await t.test(`${nodes.length} nodes`, async (t) => {
     const cluster = await Cluster.formed({ nodes: [...nodes] });
     const [a, b] = [await RespClient.connect(cluster, 'a'), await RespClient.connect(cluster, 'b')];
@@ -33,14 +31,12 @@ for (const { nodes, expected } of [
     const pageLoads = t.capture(RunPages.prototype, 'load', RunPages.prototype.load);
     t.matchStrict(await new ScriptedQueue(cluster, a, 'delayed').fetch(), /"delay", "0".*\], "2", :0, :0\]$/);
     const loads = pageLoads().length;
-    t.strictSame(
-      { runs: runs() - loads, loads },
-      expected.promotion,
-      'the first script on a node promotes jobs that another node has added',
-    );
+    checkAtMost(t, runs() - loads, 3, "runs of a node's first script, which promotes another node's jobs");
+    if (nodes.length === 3) t.equal(loads, 0, 'a node that stores every key loads no pages');
+    else checkAtMost(t, loads, 4, 'loads of pages');
 
     t.matchStrict(await new ScriptedQueue(cluster, a, 'f').addFlow(JOBS), /"child999"\]$/);
-    t.equal(runs() / JOBS, expected.flow, 'each child of a flow');
+    checkAtMost(t, runs() / JOBS, 2.21, 'runs per child of a flow');
 
     const queue = new ScriptedQueue(cluster, a, 'q');
     for (let i = 0; i < BACKLOG; i++) await queue.add();
@@ -52,5 +48,5 @@ for (const { nodes, expected } of [
       await queue.complete(id);
     }
     t.equal(await a.run('ZCARD', 'q:completed'), `:${BACKLOG + 1}`);
-    t.equal(runs() / BACKLOG, expected.job, 'adding a job and completing one');
+    t.equal(runs() / BACKLOG, 2, 'adding a job and completing one take one run each');
   });

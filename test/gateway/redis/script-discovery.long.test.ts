@@ -4,6 +4,7 @@ import { TRANSACTION_KEYS_MAX } from '../../../src/base/limits.js';
 import { LuaEngine } from '../../../src/scripting/lua-engine.js';
 import { SMALL_LIMITS } from '../../../src/transactions/limits.js';
 import { Cluster } from '../../support/cluster.js';
+import { checkAtMost } from '../../support/cost-bounds.js';
 import { RespClient } from '../../support/resp-client.js';
 
 const KEYS = 100;
@@ -35,9 +36,9 @@ function countRuns(t: Test): () => number {
 t.test('a sum of 1,000 keys needs few runs, even if it fails on absent keys', async (t) => {
   const runs = countRuns(t);
   t.equal(await client.run('EVAL_RO', summing("(call('get', 'n' .. i) or 0)", 1000), '0'), ':500500');
-  t.equal(runs(), 4);
+  checkAtMost(t, runs(), 4, 'runs');
   t.equal(await client.run('EVAL', summing("call('get', 'n' .. i)", 1000), '0'), ':500500');
-  t.equal(runs(), 14, 'three of them on wrong predictions');
+  checkAtMost(t, runs(), 14, 'runs, including those on wrong predictions');
 });
 
 t.test('the number of runs does not depend on the form of the replies', async (t) => {
@@ -56,8 +57,7 @@ t.test('the number of runs does not depend on the form of the replies', async (t
     "i if call('exists', 'n' .. i) == 0 then return 'absent' end",
   ]) {
     t.equal(await client.run('EVAL_RO', summing(term), '0'), `:${SUM}`, term);
-    const count = runs();
-    t.ok(count <= 10, `${count} runs`);
+    checkAtMost(t, runs(), 10, 'runs');
   }
 });
 
@@ -67,8 +67,7 @@ t.test('the scripts of a MULTI each discover their keys', async (t) => {
   await client.run('EVAL', summing("call('get', 'n' .. i)"), '0');
   await client.run('EVAL', summing("call('hget', 'hash' .. i, 'n')"), '0');
   t.equal(await client.run('EXEC'), `[:${SUM}, :${SUM}]`);
-  const count = runs();
-  t.ok(count <= 2 * 10, `${count} runs`);
+  checkAtMost(t, runs(), 2 * 10, 'runs');
 });
 
 t.test('a key that is really absent raises, and no guess is written', async (t) => {

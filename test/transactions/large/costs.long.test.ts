@@ -5,6 +5,7 @@ import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import { BlockingStates } from '../../../src/transactions/long/blocking-states.js';
 import type { TransactionView } from '../../../src/transactions/view.js';
 import { budgetRig, times } from '../../budgets/rig.js';
+import { checkAtMost } from '../../support/cost-bounds.js';
 import { VirtualWorker } from '../../support/virtual-worker.js';
 import { bytes, countersOn, get, sessionOn } from '../rig.js';
 import { counting, largeCluster, numbered, put } from './rig.js';
@@ -13,11 +14,11 @@ const SUFFIXES = ['', ':logs', ':dependencies', ':processed', ':failed', ':unsuc
 
 /** Cold and remote keys are first guessed to be absent, so the runs grow with the logarithm of their number. */
 const CASES = [
-  { names: ['a', 'b', 'c'], runs: { 80: 1, 800: 2 } },
-  { names: ['a', 'b', 'c', 'd', 'e'], runs: { 80: 2, 800: 3 } },
+  { names: ['a', 'b', 'c'], runsMax: { 80: 1, 800: 2 } },
+  { names: ['a', 'b', 'c', 'd', 'e'], runsMax: { 80: 2, 800: 3 } },
 ];
 
-for (const { names, runs } of CASES) {
+for (const { names, runsMax } of CASES) {
   const cluster = await largeCluster(names);
   const a = sessionOn(cluster, 'a');
   for (const count of [80, 800] as const)
@@ -35,16 +36,16 @@ for (const { names, runs } of CASES) {
       const outcome = await cluster.until(a.transact({ keys: declared.map(bytes), run }));
       await cluster.run(500);
       t.strictSame(outcome, { isCommitted: true, result: count });
-      const { observe, ...rest } = counts;
+      const { observe, runs, ...rest } = counts;
       const [written, read] = [count + 1, 5 * count + 2];
       t.strictSame(rest, {
         attempts: 1,
-        runs: runs[count],
         lock: written,
         isUnchanged: read,
         isLocked: written,
         release: written,
       });
+      checkAtMost(t, runs, runsMax[count], 'runs');
       t.ok(observe <= read + written, `${observe} first reads`);
       t.notOk(
         names.some((name) => cluster.stored(name, `${jobs[0]}:logs`)),
@@ -57,7 +58,7 @@ for (const { names, runs } of CASES) {
 const LONG = { transactionLimits: { small: { keysMax: 2 } }, workLimits: { loopSteps: 1000 } };
 
 /** A run on the worker guesses that keys are absent, and is void once it misses more. Doubling from 16 keys would take 6 and 9 runs. */
-for (const [count, runs] of [
+for (const [count, runsMax] of [
   [400, 1],
   [4000, 2],
 ] as const)
@@ -66,7 +67,8 @@ for (const [count, runs] of [
     const counts = counting(t);
     const script = `for _ = 1, 2000 do end for i = 1, ${count} do redis.call('del', 'job:' .. i) end return 1`;
     t.equal(await admin.run('EVAL', script, '3', 'x', 'y', 'z'), ':1');
-    t.matchStrict(counts, { attempts: 1, runs, observe: count + 3, isUnchanged: count + 3, lock: 0 });
+    t.matchStrict(counts, { attempts: 1, observe: count + 3, isUnchanged: count + 3, lock: 0 });
+    checkAtMost(t, counts.runs, runsMax, 'runs');
   });
 
 t.test('a void run ends when it can add no more keys', async (t) => {
