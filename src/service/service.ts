@@ -5,7 +5,7 @@ import type { Origin } from '../base/origin.js';
 import { requireFeature } from '../membership/availability.js';
 import { majority, quorumOf } from '../membership/config/cluster-config.js';
 import { LEASES_LEVEL, RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
-import type { Admission } from '../replication/coordinator/admission.js';
+import type { AdmissionControl } from '../replication/coordinator/admission/admission-control.js';
 import type { MemoryBudget } from '../scheduling/memory/budget.js';
 import type { WorkBudget } from '../scheduling/work-budget.js';
 import type { TransactionLimits } from '../transactions/limits.js';
@@ -44,6 +44,20 @@ export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pa
   readonly routing: ClientRouting;
   readonly settings: ClusterSettings;
 }
+
+/** The line in which clients wait for room, and the checks for a native request that has not waited there. */
+export type GatewayAdmission = Pick<
+  AdmissionControl,
+  | 'admits'
+  | 'join'
+  | 'leave'
+  | 'onStarted'
+  | 'lineMsMax'
+  | 'cache'
+  | 'waitedMs'
+  | 'admitCommand'
+  | 'transactionProblem'
+>;
 
 export class Service {
   readonly runtimeConfig: RuntimeConfig;
@@ -147,11 +161,7 @@ export class Service {
     return this.#backend.executor.coordinator.isFull;
   }
 
-  /** The lanes in which clients wait for room. */
-  get admission(): Pick<
-    Admission,
-    'reads' | 'writes' | 'cache' | 'waitedMs' | 'waitMsMax' | 'admitCommand' | 'transactionProblem'
-  > {
+  get admission(): GatewayAdmission {
     return this.#backend.executor.coordinator.admission;
   }
 

@@ -81,7 +81,7 @@ t.test('a full node serves connections in turn, and refuses only at a timeout of
 t.test('a command that waits during a flush does not build on the old key', async (t) => {
   const { cluster, clients } = await slowNode(20, 2);
   await clients[0]!.run('SET', 'n', '100');
-  const { writes } = cluster.machine('a').node!.host!.service.admission;
+  const { writes } = cluster.machine('a').node!.host!.service.reads.coordinator.admission;
   const shut = [
     t.capture(writes, 'admits', () => false),
     t.intercept(writes, 'readyPlace', { value: Infinity }),
@@ -255,7 +255,9 @@ for (const event of ['a rebuild', 'a large transaction'])
       await cluster.until(cluster.start('c'));
     } else pipelines[0] = ['MULTI', ...times(100, (i) => `SET large${i} v`), 'EXEC'];
     const replies = Promise.all(clients.map((client, i) => ask(client, pipelines[i]!)));
-    await cluster.eventually(() => cluster.machine('a').node!.host!.service.admission.writes.size > 0);
+    await cluster.eventually(
+      () => cluster.machine('a').node!.host!.service.reads.coordinator.admission.writes.size > 0,
+    );
     t.strictSame(
       (await cluster.until(replies)).flat().filter((reply) => reply.includes('-')),
       [],

@@ -1,8 +1,8 @@
 /** What each kind of client may wait for, and for how long (`src/docs/waits.md`). Every request of a table meets the same obstacle. */
 import t, { type Test } from 'tap';
 import { latin1, toBytes } from '../../src/base/bytes.js';
+import { Lane } from '../../src/replication/coordinator/admission/line.js';
 import type { RemotePeer } from '../../src/replication/peer.js';
-import { Lane } from '../../src/scheduling/admission-line.js';
 import { PACE } from '../../src/storage/eviction-notice.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
 import { Resolver } from '../../src/transactions/resolver.js';

@@ -126,12 +126,12 @@ export class HttpContext {
   /** Undefined if a request on keys may start at once. Otherwise it must await the result. */
   admit(kind: RequestKind): Promise<void> | undefined {
     const { host } = this.node;
-    if (host === undefined || kind === 'other') return undefined;
-    const lane = host.service.admission[kind === 'get' ? 'reads' : 'writes'];
-    if (lane.admits()) return undefined;
-    return waitForTurn(lane, host.clock, this.request, this.param(TIMEOUT)).then((waitedMs) => {
-      this.#waitedMs = waitedMs;
-    });
+    if (host === undefined || kind === 'other' || host.service.admission.admits(kind, 0)) return undefined;
+    return waitForTurn(host, this.request, { kind, weight: 0, timeoutMs: this.param(TIMEOUT) }).then(
+      (waitedMs) => {
+        this.#waitedMs = waitedMs;
+      },
+    );
   }
 
   /**
@@ -139,18 +139,18 @@ export class HttpContext {
    * @param keys those to which it may add data.
    */
   pace(store: ServiceSession, keys: readonly Uint8Array[]): Promise<void> | undefined {
-    const { cache } = this.#budgets.admission;
+    const { admission } = this.#budgets;
+    const { cache } = admission;
     if (!cache.isPaced) return undefined;
     const stored = keys.map((key) => storedKey(store.database, key));
     const weight = cache.weigh(stored, Number(this.header('content-length')) || 0);
     if (weight === 0) return undefined;
-    if (cache.lane.admits()) return void cache.onStarted(weight);
-    return waitForTurn(cache.lane, this.host.clock, this.request, store.timeoutMs, 'start').then(
-      (waitedMs) => {
-        cache.onStarted(weight);
-        if (store.timeoutMs > 0) store.timeoutMs -= waitedMs;
-      },
-    );
+    if (admission.admits('set', weight)) return void admission.onStarted(weight);
+    const turn = { kind: 'set', weight, timeoutMs: store.timeoutMs } as const;
+    return waitForTurn(this.host, this.request, turn).then((waitedMs) => {
+      admission.onStarted(weight);
+      if (store.timeoutMs > 0) store.timeoutMs -= waitedMs;
+    });
   }
 
   /** @param name in lower case. */

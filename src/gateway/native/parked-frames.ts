@@ -5,8 +5,9 @@
  * A client that exceeds the bounds here probably does not wait for its replies. For a while, its requests then start or fail at once.
  * Paced cache writes have wider bounds, and start when their time is up.
  */
+
+import { FROM_FRAME, type RequestKind } from '../../base/origin.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import type { Lane } from '../../scheduling/admission-line.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { Service } from '../../service/service.js';
@@ -31,7 +32,7 @@ const TYPES_WITH_BUDGET: ReadonlySet<number> = new Set([CHANGE, COMMAND, EVAL, T
 
 interface Parked {
   readonly frame: Frame;
-  readonly lane: Lane;
+  readonly kind: RequestKind;
   /** Above 0 for a paced cache write. */
   readonly weight: number;
   /** It is, or has waited behind, such a write. */
@@ -89,15 +90,15 @@ export class ParkedFrames {
   }
 
   #tryAdd(frame: Frame): boolean {
-    const { cache, reads, writes } = this.#service.admission;
-    const weight = cache.isPaced ? cache.weigh(growingKeys(frame), frame.bodyLength) : 0;
-    const lane = weight > 0 ? cache.lane : frame.type === GET || frame.type === COMMAND ? reads : writes;
-    if (this.count > 0 || !lane.admits()) return this.#tryAddTo(lane, weight, frame);
-    if (weight > 0) cache.onStarted(weight);
+    const { admission } = this.#service;
+    const weight = admission.cache.isPaced ? admission.cache.weigh(growingKeys(frame), frame.bodyLength) : 0;
+    const kind = frame.type === GET || frame.type === COMMAND ? 'get' : 'set';
+    if (this.count > 0 || !admission.admits(kind, weight)) return this.#tryAddTo(kind, weight, frame);
+    admission.onStarted(weight);
     return false;
   }
 
-  #tryAddTo(lane: Lane, weight: number, frame: Frame): boolean {
+  #tryAddTo(kind: RequestKind, weight: number, frame: Frame): boolean {
     const { admission } = this.#service;
     const nowMs = this.#clock.monotonicMs();
     const bytes = payloadBytes(frame);
@@ -106,14 +107,14 @@ export class ParkedFrames {
     const timeoutMs = timeoutOf(frame);
     if (timeoutMs === undefined) return false;
     const arrivedMs = nowMs - admission.waitedMs;
-    const untilMs = arrivedMs + admission.waitMsMax(timeoutMs);
+    const untilMs = arrivedMs + admission.lineMsMax(FROM_FRAME, timeoutMs);
     if (untilMs <= nowMs || this.#service.memory.ledger.isFull) return false;
     this.#bytes += bytes;
     if (weight > 0) this.#pacedWrites++;
     this.#account.addRunning(bytes + OVERHEAD_BYTES);
     const copy = copyFrame(frame, this.#parked.at(-1)?.frame);
-    if (this.#parked.push({ frame: copy, lane, weight, isPaced, arrivedMs, timeoutMs, untilMs }) === 1)
-      lane.join(this.#onTurn);
+    if (this.#parked.push({ frame: copy, kind, weight, isPaced, arrivedMs, timeoutMs, untilMs }) === 1)
+      this.#join();
     if (untilMs < this.#dueMs) this.#setDue(untilMs);
     return true;
   }
@@ -125,13 +126,22 @@ export class ParkedFrames {
   }
 
   #takeTurn(): void {
-    while (this.#parked[0]?.lane.admits(this.#onTurn)) this.#releaseFirst();
-    this.#parked[0]?.lane.join(this.#onTurn);
+    const { admission } = this.#service;
+    for (let first = this.#parked[0]; first !== undefined; first = this.#parked[0]) {
+      if (!admission.admits(first.kind, first.weight, this.#onTurn)) return this.#join();
+      this.#releaseFirst();
+    }
+  }
+
+  /** The connection waits in the lane of its first frame. */
+  #join(): void {
+    const first = this.#parked[0];
+    if (first !== undefined) this.#service.admission.join(first.kind, first.weight, this.#onTurn);
   }
 
   #releaseFirst(): void {
     const { frame, weight, isPaced, arrivedMs, timeoutMs, untilMs } = this.#shift();
-    if (weight > 0) this.#service.admission.cache.onStarted(weight);
+    this.#service.admission.onStarted(weight);
     const nowMs = this.#clock.monotonicMs();
     const waitedMs = nowMs - arrivedMs;
     if (isPlain(frame))
@@ -146,7 +156,7 @@ export class ParkedFrames {
     this.#bytes -= payloadBytes(first.frame);
     this.#account.addRunning(-payloadBytes(first.frame) - OVERHEAD_BYTES);
     if (first.weight > 0) this.#pacedWrites--;
-    first.lane.leave(this.#onTurn);
+    this.#service.admission.leave(this.#onTurn);
     if (this.count === 0) this.#setDue(Number.POSITIVE_INFINITY);
     return first;
   }
@@ -164,7 +174,7 @@ export class ParkedFrames {
     const overduePaced =
       this.#parked.findLastIndex(({ isPaced, untilMs }) => isPaced && untilMs <= nowMs) + 1;
     for (let i = 0; i < overduePaced && this.count > 0; i++) this.#releaseFirst();
-    this.#parked[0]?.lane.join(this.#onTurn);
+    this.#join();
     const dueMs = Math.min(...this.#parked.map(({ untilMs }) => untilMs));
     if (dueMs > nowMs) return this.#setDue(dueMs);
     this.#bypassUntilMs = nowMs + BYPASS_MS;

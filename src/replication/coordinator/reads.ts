@@ -6,15 +6,15 @@ import type { KvError } from '../../base/errors.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { type MemoryBudget, overdueError } from '../../scheduling/memory/budget.js';
 import type { Responder } from '../peer.js';
-import { type Admission, isNeverShed } from './admission.js';
+import { type AdmissionControl, isNeverShed } from './admission/admission-control.js';
+import type { LoadLimit } from './admission/load-limit.js';
 import { BatchedReads, type BatchedReadsOptions } from './batched-reads.js';
 import type { WaitingRead } from './large-reads.js';
-import type { LoadLimit } from './load-limit.js';
 import { type ReadPurpose, ReadRequest } from './read-request.js';
 import { POOL_MAX, type RequestContext, refuse } from './request.js';
 
 interface ReadsOptions extends Omit<BatchedReadsOptions, 'onSuccess' | 'readIndividually'> {
-  readonly admission: Admission;
+  readonly admission: AdmissionControl;
   readonly memory: MemoryBudget;
 }
 
@@ -23,7 +23,7 @@ export class Reads {
   readonly batched: BatchedReads;
   readonly #pool: ReadRequest[] = [];
   readonly #context: RequestContext;
-  readonly #admission: Admission;
+  readonly #admission: AdmissionControl;
   readonly #memory: MemoryBudget;
   readonly #enter: ReadsOptions['enter'];
 

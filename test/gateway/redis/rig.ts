@@ -29,7 +29,6 @@ import { RoundTrips } from '../../../src/replication/round-trips.js';
 import { Stragglers } from '../../../src/replication/stragglers.js';
 import { KeyHasher } from '../../../src/ring/hash.js';
 import type { KeyRef } from '../../../src/ring/key-ref.js';
-import { AdmissionLine } from '../../../src/scheduling/admission-line.js';
 import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
 import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import { LuaEngine } from '../../../src/scripting/lua-engine.js';
@@ -309,9 +308,8 @@ export class Rig {
 
   #coordinator(): Coordinator {
     const none = new Uint8Array(0);
-    const lane = new AdmissionLine(this.clock).addLane(() => 'free');
     const coordinator = {
-      admission: { reads: lane, writes: lane, cache: { lane, isPaced: false } },
+      admission: { admits: () => true, leave() {}, onStarted() {}, cache: { isPaced: false } },
       // Below the level of the system keyspace, so there are no users to load.
       placement: { epoch: 1, featureLevel: 1 },
       work: new WorkBudget(this.clock),

@@ -1,6 +1,6 @@
 /** How much a Redis request may add to the declared cache. */
 import { storedKey } from '../../../base/databases.js';
-import type { Service } from '../../../service/service.js';
+import type { GatewayAdmission } from '../../../service/service.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt } from '../arguments.js';
 import { type KnownCommand, keyIndexes } from '../catalog/command.js';
@@ -12,7 +12,7 @@ interface Call {
 
 /** @param calls one command, or those of an EXEC. A script counts by its declared keys. */
 export function cacheWeight(
-  cache: Service['admission']['cache'],
+  cache: GatewayAdmission['cache'],
   calls: readonly Call[],
   firstDatabase: number,
 ): number {

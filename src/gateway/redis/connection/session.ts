@@ -188,8 +188,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
 
   #stopRequests(cause: 'closing' | 'gone'): void {
     this.#input.stop();
-    const { reads, writes, cache } = this.host.service.admission;
-    for (const lane of [reads, writes, cache.lane]) lane.leave(this.#onTurn);
+    this.host.service.admission.leave(this.#onTurn);
     this.waiting?.unblock(cause);
     this.subscriptions?.clear();
     this.monitor?.close();
@@ -218,23 +217,23 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     const refusal = refusalOf(access, command, args, database) ?? this.subscriptions?.refusalOf(name);
     if (refusal !== undefined) return this.#refuse(refusal, command);
     if (this.transaction.queues(name)) return this.#queue(command, args);
-    const { cache } = this.host.service.admission;
+    const { admission } = this.host.service;
+    const { cache } = admission;
     const weight = cache.isPaced
       ? cacheWeight(cache, name === 'exec' ? this.transaction.commands : [{ command, args }], database)
       : 0;
-    if (command.usesData && !this.#takeTurn(command, weight > 0)) return false;
+    if (command.usesData && !this.#takeTurn(command, weight)) return false;
     const started = this.#pipeline.start(command, args);
     if (typeof started !== 'boolean') return this.#refuse(errorTextOf(started));
-    if (started && weight > 0) cache.onStarted(weight);
+    if (started) admission.onStarted(weight);
     return started || this.#wait();
   }
 
   /** @returns false after joining the line for admission. */
-  #takeTurn({ kind }: RunnableCommand, isPaced: boolean): boolean {
+  #takeTurn({ kind }: RunnableCommand, weight: number): boolean {
     const { admission } = this.host.service;
-    const lane = isPaced ? admission.cache.lane : kind === 'get' ? admission.reads : admission.writes;
-    if (lane.admits(this.#onTurn)) return true;
-    lane.join(this.#onTurn);
+    if (admission.admits(kind, weight, this.#onTurn)) return true;
+    admission.join(kind, weight, this.#onTurn);
     this.#input.isWaiting = true;
     return false;
   }

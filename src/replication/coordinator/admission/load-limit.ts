@@ -12,9 +12,9 @@
  * The minimum latency distinguishes a standing queue from a burst (CoDel: Nichols and Jacobson 2012).
  */
 
-import { FLOAT_ZERO } from '../../base/float-zero.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
-import { RoundTrips } from '../round-trips.js';
+import { FLOAT_ZERO } from '../../../base/float-zero.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../../base/limits.js';
+import { RoundTrips } from '../../round-trips.js';
 
 /** A minimum latency above this indicates a standing queue. */
 const STANDING_MS = REQUEST_TIMEOUT_MS_DEFAULT / 8;
@@ -70,9 +70,9 @@ export class LoadLimit {
   admits(nowMs: number, timeoutMs: number, waitedMs: number, factor = 1): boolean {
     // With nothing in flight, there is no queue to wait in.
     const isFree = !this.isOn(nowMs) || this.#active === 0;
-    const isAdmitted = isFree ? waitedMs < timeoutMs : this.#hasRoom(timeoutMs, waitedMs, factor);
-    if (!isAdmitted) this.#hasRefused = true;
-    return isAdmitted;
+    const mayStart = isFree ? waitedMs < timeoutMs : this.#hasRoom(timeoutMs, waitedMs, factor);
+    if (!mayStart) this.#hasRefused = true;
+    return mayStart;
   }
 
   isOn(nowMs: number): boolean {

@@ -1,8 +1,8 @@
 /**
- * The line in which clients of all protocols wait while the node has no room for their next request (`src/docs/quorums.md`).
+ * The line in which clients of all protocols wait while the node has no room for their next request (`src/docs/waits.md`).
  * They get turns in order of arrival. Each lane waits for its own kind of room, so a slow disk does not delay reads.
  */
-import type { Clock } from '../ports/clock.js';
+import type { Clock } from '../../../ports/clock.js';
 
 /** `none` is a hard limit. Where room is only `scarce`, fairness may still admit a request. */
 export type Room = 'free' | 'scarce' | 'none';
@@ -114,6 +114,10 @@ export class AdmissionLine {
   takePlace(): number {
     this.#scheduleCheck();
     return this.#places++;
+  }
+
+  leave(waiter: Waiter): void {
+    for (const lane of this.#lanes) lane.leave(waiter);
   }
 
   /** A cheap test that no client waits. It stays false for a moment after the last has left. */

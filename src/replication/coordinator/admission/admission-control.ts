@@ -2,21 +2,22 @@
  * Decides whether a request may start. It refuses one whose quorum exceeds the replica count, that would exceed the node's
  * limits, or that could not finish in time ({@link LoadLimit}), and all of them on a node that is leaving or stopping.
  *
- * Gateways avoid the refusals for load by waiting in a lane. The steps of a command that has passed it are not shed.
+ * Gateways avoid the refusals for load by waiting in the line. The steps of a command that has passed it are not shed.
+ * `src/docs/waits.md` lists these gates among all others, in order.
  */
-import { definite, type KvError, OVERLOADED, stoppingError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { FROM_FRAME } from '../../base/origin.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import { membershipProblem } from '../../membership/availability.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { AdmissionLine, type Lane, type Room } from '../../scheduling/admission-line.js';
-import type { Responder } from '../peer.js';
+import { definite, type KvError, OVERLOADED, stoppingError } from '../../../base/errors.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
+import { FROM_FRAME, FROM_HTTP, type Origin, type RequestKind } from '../../../base/origin.js';
+import { isSystemKey } from '../../../base/system-keys.js';
+import { membershipProblem } from '../../../membership/availability.js';
+import type { KeyRef } from '../../../ring/key-ref.js';
+import { slotOf } from '../../../ring/slot.js';
+import type { Responder } from '../../peer.js';
+import { type RequestContext, refuse } from '../request.js';
+import type { OperationCounts } from '../request-meter.js';
 import { CacheLane } from './cache-lane.js';
+import { AdmissionLine, type Lane, type Room, type Waiter } from './line.js';
 import { LoadLimit } from './load-limit.js';
-import { type RequestContext, refuse } from './request.js';
-import type { OperationCounts } from './request-meter.js';
 
 /** Waiters take all room as soon as it appears, so the requests that cannot wait need a higher limit beside them. */
 const LIMIT_BESIDE_WAITERS = 1.5;
@@ -31,14 +32,14 @@ interface Occupancy {
   isFilledTo(share: number): boolean;
 }
 
-export class Admission {
+export class AdmissionControl {
   isDraining = false;
   readonly readLoad: LoadLimit;
   readonly writeLoad: LoadLimit;
   readonly line: AdmissionLine;
+  readonly cache: CacheLane;
   readonly reads: Lane;
   readonly writes: Lane;
-  readonly cache: CacheLane;
   readonly #context: RequestContext;
   readonly #node: Occupancy;
 
@@ -66,9 +67,41 @@ export class Admission {
     return this.#context.waitedMs;
   }
 
-  /** How long a request with this timeout can wait in a lane. It keeps twice the time that the load limit aims at. */
-  waitMsMax(givenMs: number): number {
-    return this.timeoutOf(givenMs) - this.timeoutOf(0) / 2;
+  /**
+   * Whether a client may start one request now. Otherwise it should {@link join} the line.
+   * @param weight from {@link CacheLane.weigh}; 0 unless the request is a paced cache write.
+   * @param waiter that of a client that may be having its turn.
+   */
+  admits(kind: RequestKind, weight: number, waiter?: Waiter): boolean {
+    return this.#laneOf(kind, weight).admits(waiter);
+  }
+
+  /** A client that is already waiting keeps its place. */
+  join(kind: RequestKind, weight: number, waiter: Waiter): void {
+    this.#laneOf(kind, weight).join(waiter);
+  }
+
+  leave(waiter: Waiter): void {
+    this.line.leave(waiter);
+  }
+
+  /** Charges the cache's pace for a request that starts, with or without a turn. */
+  onStarted(weight: number): void {
+    if (weight > 0) this.cache.onStarted(weight);
+  }
+
+  #laneOf(kind: RequestKind, weight: number): Lane {
+    return weight > 0 ? this.cache.lane : kind === 'get' ? this.reads : this.writes;
+  }
+
+  /**
+   * How long a request may wait in the line. Then a paced cache write starts, and any other request is shed.
+   * @param givenMs the timeout that the client has sent, or 0.
+   */
+  lineMsMax(origin: Origin, givenMs: number): number {
+    // It keeps twice the time that the load limit aims at.
+    if (origin === FROM_FRAME) return this.timeoutOf(givenMs) - this.timeoutOf(0) / 2;
+    return origin === FROM_HTTP && givenMs > 0 ? givenMs / 2 : Number.POSITIVE_INFINITY;
   }
 
   /** @param givenMs 0 for the default. */
