@@ -17,7 +17,7 @@ import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import { type Body, frameBody } from '../wire/body.js';
 import type { Frame } from '../wire/frame.js';
-import { BLOCK, CHANGE, DONE, ERROR, RESULT, typeName, UNBLOCK } from '../wire/message-type.js';
+import { BLOCK, CHANGE, DONE, ERROR, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.js';
 import { enterDatabase } from './requests/database.js';
 import { AbortWatch } from './timing/abort-watch.js';
 import { Alarm } from './timing/alarm.js';
@@ -260,7 +260,7 @@ export class Dispatcher implements NodeListener {
     this.#ids.close(request);
     request.attemptsInDoubt = 0;
     request.body = { ...request.body, long: true };
-    if (this.#isPatient(request)) request.deadlineMs = this.#clock.monotonicMs() + request.timeoutMs;
+    if (this.#mayExtendDeadline(request)) request.deadlineMs = this.#clock.monotonicMs() + request.timeoutMs;
     this.#sendAgain(request, connection);
   }
 
@@ -362,19 +362,19 @@ export class Dispatcher implements NodeListener {
       request,
       request.deadlineMs - nowMs,
       idFields,
-      connection.knowsPatience && this.#isPatient(request),
+      connection.knowsPatience && this.#mayExtendDeadline(request) ? FLAG_PATIENT : 0,
     );
     this.#wakeAt(request, nowMs + this.timeouts.silenceMs, nowMs);
   }
 
   /** Nodes remember a legacy id only for a few seconds. */
-  #isPatient({ hasDefaultTimeout, background, legacyId }: Request): boolean {
-    return hasDefaultTimeout && !this.#settings.isTimeoutGiven && !background && legacyId === undefined;
+  #mayExtendDeadline({ inheritsTimeout, background, legacyId }: Request): boolean {
+    return inheritsTimeout && !this.#settings.isTimeoutGiven && !background && legacyId === undefined;
   }
 
   /** The node ends the requests that do not wait by their own budgets. One that has waited gets a fresh timeout there too. */
   #extendDeadline(request: Request): void {
-    if (request.connection === undefined || !this.#isPatient(request)) return;
+    if (request.connection === undefined || !this.#mayExtendDeadline(request)) return;
     request.deadlineMs = Math.max(request.deadlineMs, request.connection.lastWaitingMs + request.timeoutMs);
   }
 
@@ -489,7 +489,7 @@ export class Dispatcher implements NodeListener {
 
   /** Requests for other keys must not queue behind it. */
   #setAside(request: Request): void {
-    if (request.isAside || this.#aside === this.#asideMax || !this.#isPatient(request)) return;
+    if (request.isAside || this.#aside === this.#asideMax || !this.#mayExtendDeadline(request)) return;
     request.isAside = true;
     this.#aside++;
     this.#admitWaiting();

@@ -11,10 +11,10 @@ import type { Random } from '../ports/random.js';
 import type { RemotePeer } from '../replication/peer.js';
 import type { Executor, RetryIdentity } from '../service/execution/executor.js';
 import {
-  type Batch,
   batchOf,
   CHANGES,
   executeBatch,
+  type ForwardedBatch,
   type Forwarder,
   forwardingTarget,
   retryBatch,
@@ -42,7 +42,7 @@ export class LegacyForwarder implements Forwarder {
     this.#random = random;
   }
 
-  async forward(batch: Batch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined> {
+  async forward(batch: ForwardedBatch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined> {
     const id = new Uint8Array(LEGACY_ID_BYTES);
     for (let i = 0; i < LEGACY_ID_BYTES; i += 4) setU32At(id, i, this.#random.u32());
     const sentMs = this.#executor.clock.monotonicMs();
@@ -54,7 +54,11 @@ export class LegacyForwarder implements Forwarder {
     }
   }
 
-  async #send({ key, changes }: Batch, id: Uint8Array, timeoutMs: number): Promise<Body | undefined> {
+  async #send(
+    { key, changes }: ForwardedBatch,
+    id: Uint8Array,
+    timeoutMs: number,
+  ): Promise<Body | undefined> {
     const { clock } = this.#executor;
     // The first exchange may only fetch a ticket.
     for (let exchange = 0; exchange < 2; exchange++) {
@@ -94,7 +98,7 @@ export class LegacyForwarder implements Forwarder {
 
 function identityOf(
   id: Uint8Array,
-  { key, changes }: Batch,
+  { key, changes }: ForwardedBatch,
   sentMs: number,
   isRetry: boolean,
 ): RetryIdentity {

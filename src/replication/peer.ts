@@ -4,11 +4,11 @@
  */
 
 import { definite, type ErrorCode } from '../base/errors.js';
-import type { Operation, Origin } from '../base/origin.js';
+import type { Operation } from '../base/origin.js';
 import { type Absence, isBehindIn, isExcusedIn } from '../membership/config/absence.js';
 import { majority } from '../membership/config/cluster-config.js';
 import type { KeyRef } from '../ring/key-ref.js';
-import type { MemoryAccount, Requester } from '../scheduling/memory/account.js';
+import type { RequestTerms } from '../scheduling/request-terms.js';
 import type { EvictionNotice } from '../storage/eviction-notice.js';
 import type { Resource } from '../storage/space.js';
 import type { Outbox } from '../wire/outbox.js';
@@ -51,16 +51,8 @@ export interface RemotePeer extends ReplicaPeer, RpcPeer {
 }
 
 /** Receives the results of requests: exactly one per token. Byte ranges are valid only during the call. */
-export interface Responder extends Requester {
-  /** The request is a step of a command that its gateway has admitted, so the load limit does not shed it. */
-  readonly isAdmitted?: boolean;
-  /** It starts on a full node too. A transaction bounds its own steps, and no new one starts meanwhile. */
-  readonly isTransactionStep?: boolean;
-  readonly origin: Origin;
-  /** The account that reserves a large record before it is read; the node's own by default. */
-  readonly account?: MemoryAccount | undefined;
-  /** The place of the reply among those of its client, if they have an order. */
-  readonly replyIndex?: number | undefined;
+export interface Responder {
+  readonly terms: RequestTerms;
   /** Set once the read has met due fields. It ignores later deadlines, which could otherwise starve it. */
   readonly fieldCutoffMs?: number | undefined;
   /** The record that the read returns, which may be a tombstone; `length` is 0 if the key has no record. */

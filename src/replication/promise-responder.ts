@@ -1,28 +1,19 @@
 /** Adapts the coordinator's callbacks to a promise, for requests off the hot path. */
+
 import { type ErrorCode, KvError } from '../base/errors.js';
-import type { Origin } from '../base/origin.js';
+import type { RequestTerms } from '../scheduling/request-terms.js';
 import type { Responder } from './peer.js';
 
 /** Rejects a promise on an error. Its owner replaces the callback for success. */
 export class PromiseResponder implements Responder {
-  readonly origin: Origin;
-  readonly account: Responder['account'];
-  readonly replyIndex: Responder['replyIndex'];
-  readonly isPatient: Responder['isPatient'];
+  readonly terms: RequestTerms;
   fieldCutoffMs: Responder['fieldCutoffMs'];
   onRead: Responder['onRead'] = ignore;
   onWritten: Responder['onWritten'] = ignore;
   readonly #reject: (error: KvError) => void;
 
-  constructor(
-    origin: Origin,
-    reject: (error: KvError) => void,
-    payer?: Pick<Responder, 'account' | 'replyIndex' | 'isPatient'>,
-  ) {
-    this.account = payer?.account;
-    this.replyIndex = payer?.replyIndex;
-    this.isPatient = payer?.isPatient;
-    this.origin = origin;
+  constructor(terms: RequestTerms, reject: (error: KvError) => void) {
+    this.terms = terms;
     this.#reject = reject;
   }
 

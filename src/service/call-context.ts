@@ -2,23 +2,22 @@
  * What differs between the requests of one session. The gateway fixes it when a request begins, and passes it to every call and retry for
  * that request. A session has many requests in flight, so it holds none of their state.
  */
+
 import type { Responder } from '../replication/peer.js';
-import type { Payer } from '../scheduling/memory/account.js';
+import type { Payer } from '../scheduling/request-terms.js';
 import type { GiveUp } from '../scheduling/work-budget.js';
 import type { RetryIdentity } from './execution/executor.js';
 
 /** Immutable. `ServiceSession.context` has the defaults. */
-export interface CallContext extends Payer {
+export interface CallContext {
   /** The database of the keys that a call takes or returns. In database 0 they are stored keys, which can name any database. */
   readonly database: number;
-  readonly isPatient: boolean | undefined;
+  readonly terms: Payer;
 }
 
-/** The fields in which a request differs from its session's defaults. */
-export type ContextFields = Partial<Omit<CallContext, 'account'>>;
-
-/** Carries the context of a plain read or write in its own fields, so that the call allocates nothing. An absent field has its default. */
+/** Carries the context of a plain read or write in its own fields, so that the call allocates nothing. */
 export interface CallResponder extends Responder {
+  /** The session's by default. */
   readonly database?: number | undefined;
 }
 

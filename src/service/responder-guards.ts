@@ -2,11 +2,12 @@
  * Keeps a gateway's exceptions out of the coordinator, which calls responders while it updates its own state and answers
  * other clients. Guards are pooled, so a request allocates none.
  */
+
 import type { ErrorCode } from '../base/errors.js';
-import { FROM_NODE, type Operation, type Origin } from '../base/origin.js';
+import type { Operation } from '../base/origin.js';
 import type { Responder } from '../replication/peer.js';
 import type { KeyRef } from '../ring/key-ref.js';
-import type { Requester } from '../scheduling/memory/account.js';
+import { NODE_TERMS, type RequestTerms } from '../scheduling/request-terms.js';
 import type { FaultBoundary } from './fault-boundary.js';
 
 export class ResponderGuards {
@@ -16,7 +17,7 @@ export class ResponderGuards {
   /** @returns a responder for exactly one result. */
   guard(responder: Responder, faults: FaultBoundary): Guard {
     const guard = this.#pool.pop() ?? new Guard(this.#pool);
-    guard.origin = responder.origin;
+    guard.terms = responder.terms;
     guard.responder = responder;
     guard.faults = faults;
     guard.heldMs = 0;
@@ -25,12 +26,9 @@ export class ResponderGuards {
 }
 
 export class Guard implements Responder {
-  origin: Origin = FROM_NODE;
-  account: Responder['account'];
-  replyIndex = 0;
+  terms: RequestTerms = NODE_TERMS;
   /** How long the service has held the request back, in whole milliseconds. */
   heldMs = 0;
-  isPatient: Responder['isPatient'];
   responder: Responder | undefined;
   faults: FaultBoundary | undefined;
   readonly #pool: Guard[];
@@ -41,11 +39,6 @@ export class Guard implements Responder {
 
   get fieldCutoffMs(): number | undefined {
     return this.responder?.fieldCutoffMs;
-  }
-
-  /** A copy that stays valid after the guard has returned to its pool. */
-  requester(): Requester {
-    return { account: this.account, isPatient: this.isPatient };
   }
 
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
@@ -86,7 +79,7 @@ export class Guard implements Responder {
   #release(): void {
     this.responder = undefined;
     this.faults = undefined;
-    this.account = undefined;
+    this.terms = NODE_TERMS;
     this.#pool.push(this);
   }
 }

@@ -9,7 +9,7 @@
 import { copyBytes, latin1, latin1Bytes } from '../base/bytes.js';
 import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js';
 import { assert, type KvError } from '../base/errors.js';
-import { FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
+import { FROM_FRAME, FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
 import { requireMembership } from '../membership/availability.js';
 import { LARGE_TRANSACTIONS_LEVEL, ORDERED_KEYS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
@@ -22,6 +22,7 @@ import type { ScanPage } from '../replication/ranges/by-slot/scan-page.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import type { MemoryAccount } from '../scheduling/memory/account.js';
 import { ResultMemory } from '../scheduling/memory/result-memory.js';
+import { type Payer, RequestTerms } from '../scheduling/request-terms.js';
 import type { Claims } from '../transactions/contention/claims.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
 import type { Transactions } from '../transactions/transactions.js';
@@ -38,7 +39,7 @@ import type { Blocking } from './blocking/blocking.js';
 import type { BlockRequest } from './blocking/invocations.js';
 import type { Blocked } from './blocking/waiter.js';
 import { WaiterGate } from './blocking/waiter-gate.js';
-import type { CallContext, CallResponder, ContextFields, ExecuteOptions } from './call-context.js';
+import type { CallContext, CallResponder, ExecuteOptions } from './call-context.js';
 import type { ClusterReads } from './cluster/cluster-reads.js';
 import type { DatabaseKeyCounts, KeyCount, KeyCounts } from './cluster/key-counts.js';
 import { type ClusterBackend, ClusterSession } from './cluster-session.js';
@@ -119,8 +120,8 @@ export class ServiceSession extends ClusterSession {
   timeoutMs = 0;
   /** The selected database, which a context has by default. Watched keys, hot keys and the slow log always have stored keys. */
   database = 0;
-  /** The account that the caller's requests reserve memory from. */
-  account: MemoryAccount;
+  /** The default terms of the caller's requests. Its gateway adds the connection's account, and the protocol's kind of timeout. */
+  terms: Payer;
   /** For a caller that has several writes to a key in flight. */
   writeOrder: WriteOrder | undefined;
   /** For a caller that caches keys. Its reads and writes then use at least a majority. */
@@ -141,11 +142,17 @@ export class ServiceSession extends ClusterSession {
     this.openedMs = backend.executor.clock.monotonicMs();
     this.#backend = backend;
     this.#coordinator = backend.executor.coordinator;
-    this.account = this.#coordinator.memory.nodeAccount;
+    // Only the native gateway starts requests that have not passed the admission line.
+    const stage = this.origin === FROM_FRAME ? 'new' : 'admitted';
+    this.terms = new RequestTerms(this.origin, this.#coordinator.memory.nodeAccount, 'chosen', stage);
     this.#claims = backend.transactions.claims;
     this.#gate = new WaiterGate(backend.blocking.barriers, backend.executor.clock);
     this.#checks = new KeyChecks(this.access, this.checksCommands, this.#coordinator);
     this.#wantsVersions = caller.origin !== FROM_REDIS;
+  }
+
+  get account(): MemoryAccount {
+    return this.terms.account;
   }
 
   label(): ClientLabel {
@@ -168,16 +175,13 @@ export class ServiceSession extends ClusterSession {
   }
 
   /** The context of a request that begins now. */
-  context({ database = this.database, replyIndex = 0, isPatient }: ContextFields = {}): CallContext {
-    return { database, account: this.account, replyIndex, isPatient };
+  context({ database = this.database, terms = this.terms }: Partial<CallContext> = {}): CallContext {
+    return { database, terms };
   }
 
   /** Reads a key's record. The key is copied. */
   get(given: KeyRef, r: number, timeoutMs: number, unguarded: CallResponder, token: number): void {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
-    responder.account = unguarded.account ?? this.account;
-    responder.replyIndex = unguarded.replyIndex ?? 0;
-    responder.isPatient = unguarded.isPatient;
     const key = this.#storedRef(given, unguarded.database ?? this.database);
     const problem = this.#checks.problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
     if (problem !== undefined) return responder.onError(token, problem.code, problem.message, true);
@@ -214,8 +218,6 @@ export class ServiceSession extends ClusterSession {
     timeMax = 0,
   ): void {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
-    responder.account = this.account;
-    responder.isPatient = unguarded.isPatient;
     const key = this.#storedRef(given, unguarded.database ?? this.database);
     const w = this.observer === undefined ? givenW : this.#observe(responder, key, givenW, 'writeQuorum');
     const permission = value === undefined ? permissions.DEL : permissions.SET;
@@ -248,7 +250,6 @@ export class ServiceSession extends ClusterSession {
   ): void {
     const copy = value && copyBytes(value);
     const length = copy?.length ?? 0;
-    const requester = responder.requester();
     const { clock } = this.#backend.executor;
     const sinceMs = clock.monotonicMs();
     const put = (): void => {
@@ -258,7 +259,7 @@ export class ServiceSession extends ClusterSession {
     const fail = (error: KvError) => responder.onError(token, error.code, error.message, true);
     void this.#gate.put(key, timeoutMs, async () => {
       if (!this.#claims.holdsWrite(key, length)) return put();
-      await this.#claims.released(key, length, timeoutMs, requester).then(put, fail);
+      await this.#claims.released(key, length, timeoutMs, responder.terms).then(put, fail);
     });
   }
 
@@ -294,7 +295,7 @@ export class ServiceSession extends ClusterSession {
         token,
         timeMax,
       );
-    const execution = { requester: responder.requester(), origin: this.origin, timeoutMs, wantsVersion };
+    const execution = { terms: responder.terms, timeoutMs, wantsVersion, reservesNothing: true };
     const write = { key, value: value.subarray(start, start + length), expiryMs, execution };
     putAtomically(this.#backend.forwarding, this.#backend.executor.clock, write, responder, token);
   }
@@ -307,7 +308,7 @@ export class ServiceSession extends ClusterSession {
     context = this.context(),
   ): Promise<Written> {
     return new Promise((resolve, reject) => {
-      const responder = Object.assign(new PromiseResponder(this.origin, reject), context);
+      const responder = Object.assign(new PromiseResponder(context.terms, reject), context);
       responder.onWritten = (_token, time, node, existed) => resolve({ time, node, existed });
       this.put(
         this.#backend.executor.keyRef(key),
@@ -348,19 +349,15 @@ export class ServiceSession extends ClusterSession {
     operation: O,
     options: Omit<ExecuteOptions, 'wantsVersion'> & Pick<Execution, 'wantsVersion' | 'onApplied'>,
   ): Promise<Executed<ResultOf<O>>> {
-    const { origin, writeOrder: order } = this;
-    const { account, replyIndex, isPatient } = options.context ?? this.context();
+    const { terms } = options.context ?? this;
     const { r = this.r, timeoutMs = this.timeoutMs, wantsVersion, identity, givesUp } = options;
     const execution = {
-      origin,
-      account,
-      replyIndex,
-      isPatient,
+      terms,
       timeoutMs,
       wantsVersion,
       identity,
       givesUp,
-      order,
+      order: this.writeOrder,
       onApplied: options.onApplied,
     };
     if (this.#gate.isOpen) return this.#dispatch(key, operation, r, execution);
@@ -378,7 +375,7 @@ export class ServiceSession extends ClusterSession {
     const bytes = encodedBytesMax(operation);
     if (!claims.holdsWrite(ref, bytes)) return forwarding.write(key, operation, execution);
     const copy = copyBytes(key);
-    const released = claims.released(ref, bytes, execution.timeoutMs, execution);
+    const released = claims.released(ref, bytes, execution.timeoutMs, execution.terms);
     return released.then(() => forwarding.write(copy, operation, execution));
   }
 
@@ -391,10 +388,10 @@ export class ServiceSession extends ClusterSession {
     request: TransactionRequest<R>,
     context = this.context(),
   ): Promise<TransactionOutcome<R>> {
-    const { database } = context;
+    const { database, terms } = context;
     const keys = request.keys.map((key) => storedKey(database, key));
     const timeoutMs = request.timeoutMs ?? this.timeoutMs;
-    const result = new ResultMemory(context, { isWrite: request.isReadOnly !== true, timeoutMs });
+    const result = new ResultMemory(terms, { isWrite: request.isReadOnly !== true, timeoutMs });
     const watched = Array.from(request.watched?.keys() ?? [], latin1Bytes);
     const check = (key: Uint8Array): void => {
       const mayWrite = this.access.mayAccess(WRITE, key);
@@ -410,7 +407,7 @@ export class ServiceSession extends ClusterSession {
       const { transactions } = this.#backend;
       const stored = { ...request, keys, run, timeoutMs: memory.timeoutMs };
       const caller = {
-        origin: this.origin,
+        terms,
         access: this.#checks,
         memory,
         lister: () => this.#lister({ ...context, database: 0 }),
@@ -433,15 +430,18 @@ export class ServiceSession extends ClusterSession {
    * @throws KvError if the arguments are invalid, access is denied, or the node takes no more waiters.
    */
   block(request: BlockRequest, context = this.context()): Blocked | undefined {
-    const { account, database } = context;
+    const { database, terms } = context;
+    // The command's own timeout limits its whole wait, so an attempt may wait for a held key.
+    const attempts =
+      terms.timeout === 'chosen' ? { database, terms: terms.with({ timeout: 'patient' }) } : context;
     return this.#backend.blocking.open(
       {
         access: this.access,
-        account,
+        account: terms.account,
         database,
         gate: this.#gate,
         keyProblem: (needed, key) => this.#checks.keyProblem(needed, key, 0, key.length),
-        transact: (attempt) => this.transact(attempt, { ...context, isPatient: true }),
+        transact: (attempt) => this.transact(attempt, attempts),
       },
       request,
     );
@@ -474,8 +474,8 @@ export class ServiceSession extends ClusterSession {
     const prefix = storedKey(database, request.prefix);
     this.requireDatabase(databaseOf(prefix));
     const scanPage = () => scanVisible({ ...request, prefix }, this.#backend, this.access);
-    const read = request.values ? () => this.#backend.pages.scan(context, scanPage) : scanPage;
-    const page = await repeatWhileHeld(context, read);
+    const read = request.values ? () => this.#backend.pages.scan(context.terms, scanPage) : scanPage;
+    const page = await repeatWhileHeld(context.terms, read);
     return database === 0 ? page : withUserKeys(page);
   }
 
@@ -487,7 +487,7 @@ export class ServiceSession extends ClusterSession {
   /** One page of a range, in key order. The caller must be allowed to read all of the range. */
   async list(request: ListRequest, context = this.context()): Promise<ListPage> {
     this.require(permissions.SCAN);
-    return await repeatWhileHeld(context, () => listPage(this, this.#backend, { request, context }));
+    return await repeatWhileHeld(context.terms, () => listPage(this, this.#backend, { request, context }));
   }
 
   /** The pages of {@link list}, one after another. */

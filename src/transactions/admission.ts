@@ -9,7 +9,7 @@ import { LimitError } from './limits.js';
 
 const NOT_ADMITTED = 'the transaction timed out behind other large transactions, and had no effect';
 
-export class Admission {
+export class LargeAdmission {
   readonly #counters: TransactionCounters;
   /** The admitted transaction, and those that wait. */
   #count = 0;
@@ -55,18 +55,18 @@ export class Admission {
   }
 
   /** Waits for the cleanup of its small attempt, whose intents would cost the large one a lock on each of those keys. */
-  async #awaitRelease({ deadline, hasDefaultTimeout, smallCleanUp }: Job<unknown>): Promise<void> {
+  async #awaitRelease({ deadline, terms, smallCleanUp }: Job<unknown>): Promise<void> {
     if (smallCleanUp === undefined) return;
     await deadline.wait(smallCleanUp).catch(() => {});
-    if (hasDefaultTimeout) deadline.restart();
+    if (!terms.counts('long work')) deadline.restart();
   }
 
   #wait(job: Job<unknown>, ahead: Promise<unknown>): Promise<unknown> {
     // It will find its keys anew, because the transaction ahead often does the same work, and leaves none of it.
     job.forgetDiscoveries();
-    const waiting = job.hasDefaultTimeout
-      ? ahead
-      : job.deadline.wait(ahead).catch(() => Promise.reject(definite('QUORUM_TIMEOUT', NOT_ADMITTED)));
+    const waiting = job.terms.counts('long work')
+      ? job.deadline.wait(ahead).catch(() => Promise.reject(definite('QUORUM_TIMEOUT', NOT_ADMITTED)))
+      : ahead;
     return job.memory?.presence.wait(waiting) ?? waiting;
   }
 }

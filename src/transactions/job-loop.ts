@@ -10,7 +10,7 @@ import type { FoundKey } from '../ops/key-view.js';
 import { isUnchanged } from '../ops/sequence.js';
 import { crashOnAssertion } from '../ports/fatal-assertion.js';
 import type { Coordinator } from '../replication/coordinator.js';
-import type { Admission } from './admission.js';
+import type { LargeAdmission } from './admission.js';
 import type { Job } from './job.js';
 import { mayExceed } from './job-state.js';
 import type { TransactionLimits } from './limits.js';
@@ -28,7 +28,7 @@ export interface JobLoopParts extends SnapshotParts {
   readonly limits: TransactionLimits;
   readonly settled: SettledUpdates;
   readonly writer: Writer;
-  readonly admission: Admission;
+  readonly admission: LargeAdmission;
 }
 
 const NEEDS_LEVEL = `a transaction that writes several keys needs cluster feature level ${TRANSACTIONS_LEVEL}; kvcli status shows which nodes hold it back`;
@@ -94,7 +94,7 @@ export class JobLoop {
     const checkTime = (): void => {
       if (deadline.remainingMs <= 0 || deadline.elapsedMs > this.#parts.limits.totalMs) throw deadline.error;
     };
-    const resume = job.hasDefaultTimeout ? deadline.suspend() : undefined;
+    const resume = job.terms.counts('long work') ? undefined : deadline.suspend();
     // It waits for the release of its own intents, which would each cost a read, and would count as keys.
     await deadline.wait(job.released().then(() => listings.load(wanted, checkTime))).finally(resume);
     return nextRun(job, 'at start', { kind: 'listed', keyCount: listings.keyCount });
@@ -152,7 +152,7 @@ export class JobLoop {
     const { states, wallMs } = snapshot;
     const startMs = this.#parts.clock.monotonicMs();
     const areUnchanged = await allOf([...job.watched], ([name, watch]) =>
-      readWatched(registers, latin1Bytes(name), watch, { ...job.requester, waitsForIntents: true }, (found) =>
+      readWatched(registers, latin1Bytes(name), watch, { terms: job.terms, waitsForIntents: true }, (found) =>
         isUnchanged(found, watch),
       ),
     );
@@ -201,8 +201,7 @@ export class JobLoop {
       const options = {
         waitsForIntents: true,
         timeoutMs: job.timeoutMs,
-        account: job.memory?.reads,
-        isPatient: job.memory?.isPatient,
+        terms: job.memory?.readTerms,
       };
       const startMs = this.#parts.clock.monotonicMs();
       const states = await this.#parts.registers.read(keys[0]!, copy, options);
@@ -223,7 +222,7 @@ export class JobLoop {
   /** The job's deadline starts afresh after a long single-key step, which has waited for a holder under a deadline of its own. */
   #excuseWait(job: Job<unknown>, sinceMs: number): void {
     const hasWaitedLong = this.#parts.clock.monotonicMs() - sinceMs >= this.#parts.contention.waits.longMs;
-    if (hasWaitedLong && job.memory?.isPatient === true) job.deadline.restart();
+    if (hasWaitedLong && !job.terms.counts('held key')) job.deadline.restart();
   }
 
   /** Runs the function within one atomic operation, which waits for any holder of the key. */
@@ -232,11 +231,10 @@ export class JobLoop {
     const { claims } = this.#parts.contention;
     const [name, key] = job.firstKey;
     const startMs = this.#parts.clock.monotonicMs();
-    const { account, isPatient } = job.requester;
     if (!claims.isEmpty && !job.hasClaim) {
       const ref = registers.keyRef(key);
       if (claims.holdsWrite(ref, key.length))
-        await claims.released(ref, key.length, job.timeoutMs, job.requester);
+        await claims.released(ref, key.length, job.timeoutMs, job.terms);
       this.#excuseWait(job, startMs);
     }
     if (mustLockSingleKey(job) || this.#parts.writer.attracts(job)) return this.#write(job);
@@ -253,8 +251,7 @@ export class JobLoop {
         waitsForIntents: true,
         timeoutMs: job.timeoutMs,
         wantsFoundVersion: job.returnsVersions,
-        account,
-        isPatient,
+        terms: job.terms,
       },
     );
     try {

@@ -1,4 +1,5 @@
 /** What `next-run.ts` knows of a job. Only `Job` changes it. */
+import type { RequestTerms } from '../scheduling/request-terms.js';
 import type { SizeLimits } from './limits.js';
 import type { InputSize } from './request.js';
 
@@ -29,8 +30,7 @@ export interface JobState {
   readonly isForwarded: boolean;
   /** This node's worker can run it. */
   readonly hasProgram: boolean;
-  /** No client has chosen its timeout, so the node may extend that. */
-  readonly hasDefaultTimeout: boolean;
+  readonly terms: RequestTerms;
   readonly inputSize: InputSize;
   /** The cluster's. */
   readonly featureLevel: number;

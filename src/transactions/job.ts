@@ -4,8 +4,8 @@ import { latin1, latin1Bytes } from '../base/bytes.js';
 import { assert } from '../base/errors.js';
 import { LARGE_TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
-import type { Requester } from '../scheduling/memory/account.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
+import type { RequestTerms } from '../scheduling/request-terms.js';
 import type { TransactionClient } from './contention/wait-graph.js';
 import type { Deadline } from './deadline.js';
 import { type JobKeys, NamedKeys } from './job-keys.js';
@@ -32,6 +32,7 @@ export interface JobParts extends RunnerParts {
 }
 
 export interface JobCaller {
+  readonly terms: RequestTerms;
   readonly access: ViewAccess;
   readonly client?: TransactionClient;
   /** Required if a run lists keys. */
@@ -54,7 +55,7 @@ export class Job<R> implements JobState {
   readonly deadline: Deadline;
   /** The caller's timeout for a transaction that is a single step; 0 for the default. */
   readonly timeoutMs: number;
-  readonly hasDefaultTimeout: boolean;
+  readonly terms: RequestTerms;
   readonly hasProgram: boolean;
   readonly inputSize: InputSize;
   readonly memory: ResultMemory | undefined;
@@ -89,7 +90,7 @@ export class Job<R> implements JobState {
   constructor(
     number: number,
     request: TransactionRequest<R>,
-    { access, memory, lister, client }: JobCaller,
+    { terms, access, memory, lister, client }: JobCaller,
     deadline: Deadline,
     parts: JobParts,
   ) {
@@ -105,7 +106,7 @@ export class Job<R> implements JobState {
     this.runner = new Runner(this, request, access, parts);
     this.deadline = deadline;
     this.timeoutMs = request.timeoutMs ?? 0;
-    this.hasDefaultTimeout = hasDefaultTimeout(request, memory);
+    this.terms = jobTermsOf(request, terms);
     this.inputSize = request.inputSize ?? NO_INPUT;
     this.isPipelined = request.staysSmall === true;
     this.#staysSmall = this.isForwarded || this.isPipelined || this.featureLevel < LARGE_TRANSACTIONS_LEVEL;
@@ -212,10 +213,6 @@ export class Job<R> implements JobState {
     return this.sender !== undefined;
   }
 
-  get requester(): Requester {
-    return this.sender === undefined ? (this.memory?.requester ?? {}) : { isForwarded: true };
-  }
-
   get firstKey(): [name: string, key: Uint8Array] {
     assert(this.#keys.size > 0, 'the job has a key');
     return this.#keys[Symbol.iterator]().next().value;
@@ -313,7 +310,7 @@ export class Job<R> implements JobState {
     this.#stopTakingSnapshots();
     this.memory?.leaveBudget(this.inputSize.heldBytes);
     const overdue = `the transaction had no effect, because it took over ${totalMs / 1000} s; split it, or raise kvd --max-transaction-time`;
-    if (this.hasDefaultTimeout) this.deadline.followProgress(stallMs, totalMs, overdue);
+    if (!this.terms.counts('long work')) this.deadline.followProgress(stallMs, totalMs, overdue);
   }
 
   /** It takes part in an attempt. */
@@ -389,10 +386,11 @@ export class Job<R> implements JobState {
   }
 }
 
-/** Whether no client has chosen the request's timeout. */
-export function hasDefaultTimeout(
-  { timeoutMs }: TransactionRequest<unknown>,
-  memory: ResultMemory | undefined,
-): boolean {
-  return !timeoutMs || memory?.isPatient === true;
+/** The terms of a caller's transaction. */
+export function jobTermsOf(
+  { sender, timeoutMs }: TransactionRequest<unknown>,
+  terms: RequestTerms,
+): RequestTerms {
+  if (sender !== undefined) return terms.with({ timeout: 'forwarded' });
+  return !timeoutMs && terms.timeout === 'chosen' ? terms.with({ timeout: 'default' }) : terms;
 }

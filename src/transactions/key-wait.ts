@@ -1,6 +1,7 @@
 /** Serves one read or atomic operation through all the intents that it meets. */
+
 import type { IntentWait } from '../replication/coordinator/blocked-requests.js';
-import type { Requester } from '../scheduling/memory/account.js';
+import type { RequestTerms } from '../scheduling/request-terms.js';
 import type { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
 import type { Deadline } from './deadline.js';
@@ -20,15 +21,15 @@ export class KeyWait implements IntentWait {
   readonly #parts: KeyWaitParts;
   readonly #key: Uint8Array;
   readonly #deadline: Deadline;
-  readonly #requester: Requester;
+  readonly #terms: RequestTerms;
   readonly #precedence: Precedence;
   #intents = 0;
 
-  constructor(parts: KeyWaitParts, key: Uint8Array, deadline: Deadline, requester: Requester) {
+  constructor(parts: KeyWaitParts, key: Uint8Array, deadline: Deadline, terms: RequestTerms) {
     this.#parts = parts;
     this.#key = key;
     this.#deadline = deadline;
-    this.#requester = requester;
+    this.#terms = terms;
     this.#precedence = new Precedence(parts.contention, deadline, true);
   }
 
@@ -52,7 +53,7 @@ export class KeyWait implements IntentWait {
     // The turn before this one probably belonged to the intent's attempt.
     if (precedence.hasWaited && !hadWaited) return;
     if (this.#intents > TURN_AT_INTENT) await precedence.claim([key], false);
-    await contention.waits.behind(resolver.clear(key, holder), this.#deadline, this.#requester, key, () =>
+    await contention.waits.behind(resolver.clear(key, holder), this.#deadline, this.#terms, key, () =>
       this.end(),
     );
   }
@@ -60,7 +61,7 @@ export class KeyWait implements IntentWait {
   async #takeTurn(scope: 'node' | 'cluster'): Promise<void> {
     const taken = this.#precedence.takeTurn([this.#key], scope);
     try {
-      await this.#parts.contention.waits.behind(taken, this.#deadline, this.#requester, this.#key);
+      await this.#parts.contention.waits.behind(taken, this.#deadline, this.#terms, this.#key);
     } catch (error) {
       // The turn may still be granted.
       taken.then(() => this.end(), ignore);

@@ -294,7 +294,7 @@ function afterError(job: JobState, error: unknown): LastStep {
   if (!isDefinite(error) || error.code !== 'QUORUM_TIMEOUT') return fail(error);
   // The timeout of one step among many counts too, because only a large attempt repeats a step.
   const isCutShort = job.deadline.remainingMs <= 0 || job.runsOnWorker || job.keys.size > PARALLEL;
-  const mayTakeLonger = job.mayBecomeLarge && job.hasDefaultTimeout && job.deadline.wasAdvancing;
+  const mayTakeLonger = job.mayBecomeLarge && !job.terms.counts('long work') && job.deadline.wasAdvancing;
   return isCutShort && mayTakeLonger ? BECOME_LARGE : fail(error);
 }
 

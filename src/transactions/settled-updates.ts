@@ -3,6 +3,7 @@
  * changes nothing: it finds the first attempt's receipt, or leaves one that keeps that attempt from running. The result stays
  * on this node, so its size does not matter.
  */
+
 import { definite, KvError, requireKvError } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import { pause } from '../ports/pause.js';
@@ -11,6 +12,7 @@ import type { AtomicOperation } from '../replication/atomic/operation.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { Body } from '../wire/body.js';
 import { type OpenRequest, REFUSALS_MAX, RequestIssuer, stampAbove } from '../wire/request-issuer.js';
+import { stepTermsOf } from './protocol/read-responder.js';
 import type { Registers, StepOptions, Update } from './protocol/registers.js';
 
 export interface SettledUpdatesParts {
@@ -96,8 +98,7 @@ export class SettledUpdates {
     return new Promise((resolve, reject) => {
       const operation: AtomicOperation = {
         ...step,
-        requester: options,
-        isTransactionStep: true,
+        terms: stepTermsOf(options),
         wantsFoundVersion,
         onDone: ({ time, node }, fast) => resolve({ version: [time, node], fast }),
         onDuplicate: (reply) => resolve({ applied: reply[0] === APPLIED[0] }),

@@ -19,6 +19,7 @@ import { pairOf } from '../ops/keys.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { Clock } from '../ports/clock.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
+import { NODE_TERMS } from '../scheduling/request-terms.js';
 import { isSameVersion, type Version } from '../version/version.js';
 import { COMPARED_MAX } from '../wire/comparison-messages.js';
 import type { Contention } from './contention/contention.js';
@@ -209,8 +210,7 @@ export class Snapshot {
       else finish(i, watch, reading);
     };
     const options = {
-      account: this.#memory?.reads,
-      isPatient: this.#memory?.isPatient,
+      terms: this.#memory?.readTerms,
       wantsWatermark: this.#wantsWatermark,
     };
     const responder = new ReadResponder({ onFound, onFailed }, options);
@@ -245,21 +245,14 @@ export class Snapshot {
     const { contention, registers, resolver } = this.#parts;
     const key = this.#keys[i]!;
     const pick = (found: FoundKey): Reading => this.#readingOf(i, watch, found);
-    const read = () =>
-      readWatched(
-        registers,
-        key,
-        watch,
-        { account: this.#memory?.reads, isPatient: this.#memory?.isPatient },
-        pick,
-      );
+    const read = () => readWatched(registers, key, watch, { terms: this.#memory?.readTerms }, pick);
     // The wait also leaves the coordinator's callback, in which the last read still counts as in flight.
     const reading: Reading = await (holder ?? read());
     if (!isHolder(reading)) return reading;
     await contention.waits.behind(
       resolver.clear(key, reading),
       this.#deadline,
-      this.#memory?.requester ?? {},
+      this.#memory?.terms ?? NODE_TERMS,
       key,
       () => {
         this.#isInterrupted = true;

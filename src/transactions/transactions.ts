@@ -6,7 +6,6 @@
 import { newCounters, TRANSACTION_COUNTERS } from '../base/counters.js';
 import { assert, KEY_HELD, KvError } from '../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
-import type { Origin } from '../base/origin.js';
 import type { FoundKey } from '../ops/key-view.js';
 import type { Clock } from '../ports/clock.js';
 import { within } from '../ports/pause.js';
@@ -17,11 +16,11 @@ import type { Coordinator } from '../replication/coordinator.js';
 import type { RemotePeer } from '../replication/peer.js';
 import type { LeaseContext } from '../replication/transfers/leased-tree.js';
 import type { KeyHasher } from '../ring/hash.js';
-import type { Requester } from '../scheduling/memory/account.js';
 import type { ResultMemory } from '../scheduling/memory/result-memory.js';
+import type { RequestTerms } from '../scheduling/request-terms.js';
 import type { Version } from '../version/version.js';
 import type { RpcHandler } from '../wire/peer-rpc.js';
-import { Admission } from './admission.js';
+import { LargeAdmission } from './admission.js';
 import type { Claims } from './contention/claims.js';
 import { Contention } from './contention/contention.js';
 import { Precedence } from './contention/precedence.js';
@@ -31,7 +30,7 @@ import { DeleteReleases } from './delete-releases.js';
 import { Forwarder } from './forwarding/forwarder.js';
 import { Inquiries } from './forwarding/inquiries.js';
 import { Receiver } from './forwarding/receiver.js';
-import { hasDefaultTimeout, Job, type JobCaller, type JobParts } from './job.js';
+import { Job, type JobCaller, type JobParts, jobTermsOf } from './job.js';
 import { definitely, JobLoop } from './job-loop.js';
 import { KeyWait } from './key-wait.js';
 import type { LargeLockParts } from './large/large-locks.js';
@@ -71,10 +70,6 @@ export interface TransactionsOptions {
   readonly limits: TransactionLimits;
   readonly worker: Worker;
   readonly isOutOfMemory: LargeLockParts['isOutOfMemory'];
-}
-
-export interface TransactionCaller extends JobCaller {
-  readonly origin: Origin;
 }
 
 const OVERDUE = 'the transaction timed out, and had no effect';
@@ -168,18 +163,18 @@ export class Transactions {
       settled,
       limits: this.limits,
       writer: this.#writer,
-      admission: new Admission(counters),
+      admission: new LargeAdmission(counters),
     });
   }
 
   /** @throws KvError, or what the request's function throws. */
-  async run<R>(request: TransactionRequest<R>, caller: TransactionCaller): Promise<TransactionOutcome<R>> {
+  async run<R>(request: TransactionRequest<R>, caller: JobCaller): Promise<TransactionOutcome<R>> {
     const { meter } = this.#coordinator;
-    const { origin } = caller;
+    const { origin } = caller.terms;
     const startMs = meter.nowMs();
-    const timeoutMs = hasDefaultTimeout(request, caller.memory)
-      ? Math.min(request.timeoutMs || Infinity, this.limits.stallMs)
-      : request.timeoutMs;
+    const timeoutMs = jobTermsOf(request, caller.terms).counts('long work')
+      ? request.timeoutMs
+      : Math.min(request.timeoutMs || Infinity, this.limits.stallMs);
     const job = new Job(++this.#jobs, request, caller, this.#deadlineIn(timeoutMs), this.#jobParts);
     // A job whose client has claimed the keys does not yield, because the claim would hold the waiters back.
     if (this.waiters?.isEmpty === false && request.isForWaiter !== true && !job.hasClaim)
@@ -227,9 +222,9 @@ export class Transactions {
   }
 
   /** Serves a read or an atomic operation that has met an intent. */
-  waitFor(key: Uint8Array, deadlineMs: number, requester: Requester): IntentWait {
+  waitFor(key: Uint8Array, deadlineMs: number, terms: RequestTerms): IntentWait {
     const deadline = new Deadline(this.#clock, deadlineMs, KEY_HELD, this.#coordinator.roundTrips);
-    return new KeyWait(this.#parts, key, deadline, requester);
+    return new KeyWait(this.#parts, key, deadline, terms);
   }
 
   /** For shutdown, before the clients' requests are drained. */

@@ -125,7 +125,7 @@ export class Writer {
     jobs.delete(job);
     const run = await this.#parts.forwarder.run(job, hashes, target);
     jobs.add(job);
-    if (job.hasDefaultTimeout && job.mayBecomeLarge && job.deadline.remainingMs < remainingMs / 2)
+    if (!job.terms.counts('long work') && job.mayBecomeLarge && job.deadline.remainingMs < remainingMs / 2)
       job.deadline.restart();
     return run;
   }
@@ -137,7 +137,7 @@ export class Writer {
       const ended = large.endOf(this.#parts.steps.registers.keyRef(key));
       if (ended === undefined) continue;
       claimant.end();
-      await this.#parts.contention.waits.behind(ended, job.deadline, job.requester);
+      await this.#parts.contention.waits.behind(ended, job.deadline, job.terms);
     }
   }
 
@@ -160,16 +160,13 @@ export class Writer {
   }
 
   /** Waits for the attempts that were in the way. It holds no key meanwhile. */
-  async #waitFor(
-    blockers: readonly Blocker[],
-    { deadline, conflicts, requester }: Job<unknown>,
-  ): Promise<void> {
+  async #waitFor(blockers: readonly Blocker[], { deadline, conflicts, terms }: Job<unknown>): Promise<void> {
     const { contention, resolver, random, roundTrips } = this.#parts;
     for (let at = 0; at < blockers.length; at += PARALLEL)
       for (const cleared of blockers
         .slice(at, at + PARALLEL)
         .map(({ key, holder }) => resolver.clear(key, holder)))
-        await contention.waits.behind(cleared, deadline, requester).catch((error: KvError) => {
+        await contention.waits.behind(cleared, deadline, terms).catch((error: KvError) => {
           throw definite(error.code, error.message, error);
         });
     if (conflicts < BACKOFF_AFTER) return;

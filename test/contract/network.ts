@@ -30,7 +30,7 @@ export function networkContract(t: Test, make: (t: Test) => Promise<NetworkUnder
 
   t.test('a half-closed connection receives data until its owner ends it', async (t) => {
     const under = await make(t);
-    const { ends, near, far } = await pairOn(under, t, { isPatient: true });
+    const { ends, near, far } = await pairOn(under, t, { staysOpen: true });
     near.connection!.write(bytes('question'));
     near.connection!.end();
     await ends(() => far.hasEnded);
@@ -111,10 +111,10 @@ class End implements ConnectionHandler {
 async function pairOn(
   { network, address, pass }: NetworkUnderTest,
   t: Test,
-  { isPatient = false, bounds = {} } = {},
+  { staysOpen = false, bounds = {} } = {},
 ) {
   const [near, far] = [new End(), new End()];
-  if (isPatient)
+  if (staysOpen)
     far.onEnd = () => {
       far.hasEnded = true;
     };

@@ -52,21 +52,21 @@ t.test('small messages leave at once, also on connections that we open', async (
 
 t.test('a half-closed connection still gets its reply if its owner allows that', async (t) => {
   const network = new TcpNetwork();
-  for (const isPatient of [true, false]) {
+  for (const answersAfterEnd of [true, false]) {
     const listener = await network.listen('127.0.0.1:0', (connection) => {
       const answer = () => {
         connection.write(new TextEncoder().encode('answer'));
         connection.end();
       };
       const handler = { onData() {}, onDrain() {}, onClose() {} };
-      return isPatient ? { ...handler, onEnd: () => void setTimeout(answer, 20) } : handler;
+      return answersAfterEnd ? { ...handler, onEnd: () => void setTimeout(answer, 20) } : handler;
     });
     t.teardown(() => listener.close());
     const socket = connect({ port: Number(listener.address.split(':')[1]), host: '127.0.0.1' });
     socket.end('question');
     let received = '';
     for await (const chunk of socket) received += chunk;
-    t.equal(received, isPatient ? 'answer' : '');
+    t.equal(received, answersAfterEnd ? 'answer' : '');
   }
 });
 

@@ -1,10 +1,11 @@
 /** Reads and atomic operations on paged collections whose pages are cold, remote or gone. */
+
 import t from 'tap';
-import { FROM_NODE } from '../../src/base/origin.js';
 import { PAGES_LEVEL } from '../../src/membership/config/feature-level.js';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
 import { pause } from '../../src/ports/pause.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { Executor } from '../../src/service/execution/executor.js';
 import { connected } from '../client/on-cluster.js';
 import { ROUND_TRIP_MS, requestRig, times } from './request-rig.js';
@@ -61,7 +62,7 @@ t.test('on two nodes', async (t) => {
     const writes = times(9, (i) => {
       const args = [Buffer.from(`large${i}`), Buffer.alloc(600_000)];
       const operation = store.collections.commandOperation(COLLECTION_COMMANDS.get('hset')!, args, 2);
-      return executor.write(Buffer.from('cut'), operation, { origin: FROM_NODE, timeoutMs: 0 });
+      return executor.write(Buffer.from('cut'), operation, { terms: NODE_TERMS, timeoutMs: 0 });
     });
     await cluster.until(Promise.all(writes));
     t.equal(counters.atomics - atomics, 5);

@@ -1,8 +1,10 @@
 /** Queueing and backpressure of atomic operations. */
+
 import t from 'tap';
 import type { AtomicBatch } from '../../src/replication/atomic/batch.js';
 import { AtomicQueues } from '../../src/replication/atomic/queues.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { WorkBudget } from '../../src/scheduling/work-budget.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
@@ -25,6 +27,7 @@ t.test('a queued operation times out at its own deadline while the batch ahead s
     queues.add(
       keyOf('k'),
       {
+        terms: NODE_TERMS,
         apply: () => undefined,
         onDone: () => said.push(`${name} is done`),
         onError: (code, _message, isDefinite) => said.push(`${name}: ${code} ${isDefinite}`),
@@ -67,7 +70,12 @@ function queued(count: number, budgetMs: number, localBytes?: number) {
     },
     () => {},
   );
-  const operation = { apply: () => undefined, onDone() {}, onError: (code: string) => errors.push(code) };
+  const operation = {
+    terms: NODE_TERMS,
+    apply: () => undefined,
+    onDone() {},
+    onError: (code: string) => errors.push(code),
+  };
   for (let i = 0; i < count; i++) queues.add(keyOf(`k${i}`), operation, budgetMs);
   const pass = (ms: number) => {
     clock.advance(ms);
@@ -135,7 +143,8 @@ t.test('keys with the same hash have separate queues', async (t) => {
     () => {},
   );
   const names = ['ab', 'a', 'ac'];
-  for (const name of names) queues.add(keyOf(name), { apply: () => undefined, onDone() {}, onError() {} }, 0);
+  for (const name of names)
+    queues.add(keyOf(name), { terms: NODE_TERMS, apply: () => undefined, onDone() {}, onError() {} }, 0);
   t.strictSame([...batches.keys()], names);
   batches.get('a')?.end();
   t.strictSame(

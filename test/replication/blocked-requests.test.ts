@@ -1,16 +1,19 @@
 /** A request that has waited for a transaction starts again as the same request. */
+
 import t from 'tap';
 import { wholeOf } from '../../src/base/bytes.js';
-import { FROM_FRAME } from '../../src/base/origin.js';
 import type { AtomicOperation } from '../../src/replication/atomic/operation.js';
 import { BlockedRequests } from '../../src/replication/coordinator/blocked-requests.js';
 import type { Responder } from '../../src/replication/peer.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
+const PATIENT = NODE_TERMS.with({ timeout: 'patient' });
+
 t.test('an operation keeps its time bound and its budgets, but is not forwarded', async (t) => {
-  const settings = { timeMax: 7, isPaced: true, givesUp: 'early', requester: { isPatient: true } } as const;
+  const settings = { timeMax: 7, isPaced: true, givesUp: 'early', terms: PATIENT } as const;
   const operation = { ...settings, reroute: () => true, apply: () => undefined, onDone() {}, onError() {} };
   const restarted = await new Promise<AtomicOperation>((resolve) => {
     const blocked = new BlockedRequests({
@@ -32,8 +35,7 @@ t.test("a read still has its client's patience", async (t) => {
     0,
   );
   const responder = {
-    origin: FROM_FRAME,
-    isPatient: true,
+    terms: PATIENT,
     onRead() {},
     onWritten() {},
     onError() {},
@@ -48,5 +50,5 @@ t.test("a read still has its client's patience", async (t) => {
     blocked.handler = () => ({ pass: async () => 100, end() {} });
     blocked.addRead(new KeyRef(), wholeOf(bytes), 0, 100, responder, 0);
   });
-  t.equal(restarted.isPatient, true);
+  t.equal(restarted.terms.counts('held key'), false);
 });

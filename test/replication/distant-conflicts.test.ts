@@ -1,7 +1,8 @@
 /** Conflicts that distance or a move would drag out until the deadline, tested against scripted replicas. */
+
 import t from 'tap';
-import { FROM_FRAME } from '../../src/base/origin.js';
 import { Reply } from '../../src/replication/reply.js';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { REPLICA_APPLY, REPLICA_PROMISE } from '../../src/wire/message-type.js';
 import type { SeenFrame } from '../support/wire.js';
 import { coordinating } from './coordinator-rig.js';
@@ -9,7 +10,7 @@ import { keyRef } from './replica-rig.js';
 
 const ROUND_TRIP_MS = 300;
 const reply = new Reply();
-const OPERATION = { apply: () => undefined, onDone() {}, onError() {} };
+const OPERATION = { terms: NODE_TERMS, apply: () => undefined, onDone() {}, onError() {} };
 
 /** A release has the same type, but no id. */
 function prepares(frames: readonly SeenFrame[]): number {
@@ -38,7 +39,7 @@ function passedOnce() {
   const { coordinator, peers, sent } = rig;
   coordinator.roundTrips.set(peers[0]!, ROUND_TRIP_MS);
   peers[2]!.unsureUntilMs = Number.POSITIVE_INFINITY;
-  const responder = { origin: FROM_FRAME, onRead() {}, onWritten() {}, onError() {} };
+  const responder = { terms: NODE_TERMS, onRead() {}, onWritten() {}, onError() {} };
   coordinator.put(keyRef('k'), new Uint8Array(1), 0, 1, 0, 0, 5000, responder, 1);
   const queryId = sent()[0]!.id;
   for (const peer of peers.slice(0, 2)) coordinator.onReply(peer, queryId, reply.plain('same'));

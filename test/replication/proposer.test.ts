@@ -4,6 +4,7 @@ import t from 'tap';
 import { readU64, viewOf } from '../../src/base/bytes.js';
 import type { KeyState } from '../../src/ops/key-view.js';
 import { Reply } from '../../src/replication/reply.js';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { REPLICA_APPLY, REPLICA_PROMISE } from '../../src/wire/message-type.js';
 import { type CoordinatorRig, coordinating } from './coordinator-rig.js';
@@ -20,6 +21,7 @@ function changing(
   const answers: string[] = [];
   const rig = coordinating(3, isCatchingUp);
   const operation = {
+    terms: NODE_TERMS,
     apply,
     onDone: () => answers.push('done'),
     onError: (code: string) => answers.push(code),
@@ -87,6 +89,7 @@ t.test('a queued operation keeps its key when the caller reuses the buffer', asy
   key.bytes = bytes;
   const answers: string[] = [];
   const operation = {
+    terms: NODE_TERMS,
     apply: () => ({ value: Uint8Array.of(1), expiryMs: 0 }),
     onDone: () => answers.push('done'),
     onError: (code: string) => answers.push(code),
@@ -103,6 +106,7 @@ t.test('a queued operation times out at its own deadline, although the one ahead
   const rig = coordinating(3);
   const answers: string[] = [];
   const operation = (name: string) => ({
+    terms: NODE_TERMS,
     apply: () => undefined,
     onDone: () => answers.push(`${name} is done`),
     onError: (code: string, _message: string, isDefinite: boolean) =>

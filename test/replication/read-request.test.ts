@@ -1,10 +1,10 @@
 /** Which nodes a recovery read asks, and what a failed read reports, tested against scripted replicas. */
 
 import t from 'tap';
-import { FROM_FRAME } from '../../src/base/origin.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import type { Responder } from '../../src/replication/peer.js';
 import { Reply } from '../../src/replication/reply.js';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { decodeRecord } from '../support/decoded-record.js';
@@ -27,7 +27,7 @@ function recovering({ isGivenUp = false } = {}) {
   });
   let answer = '';
   const responder: Responder = {
-    origin: FROM_FRAME,
+    terms: NODE_TERMS,
     onRead(_token, bytes, start, length) {
       answer =
         length === 0
@@ -77,7 +77,7 @@ async function hedged() {
   const { coordinator, clock, peers, sent } = coordinating(3);
   let error = '';
   const responder: Responder = {
-    origin: FROM_FRAME,
+    terms: NODE_TERMS,
     onRead: () => t.fail('the read must fail'),
     onWritten: () => t.fail('it is a read'),
     onError(_token, _code, message) {

@@ -15,6 +15,7 @@ import {
 } from '../../src/replication/atomic/receipts/receipt-codec.js';
 import { ReceiptTable } from '../../src/replication/atomic/receipts/receipt-table.js';
 import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { Ticket, WorkBudget } from '../../src/scheduling/work-budget.js';
 import { receiptsStart, valueStart } from '../../src/version/record.js';
 import { NO_VERSION } from '../../src/version/version.js';
@@ -91,6 +92,7 @@ function operationOf({ kind = 'count', hasId, ...id }: Attempt, replies: string[
   const sequence = id.sequence ?? 1;
   let answer = '';
   return {
+    terms: NODE_TERMS,
     request:
       hasId === false
         ? undefined

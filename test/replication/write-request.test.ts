@@ -1,10 +1,11 @@
 /** The outcome of a write that needs a resend, tested against scripted replicas. */
+
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { FROM_FRAME } from '../../src/base/origin.js';
 import { PARTS } from '../../src/membership/config/move.js';
 import type { Responder } from '../../src/replication/peer.js';
 import { Reply } from '../../src/replication/reply.js';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { coordinating } from './coordinator-rig.js';
 import { keyRef } from './replica-rig.js';
 
@@ -12,7 +13,7 @@ function writing({ coordinator, peers, sent } = coordinating(2), w = 2, timeoutM
   let answer = '';
   let error = '';
   const responder: Responder = {
-    origin: FROM_FRAME,
+    terms: NODE_TERMS,
     onRead: () => t.fail('it is a write'),
     onWritten() {
       answer = 'done';

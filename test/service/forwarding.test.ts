@@ -3,7 +3,6 @@
 import t from 'tap';
 import { definite, indefinite, type KvError } from '../../src/base/errors.js';
 import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
-import { FROM_REDIS } from '../../src/base/origin.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { encodeValue } from '../../src/collections/collection.js';
 import { LegacyRetries } from '../../src/legacy-retries/legacy-retries.js';
@@ -18,6 +17,7 @@ import { ReplyTimes } from '../../src/replication/reply-times.js';
 import { RoundTrips } from '../../src/replication/round-trips.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { KeyRef } from '../../src/ring/key-ref.js';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { type Execution, Executor } from '../../src/service/execution/executor.js';
 import { CHANGES } from '../../src/service/execution/forwarded-batch.js';
 import { Forwarding } from '../../src/service/execution/forwarding.js';
@@ -88,7 +88,7 @@ async function node(
   const forwarder = new ReceiptForwarder(executor, random, new Inquiries(clock, random, members));
   const forwarding = new Forwarding(executor, forwarder, legacy);
   const write: Node['write'] = async (operation = COUNT, execution = {}) =>
-    (await forwarding.write(KEY, operation, { origin: FROM_REDIS, timeoutMs: 0, ...execution })).result;
+    (await forwarding.write(KEY, operation, { terms: NODE_TERMS, timeoutMs: 0, ...execution })).result;
   return {
     clock,
     write,

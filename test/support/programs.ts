@@ -1,9 +1,11 @@
 /** Makes one virtual node run the programs of all others, without the forwarding protocol. */
+
 import type { Test } from 'tap';
 import { KvError } from '../../src/base/errors.js';
+import type { JobCaller } from '../../src/transactions/job.js';
 import type { ProgramHost } from '../../src/transactions/program.js';
 import type { TransactionRequest } from '../../src/transactions/request.js';
-import { type TransactionCaller, Transactions } from '../../src/transactions/transactions.js';
+import { Transactions } from '../../src/transactions/transactions.js';
 import type { Cluster } from './cluster.js';
 import { RespClient } from './resp-client.js';
 
@@ -25,7 +27,7 @@ export async function hostPrograms(t: Test, cluster: Cluster, client?: RespClien
   Transactions.prototype.run = async function <R>(
     this: Transactions,
     request: TransactionRequest<R>,
-    caller: TransactionCaller,
+    caller: JobCaller,
   ) {
     host ??= this.programHost!;
     const { program, run: _run, ...envelope } = request;

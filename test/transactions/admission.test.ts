@@ -162,7 +162,7 @@ t.test('large transactions run one at a time, in order, and small ones pass them
       ended.push(`${prefix} ${outcome.split(':')[0]}`),
     );
   const leaving = sessionOn(cluster, 'a');
-  leaving.account = cluster.machine('a').node!.host!.service.memory.open({});
+  leaving.terms = leaving.terms.with({ account: cluster.machine('a').node!.host!.service.memory.open({}) });
   const first = send('slow', leaving);
   const rest = [send('b'), send('gone', leaving), send('hasty', session, 500), send('c')];
   await cluster.until(transfer(session, 'b0', 'c0'));
@@ -184,7 +184,7 @@ t.test('large transactions run one at a time, in order, and small ones pass them
 t.test('the admitted transaction takes nothing from the memory budget', async (t) => {
   const { cluster, session } = await start();
   const { memory } = cluster.machine('a').node!.host!.service;
-  session.account = memory.open({});
+  session.terms = session.terms.with({ account: memory.open({}) });
   session.account.addRunning(MIB);
   const request = writing('k', 40_000);
   let counted = -1;

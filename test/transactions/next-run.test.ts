@@ -1,8 +1,10 @@
 /** What a transaction does next, for each place and reason. */
+
 import t from 'tap';
 import { definite, indefinite, KvError } from '../../src/base/errors.js';
 import { LARGE_TRANSACTIONS_LEVEL, LASTING_MARKS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { OutOfMemory } from '../../src/ports/worker.js';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import type { JobState } from '../../src/transactions/job-state.js';
 import { LimitError } from '../../src/transactions/limits.js';
 import {
@@ -38,7 +40,7 @@ const SCRIPT: JobState = {
   isSplittableDelete: false,
   isForwarded: false,
   hasProgram: true,
-  hasDefaultTimeout: true,
+  terms: NODE_TERMS.with({ timeout: 'default' }),
   inputSize: { bytes: 0, heldBytes: 0 },
   featureLevel: LARGE_TRANSACTIONS_LEVEL,
   attemptKind: 'shared',
@@ -110,7 +112,7 @@ table('at start', [
   [TIMED_OUT, { runsOnWorker: true }, 'become large'],
   [TIMED_OUT, OVERDUE, 'become large'],
   [TIMED_OUT, { ...OVERDUE, ...LARGE }, 'fail: QUORUM_TIMEOUT'],
-  [TIMED_OUT, { ...OVERDUE, hasDefaultTimeout: false }, 'fail: QUORUM_TIMEOUT'],
+  [TIMED_OUT, { ...OVERDUE, terms: NODE_TERMS }, 'fail: QUORUM_TIMEOUT'],
   [TIMED_OUT, { deadline: { remainingMs: 0, wasAdvancing: false } }, 'fail: QUORUM_TIMEOUT'],
   [interrupted(IN_DOUBT), OVERDUE, 'in doubt: QUORUM_TIMEOUT'],
   [interrupted(FULL.error), OVERDUE, 'fail: NO_SPACE'],

@@ -73,7 +73,7 @@ export class Script<T = ScriptReply> {
     if (result === 'missing') {
       const timeoutMs = Math.max(1, Math.floor(request.deadlineMs - clock.monotonicMs()));
       const withSource = this.#request({ ...call, timeoutMs }, undefined);
-      withSource.hasDefaultTimeout = request.hasDefaultTimeout;
+      withSource.inheritsTimeout = request.inheritsTimeout;
       result = (await dispatcher.run(withSource)) as Evaluated;
     }
     this.#sha ??= result.sha;

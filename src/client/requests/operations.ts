@@ -75,7 +75,7 @@ export interface Call<Q, R> {
 /** A request with a MessagePack body, under the caller's options. @throws KvError `BAD_REQUEST`. */
 export function bodyRequest<Q, R>(call: Call<Q, R>, options: OperationOptions, timeoutMs: number): Request {
   const request = callRequest(call, timeoutOr(options.timeoutMs, timeoutMs), signalOf(options));
-  request.hasDefaultTimeout = options.timeoutMs === undefined;
+  request.inheritsTimeout = options.timeoutMs === undefined;
   return request;
 }
 
@@ -162,7 +162,7 @@ function newRequest(
     timeoutOr(options.timeoutMs, timeoutMs),
     signalOf(options),
   );
-  request.hasDefaultTimeout = options.timeoutMs === undefined;
+  request.inheritsTimeout = options.timeoutMs === undefined;
   return request;
 }
 

@@ -8,7 +8,6 @@ import {
   DELETE,
   EVAL,
   FLAG_FALLBACK,
-  FLAG_PATIENT,
   GET,
   SET,
   TRANSACT,
@@ -30,15 +29,15 @@ const setFields = { w: 0, budgetMs: 0, expiry: 0, absolute: false, timeMax: 0 };
  * Writes `request` under its current id.
  * @param leftMs the time until its deadline, which the node uses as its own timeout.
  * @param idFields identify this attempt of an atomic operation.
+ * @param flags `FLAG_PATIENT`, or 0.
  */
 export function writeRequest(
   outbox: Outbox,
   request: Request,
   leftMs: number,
   idFields?: Body,
-  isPatient = false,
+  flags = 0,
 ): void {
-  const flags = isPatient ? FLAG_PATIENT : 0;
   // 0 would mean the node's default.
   const budgetMs = Math.max(1, Math.floor(leftMs));
   switch (request.type) {

@@ -87,7 +87,7 @@ export class Request {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   /** Its timeout is the client's, not the operation's own. */
-  hasDefaultTimeout = false;
+  inheritsTimeout = false;
   /** SET: the value, not copied. CHANGE: the value in the body, so that it counts towards the in-flight byte limit. */
   value: Uint8Array = NO_BYTES;
   /** R or W; 0 for the cluster's default. */

@@ -230,14 +230,14 @@ export class HttpContext {
     store.w = w;
     const timeoutMs = this.param(TIMEOUT);
     store.timeoutMs = timeoutMs === 0 ? 0 : timeoutMs - this.#waitedMs;
-    store.account.waitsWithoutDeadline = store.timeoutMs === 0;
+    if (store.timeoutMs !== 0) store.terms = store.terms.with({ timeout: 'chosen' });
     return store;
   }
 
   /** Access to the store for a route that takes no quorum or timeout. */
   session(): ServiceSession {
     const session = this.host.service.open(this.caller, this.faults);
-    session.account = this.memory.account;
+    session.terms = session.terms.with({ account: this.memory.account, timeout: 'none' });
     session.clientName = this.header('user-agent') ?? '';
     return session;
   }

@@ -13,7 +13,7 @@ export class RequestMemory implements Consumer {
 
   constructor(budget: MemoryBudget, request: HttpRequest) {
     this.#request = request;
-    this.account = budget.open({ consumer: this, waitsWithoutDeadline: true });
+    this.account = budget.open({ consumer: this });
     request.client.onEnded(() => this.account.close());
   }
 

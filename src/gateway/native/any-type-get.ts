@@ -41,8 +41,7 @@ export function getAnyType(
       },
     );
   const first: Responder = {
-    origin: responder.origin,
-    isPatient: context.isPatient,
+    terms: responder.terms,
     onRead(_token, bytes, start, length) {
       if (length > 0 && (holdsRoot(bytes, start) || holdsTimedHash(bytes, start)))
         Promise.resolve().then(readWhole).catch(store.faults.onFault);

@@ -47,7 +47,8 @@ export async function command(
     if (r === null) throw definite('BAD_REQUEST', INVALID_QUORUM);
     const streams = knowsPieces ? host.service.reads.streams : undefined;
     const operation = operationOf(host, definition, args.slice(1), streams?.pieceBytes);
-    if (definition.access === 'read' && !host.service.admission.admitCommand()) throw overloadedError();
+    if (definition.access === 'read' && !host.service.admission.admitCommand(context.terms))
+      throw overloadedError();
     const options = { context, r, timeoutMs };
     const { reply, stream }: ReadResult = (await store.execute(args[0]!, operation, options)).result;
     return stream === undefined ? { reply } : firstPiece(streams!, stream, { store, context });
@@ -66,7 +67,7 @@ async function firstPiece(
   { store, context }: Omit<NativeCall, 'host'>,
 ): Promise<ReplyOf<typeof COMMAND_RPC>> {
   try {
-    const reply = await stream.next(context);
+    const reply = await stream.next(context.terms);
     return stream.isComplete
       ? { reply }
       : { reply, transfer: streams.keep(stream, store.access.principal.name) };

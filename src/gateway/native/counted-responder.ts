@@ -1,24 +1,27 @@
 /** Counts the GETs, SETs or DELETEs of one connection as their results pass to it. Only a sampled or slow request allocates. */
+
 import type { ErrorCode } from '../../base/errors.js';
 import { FROM_FRAME, type Operation } from '../../base/origin.js';
 import type { KeyRef } from '../../ring/key-ref.js';
+import type { RequestTerms } from '../../scheduling/request-terms.js';
 import type { ClientLoad, RequestTotals } from '../../service/load/client-load.js';
 import { RequestTrace } from '../../service/load/request-trace.js';
 import type { Sender } from '../../service/load/sender.js';
 import type { Responder } from '../../service/session.js';
 import type { NativeCall } from './call.js';
 
+export type Results = Pick<Responder, 'onRead' | 'onWritten' | 'onError'>;
+
 export class CountedResponder implements Responder {
-  readonly origin = FROM_FRAME;
-  readonly isPatient: boolean | undefined;
+  readonly terms: RequestTerms;
   readonly #load: ClientLoad;
   readonly #totals: RequestTotals;
   readonly #sender: Sender;
-  readonly #responder: Responder;
+  readonly #responder: Results;
 
-  constructor({ host, store, context }: NativeCall, operation: Operation, responder: Responder) {
+  constructor({ host, store, context }: NativeCall, operation: Operation, responder: Results) {
     const { load } = host.service;
-    this.isPatient = context.isPatient;
+    this.terms = context.terms;
     this.#load = load;
     this.#totals = load.totals[operation];
     this.#sender = store;

@@ -42,10 +42,9 @@ export async function evaluate(
 ): Promise<EvalReply> {
   if ((request.source === undefined) === (request.sha === undefined))
     throw definite('BAD_REQUEST', 'malformed EVAL request: it takes either source or sha');
-  const database = request.db ?? 0;
-  const session = openSession(host, store, database);
+  const session = openSession(host, store, { database: request.db ?? 0, terms: context.terms });
   try {
-    return await run(session, request, { ...context, database });
+    return await run(session, request, session.store.context());
   } catch (error) {
     if (!(error instanceof ReplyError || (error instanceof KvError && isStopped(error)))) throw error;
     if (error instanceof MissingScript) return { missing: true };
@@ -53,7 +52,7 @@ export async function evaluate(
   }
 }
 
-function openSession(host: RedisHost, store: ServiceSession, database: number): Session {
+function openSession(host: RedisHost, store: ServiceSession, { database, terms }: CallContext): Session {
   store.requireDatabase(database);
   const { principal, address } = store.access;
   const session = new HostedSession(
@@ -63,7 +62,7 @@ function openSession(host: RedisHost, store: ServiceSession, database: number): 
     store.faults,
   );
   session.protocol = 3;
-  session.store.account = store.account;
+  session.store.terms = terms.with({ origin: FROM_REDIS, stage: 'admitted' });
   session.store.database = database;
   return session;
 }

@@ -14,9 +14,9 @@ import type { NativeCall } from './call.js';
 const FEW_ARGUMENTS_MAX = 16;
 
 /** A write keeps its request id up to the limits if its caller has chosen its timeout, or could split it. */
-export function whenToGiveUp({ isPatient }: CallContext, operation: Operation): GiveUp | undefined {
+export function whenToGiveUp({ terms }: CallContext, operation: Operation): GiveUp | undefined {
   const isIndivisible = operation.op === 'changeCollection' && operation.args.length <= FEW_ARGUMENTS_MAX;
-  return isPatient === true && isIndivisible ? 'late' : undefined;
+  return !terms.counts('long work') && isIndivisible ? 'late' : undefined;
 }
 
 /** Whether no attempt of the failed write can take effect, and a transaction may succeed. Its reply must still fit in a frame. */
@@ -32,9 +32,9 @@ export async function longWrite(
 ): Promise<Body> {
   authorizeStep(store, write);
   // The client extends its default timeout meanwhile.
-  const endWait = context.account.presence.beginWait(() => {});
+  const endWait = context.terms.account.presence.beginWait(() => {});
   try {
-    const timeoutMs = context.isPatient === true ? 0 : budgetMs;
+    const timeoutMs = context.terms.counts('long work') ? budgetMs : 0;
     return (await executeAsTransaction(store, { ...write, startsOnWorker: true, timeoutMs }, context)).result;
   } finally {
     endWait();

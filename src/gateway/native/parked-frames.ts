@@ -44,8 +44,17 @@ interface Parked {
   readonly untilMs: number;
 }
 
-/** Starts the request, or refuses one that is overdue. `budgetMs` replaces the `budget` in its body. */
-type OnLeft = (frame: Frame, isOverdue: boolean, budgetMs?: number) => void;
+/** How a request has left the queue. */
+export interface Release {
+  /** It must be refused. */
+  readonly isOverdue: boolean;
+  /** Otherwise the load limit may still shed it. */
+  readonly hasHadTurn: boolean;
+  /** Replaces the `budget` in its body. */
+  readonly budgetMs: number | undefined;
+}
+
+type OnLeft = (frame: Frame, release: Release) => void;
 
 export class ParkedFrames {
   readonly #service: Service;
@@ -129,7 +138,7 @@ export class ParkedFrames {
     const { admission } = this.#service;
     for (let first = this.#parked[0]; first !== undefined; first = this.#parked[0]) {
       if (!admission.admits(first.kind, first.weight, this.#onTurn)) return this.#join();
-      this.#releaseFirst();
+      this.#releaseFirst(true);
     }
   }
 
@@ -139,16 +148,20 @@ export class ParkedFrames {
     if (first !== undefined) this.#service.admission.join(first.kind, first.weight, this.#onTurn);
   }
 
-  #releaseFirst(): void {
+  #releaseFirst(hasHadTurn = false): void {
     const { frame, weight, isPaced, arrivedMs, timeoutMs, untilMs } = this.#shift();
     this.#service.admission.onStarted(weight);
     const nowMs = this.#clock.monotonicMs();
     const waitedMs = nowMs - arrivedMs;
     if (isPlain(frame))
-      return this.#service.afterWait(waitedMs, () => this.#onLeft(frame, !isPaced && nowMs >= untilMs));
+      return this.#service.afterWait(waitedMs, () =>
+        this.#onLeft(frame, { isOverdue: !isPaced && nowMs >= untilMs, hasHadTurn, budgetMs: undefined }),
+      );
     // `afterWait` would reach only the first step. Atomic writes share batches, so even a late one may finish in time.
     const leftMs = timeoutMs === 0 ? undefined : Math.floor(timeoutMs - waitedMs);
-    this.#service.afterWait(0, () => this.#onLeft(frame, leftMs !== undefined && leftMs <= 0, leftMs));
+    this.#service.afterWait(0, () =>
+      this.#onLeft(frame, { isOverdue: leftMs !== undefined && leftMs <= 0, hasHadTurn, budgetMs: leftMs }),
+    );
   }
 
   #shift(): Parked {

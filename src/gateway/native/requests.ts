@@ -240,7 +240,7 @@ async function backup({ store, context, frame }: NativeRequest): Promise<Body> {
       const { cursor } = request;
       if (cursor !== undefined && !isPartCursor(cursor) && !isCursor(cursor))
         throw definite('BAD_REQUEST', 'invalid cursor');
-      return backups.page(request.backup, context, cursor);
+      return backups.page(request.backup, context.terms, cursor);
     }
     case 'keep':
       return backups.keep(request.backup);

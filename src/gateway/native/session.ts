@@ -8,20 +8,20 @@
 import { toBytes } from '../../base/bytes.js';
 import { definite, type ErrorCode, OVERLOADED, requireKvError, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { FROM_FRAME, type Operation } from '../../base/origin.js';
+import { FROM_FRAME } from '../../base/origin.js';
 import { TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
 import type { Clock } from '../../ports/clock.js';
 import { ttlStartMs } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
+import type { Payer } from '../../scheduling/request-terms.js';
 import type { CallerAccess } from '../../service/access/caller-access.js';
 import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
-import type { ContextFields } from '../../service/call-context.js';
 import type { ClientClaims } from '../../service/client-claims.js';
 import { WriteOrder } from '../../service/execution/write-order.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { RequestTrace } from '../../service/load/request-trace.js';
-import type { Responder, ServiceSession } from '../../service/session.js';
+import type { ServiceSession } from '../../service/session.js';
 import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
 import { type Body, writeBody } from '../../wire/body.js';
 import { valueCountOf } from '../../wire/body-shape.js';
@@ -65,12 +65,12 @@ import { BLOCK_RPC } from '../../wire/requests/commands.js';
 import { parse } from '../../wire/schema.js';
 import { ConnectionMemory } from '../connection-memory.js';
 import { getAnyType } from './any-type-get.js';
-import type { NativeCall } from './call.js';
 import { block, command } from './command.js';
-import { CountedResponder } from './counted-responder.js';
+import type { Results } from './counted-responder.js';
 import { feedFrame } from './monitored.js';
 import { type ClientFeatures, streamRefusal } from './older-clients.js';
-import { ParkedFrames } from './parked-frames.js';
+import { ParkedFrames, type Release } from './parked-frames.js';
+import { PlainCall } from './plain-call.js';
 import { newTrace } from './request-trace.js';
 import { NATIVE_REQUESTS, type NativeHost, tracedRequest } from './requests.js';
 import { NativeSubscriptions } from './subscriptions.js';
@@ -90,15 +90,7 @@ const UPGRADE_ADVICE = 'upgrade this client to read hashes, sets, sorted sets an
 /** Handles and answers frames of all other types, including unknown ones. */
 export type OtherFrames = (session: NativeSession, frame: Frame) => void;
 
-/** A context with its responders. Only a frame's `FLAG_PATIENT` affects its context, so two of these serve all requests of a connection. */
-interface SharedCall extends NativeCall {
-  readonly gets: CountedResponder;
-  readonly sets: CountedResponder;
-  readonly deletes: CountedResponder;
-}
-
-export class NativeSession implements FrameConsumer, Responder {
-  readonly origin = FROM_FRAME;
+export class NativeSession implements FrameConsumer, Results {
   readonly waits = new NativeWaits();
   readonly channel: FrameConnection;
   readonly memory: ConnectionMemory;
@@ -110,8 +102,8 @@ export class NativeSession implements FrameConsumer, Responder {
   readonly #notices: WaitingNotices;
   readonly #parked: ParkedFrames;
   readonly #key = new KeyRef();
-  readonly #withDeadline: SharedCall;
-  readonly #withoutDeadline: SharedCall;
+  readonly #chosenCall: PlainCall;
+  readonly #patientCall: PlainCall;
   /** The first WATCH or SUBSCRIBE decides, because the memory budget treats their events differently. */
   #streams: NativeWatches | NativeSubscriptions | undefined;
   #inFlight = 0;
@@ -141,22 +133,16 @@ export class NativeSession implements FrameConsumer, Responder {
       unsentBytesMax: UNREAD_BYTES_MAX,
     });
     const { account } = this.memory;
-    this.#store.account = account;
+    this.#store.terms = this.#store.terms.with({ account });
     this.#store.writeOrder = new WriteOrder();
-    this.#withDeadline = this.#newCall({ isPatient: false });
-    this.#withoutDeadline = this.#newCall({ isPatient: true });
+    this.#chosenCall = this.#newCall(this.#store.terms);
+    this.#patientCall = this.#newCall(this.#store.terms.with({ timeout: 'patient' }));
     this.#clock = faults.guardClock(host.clock);
-    this.#parked = new ParkedFrames(
-      host.service,
-      account,
-      this.#clock,
-      faults,
-      (frame, isOverdue, budgetMs) => {
-        if (isOverdue) this.refuse(frame, 'BUSY', OVERLOADED);
-        else this.#start(frame, budgetMs);
-        this.#endIfDone();
-      },
-    );
+    this.#parked = new ParkedFrames(host.service, account, this.#clock, faults, (frame, release) => {
+      if (release.isOverdue) this.refuse(frame, 'BUSY', OVERLOADED);
+      else this.#start(frame, release);
+      this.#endIfDone();
+    });
     this.#notices = new WaitingNotices(this.#clock, outbox);
     this.memory.account.presence.onWaiting = (isWaiting) => this.#notices.onWaiting(isWaiting);
     // The outbox may end in half a frame.
@@ -164,14 +150,13 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#onOtherFrame = onOtherFrame;
   }
 
-  #newCall(fields: ContextFields): SharedCall {
-    const call = { host: this.#host, store: this.#store, context: this.#store.context(fields) };
-    const counted = (operation: Operation) => new CountedResponder(call, operation, this);
-    return { gets: counted('get'), sets: counted('set'), deletes: counted('delete'), ...call };
+  #newCall(terms: Payer): PlainCall {
+    return new PlainCall(this.#host, this.#store, terms, this);
   }
 
-  #callOf({ flags }: Frame): SharedCall {
-    return (flags & FLAG_PATIENT) === 0 ? this.#withDeadline : this.#withoutDeadline;
+  #callOf({ flags }: Frame, release: Release | undefined): PlainCall {
+    const call = (flags & FLAG_PATIENT) === 0 ? this.#chosenCall : this.#patientCall;
+    return release?.hasHadTurn === true ? this.#newCall(call.context.terms.admitted()) : call;
   }
 
   get access(): CallerAccess {
@@ -207,25 +192,25 @@ export class NativeSession implements FrameConsumer, Responder {
     this.#pauseIfFull();
   }
 
-  #start(frame: Frame, budgetMs?: number): void {
+  #start(frame: Frame, release?: Release): void {
     this.#notices.areWanted ||= (frame.flags & FLAG_PATIENT) !== 0;
     if (!this.#isShuttingDown || frame.type === PING || frame.type === UNBLOCK)
-      this.#dispatch(frame, budgetMs);
+      this.#dispatch(frame, this.#callOf(frame, release), release?.budgetMs);
     // An error with id 0 applies to the whole connection, and would close it while requests may still be in flight.
     else if (frame.id !== 0) this.refuse(frame, 'BUSY', stoppingError().message);
     // The key would otherwise pin the buffer of a large frame for as long as the connection is idle.
     this.#key.bytes = NO_BYTES;
   }
 
-  #dispatch(frame: Frame, budgetMs?: number): void {
+  #dispatch(frame: Frame, call: PlainCall, budgetMs?: number): void {
     if (this.#host.service.feed.isActive) feedFrame(this.#host.service.feed, this.access, frame);
     switch (frame.type) {
       case GET:
-        return this.#onGet(frame);
+        return this.#onGet(frame, call);
       case SET:
-        return this.#onSet(frame);
+        return this.#onSet(frame, call);
       case DELETE:
-        return this.#onDelete(frame);
+        return this.#onDelete(frame, call);
       case PING:
         if (this.#refuseWithoutLogin(frame)) return;
         if (this.#streams instanceof NativeSubscriptions) this.#streams.review();
@@ -238,13 +223,13 @@ export class NativeSession implements FrameConsumer, Responder {
         if (!this.#refuseWithoutLogin(frame)) this.#streams?.close(frame.id);
         return;
       case BLOCK:
-        return this.#onBlock(frame);
+        return this.#onBlock(frame, call);
       case UNBLOCK:
         // An error with this id would be taken for the wait's reply, so a revoked login may still end its waits.
         if (this.waits.count > 0 || !this.#refuseWithoutLogin(frame)) this.waits.unblock(frame.id);
         return;
       default:
-        this.#onRequest(frame, budgetMs);
+        this.#onRequest(frame, call, budgetMs);
     }
   }
 
@@ -259,14 +244,13 @@ export class NativeSession implements FrameConsumer, Responder {
     else this.refuse(frame, 'BAD_REQUEST', 'watches and subscriptions need separate connections');
   }
 
-  #onBlock(frame: Frame): void {
+  #onBlock(frame: Frame, call: PlainCall): void {
     if (this.#refuseWithoutLogin(frame)) return;
     if (this.#hasEnded) return this.refuse(frame, 'ABORTED', 'a half-closed connection cannot wait');
     const { id } = frame;
     try {
       const trace = newTrace(frame);
       const request = tracedRequest({ host: this.#host, frame, trace }, BLOCK_RPC);
-      const call = this.#callOf(frame);
       const reply = this.waits.add(id, () => block(call, request));
       if (reply === undefined) return this.respond(frame, () => command(call, request, false), trace);
       this.#writeOutcome(id, reply)
@@ -283,7 +267,7 @@ export class NativeSession implements FrameConsumer, Responder {
     }
   }
 
-  #onRequest(frame: Frame, budgetMs?: number): void {
+  #onRequest(frame: Frame, { context }: PlainCall, budgetMs?: number): void {
     const handle = NATIVE_REQUESTS.get(frame.type);
     if (handle === undefined) return this.#onOtherFrame(this, frame);
     if (this.#refuseWithoutLogin(frame)) return;
@@ -295,7 +279,7 @@ export class NativeSession implements FrameConsumer, Responder {
       handle({
         host: this.#host,
         store: this.#store,
-        context: this.#callOf(frame).context,
+        context,
         claims: this.#claims,
         frame,
         trace,
@@ -447,20 +431,19 @@ export class NativeSession implements FrameConsumer, Responder {
     writeError(this.channel.outbox, frame.id, code, message, true);
   }
 
-  #onGet(frame: Frame): void {
+  #onGet(frame: Frame, call: PlainCall): void {
     if (!this.#parseKey(frame, REQUEST_BODY_BYTES, false)) return;
     const flags = frame.flags & (FLAG_NO_VALUE | FLAG_ANY_TYPE);
     const token = flags === 0 ? frame.id : frame.id + flags * TOKEN_FLAGS_UNIT;
     this.#inFlight++;
     const r = readQuorumField(frame);
     const timeoutMs = readTimeoutField(frame);
-    const call = this.#callOf(frame);
     if (flags === FLAG_ANY_TYPE)
       getAnyType(call, { key: this.#key, r, timeoutMs, token }, this.#knows, call.gets);
     else this.#store.get(this.#key, r, timeoutMs, call.gets, token);
   }
 
-  #onSet(frame: Frame): void {
+  #onSet(frame: Frame, call: PlainCall): void {
     const valueOffset = setValueOffset(frame.flags);
     if (!this.#parseKey(frame, valueOffset, true)) return;
     const valueLength = frame.bodyLength - valueOffset;
@@ -485,15 +468,14 @@ export class NativeSession implements FrameConsumer, Responder {
       expiryMs,
       readQuorumField(frame),
       readTimeoutField(frame),
-      this.#callOf(frame).sets,
+      call.sets,
       frame.id,
       readTimeMaxField(frame),
     );
   }
 
-  #onDelete(frame: Frame): void {
+  #onDelete(frame: Frame, { deletes }: PlainCall): void {
     if (!this.#parseKey(frame, REQUEST_BODY_BYTES, false)) return;
-    const { deletes } = this.#callOf(frame);
     const w = readQuorumField(frame);
     this.#inFlight++;
     this.#store.put(this.#key, undefined, 0, 0, 0, w, readTimeoutField(frame), deletes, frame.id);

@@ -5,7 +5,6 @@
 
 import { copyBytes } from '../../base/bytes.js';
 import { assert, type ErrorCode, KvError } from '../../base/errors.js';
-import { FROM_NODE } from '../../base/origin.js';
 import { isPaged } from '../../collections/collection.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
 import { areFieldsDue, nextFieldMs } from '../../ops/field-expiry.js';
@@ -17,6 +16,7 @@ import {
   KeyView,
   provisionalBytes,
 } from '../../ops/key-view.js';
+import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import { POSTPONED, type Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
 import { exceedsBound, TOO_LATE } from '../../version/time-bound.js';
 import { isSameVersion, type Version } from '../../version/version.js';
@@ -93,7 +93,7 @@ const NO_BYTES = new Uint8Array(0);
 export const OVERDUE = 'the atomic operation timed out';
 
 export class AtomicBatch implements Responder {
-  readonly origin = FROM_NODE;
+  readonly terms = NODE_TERMS;
   /** The operations that have not been answered. */
   #waiting: readonly WaitingOperation[];
   /** Operations that the last run failed, refused, blocked, or found a receipt for. */

@@ -2,9 +2,11 @@
  * The expiry of hash fields within a batch (`src/docs/field-ttls.md`). It precedes every operation that does not see intents, so any
  * such operation commits it, even one that fails or does nothing.
  */
+
 import { expireFields, NO_PURGE } from '../../ops/field-expiry.js';
 import type { KeyEvent } from '../../ops/key-events.js';
 import type { KeyState } from '../../ops/key-view.js';
+import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import type { AtomicOperation } from './operation.js';
 
 /** A few fields are purged at once, which spares their hash a second version. The sweep purges the rest. */
@@ -12,6 +14,7 @@ const PURGE = { fields: 32, bytes: 64 * 1024 };
 
 /** Runs like an operation, but has no client. */
 export class FieldExpiry implements AtomicOperation {
+  readonly terms = NODE_TERMS;
   readonly isPaced = true;
   readonly skipsRoomCheck = true;
   /** Those of the last call of {@link apply}. */

@@ -5,15 +5,14 @@
 
 import { type ErrorCode, errorFor, hasReason, KvError } from '../../base/errors.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
-import type { Requester } from '../../scheduling/memory/account.js';
+import type { RequestTerms } from '../../scheduling/request-terms.js';
 import type { GiveUp } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
 import type { RequestId } from '../../wire/request-id.js';
 import type { LegacyId } from '../legacy-hooks.js';
 
 export interface AtomicOperation {
-  /** Decides how long it waits for a transaction that holds its key. */
-  readonly requester?: Requester | undefined;
+  readonly terms: RequestTerms;
   /** Makes the operation safe to retry. An operation with either kind of id implements the three methods below. */
   readonly request?: RequestId | undefined;
   readonly legacyId?: LegacyId | undefined;
@@ -50,8 +49,6 @@ export interface AtomicOperation {
    * below the bound.
    */
   readonly timeMax?: number | undefined;
-  /** It is queued on a full node too. */
-  readonly isTransactionStep?: boolean;
   /** It does not count as a use of its key. */
   readonly isBackground?: boolean;
   /** The result is an intent whose transaction checks for itself that the replicas have room. */

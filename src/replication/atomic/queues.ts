@@ -22,7 +22,8 @@ const STARTS_PER_TURN = 128;
 
 interface Entry extends WaitingOperation {
   deadlineMs: number;
-  readonly hasOwnTimeout: boolean;
+  /** Its deadline moves while it waits for its turn, as long as other batches succeed. */
+  readonly followsProgress: boolean;
 }
 
 /** The operations of one key. It is in use while one of them waits or is in flight. */
@@ -83,9 +84,9 @@ class Queue extends KeyEntry implements BatchOwner {
   }
 
   extend(waiting: readonly WaitingOperation[], untilMs: number): boolean {
-    const running = (waiting as readonly Entry[]).filter(hasNoTimeout);
+    const running = (waiting as readonly Entry[]).filter(outlastsSlowReplicas);
     if (running.length === 0) return false;
-    for (const entry of [...running, ...this.waiting.filter(hasNoTimeout)])
+    for (const entry of [...running, ...this.waiting.filter(outlastsSlowReplicas)])
       entry.deadlineMs = Math.max(entry.deadlineMs, untilMs);
     return true;
   }
@@ -166,7 +167,11 @@ export class AtomicQueues {
       this.#lineUp(queue);
     }
     const deadlineMs = this.#clock.monotonicMs() + (timeoutMs || this.#roundTrips.requestTimeoutMs);
-    const entry = { operation, deadlineMs, hasOwnTimeout: timeoutMs !== 0 };
+    const entry = {
+      operation,
+      deadlineMs,
+      followsProgress: timeoutMs === 0 || !operation.terms.counts('slow replicas'),
+    };
     // Most keys have one operation, and the first push would reserve room for 17.
     if (queue.waiting.length === 0) queue.waiting = [entry];
     else queue.waiting.push(entry);
@@ -251,7 +256,7 @@ export class AtomicQueues {
 
   #dropAbandoned(queue: Queue, entries: readonly Entry[], waitedMs: number): void {
     for (const entry of entries) {
-      const error = entry.operation.requester?.account?.presence.problemAfter(waitedMs);
+      const error = entry.operation.terms.account?.presence.problemAfter(waitedMs);
       const at = error === undefined ? -1 : queue.waiting.indexOf(entry);
       if (at < 0) continue;
       queue.waiting.splice(at, 1);
@@ -309,13 +314,12 @@ export class AtomicQueues {
   }
 }
 
-function hasNoTimeout({ operation }: Entry): boolean {
-  return operation.requester?.account?.waitsWithoutDeadline === true;
+function outlastsSlowReplicas({ operation }: Entry): boolean {
+  return !operation.terms.counts('slow replicas');
 }
 
 function extendDeadline(entry: Entry, { progressMs }: Queue, { requestTimeoutMs }: RoundTrips): void {
-  if (!entry.hasOwnTimeout || hasNoTimeout(entry))
-    entry.deadlineMs = Math.max(entry.deadlineMs, progressMs + requestTimeoutMs);
+  if (entry.followsProgress) entry.deadlineMs = Math.max(entry.deadlineMs, progressMs + requestTimeoutMs);
 }
 
 /** How many operations from the head of the queue form the next batch. Two attempts with one legacy id cannot share one. */

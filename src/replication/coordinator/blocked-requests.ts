@@ -4,11 +4,12 @@
  *
  * A read that found due fields in a hash starts again too, once it has had their expiry committed (`src/docs/field-ttls.md`).
  */
+
 import { copyBytes } from '../../base/bytes.js';
 import { asKvError, definite, type ErrorCode, type KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import { isPatient, type Requester } from '../../scheduling/memory/account.js';
+import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.js';
 import { recordValue } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import type { AtomicOperation } from '../atomic/operation.js';
@@ -27,7 +28,7 @@ export interface IntentWait {
 }
 
 /** @param deadlineMs monotonic. */
-export type IntentHandler = (key: Uint8Array, deadlineMs: number, requester: Requester) => IntentWait;
+export type IntentHandler = (key: Uint8Array, deadlineMs: number, terms: RequestTerms) => IntentWait;
 
 export interface BlockedRequestsOptions {
   readonly clock: Clock;
@@ -65,8 +66,13 @@ export class BlockedRequests {
     const onElapsed = this.#stopwatch(own, responder);
     const restart: Restart = (timeoutMs, done) =>
       this.#options.read(own, rereadQuorum(r), timeoutMs, readStandIn(responder, onElapsed, done), token);
-    this.#serve(own, copyBytes(recordValue(bytes, start, length)), deadlineMs, responder, restart, (error) =>
-      this.#failRead(responder, token, onElapsed, error),
+    this.#serve(
+      own,
+      copyBytes(recordValue(bytes, start, length)),
+      deadlineMs,
+      responder.terms,
+      restart,
+      (error) => this.#failRead(responder, token, onElapsed, error),
     );
   }
 
@@ -81,14 +87,13 @@ export class BlockedRequests {
       this.#failRead(responder, token, onElapsed, definite(code, `${EXPIRY_FAILED}: ${cause}`));
     const inTime = (start: (timeoutMs: number) => void): void => {
       const leftMs = deadlineMs - clock.monotonicMs();
-      if (isFirst && isPatient(responder)) start(0);
+      if (isFirst && !responder.terms.counts('held key')) start(0);
       else if (leftMs > 0) start(leftMs);
       else fail('QUORUM_TIMEOUT', 'the read timed out');
     };
     const readAgain = () => inTime((timeoutMs) => read(own, rereadQuorum(r), timeoutMs, standIn, token));
     const commit: AtomicOperation = {
-      requester: responder,
-      isTransactionStep: responder.isTransactionStep === true,
+      terms: responder.terms,
       apply: () => undefined,
       onIntent: readAgain,
       onDone: readAgain,
@@ -121,8 +126,8 @@ export class BlockedRequests {
       this.#options.execute(own, standIn, timeoutMs);
     };
     // Replicas remember a legacy id only for a few seconds.
-    const requester = operation.legacyId === undefined ? (operation.requester ?? {}) : {};
-    this.#serve(own, intent, deadlineMs, requester, restart, (error) =>
+    const terms = operation.legacyId === undefined ? operation.terms : NODE_TERMS;
+    this.#serve(own, intent, deadlineMs, terms, restart, (error) =>
       operation.onError(error.code, error.message, true),
     );
   }
@@ -131,11 +136,11 @@ export class BlockedRequests {
     key: KeyRef,
     first: Uint8Array,
     deadlineMs: number,
-    requester: Requester,
+    terms: RequestTerms,
     restart: Restart,
     fail: (error: KvError) => void,
   ): void {
-    const wait = this.handler?.(key.key(), deadlineMs, requester);
+    const wait = this.handler?.(key.key(), deadlineMs, terms);
     if (wait === undefined) return fail(definite('BUSY', 'the key is locked by a transaction'));
     const next = (intent?: Uint8Array): void => {
       if (intent === undefined) return wait.end();
@@ -176,13 +181,7 @@ function readStandIn(
   done: (intent?: Uint8Array) => void,
 ): Responder {
   return {
-    origin: responder.origin,
-    account: responder.account,
-    replyIndex: responder.replyIndex,
-    isAdmitted: true,
-    isPatient: responder.isPatient,
-    isForwarded: responder.isForwarded,
-    isTransactionStep: responder.isTransactionStep === true,
+    terms: responder.terms.admitted(),
     fieldCutoffMs: responder.fieldCutoffMs,
     onIntent: (_token, bytes, start, length) => done(copyBytes(recordValue(bytes, start, length))),
     onRead(token, bytes, start, length) {
@@ -215,13 +214,12 @@ function operationStandIn(operation: AtomicOperation, done: () => void): AtomicO
     legacyId: operation.legacyId,
     wantsVersion: operation.wantsVersion === true,
     wantsFoundVersion: operation.wantsFoundVersion === true,
-    requester: operation.requester,
+    terms: operation.terms,
     timeMax: operation.timeMax,
     isPaced: operation.isPaced === true,
     get givesUp() {
       return operation.givesUp;
     },
-    isTransactionStep: operation.isTransactionStep === true,
     isBackground: operation.isBackground === true,
     skipsRoomCheck: operation.skipsRoomCheck === true,
     apply: (found, nowMs) => operation.apply(found, nowMs),

@@ -85,9 +85,9 @@ export interface WaitingRead {
 /** Whether a record in the cache may become a reply in this turn. */
 export function mayCopyNow(responder: Responder, bytes: number): boolean {
   if (bytes <= UNRESERVED_BYTES_MAX) return true;
-  const account = responder.account;
+  const { account, replyIndex } = responder.terms;
   if (account === undefined) return true;
-  if (!account.tryReserve('loading', bytes, responder.replyIndex ?? 0)) return false;
+  if (!account.tryReserve('loading', bytes, replyIndex)) return false;
   account.release('loading', bytes);
   return true;
 }

@@ -75,9 +75,9 @@ export class Reads {
   waitForMemory(read: WaitingRead): void {
     const { clock, meter } = this.#context;
     const { account, bytes, replyIndex, responder } = read;
-    const deadlineMs = account.waitsWithoutDeadline ? Number.POSITIVE_INFINITY : read.deadlineMs;
+    const deadlineMs = responder.terms.counts('memory') ? read.deadlineMs : Number.POSITIVE_INFINITY;
     const onRefused = (error: KvError): void => {
-      meter.onError(meter.operations.get, responder.origin, error.code, true);
+      meter.onError(meter.operations.get, responder.terms.origin, error.code, true);
       refuse(responder, read.token, error);
     };
     const onGranted = (): void => {
@@ -102,14 +102,14 @@ export class Reads {
     const request = this.#pool.pop() ?? new ReadRequest(this.#context);
     this.#enter(request);
     const mayWait = purpose === 'read' && !isNeverShed(key);
-    const account = mayWait ? (responder.account ?? this.#memory.nodeAccount) : undefined;
-    request.memory.reset(account, responder.replyIndex ?? 0, 0);
+    const account = mayWait ? (responder.terms.account ?? this.#memory.nodeAccount) : undefined;
+    request.memory.reset(account, responder.terms.replyIndex, 0);
     request.start(key, r, timeoutMs, purpose, responder, token, waitedMs);
   }
 
   /** Starts the read with its reservation, or returns the reason why it cannot. */
   #restart(read: WaitingRead, timeoutMs: number): KvError | undefined {
-    const problem = this.#admission.problemWith(read.key, read.r, read.responder);
+    const problem = this.#admission.problemWith(read.key, read.r, read.responder.terms);
     if (problem !== undefined) return problem;
     const request = this.#pool.pop() ?? new ReadRequest(this.#context);
     this.load.onBegin();

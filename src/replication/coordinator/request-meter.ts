@@ -57,7 +57,7 @@ export class RequestMeter {
     elapsedMs: number,
     quorumMs: number,
   ): void {
-    const { origin } = responder;
+    const { origin } = responder.terms;
     if (isAbsent) operation.absent[origin]!++;
     else operation.ok[origin]!++;
     operation.durations.record(elapsedMs);

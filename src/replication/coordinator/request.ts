@@ -182,7 +182,7 @@ export abstract class Request implements InFlight {
 
   /** @returns whether a client without a timeout waits for this request. */
   protected keepClientsUntil(_untilMs: number): boolean {
-    return this.responder?.account?.waitsWithoutDeadline === true;
+    return this.responder?.terms.counts('slow replicas') === false;
   }
 
   protected abstract get neededReplicas(): number;
@@ -347,7 +347,7 @@ export abstract class Request implements InFlight {
     this.context.counters.failures++;
     const { operation } = this;
     if (operation !== undefined) {
-      this.context.meter.onError(operation, this.responder?.origin ?? FROM_NODE, code, isDefinite);
+      this.context.meter.onError(operation, this.responder?.terms.origin ?? FROM_NODE, code, isDefinite);
       const elapsedMs = this.context.clock.monotonicMs() - this.startMs;
       operation.durations.record(elapsedMs);
       this.responder?.onElapsed?.(elapsedMs, operation.name, this.key);

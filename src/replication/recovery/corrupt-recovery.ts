@@ -17,12 +17,13 @@
  * 5. If a peer has lost data too, this may be the last copy of an acknowledged write. The peers' newest record then replaces
  *    it only if it provably is the same record or a later one. Otherwise the key fails until it is written again.
  */
+
 import { copyBytes } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { FROM_NODE } from '../../base/origin.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import { KeyRef } from '../../ring/key-ref.js';
+import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import type { ReadPurpose } from '../coordinator/read-request.js';
 import type { Coordinator } from '../coordinator.js';
 import { keyFields } from '../key-fields.js';
@@ -62,7 +63,8 @@ interface Fetched {
 }
 
 export class CorruptRecovery implements Responder {
-  readonly origin = FROM_NODE;
+  /** Its reads pass no admission line, so the load limit may shed them. */
+  readonly terms = NODE_TERMS.with({ stage: 'new' });
   readonly #clock: Clock;
   readonly #log: Log;
   #coordinator: Coordinator | undefined;

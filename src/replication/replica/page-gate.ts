@@ -44,10 +44,10 @@ export class PageGate {
     this.#growth = growth;
   }
 
-  /** @param isAdmitted they pass even in a shortage. @returns whether the pages are queued for the log. */
-  store(key: KeyRef, pages: readonly NamedPage[], isAdmitted = false): boolean {
+  /** @param skipsRoomCheck they pass even in a shortage. @returns whether the pages are queued for the log. */
+  store(key: KeyRef, pages: readonly NamedPage[], skipsRoomCheck = false): boolean {
     if (this.copies?.keeps(key) === false) return false;
-    if (isAdmitted) return this.#put(key, pages);
+    if (skipsRoomCheck) return this.#put(key, pages);
     if (this.#parts.space.shortage !== undefined) {
       this.#staged.add(key.id(), pages);
       return false;

@@ -2,6 +2,7 @@
  * Expires the hash fields that no request meets, and purges hidden ones (`src/docs/field-ttls.md`). Each step is an atomic operation,
  * so a second leader or a stale replica only wastes work. A hash whose step fails stays due, and the next pass finds it again.
  */
+
 import { messageOf } from '../../base/errors.js';
 import { isCollection } from '../../collections/collection.js';
 import { expireFields, hasHiddenFields } from '../../ops/field-expiry.js';
@@ -10,6 +11,7 @@ import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
+import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import { isDueByFields } from '../../storage/due-index.js';
 import type { DueKey } from '../../storage/due-table.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
@@ -169,6 +171,7 @@ function runStep(coordinator: Coordinator, key: KeyRef, purges: boolean): Promis
   return new Promise((resolve) => {
     let result = NO_EFFECT;
     const operation: AtomicOperation = {
+      terms: NODE_TERMS,
       isPaced: true,
       isBackground: true,
       skipsRoomCheck: true,

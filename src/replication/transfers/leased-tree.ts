@@ -41,9 +41,9 @@ export class LeasedTree {
   readonly #room: { readonly admitted?: true };
   #isReleased = false;
 
-  /** @param isAdmitted full replicas store the pages too. Needs feature level 8. */
-  constructor(context: LeaseContext, id: string, key: KeyRef, isAdmitted = false) {
-    this.#room = isAdmitted ? { admitted: true } : {};
+  /** @param skipsRoomCheck full replicas store the pages too. Needs feature level 8. */
+  constructor(context: LeaseContext, id: string, key: KeyRef, skipsRoomCheck = false) {
+    this.#room = skipsRoomCheck ? { admitted: true } : {};
     this.#context = context;
     this.#slot = slotOf(key.hashHi);
     this.#subject = { lease: id, key: key.key() };

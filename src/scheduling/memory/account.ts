@@ -4,7 +4,7 @@
  */
 import { definite, type KvError } from '../../base/errors.js';
 import { Presence } from '../presence.js';
-import { ALLOWANCE_BYTES, countHolder, type Ledger, type OutputKind, type Shared } from './ledger.js';
+import { ALLOWANCE_BYTES, countHolder, type MemoryLedger, type OutputKind, type Shared } from './ledger.js';
 
 export type ReservationKind = 'loading' | 'results';
 
@@ -24,30 +24,8 @@ export interface AccountOptions {
   readonly consumer?: Consumer;
   /** With this many bytes unread, the client's own requests wait. */
   readonly unsentBytesMax?: number;
-  /** The client set no timeout, so a wait for memory is backpressure and does not count against one. */
-  readonly waitsWithoutDeadline?: boolean;
   /** For an account that serves one request of another account's client. */
   readonly presence?: Presence;
-}
-
-/** On whose behalf a request waits. Without an account, it is the node's own. */
-export interface Requester {
-  readonly account?: MemoryAccount | undefined;
-  /** The client set no timeout for this request. By default, the account's `waitsWithoutDeadline`. */
-  readonly isPatient?: boolean | undefined;
-  /** Another node has sent it. It returns there instead of waiting long, because only that node knows its client. */
-  readonly isForwarded?: boolean | undefined;
-}
-
-export function isPatient(requester: Requester): boolean {
-  return requester.isPatient ?? requester.account?.waitsWithoutDeadline === true;
-}
-
-/** On whose behalf a request reserves memory. */
-export interface Payer extends Requester {
-  readonly account: MemoryAccount;
-  /** The place of its reply among the client's replies, or 0 if they have no order. An account's waiters are served in this order. */
-  readonly replyIndex: number;
 }
 
 /** A request that waits for a reservation. Exactly one of its methods is called, never during {@link MemoryAccount.wait}. */
@@ -67,7 +45,7 @@ export interface Waiter {
 
 /** The budget, as its accounts see it. */
 export interface Arbiter {
-  readonly ledger: Ledger;
+  readonly ledger: MemoryLedger;
   /** Whether other requests are in line for this kind of memory. */
   isContended(kind: ReservationKind): boolean;
   nowMs(): number;
@@ -96,14 +74,13 @@ export class MemoryAccount {
   readonly consumer: Consumer | undefined;
   readonly arbiter: Arbiter;
   readonly presence: Presence;
-  waitsWithoutDeadline: boolean;
   /** The size of the last record that the client read. It predicts the next, if no local replica knows better. */
   expectedRecordBytes = 0;
   /** The error for the reads that a closed account drops, unless its client has gone. */
   closeCause: KvError | undefined;
   /** Grows while the client sends the requests of a transaction. */
   transactionSteps = 0;
-  readonly #ledger: Ledger;
+  readonly #ledger: MemoryLedger;
   readonly #unsentBytesMax: number;
   #waiters: Waiter[] = [];
   #receiving = 0;
@@ -129,7 +106,6 @@ export class MemoryAccount {
     this.consumer = options.consumer;
     this.presence = options.presence ?? new Presence();
     this.#unsentBytesMax = options.unsentBytesMax ?? UNSENT_BYTES_MAX_DEFAULT;
-    this.waitsWithoutDeadline = options.waitsWithoutDeadline === true;
   }
 
   get isClosed(): boolean {

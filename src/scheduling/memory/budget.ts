@@ -8,6 +8,7 @@ import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
+import type { Payer, RequestTerms } from '../request-terms.js';
 import {
   type AccountOptions,
   type Arbiter,
@@ -19,14 +20,14 @@ import {
 import { FairQueue } from './fair-queue.js';
 import { Holders } from './holders.js';
 import { Intake } from './intake.js';
-import { clientMemoryLimit, Ledger } from './ledger.js';
+import { clientMemoryLimit, MemoryLedger } from './ledger.js';
 
 const CHECK_MS = 100;
 /** If no reservation is granted for this long, the waiters are refused even if they have no deadline. */
 const STARVED_CHECKS_MAX = REQUEST_TIMEOUT_MS_MAX / CHECK_MS;
 
 export class MemoryBudget implements Arbiter {
-  readonly ledger: Ledger;
+  readonly ledger: MemoryLedger;
   /** For the reads of watches, transactions and background tasks. */
   readonly nodeAccount: MemoryAccount;
   /** Since the start. */
@@ -58,9 +59,14 @@ export class MemoryBudget implements Arbiter {
   constructor(clock: Clock, log: Log, limitBytes = clientMemoryLimit(0)) {
     this.#clock = clock;
     this.#log = log;
-    this.ledger = new Ledger(limitBytes);
+    this.ledger = new MemoryLedger(limitBytes);
     this.#intake = new Intake(this.ledger);
     this.nodeAccount = this.open({});
+  }
+
+  /** The same terms, with the node's account if they have none. */
+  payerOf(terms: RequestTerms): Payer {
+    return terms.account === undefined ? terms.with({ account: this.nodeAccount }) : (terms as Payer);
   }
 
   open(options: AccountOptions): MemoryAccount {

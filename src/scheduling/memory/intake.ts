@@ -3,19 +3,19 @@
  * client at a time may finish its request beyond the limit.
  */
 import type { MemoryAccount } from './account.js';
-import type { Ledger } from './ledger.js';
+import type { MemoryLedger } from './ledger.js';
 
 /** Longer than it takes to notice a stalled client. */
 const TURN_CHECKS = 15;
 
 export class Intake {
-  readonly #ledger: Ledger;
+  readonly #ledger: MemoryLedger;
   /** Oldest first. */
   #paused = new Map<MemoryAccount, () => void>();
   #finishing: MemoryAccount | undefined;
   #turnChecks = 0;
 
-  constructor(ledger: Ledger) {
+  constructor(ledger: MemoryLedger) {
     this.#ledger = ledger;
   }
 

@@ -26,7 +26,7 @@ export function clientMemoryLimit(memoryLimitBytes: number): number {
 
 export type OutputKind = 'unsent' | 'events';
 
-export class Ledger {
+export class MemoryLedger {
   readonly limitBytes: number;
   /** The most that one request may reserve. It then runs alone. */
   readonly requestBytesMax: number;

@@ -3,10 +3,12 @@
  * effect, frees everything, waits for a larger reservation and runs again. No request waits for a reservation while it holds one, so they
  * cannot deadlock.
  */
+
 import { definite, KvError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Presence } from '../presence.js';
-import { clientGoneError, MemoryAccount, type Payer, type Requester } from './account.js';
+import type { Payer } from '../request-terms.js';
+import { clientGoneError, MemoryAccount } from './account.js';
 import { overdueError } from './budget.js';
 import { UNRESERVED_BYTES_MAX } from './ledger.js';
 
@@ -22,8 +24,7 @@ export interface ResultOptions {
 export class ResultMemory {
   /** The request's timeout, less its waits. */
   timeoutMs: number;
-  /** No client chose that timeout, so it applies to each step, and a long wait does not count. */
-  readonly isPatient: boolean;
+  readonly terms: Payer;
   readonly #account: MemoryAccount;
   readonly #replyIndex: number;
   readonly #isWrite: boolean;
@@ -31,17 +32,15 @@ export class ResultMemory {
   #reservedBytes = 0;
   /** What the next attempt must reserve; 0 unless this attempt has run short. */
   #wantedBytes = 0;
-  #reads: MemoryAccount | undefined;
+  #readTerms: Payer | undefined;
   #isEnded = false;
   /** Set once it has left the budget: the size of its input. */
   #inputBytes: number | undefined;
 
-  constructor(
-    { account, replyIndex, isPatient = account.waitsWithoutDeadline }: Payer,
-    { isWrite = false, timeoutMs = 0, recordBytes = 0 }: ResultOptions = {},
-  ) {
+  constructor(terms: Payer, { isWrite = false, timeoutMs = 0, recordBytes = 0 }: ResultOptions = {}) {
+    const { account, replyIndex } = terms;
+    this.terms = terms;
     this.#account = account;
-    this.isPatient = isPatient;
     // A request with a record goes before the reads of the same index, which would load more.
     this.#replyIndex = recordBytes > 0 ? replyIndex - 0.5 : replyIndex;
     this.#isWrite = isWrite;
@@ -49,19 +48,15 @@ export class ResultMemory {
     this.timeoutMs = timeoutMs;
   }
 
-  get requester(): Requester {
-    return { account: this.#account, isPatient: this.isPatient };
-  }
-
   get presence(): Presence {
     return this.#account.presence;
   }
 
-  /** The account for the attempt's reads. Those that still wait when the attempt fails are dropped. */
-  get reads(): MemoryAccount {
-    const { arbiter, presence, waitsWithoutDeadline } = this.#account;
-    this.#reads ??= new MemoryAccount(arbiter, { presence, waitsWithoutDeadline });
-    return this.#reads;
+  /** The attempt's reads have an account of their own. Those that still wait when the attempt fails are dropped. */
+  get readTerms(): Payer {
+    const { arbiter, presence } = this.#account;
+    this.#readTerms ??= this.terms.with({ account: new MemoryAccount(arbiter, { presence }), replyIndex: 0 });
+    return this.#readTerms;
   }
 
   /**
@@ -72,7 +67,7 @@ export class ResultMemory {
     if (bytes <= UNRESERVED_BYTES_MAX || this.#isEnded) return;
     const problem = this.#growTo(bytes);
     if (problem === undefined) return;
-    this.#reads?.close(problem);
+    this.#readTerms?.account.close(problem);
     throw problem;
   }
 
@@ -107,9 +102,9 @@ export class ResultMemory {
   /** Waits for the memory that the failed attempt lacked. @throws KvError, definite. */
   async wait(): Promise<void> {
     const [account, bytes] = [this.#account, this.#wantedBytes];
-    const waitMs = account.waitsWithoutDeadline
-      ? Number.POSITIVE_INFINITY
-      : this.timeoutMs || REQUEST_TIMEOUT_MS_MAX;
+    const waitMs = this.terms.counts('memory')
+      ? this.timeoutMs || REQUEST_TIMEOUT_MS_MAX
+      : Number.POSITIVE_INFINITY;
     const deadlineMs = account.arbiter.nowMs() + waitMs;
     const request = {
       replyIndex: this.#replyIndex,
@@ -172,7 +167,7 @@ export class ResultMemory {
   free(): void {
     this.#account.release('results', this.#reservedBytes);
     this.#reservedBytes = this.#wantedBytes = 0;
-    this.#reads = undefined;
+    this.#readTerms = undefined;
   }
 }
 

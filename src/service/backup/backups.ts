@@ -16,7 +16,7 @@ import { scanPage } from '../../replication/ranges/by-slot/scan-page.js';
 import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.js';
 import type { RangeMember } from '../../replication/ranges/run-quorum.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
-import type { Payer } from '../../scheduling/memory/account.js';
+import type { Payer } from '../../scheduling/request-terms.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import { TreeReader } from '../../transactions/protocol/tree-reader.js';
 import { isPlainRecord, packRecords } from '../../wire/backup-records.js';

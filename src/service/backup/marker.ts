@@ -2,12 +2,13 @@
  * The restore marker: one record in the system keyspace that exists while a restore is unfinished (`storage/FORMAT.md`).
  * It lets any client resume the restore, and lets any node recognize a request that arrives too late.
  */
+
 import { definite } from '../../base/errors.js';
-import { FROM_NODE } from '../../base/origin.js';
 import { RESTORE_KEY } from '../../base/system-keys.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { pairOf } from '../../ops/keys.js';
 import { slotOf } from '../../ring/slot.js';
+import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import { VERSION_TIME_MAX, type Version } from '../../version/version.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import { MARKER, type Marker } from '../../wire/requests/backup.js';
@@ -21,7 +22,7 @@ export interface FoundMarker {
 }
 
 const FORMAT = 1;
-const EXECUTION = { origin: FROM_NODE, timeoutMs: 0 };
+const EXECUTION = { terms: NODE_TERMS, timeoutMs: 0 };
 
 /** @throws KvError if a majority of the marker's replicas cannot be read. */
 export async function readMarker(executor: Executor): Promise<FoundMarker> {

@@ -8,6 +8,7 @@ import { FROM_FRAME } from '../../base/origin.js';
 import { type Collection, isCollection, type Value } from '../../collections/collection.js';
 import { HashEditor } from '../../collections/editors.js';
 import type { Responder } from '../../replication/peer.js';
+import { RequestTerms } from '../../scheduling/request-terms.js';
 import type { BackupRecord } from '../../wire/backup-records.js';
 import { RESTORE_WRITE_MS } from '../../wire/restore-timing.js';
 import type { Executor } from '../execution/executor.js';
@@ -29,6 +30,9 @@ export type WriteCounts = {
   readonly expired: number;
 };
 
+/** A restore's frames pass no admission line, and its writes go on if the client leaves. */
+export const RESTORE_TERMS = new RequestTerms(FROM_FRAME, undefined, 'chosen', 'new');
+
 /**
  * Resolves when no write is in flight any more.
  * @throws KvError if the first record fails.
@@ -44,7 +48,7 @@ export function writeRecords(
 }
 
 class RecordWriter implements Responder {
-  readonly origin = FROM_FRAME;
+  readonly terms = RESTORE_TERMS;
   readonly #executor: Executor;
   readonly #records: readonly BackupRecord[];
   readonly #lease: WriteLease;
@@ -120,7 +124,7 @@ class RecordWriter implements Responder {
   #writeCollection(key: Uint8Array, value: Collection, expiryMs: number, index: number): void {
     const operation = { op: 'setCollection', value: value.encode(), expiry: expiryMs } as const;
     const execution = {
-      origin: this.origin,
+      terms: this.terms,
       timeoutMs: RESTORE_WRITE_MS,
       timeMax: this.#lease.timeMax,
     } as const;

@@ -5,7 +5,6 @@
 
 import { databaseOf, isUnderPrefix, storedLengthProblem } from '../../base/databases.js';
 import { definite, type KvError, requireKvError } from '../../base/errors.js';
-import { FROM_FRAME } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { isCollection } from '../../collections/collection.js';
 import { membershipProblem, requireFeature } from '../../membership/availability.js';
@@ -29,7 +28,7 @@ import { type ScanBackend, scanInAnyOrder } from '../scan/scan-order.js';
 import type { FunctionLibraries } from '../scripts/function-libraries.js';
 import type { ClusterSettings } from '../system/cluster-settings.js';
 import { type FoundMarker, readMarker, replaceMarker } from './marker.js';
-import { type WriteLease, writeRecords } from './record-writer.js';
+import { RESTORE_TERMS, type WriteLease, writeRecords } from './record-writer.js';
 
 export interface RestoreBackend extends ScanBackend {
   readonly collections: Collections;
@@ -100,7 +99,7 @@ export class RestoreSteps {
     const { endMs, timeMax } = await this.#writeLease(position.run, position.block);
     if (executor.clock.monotonicMs() >= endMs) throw tooSlow();
     if (expiry !== 0 && expiry <= executor.clock.wallMs()) return null;
-    const execution = { origin: FROM_FRAME, timeoutMs: RESTORE_WRITE_MS, timeMax } as const;
+    const execution = { terms: RESTORE_TERMS, timeoutMs: RESTORE_WRITE_MS, timeMax } as const;
     return (await executor.write(key, { op: 'setCollection', value, expiry }, execution)).version;
   }
 

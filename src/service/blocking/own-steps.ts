@@ -1,13 +1,13 @@
 /** The steps on one stored key that the node takes for no single client, and so without access checks. */
 
 import { COLLECTION_BYTES_MAX } from '../../base/limits.js';
-import { FROM_NODE } from '../../base/origin.js';
 import { Semaphore } from '../../base/semaphore.js';
 import type { Source, Undo } from '../../ops/collections/wait.js';
 import { Workspace } from '../../ops/collections/workspace.js';
 import type { FoundKey } from '../../ops/key-view.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import { NODE_TERMS, type Payer } from '../../scheduling/request-terms.js';
 import { resultOf, type TransactionRequest } from '../../transactions/request.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import type { TransactionView, ViewAccess } from '../../transactions/view.js';
@@ -19,12 +19,12 @@ const READS_MAX = 128;
 
 export class OwnSteps {
   readonly #transactions: Pick<Transactions, 'run'>;
-  readonly #account: MemoryAccount;
+  readonly #terms: Payer;
   readonly #reads = new Semaphore(READS_MAX);
 
   constructor(transactions: Pick<Transactions, 'run'>, account: MemoryAccount) {
     this.#transactions = transactions;
-    this.#account = account;
+    this.#terms = NODE_TERMS.with({ account });
   }
 
   /** One read of at least a majority. @throws KvError, also the source's. */
@@ -69,11 +69,11 @@ export class OwnSteps {
   }
 
   #transact<R>(request: TransactionRequest<R>): Promise<R> {
-    return new ResultMemory({ account: this.#account, replyIndex: 0 })
+    return new ResultMemory(this.#terms)
       .run((memory) =>
         this.#transactions.run(
           { ...request, isForWaiter: true },
-          { origin: FROM_NODE, access: ANY_ACCESS, memory },
+          { terms: this.#terms, access: ANY_ACCESS, memory },
         ),
       )
       .then(resultOf);

@@ -1,4 +1,5 @@
 /** Deletes exactly the victims' versions from the cluster: by early expiry if possible, and otherwise atomically (`src/docs/eviction.md`). */
+
 import { requireKvError } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { EARLY_EXPIRY_LEVEL } from '../../membership/config/feature-level.js';
@@ -6,6 +7,7 @@ import { ABSENT, type FoundKey } from '../../ops/key-view.js';
 import type { AtomicOperation } from '../../replication/atomic/operation.js';
 import { isBehind, isMoving, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
 import { slotOf } from '../../ring/slot.js';
+import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import { isSameVersion } from '../../version/version.js';
 import type { ClusterParts } from '../cluster/parts.js';
 import { EarlyExpiry, type EarlyExpiryParts, EVICT_KEYS, EVICTED_KEYS_MAX, VERDICT } from './early-expiry.js';
@@ -131,6 +133,7 @@ export class Deletes {
     return new Promise((resolve) => {
       let isDeleted = false;
       const operation: AtomicOperation = {
+        terms: NODE_TERMS,
         isBackground: true,
         seesIntents: true,
         apply: (found) => {

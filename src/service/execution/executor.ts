@@ -7,7 +7,6 @@ import { copyBytes, latin1 } from '../../base/bytes.js';
 import { reasonOf } from '../../base/error-reasons.js';
 import { definite, type ErrorCode, errorFor, KvError, messageOf, stackOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Origin } from '../../base/origin.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
 import { LARGE_TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { evaluate } from '../../ops/evaluate.js';
@@ -23,8 +22,8 @@ import type { LegacyId } from '../../replication/legacy-hooks.js';
 import { bytesOfPages } from '../../replication/pages/batches.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { isPatient, type Payer, type Requester } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { RequestTerms } from '../../scheduling/request-terms.js';
 import type { GiveUp } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../../wire/body.js';
@@ -52,9 +51,9 @@ export interface RetryIdentity {
   readonly mayRedirect?: boolean;
 }
 
-/** Without an account, the node itself pays for the memory. */
-export interface Execution extends Partial<Payer> {
-  readonly origin: Origin;
+export interface Execution {
+  /** Without an account, the node pays for a read, and a write reserves nothing. */
+  readonly terms: RequestTerms;
   /** 0 for the default. */
   readonly timeoutMs: number;
   /** The version must be that of exactly this write, so no later operation shares its record. */
@@ -65,8 +64,8 @@ export interface Execution extends Partial<Payer> {
   readonly order?: WriteOrder | undefined;
   /** A long write fails with {@link GAVE_UP}. Ignored below the feature level of large transactions. */
   readonly givesUp?: GiveUp | undefined;
-  /** For a write that waits on behalf of a client, but reserves nothing from its account. */
-  readonly requester?: Requester;
+  /** The write stands in for a plain one, which never waits for memory. */
+  readonly reservesNothing?: boolean;
   /** Called once the write has committed, unless another node or an earlier attempt has run it. */
   readonly onApplied?: ((hasChanged: boolean) => void) | undefined;
 }
@@ -129,15 +128,9 @@ export class Executor {
     key: Uint8Array,
     operation: O,
     r: number,
-    {
-      origin,
-      timeoutMs,
-      isPatient,
-      account = this.coordinator.memory.nodeAccount,
-      replyIndex = 0,
-    }: Execution,
+    { terms, timeoutMs }: Execution,
   ): Promise<Executed<ResultOf<O>>> {
-    return this.reads.read(key, operation, { origin, account, replyIndex, isPatient, r, timeoutMs });
+    return this.reads.read(key, operation, { terms: this.coordinator.memory.payerOf(terms), r, timeoutMs });
   }
 
   /** A write whose result finds no memory has had no effect, and runs again once there is some. */
@@ -147,14 +140,14 @@ export class Executor {
     execution: Execution,
     reroute?: Reroute,
   ): Promise<Executed<ResultOf<O>>> {
-    const { account, replyIndex = 0, timeoutMs, identity, order } = execution;
+    const { terms, reservesNothing = terms.account === undefined, timeoutMs, identity, order } = execution;
     // A wait would falsify the age in a legacy id, and a retry's failure would be stored in its receipt.
     const mustNotWait = identity?.legacyId !== undefined || identity?.request?.isRetry === true;
     const isSmall = hasSmallResult(operation);
-    if (account === undefined || mustNotWait || (isSmall && order?.isIdle !== false))
+    if (reservesNothing || mustNotWait || (isSmall && order?.isIdle !== false))
       return this.#write(key, operation, execution, reroute);
     const copy = copyBytes(key);
-    const memory = new ResultMemory({ account, replyIndex }, { isWrite: true, timeoutMs });
+    const memory = new ResultMemory(this.coordinator.memory.payerOf(terms), { isWrite: true, timeoutMs });
     if (order === undefined)
       return memory.run(() => this.#write(copy, operation, execution, reroute, memory));
     const place = new OrderedWrite(order, copy, !isSmall);
@@ -279,8 +272,8 @@ class AtomicStep implements AtomicOperation {
     return this.#execution.timeMax;
   }
 
-  get requester(): Requester {
-    return this.#execution.requester ?? this.#execution;
+  get terms(): RequestTerms {
+    return this.#execution.terms;
   }
 
   apply(found: FoundKey, nowMs: number): KeyState | undefined {
@@ -310,14 +303,14 @@ class AtomicStep implements AtomicOperation {
     this.#missedBytes += bytesOfPages(refs);
     const isSlow = this.#callbacks.meter.nowMs() - this.#startMs > this.#execution.timeoutMs / 2;
     if (this.#missedBytes > MISSED_BYTES_MAX[isSlow ? 'early' : this.givesUp]) throw GAVE_UP;
-    if (this.#missedBytes > MUCH_BYTES && !this.#isLoadingMuch && isPatient(this.requester))
+    if (this.#missedBytes > MUCH_BYTES && !this.#isLoadingMuch && !this.terms.counts('long work'))
       this.#onLoadingMuch();
   }
 
   /** Its client gets notices until the end. A retry on another node would only compete for the key, and load the same pages. */
   #onLoadingMuch(): void {
     this.#isLoadingMuch = true;
-    const endWait = this.requester.account?.presence.beginWait(() => {});
+    const endWait = this.terms.account?.presence.beginWait(() => {});
     const { resolve, reject } = this.#callbacks;
     const ended = new Promise<Executed>((resolve, reject) => {
       this.#callbacks = { ...this.#callbacks, resolve, reject };
@@ -368,6 +361,6 @@ class AtomicStep implements AtomicOperation {
   }
 
   #count(error?: KvError): void {
-    this.#callbacks.meter.onAtomic(this.#execution.origin, this.#startMs, error);
+    this.#callbacks.meter.onAtomic(this.terms.origin, this.#startMs, error);
   }
 }

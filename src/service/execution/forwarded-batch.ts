@@ -1,11 +1,11 @@
 /** A batch of operations on one key that one node forwards to another (CHANGES): its target, parsing and execution. */
+
 import { indefinite, KvError } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
-import { FROM_NODE } from '../../base/origin.js';
 import { areMaps } from '../../ops/sequence.js';
 import { hasSelf, isResponsive, type RemotePeer } from '../../replication/peer.js';
 import { slotOf } from '../../ring/slot.js';
-import { MemoryAccount } from '../../scheduling/memory/account.js';
+import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.js';
 import { ticketSchema } from '../../transactions/forwarding/rpcs.js';
 import type { Body } from '../../wire/body.js';
 import { peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
@@ -36,15 +36,15 @@ export const CHANGES = peerRpc('CHANGES', 0x6e, {
   reply: s.opaqueMap,
 });
 
-export interface Batch {
+export interface ForwardedBatch {
   readonly key: Uint8Array;
   readonly changes: readonly Body[];
   /** The last operation needs a version of its own. */
   readonly wantsVersion: boolean;
   /** Operations are left out from the first one whose result would exceed this total. Undefined: all must run. */
   readonly answerBytesMax?: number;
-  /** On the sender: one of its clients has set no timeout. */
-  readonly hasNoTimeout?: boolean;
+  /** On the sender: the terms of a retry there, if they are not the node's own. */
+  readonly retryTerms?: RequestTerms | undefined;
 }
 
 /** Both ends of CHANGES. Replies have `answers`, each with its `version`. */
@@ -55,7 +55,7 @@ export interface Forwarder {
    * @returns the reply, or undefined if the batch has definitely not run.
    * @throws KvError
    */
-  forward(batch: Batch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined>;
+  forward(batch: ForwardedBatch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined>;
   /** Executes a batch that a peer has forwarded. */
   onChanges(body: RequestOf<typeof CHANGES>, sender: string): Promise<Body>;
 }
@@ -81,23 +81,24 @@ export function forwardTimeoutMs({ coordinator }: Executor): number {
 }
 
 /** @throws KvError if the key is empty or too long. */
-export function batchOf({ key, changes, wantsVersion = false }: RequestOf<typeof CHANGES>): Batch {
+export function batchOf({ key, changes, wantsVersion = false }: RequestOf<typeof CHANGES>): ForwardedBatch {
   return { key: requireKey(key), changes, wantsVersion };
 }
 
-type Timing = Pick<Execution, 'timeoutMs' | 'isForwarded' | 'requester'>;
+type Timing = Pick<Execution, 'timeoutMs' | 'terms'>;
+
+const FORWARDED_TERMS = NODE_TERMS.with({ timeout: 'forwarded' });
 
 /** Executes the batch as one atomic operation. Resolves with the reply to CHANGES. @throws KvError */
 export async function executeBatch(
   executor: Executor,
-  batch: Batch,
+  batch: ForwardedBatch,
   identity: RetryIdentity | undefined,
-  timing: Timing = { timeoutMs: forwardTimeoutMs(executor), isForwarded: true },
+  timing: Timing = { timeoutMs: forwardTimeoutMs(executor), terms: FORWARDED_TERMS },
 ): Promise<Body> {
   const { key, changes, wantsVersion, answerBytesMax } = batch;
   const sequence = { op: 'sequence', operations: changes, answerBytesMax } as const;
   const executed = await executor.write(key, sequence, {
-    origin: FROM_NODE,
     ...timing,
     wantsVersion,
     identity,
@@ -118,7 +119,7 @@ function mayBeLong({ op, stopsAtLimit }: Body): boolean {
 /** Retries the batch on this node, after a forwarded attempt with an indeterminate outcome. However this fails, that attempt may have run. */
 export async function retryBatch(
   executor: Executor,
-  batch: Batch,
+  batch: ForwardedBatch,
   identity: RetryIdentity,
   deadlineMs: number,
 ): Promise<Body> {
@@ -129,11 +130,13 @@ export async function retryBatch(
   }
 }
 
-function retryTiming({ clock, coordinator }: Executor, batch: Batch, deadlineMs: number): Timing {
+function retryTiming(
+  { clock, coordinator }: Executor,
+  { retryTerms }: ForwardedBatch,
+  deadlineMs: number,
+): Timing {
   const timeoutMs = Math.max(1, deadlineMs - clock.monotonicMs());
-  if (batch.hasNoTimeout !== true || timeoutMs > coordinator.roundTrips.requestTimeoutMs)
-    return { timeoutMs };
-  // With a client's own account, the whole batch would be dropped when that client leaves.
-  const account = new MemoryAccount(coordinator.memory.nodeAccount.arbiter, { waitsWithoutDeadline: true });
-  return { timeoutMs: 0, requester: { account, isPatient: false } };
+  if (retryTerms === undefined || timeoutMs > coordinator.roundTrips.requestTimeoutMs)
+    return { timeoutMs, terms: NODE_TERMS };
+  return { timeoutMs: 0, terms: retryTerms };
 }

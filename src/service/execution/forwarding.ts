@@ -5,12 +5,14 @@
  *
  * Writes with an id are never forwarded: the client library sends them to the first replica itself, at once or after a redirect.
  */
+
 import { copyBytes, latin1 } from '../../base/bytes.js';
 import { definite, type ErrorCode, indefinite } from '../../base/errors.js';
 import { RECEIPTS_LEVEL } from '../../membership/config/feature-level.js';
 import { isVersionPair } from '../../ops/keys.js';
 import { areMaps, encodedBytesMax } from '../../ops/sequence.js';
 import { featureLevelFor, type Operation, type ResultOf } from '../../ops/table.js';
+import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import { arrayField, type Body } from '../../wire/body.js';
 import { handle, type RequestOf } from '../../wire/peer-rpc.js';
 import { type Executed, type Execution, type Executor, RequestRedirected } from './executor.js';
@@ -29,7 +31,7 @@ interface Waiting {
   /** Monotonic. */
   deadlineMs: number;
   /** Its deadline passes only between batches, and starts over after each one that does not fail. */
-  readonly hasNoTimeout: boolean;
+  readonly followsProgress: boolean;
   readonly resolve: (executed: Executed | Promise<Executed>) => void;
   readonly reject: (error: unknown) => void;
   /** It is in a batch that has been sent, so it may have taken effect. */
@@ -47,6 +49,8 @@ const BATCH_MAX = 500;
 const WAITING_MAX = 20_000;
 const SWEEP_MS = 50;
 const OVERDUE = 'the forwarded atomic operation timed out';
+/** They have no account. With a client's own, the whole batch would be dropped when that client leaves. */
+const RETRY_TERMS = NODE_TERMS.with({ timeout: 'retry' });
 
 export class Forwarding {
   readonly handlers = [handle(CHANGES, (request, { name }) => this.onChanges(request, name))];
@@ -119,12 +123,12 @@ export class Forwarding {
     // A released node returns every result, however large.
     if (operation.get === true && this.#featureLevel() < RECEIPTS_LEVEL) return undefined;
     // Nodes remember a legacy id only for a fixed time.
-    const hasNoTimeout =
+    const followsProgress =
       execution.timeoutMs === 0 &&
-      (execution.requester ?? execution).account?.waitsWithoutDeadline === true &&
+      !execution.terms.counts('slow replicas') &&
       this.#featureLevel() >= RECEIPTS_LEVEL;
     return new Promise((resolve, reject) => {
-      const waiting = { operation, execution, deadlineMs, hasNoTimeout, resolve, reject, isSent: false };
+      const waiting = { operation, execution, deadlineMs, followsProgress, resolve, reject, isSent: false };
       this.#unanswered.add(waiting);
       this.#sweepLater();
       const name = latin1(key);
@@ -162,7 +166,7 @@ export class Forwarding {
       try {
         queue.unshift(...(await this.#send(key, batch, nowMs)));
         const deadlineMs = this.#deadlineIn(0);
-        for (const waiting of queue) if (waiting.hasNoTimeout) waiting.deadlineMs = deadlineMs;
+        for (const waiting of queue) if (waiting.followsProgress) waiting.deadlineMs = deadlineMs;
       } catch (error) {
         for (const waiting of batch) if (this.#unanswered.delete(waiting)) waiting.reject(error);
       }
@@ -180,7 +184,7 @@ export class Forwarding {
         key,
         changes: batch.map(({ operation }) => operation),
         wantsVersion: wantsVersion(batch.at(-1)!),
-        hasNoTimeout: batch.some(({ hasNoTimeout }) => hasNoTimeout),
+        retryTerms: batch.some(({ followsProgress }) => followsProgress) ? RETRY_TERMS : undefined,
       },
       Math.min(forwardTimeoutMs(this.#executor), Math.ceil((Math.min(...deadlinesMs) - nowMs) / 2)),
       Math.max(...deadlinesMs),
@@ -205,7 +209,7 @@ export class Forwarding {
 
   #runHere(key: Uint8Array, waiting: Waiting): void {
     if (!this.#unanswered.delete(waiting)) return;
-    const timeoutMs = waiting.hasNoTimeout
+    const timeoutMs = waiting.followsProgress
       ? 0
       : Math.max(1, waiting.deadlineMs - this.#executor.clock.monotonicMs());
     waiting.resolve(this.#executor.write(key, waiting.operation, { ...waiting.execution, timeoutMs }));
@@ -225,7 +229,7 @@ export class Forwarding {
     this.#willSweep = false;
     const overdueMs = this.#executor.clock.monotonicMs() - SWEEP_MS;
     for (const waiting of this.#unanswered)
-      if (!waiting.hasNoTimeout && waiting.deadlineMs <= overdueMs) this.#expire(waiting);
+      if (!waiting.followsProgress && waiting.deadlineMs <= overdueMs) this.#expire(waiting);
     this.#sweepLater();
   }
 

@@ -13,10 +13,10 @@ import { type OpenRequest, REFUSALS_MAX, RequestIssuer, stampAbove } from '../..
 import type { Executor, RetryIdentity } from './executor.js';
 import {
   ANSWER_BYTES_MAX,
-  type Batch,
   batchOf,
   CHANGES,
   executeBatch,
+  type ForwardedBatch,
   type Forwarder,
   forwardingTarget,
   retryBatch,
@@ -39,7 +39,7 @@ export class ReceiptForwarder implements Forwarder {
     this.#inquiries = inquiries;
   }
 
-  async forward(batch: Batch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined> {
+  async forward(batch: ForwardedBatch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined> {
     const { key, changes, wantsVersion } = batch;
     const executor = this.#executor;
     for (let refusals = 0; refusals <= REFUSALS_MAX; refusals++) {
@@ -90,7 +90,7 @@ export class ReceiptForwarder implements Forwarder {
   }
 
   async #retry(
-    batch: Batch,
+    batch: ForwardedBatch,
     request: OpenRequest,
     sent: SentRequest<Body>,
     deadlineMs: number,
@@ -134,7 +134,7 @@ function isDefinite(error: unknown): boolean {
   return error instanceof KvError && error.definite;
 }
 
-function bounded(batch: Batch): Batch {
+function bounded(batch: ForwardedBatch): ForwardedBatch {
   return { ...batch, answerBytesMax: ANSWER_BYTES_MAX };
 }
 

@@ -2,13 +2,14 @@
  * A session's listings. The caller must be allowed to read the whole range: filtering would not do, because cursors and the lengths of
  * pages reveal the keys in between.
  */
+
 import { latin1Bytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { type KeyRange, storedKeyAt } from '../../base/key-range.js';
 import { typeOf } from '../../collections/collection.js';
 import type { RangeRequest } from '../../replication/ranges/by-key/listings.js';
 import type { RangeEntry, RangePage } from '../../replication/ranges/by-key/page.js';
-import type { Payer } from '../../scheduling/memory/account.js';
+import type { Payer } from '../../scheduling/request-terms.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import { READ } from '../access/key-access.js';
 import { SELECT } from '../access/permission.js';
@@ -55,7 +56,7 @@ export function listPage(
   const values = returns === 'values';
   const query = { ranges: remainderOf(range, request), isReverse, limit, values, takesUnreadable };
   const read = () => backend.clusterReads.list(query).then((page) => pageOf(page, returns, database));
-  return values ? backend.pages.scan(context, read, database) : read();
+  return values ? backend.pages.scan(context.terms, read, database) : read();
 }
 
 /** Yields at least one page, and reads each only on demand. */

@@ -53,7 +53,7 @@ export function programHost(service: Service, loaders: readonly Loader<Caller>[]
     const principal = { name: program.user, grants: new Grants(program.rules) };
     const caller = { principal, origin: program.origin, address: SENDER.remote, forwarded };
     const store = service.open(caller);
-    store.account = service.memory.open({ consumer: SENDER });
+    store.terms = store.terms.with({ account: service.memory.open({ consumer: SENDER }) });
     store.account.addRunning(bytes.length);
     try {
       const loaded = await (async () => loader.load(program.input, caller))().catch(refuse);

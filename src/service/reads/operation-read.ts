@@ -21,7 +21,7 @@ export class OperationRead extends PromiseResponder {
     resolve: (answer: Answer | Promise<Answer>) => void,
     reject: (error: unknown) => void,
   ) {
-    super(call.client.origin, reject, call.client);
+    super(call.terms, reject);
     this.reject = reject;
     this.#resolve = resolve;
     this.#evaluation = evaluation;

@@ -4,7 +4,6 @@
  */
 
 import { latin1Bytes } from '../../base/bytes.js';
-import type { Origin } from '../../base/origin.js';
 import { bindValue, type Collection, copyValue } from '../../collections/collection.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
 import type { CommandArgs, CommandResult } from '../../ops/collections/operations.js';
@@ -14,10 +13,10 @@ import type { Operation } from '../../ops/table.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import type { PageScope } from '../../replication/pages/page-scope.js';
-import type { Payer } from '../../scheduling/memory/account.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
 import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { Payer } from '../../scheduling/request-terms.js';
 import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
@@ -26,15 +25,11 @@ import { PagePrefetch } from './prefetch.js';
 import { probe } from './probe.js';
 import type { ReplyStreams } from './reply-streams.js';
 
-export interface ReadClient extends Payer {
-  readonly origin: Origin;
-}
-
 export interface ReadCall {
   /** The stored key in Latin-1. */
   readonly name: string;
   readonly operation: Operation;
-  readonly client: ReadClient;
+  readonly terms: Payer;
 }
 
 export interface Answer<Result = Body> {
@@ -79,7 +74,7 @@ export class PacedEvaluation {
 
   /** Never throws. @param found holds no paged collection, and is not used after the call. */
   apply(call: ReadCall, found: FoundKey): Answer | Promise<Answer> {
-    const read = this.#begin(call, new ResultMemory(call.client, { recordBytes: found.value?.length ?? 0 }));
+    const read = this.#begin(call, new ResultMemory(call.terms, { recordBytes: found.value?.length ?? 0 }));
     const outcome = this.#attempt(read, found);
     if (outcome !== POSTPONED) return outcome;
     return this.#withCopy(call.name, found, (copy) =>
@@ -94,7 +89,7 @@ export class PacedEvaluation {
     prefetched: Promise<void> | undefined,
   ): Answer | Promise<Answer> {
     const { pages } = this.#coordinator;
-    const read = this.#begin(call, new ResultMemory(call.client));
+    const read = this.#begin(call, new ResultMemory(call.terms));
     const boundTo = (scope: PageScope) => ({
       ...found,
       value: bindValue(found.value!, scope.source(latin1Bytes(call.name))),
@@ -123,7 +118,7 @@ export class PacedEvaluation {
    * @throws KvError, such as `PagesGone`
    */
   async stream(
-    { name, operation, client }: ReadCall,
+    { name, operation, terms }: ReadCall,
     found: FoundKey,
     { result, version }: Answer,
   ): Promise<Answer> {
@@ -131,7 +126,7 @@ export class PacedEvaluation {
     const read = {
       operation: operation as CommandArgs,
       rest: rest!,
-      account: client.account,
+      account: terms.account,
     };
     const stream = await this.#streams!.open(latin1Bytes(name), found.value as Collection, read);
     return { result: { ...others, stream }, version };

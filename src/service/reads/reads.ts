@@ -10,9 +10,10 @@ import type { Operation, ResultOf } from '../../ops/table.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import type { Responder } from '../../replication/peer.js';
+import type { Payer } from '../../scheduling/request-terms.js';
 import type { LongReads } from './long-reads.js';
 import { OperationRead } from './operation-read.js';
-import { type Answer, PacedEvaluation, type ReadClient } from './paced-evaluation.js';
+import { type Answer, PacedEvaluation } from './paced-evaluation.js';
 import type { ReplyStreams } from './reply-streams.js';
 import { SharedRead } from './shared-read.js';
 
@@ -20,7 +21,8 @@ const GROUP_READERS_MAX = 128;
 /** A client sends its remaining time, so the timeouts in a group may differ by this much. */
 const TIMEOUT_STEP_MS = 50;
 
-export interface ReadRequest extends ReadClient {
+export interface ReadRequest {
+  readonly terms: Payer;
   /** 0 for the default. */
   readonly r: number;
   /** 0 for the default. */
@@ -66,11 +68,11 @@ export class Reads {
   withReader<O extends Operation>(
     name: string,
     operation: O,
-    client: ReadClient,
+    terms: Payer,
     submit: (reader: OperationRead) => void,
   ): Promise<Answer<ResultOf<O>>> {
     return new Promise<Answer>((resolve, reject) =>
-      submit(new OperationRead(this.#evaluation, { name, operation, client }, resolve, reject)),
+      submit(new OperationRead(this.#evaluation, { name, operation, terms }, resolve, reject)),
     ) as Promise<Answer<ResultOf<O>>>;
   }
 
@@ -81,7 +83,7 @@ export class Reads {
     request: ReadRequest,
   ): Promise<Answer<ResultOf<O>>> {
     const name = latin1(key);
-    return this.withReader(name, operation, request, (reader) => {
+    return this.withReader(name, operation, request.terms, (reader) => {
       const mayShare = operation.op === 'readCollection';
       if (mayShare && this.#groups.has(name)) return this.#join(name, request, reader);
       if (mayShare) this.#openGroups(name);
@@ -122,11 +124,12 @@ export class Reads {
 }
 
 function mayJoin({ request: first, readers }: Group, request: ReadRequest): boolean {
+  const [own, other] = [first.terms, request.terms];
   const isAlike =
     first.r === request.r &&
-    first.origin === request.origin &&
-    first.account === request.account &&
-    first.isPatient === request.isPatient;
+    own.origin === other.origin &&
+    own.account === other.account &&
+    own.timeout === other.timeout;
   return (
     isAlike &&
     readers.length < GROUP_READERS_MAX &&

@@ -1,9 +1,11 @@
 /** One long reply, which is made piece by piece from a pinned root as its reader asks. It keeps no pages between two pieces. */
+
 import { assert, definite, type KvError } from '../../base/errors.js';
 import type { Semaphore } from '../../base/semaphore.js';
 import type { CommandArgs, NextPiece } from '../../ops/collections/operations.js';
-import { clientGoneError, type MemoryAccount, type Payer } from '../../scheduling/memory/account.js';
+import { clientGoneError, type MemoryAccount } from '../../scheduling/memory/account.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { Payer } from '../../scheduling/request-terms.js';
 import type { PinnedCollection } from './pinned-collection.js';
 
 export interface StreamedRead {

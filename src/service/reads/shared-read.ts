@@ -16,12 +16,12 @@
 
 import { copyBytes } from '../../base/bytes.js';
 import { assert, type ErrorCode, requireKvError } from '../../base/errors.js';
-import { FROM_NODE, type Origin } from '../../base/origin.js';
 import { spendOnCopy } from '../../base/work-meter.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import type { Responder } from '../../replication/peer.js';
 import { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.js';
 import { holdsRoot } from '../../version/record.js';
 import { answerInOrder } from './in-order.js';
 import { OperationRead, prefetchFor } from './operation-read.js';
@@ -46,12 +46,8 @@ type Budgets = Pick<Coordinator, 'work' | 'memory'>;
 
 /** Reusable, so that a GET allocates nothing: any reader may start the next read on it from within its callback. */
 export class SharedRead implements Responder {
-  readonly isAdmitted = true;
-  /** Those of the first reader, which pays for the record. */
-  origin: Origin = FROM_NODE;
-  account: Responder['account'];
-  replyIndex: Responder['replyIndex'];
-  isPatient: Responder['isPatient'];
+  /** Those of the first reader, which pays for the record. Its gateway has admitted it. */
+  terms: RequestTerms = NODE_TERMS;
   readonly #budgets: Budgets;
   readonly #owner: ReadOwner;
   #first: Responder | undefined;
@@ -70,10 +66,7 @@ export class SharedRead implements Responder {
   /** @returns the responder for the quorum read, which the caller starts at once. */
   start(reader: Responder): Responder {
     this.#first = reader;
-    this.origin = reader.origin;
-    this.account = reader.account;
-    this.replyIndex = reader.replyIndex;
-    this.isPatient = reader.isPatient;
+    this.terms = reader.terms.admitted();
     prefetchFor(reader);
     return this;
   }
@@ -130,7 +123,7 @@ export class SharedRead implements Responder {
     memory.addKept(record.length);
     try {
       for (const get of gets) {
-        const payer = { account: get.account ?? memory.nodeAccount, replyIndex: get.replyIndex ?? 0 };
+        const payer = memory.payerOf(get.terms);
         try {
           await new ResultMemory(payer, { recordBytes: record.length }).run((reply) => {
             reply.cover(record.length);

@@ -1,11 +1,12 @@
 /** A page of a scan or listing that has met a held key starts over, so that it keeps no memory for as long as the key is held. */
+
 import { isHeldError } from '../../base/errors.js';
-import { isPatient, type Requester } from '../../scheduling/memory/account.js';
+import type { Payer } from '../../scheduling/request-terms.js';
 
 /** Each failed read has waited for a request timeout. @throws KvError */
-export async function repeatWhileHeld<Page>(requester: Requester, read: () => Promise<Page>): Promise<Page> {
-  const presence = requester.account?.presence;
-  if (presence === undefined || !isPatient(requester)) return read();
+export async function repeatWhileHeld<Page>(terms: Payer, read: () => Promise<Page>): Promise<Page> {
+  if (terms.counts('held key')) return read();
+  const { presence } = terms.account;
   let end: (() => void) | undefined;
   try {
     for (;;) {

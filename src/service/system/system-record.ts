@@ -2,17 +2,18 @@
  * This node's view of one record in the system keyspace. A change is one compare-and-set, and a node learns of changes by reading the
  * record.
  */
+
 import { definite } from '../../base/errors.js';
-import { FROM_NODE } from '../../base/origin.js';
 import { requireMembership } from '../../membership/availability.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { type Condition, pairOf } from '../../ops/keys.js';
 import { slotOf } from '../../ring/slot.js';
+import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
 import type { Executor } from '../execution/executor.js';
 
 const ATTEMPTS_MAX = 32;
-const EXECUTION = { origin: FROM_NODE, timeoutMs: 0 };
+const EXECUTION = { terms: NODE_TERMS, timeoutMs: 0 };
 
 export interface RecordType<T> {
   /** A plural noun, for error messages. Peers identify the record by it, so it never changes. */

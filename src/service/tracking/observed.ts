@@ -42,7 +42,7 @@ export function atLeastMajority(
 export function observedResponder(observer: KeyObserver, ref: KeyRef, responder: Responder): Responder {
   const key = latin1(ref.bytes, ref.start, ref.length);
   return {
-    origin: responder.origin,
+    terms: responder.terms,
     onRead(token, bytes, start, length) {
       observer.onRead(
         key,

@@ -3,7 +3,6 @@
 import { databaseOf, storedLengthProblem } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { COLLECTION_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Origin } from '../../base/origin.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { copyValue, isCollection } from '../../collections/collection.js';
 import { PART_HEADER_BYTES } from '../../collections/parts.js';
@@ -39,7 +38,6 @@ export interface TransferBackend extends RestoreBackend {
 
 /** The caller's session, in database 0. */
 interface TransferSession {
-  readonly origin: Origin;
   readonly access: CallerAccess;
   get(key: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number): void;
   execute(
@@ -118,7 +116,7 @@ export class TransferSteps {
 
   #find({ key }: Transfer, r: number, takesDueFields: boolean): Promise<FoundKey> {
     return new Promise((resolve, reject) => {
-      const responder = new PromiseResponder(this.#session.origin, reject, this.#context);
+      const responder = new PromiseResponder(this.#context.terms, reject);
       if (takesDueFields) responder.fieldCutoffMs = 0;
       responder.onRead = (_token, bytes, start, length) => {
         const found = foundByRead(bytes, start, length);
@@ -130,7 +128,7 @@ export class TransferSteps {
 
   async #read(download: PinnedCollection, { section, rank }: Step<'read'>): Promise<Reply<'read'>> {
     if (download.counts[section] === 0) return { next: null };
-    const { part, next } = await download.part(section, rank, this.#context);
+    const { part, next } = await download.part(section, rank, this.#context.terms);
     // All its fields may have expired, and older clients expect an entry in every part.
     return part.length === PART_HEADER_BYTES ? { next } : { part, next };
   }
@@ -142,7 +140,7 @@ export class TransferSteps {
       this.#session.access.principal.name,
       index,
     );
-    return { reply: await stream.next(this.#context), more: !stream.isComplete };
+    return { reply: await stream.next(this.#context.terms), more: !stream.isComplete };
   }
 
   #create(key: Uint8Array, { type, restore, fieldTtls = false }: Step<'create'>): Reply<'create'> {

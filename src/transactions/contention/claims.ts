@@ -8,7 +8,7 @@ import { KEY_HELD } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { Requester } from '../../scheduling/memory/account.js';
+import type { RequestTerms } from '../../scheduling/request-terms.js';
 import { Deadline } from '../deadline.js';
 import type { HolderWaits } from './holder-waits.js';
 import { LargeClaims } from './large-claims.js';
@@ -66,14 +66,14 @@ export class Claims {
    * @param timeoutMs the write's; 0 for the default.
    * @throws KvError, which is definite.
    */
-  async released(key: KeyRef, bytes: number, timeoutMs: number, requester: Requester): Promise<void> {
+  async released(key: KeyRef, bytes: number, timeoutMs: number, terms: RequestTerms): Promise<void> {
     const ends = this.#endsOf(key);
     const waited = copyBytes(key.key());
     const atMs = this.#clock.monotonicMs() + (timeoutMs || this.#roundTrips.requestTimeoutMs);
     const deadline = new Deadline(this.#clock, atMs, KEY_HELD, this.#roundTrips);
     this.#heldBytes += bytes + WRITE_OVERHEAD_BYTES;
     try {
-      for (const ended of ends) await this.#waits.behind(ended, deadline, requester, waited);
+      for (const ended of ends) await this.#waits.behind(ended, deadline, terms, waited);
     } finally {
       this.#heldBytes -= bytes + WRITE_OVERHEAD_BYTES;
     }

@@ -3,12 +3,13 @@
  * the request's deadline. If it lasts, it becomes *long*: it ends when its client leaves, and has no deadline unless the client set
  * one or too many requests wait. The holder's own deadline bounds it then.
  */
+
 import { assert, heldError, stoppingError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
-import { isPatient, type Requester } from '../../scheduling/memory/account.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
 import { droppedError, type Presence } from '../../scheduling/presence.js';
+import type { RequestTerms } from '../../scheduling/request-terms.js';
 import type { Deadline } from '../deadline.js';
 import { WaitGraph } from './wait-graph.js';
 
@@ -63,13 +64,13 @@ export class HolderWaits {
   async behind(
     pending: Promise<unknown>,
     deadline: Deadline,
-    requester: Requester,
+    terms: RequestTerms,
     key?: Uint8Array,
     onLong?: () => void,
   ): Promise<void> {
     const { clock } = this.#options;
     const waits = this.#waitsFor(pending);
-    if (requester.account?.presence.hasDropped === true) throw droppedError();
+    if (terms.account?.presence.hasDropped === true) throw droppedError();
     const undo: (() => unknown)[] = [];
     let isOver = false;
     try {
@@ -78,9 +79,9 @@ export class HolderWaits {
         const lengthen = (): void => {
           if (isOver) return;
           if (this.#isClosed) return reject(stoppingError());
-          if (requester.isForwarded === true || deadline.remainingMs <= 0) return reject(heldError());
+          if (terms.timeout === 'forwarded' || deadline.remainingMs <= 0) return reject(heldError());
           onLong?.();
-          undo.push(...this.#lengthen(wait, deadline, requester));
+          undo.push(...this.#lengthen(wait, deadline, terms));
         };
         // After a stall of this node, the holder's reply may be waiting in a socket.
         const ordinaryMs = Math.max(0, Math.min(this.longMs, deadline.remainingMs));
@@ -122,12 +123,12 @@ export class HolderWaits {
   }
 
   /** @returns what to undo when the wait ends. */
-  #lengthen(wait: Wait, deadline: Deadline, requester: Requester): (() => unknown)[] {
+  #lengthen(wait: Wait, deadline: Deadline, terms: RequestTerms): (() => unknown)[] {
     const { clock } = this.#options;
     this.#long.add(wait);
     const undo: (() => unknown)[] = [() => this.#long.delete(wait)];
-    const presence = requester.account?.presence;
-    const release = isPatient(requester) ? this.#reserve(presence) : undefined;
+    const presence = terms.account?.presence;
+    const release = terms.counts('held key') ? undefined : this.#reserve(presence);
     if (release !== undefined) undo.push(deadline.suspend(), release);
     else undo.push(deadline.whenPassed(() => clock.defer(() => wait.reject(heldError()))));
     if (presence !== undefined) undo.push(presence.continueWait(clock, this.longMs, wait.reject));

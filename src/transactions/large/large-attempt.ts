@@ -77,7 +77,7 @@ export class LargeAttempt extends Attempt {
 
   /** A commit that times out is aborted. */
   protected override get commitTimeoutMs(): number {
-    return this.batch.first.job.hasDefaultTimeout ? REQUEST_TIMEOUT_MS_MAX : 0;
+    return this.batch.first.job.terms.counts('long work') ? 0 : REQUEST_TIMEOUT_MS_MAX;
   }
 
   /** On full replicas, the written keys get their locks only once the writes are known, and need no room. @throws KvError */

@@ -1,18 +1,24 @@
 /** Decodes the records that a transaction reads. One responder can serve many concurrent reads, which their tokens tell apart. */
+
 import { type ErrorCode, KvError } from '../../base/errors.js';
-import { FROM_NODE, type Origin } from '../../base/origin.js';
 import { type FoundKey, foundByRead, versionByRead } from '../../ops/key-view.js';
 import type { Responder } from '../../replication/peer.js';
-import type { MemoryAccount, Requester } from '../../scheduling/memory/account.js';
+import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.js';
 import type { Version } from '../../version/version.js';
 
-export interface ReadOptions extends Requester {
-  /** For a read, it also reserves a large record. */
-  readonly account?: MemoryAccount | undefined;
+export interface ReadOptions {
+  /** The node's own by default. For a read, their account also reserves a large record. */
+  readonly terms?: RequestTerms | undefined;
   /** The step waits until the key's intent is resolved, like a client's request. Otherwise it sees the intent. */
   readonly waitsForIntents?: boolean;
   /** A read that finds the key absent learns the GC watermark, if its replicas agree on that. Needs feature level 8. */
   readonly wantsWatermark?: boolean;
+}
+
+const NODE_STEP = NODE_TERMS.forTransactionStep();
+
+export function stepTermsOf({ terms = NODE_STEP }: ReadOptions): RequestTerms {
+  return terms.forTransactionStep();
 }
 
 export interface ReadListener {
@@ -23,10 +29,7 @@ export interface ReadListener {
 }
 
 export class ReadResponder implements Responder {
-  readonly origin: Origin = FROM_NODE;
-  readonly isTransactionStep = true;
-  readonly account: Responder['account'];
-  readonly isPatient: Responder['isPatient'];
+  readonly terms: RequestTerms;
   readonly onIntent: Responder['onIntent'];
   readonly onWatermark: Responder['onWatermark'];
   readonly #listener: ReadListener;
@@ -35,8 +38,7 @@ export class ReadResponder implements Responder {
 
   constructor(listener: ReadListener, options: ReadOptions) {
     this.#listener = listener;
-    this.account = options.account;
-    this.isPatient = options.isPatient;
+    this.terms = stepTermsOf(options);
     this.onIntent = options.waitsForIntents === true ? undefined : this.onRead.bind(this);
     this.onWatermark = options.wantsWatermark === true ? this.#keepWatermark.bind(this) : undefined;
   }

@@ -187,9 +187,9 @@ export class RecordTrees {
   }
 
   /** The replicas grant the lease at its first step. */
-  #leaseOn(key: Uint8Array, isAdmitted: boolean): LeasedTree {
+  #leaseOn(key: Uint8Array, skipsRoomCheck: boolean): LeasedTree {
     const { coordinator, random } = this.#options;
-    return new LeasedTree(this.#options, randomId(random), coordinator.pages.keyRef(key), isAdmitted);
+    return new LeasedTree(this.#options, randomId(random), coordinator.pages.keyRef(key), skipsRoomCheck);
   }
 
   /** @returns a callback that also keeps the leases from expiring. */

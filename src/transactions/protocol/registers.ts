@@ -17,7 +17,7 @@ import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import type { Version } from '../../version/version.js';
 import { DroppedState } from '../dropped-state.js';
-import { type ReadListener, type ReadOptions, ReadResponder } from './read-responder.js';
+import { type ReadListener, type ReadOptions, ReadResponder, stepTermsOf } from './read-responder.js';
 import type { RememberedStates } from './remembered-states.js';
 
 /** Pure, because it runs again after a dead proposal. Its result must not refer to the bytes of `found`. */
@@ -129,8 +129,7 @@ export class Registers {
       this.#coordinator.executeAtomic(
         this.keyRef(key),
         {
-          requester: options,
-          isTransactionStep: true,
+          terms: stepTermsOf(options),
           seesIntents: options.waitsForIntents !== true,
           wantsFoundVersion: options.wantsFoundVersion === true,
           skipsRoomCheck: options.skipsRoomCheck === true,

@@ -3,11 +3,11 @@ import { latin1 } from '../../base/bytes.js';
 import { RecencyMap } from '../../base/recency-map.js';
 import { decodeValue, isCollection, isPaged, recordBytesOf } from '../../collections/collection.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
-import type { Ledger } from '../../scheduling/memory/ledger.js';
+import type { MemoryLedger } from '../../scheduling/memory/ledger.js';
 import type { Version } from '../../version/version.js';
 import { entryBytesOf } from '../pages/sizes.js';
 
-type Budget = Pick<Ledger, 'limitBytes' | 'usedBytes'>;
+type Budget = Pick<MemoryLedger, 'limitBytes' | 'usedBytes'>;
 
 const BYTES_MAX = 4 * 1024 * 1024;
 const BUDGET_SHARE = 1 / 32;

@@ -52,8 +52,8 @@ const SLOW_STEP: StepOptions = { timeoutMs: REQUEST_TIMEOUT_MS_MAX };
 const ignore = (): void => {};
 
 /** Adding a field to a spread takes a microsecond in Node.js 20, and slows down each use of the result. */
-function withWatermark({ account, isPatient, timeoutMs = 0 }: StepOptions): StepOptions {
-  return { account, isPatient, timeoutMs, wantsWatermark: true };
+function withWatermark({ terms, timeoutMs = 0 }: StepOptions): StepOptions {
+  return { terms, timeoutMs, wantsWatermark: true };
 }
 
 export class Steps {

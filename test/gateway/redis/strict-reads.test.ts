@@ -1,9 +1,11 @@
 /** Which keys each round of consecutive strict reads asks for, and which version answers each read. */
+
 import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
 import { FROM_REDIS } from '../../../src/base/origin.js';
 import { StrictReads } from '../../../src/gateway/redis/pipeline/strict-reads.js';
 import { KeyRef } from '../../../src/ring/key-ref.js';
+import { NODE_TERMS } from '../../../src/scheduling/request-terms.js';
 import { PromiseResponder, type Responder, type ServiceSession } from '../../../src/service/session.js';
 import { encodeRecord, recordTime } from '../../../src/version/record.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
@@ -39,7 +41,7 @@ async function run(
   for (const [i, name] of [...keys].entries()) {
     const key = new KeyRef();
     key.set(Buffer.from(name), 0, 1, 0, 0);
-    const responder = new PromiseResponder(FROM_REDIS, ({ code }) => {
+    const responder = new PromiseResponder(NODE_TERMS, ({ code }) => {
       answers[i] = code;
     });
     responder.onRead = (_token, bytes, start, length) => {

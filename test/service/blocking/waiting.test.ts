@@ -166,7 +166,7 @@ t.test('access is checked on arrival and while waiting', async (t) => {
 
 t.test('a client that does not read its replies is passed over', async (t) => {
   const session = sessionAt(cluster, 'a');
-  session.account = rig.service().memory.open({ unsentBytesMax: 100_000 });
+  session.terms = session.terms.with({ account: rig.service().memory.open({ unsentBytesMax: 100_000 }) });
   session.account.setUnsent(100_000);
   const all = [new Waiting(session, 'blpop p 0'), rig.start('blpop p 0')];
   const element = 'e'.repeat(5000);

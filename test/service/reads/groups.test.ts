@@ -1,12 +1,13 @@
 /** Which reads without an order share a quorum read. */
+
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { FROM_FRAME } from '../../../src/base/origin.js';
 import type { Operation } from '../../../src/ops/table.js';
 import type { Coordinator } from '../../../src/replication/coordinator.js';
 import { RemoteTrees } from '../../../src/replication/pages/remote-trees.js';
 import type { Responder } from '../../../src/replication/peer.js';
 import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
+import { NODE_TERMS } from '../../../src/scheduling/request-terms.js';
 import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import { Reads } from '../../../src/service/reads/reads.js';
 import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
@@ -36,9 +37,7 @@ function rig() {
     counts,
     add(count: number, { key = 'k', r = 0, timeoutMs = 1000, operation = HLEN } = {}): void {
       const request = {
-        origin: FROM_FRAME,
-        account: memory.nodeAccount,
-        replyIndex: 0,
+        terms: memory.payerOf(NODE_TERMS),
         r,
         timeoutMs,
       } as const;

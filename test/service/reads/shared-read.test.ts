@@ -1,9 +1,9 @@
 /** Commands that share the read of a large record do not occupy the event loop. */
 
 import t from 'tap';
-import { FROM_FRAME } from '../../../src/base/origin.js';
 import { COPIED_BYTES_PER_STEP } from '../../../src/base/work-meter.js';
 import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
+import { NODE_TERMS } from '../../../src/scheduling/request-terms.js';
 import { WorkBudget } from '../../../src/scheduling/work-budget.js';
 import { SharedRead } from '../../../src/service/reads/shared-read.js';
 import type { Responder } from '../../../src/service/session.js';
@@ -30,7 +30,7 @@ for (const [turnSteps, expected] of [
       );
       let answers = 0;
       const responder: Responder = {
-        origin: FROM_FRAME,
+        terms: NODE_TERMS,
         onRead(_token, bytes, start) {
           if (bytes[start] === 7) answers++;
         },

@@ -311,7 +311,7 @@ const forwarderStartsOver: PlantedBug = {
     return patch(Executor.prototype, {
       write(key, operation, execution, reroute) {
         const isForwardersRetry =
-          execution.origin === FROM_NODE && execution.identity?.request?.isRetry === true;
+          execution.terms.origin === FROM_NODE && execution.identity?.request?.isRetry === true;
         return write.call(
           this,
           key,

@@ -2,6 +2,7 @@
 
 import { ABSENT, type KeyState } from '../../../src/ops/key-view.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
+import { NODE_TERMS } from '../../../src/scheduling/request-terms.js';
 import { Job } from '../../../src/transactions/job.js';
 import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { Locks } from '../../../src/transactions/sharing/locks.js';
@@ -157,7 +158,11 @@ const rewriteDropsFlag = bug(
     patch(Coordinator.prototype, {
       rewrite(key) {
         const apply = ({ value, expiryMs }: KeyState): KeyState => ({ value, expiryMs });
-        this.executeAtomic(key, { seesIntents: true, apply, onDone() {}, onError() {} }, 0);
+        this.executeAtomic(
+          key,
+          { terms: NODE_TERMS, seesIntents: true, apply, onDone() {}, onError() {} },
+          0,
+        );
       },
     }),
 );

@@ -17,7 +17,7 @@ import { appendAll, beforeLock, counting, largeCluster, numbered, put } from './
 
 const cluster = await largeCluster();
 const [a, b, c] = [sessionOn(cluster, 'a'), sessionOn(cluster, 'b'), sessionOn(cluster, 'c')];
-for (const { account } of [a, b, c]) account.waitsWithoutDeadline = true;
+for (const session of [a, b, c]) session.terms = session.terms.with({ timeout: 'none' });
 const { clock } = cluster;
 const set = (key: string, value: string, expiryMs = 0) => b.write(bytes(key), bytes(value), expiryMs);
 

@@ -58,13 +58,13 @@ async function batch(context: HttpContext): Promise<HttpResponse> {
   };
 }
 
-interface Batch {
+interface BatchCall {
   readonly context: HttpContext;
   readonly host: GatewayHost;
   readonly store: ServiceSession;
 }
 
-async function* outcomesOf(items: Iterator<BatchItem>, batch: Batch): AsyncGenerator<Uint8Array> {
+async function* outcomesOf(items: Iterator<BatchItem>, batch: BatchCall): AsyncGenerator<Uint8Array> {
   const { context, store } = batch;
   for (let replyIndex = 1; ; replyIndex += PARALLEL) {
     const outcomes = startAll(await context.work.inSlices(nextItems(items)), replyIndex, batch);
@@ -88,7 +88,7 @@ function* nextItems(items: Iterator<BatchItem>): Generator<void, BatchItem[]> {
   return taken;
 }
 
-function startAll(items: readonly BatchItem[], firstIndex: number, batch: Batch): Promise<JsonObject>[] {
+function startAll(items: readonly BatchItem[], firstIndex: number, batch: BatchCall): Promise<JsonObject>[] {
   const { context, host, store } = batch;
   /** The end of the latest operation on each key. Operations on the same key run in order. */
   const last = new Map<string, Promise<void>>();
@@ -96,7 +96,7 @@ function startAll(items: readonly BatchItem[], firstIndex: number, batch: Batch)
     if (host.service.feed.isActive) feedStep(context, item.op, item.key);
     const id = latin1(item.key);
     const outcome = (last.get(id) ?? Promise.resolve()).then(async () => {
-      const call = store.context({ replyIndex: firstIndex + i });
+      const call = store.context({ terms: store.terms.with({ replyIndex: firstIndex + i }) });
       const startMs = host.clock.monotonicMs();
       const result = await run(item, batch, call).catch((error) => ({ ...problemOf(error) }));
       const trace = new RequestTrace(item.op, item.op).setKey(store.database, item.key);
@@ -106,7 +106,7 @@ function startAll(items: readonly BatchItem[], firstIndex: number, batch: Batch)
         host.clock.monotonicMs() - startMs,
         isFailure(Number(result.status)),
       );
-      store.account.addReordered(largeBytesOf([result]), call.replyIndex);
+      store.account.addReordered(largeBytesOf([result]), call.terms.replyIndex);
       return result;
     });
     last.set(
@@ -119,7 +119,7 @@ function startAll(items: readonly BatchItem[], firstIndex: number, batch: Batch)
 
 async function run(
   item: BatchItem,
-  { host, store }: Batch,
+  { host, store }: BatchCall,
   context: CallContext,
 ): Promise<Record<string, unknown>> {
   const { op, key, value, ttlMs, expiresAtMs } = item;

@@ -94,9 +94,9 @@ export abstract class Client {
       if (this.subscriptions?.isActive) host.service.pubsub.counters.slowSubscribers++;
       this.kill();
     };
-    const client = { connection, outbox: this.outbox, disconnect, ...output, waitsWithoutDeadline: true };
+    const client = { connection, outbox: this.outbox, disconnect, ...output };
     this.memory = new ConnectionMemory(host.service.memory, client);
-    this.store.account = this.memory.account;
+    this.store.terms = this.store.terms.with({ account: this.memory.account, timeout: 'none' });
     this.connectedMs = host.clock.monotonicMs();
     this.lastCommandMs = this.connectedMs;
   }

@@ -177,7 +177,7 @@ function list(context: CommandContext, args: RequestArguments): void {
       reply.verbatim(lines);
   if (clients.isClusterWide)
     return context.replyWith(
-      clusterClients.list(filter, new ResultMemory(context.callContext())).then(replyOf),
+      clusterClients.list(filter, new ResultMemory(context.callContext().terms)).then(replyOf),
     );
   const { type, ids } = filter;
   const sessions =

@@ -167,7 +167,7 @@ async function list({ host: { service } }: Session, args: RequestArguments): Pro
     memory.cover(bytes);
     return (reply) => reply.value(shown.map((library) => describe(library, withCode)));
   };
-  return (context) => context.replyWith(new ResultMemory(context.callContext()).run(covered));
+  return (context) => context.replyWith(new ResultMemory(context.callContext().terms).run(covered));
 }
 
 /** The pattern ignores case. @throws ReplyError */

@@ -253,7 +253,7 @@ function truncatePart(found: Found[], from: number, next: number, count: number)
 }
 
 function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply> {
-  return new ResultMemory(context.callContext()).run((memory) => collectKeys(context, pattern, memory));
+  return new ResultMemory(context.callContext().terms).run((memory) => collectKeys(context, pattern, memory));
 }
 
 async function collectKeys(

@@ -28,7 +28,6 @@ export class BufferedExchange implements Exchange {
   readonly command: RunnableCommand;
   readonly key = new KeyRef();
   readonly protocol: 2 | 3;
-  readonly replyIndex = 0;
   isSilent = false;
   readonly #onReply: (reply: BufferedReply) => void;
 

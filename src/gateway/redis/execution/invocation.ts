@@ -5,6 +5,7 @@ import type { CollectionCommand } from '../../../ops/collections/command.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { LogFields } from '../../../ports/log.js';
 import type { KeyRef } from '../../../ring/key-ref.js';
+import type { Payer } from '../../../scheduling/request-terms.js';
 import type { CallContext } from '../../../service/call-context.js';
 import type { CommandOperation } from '../../../service/execution/collections.js';
 import type { Message } from '../../../service/pubsub/topics.js';
@@ -34,7 +35,8 @@ export interface Exchange {
   /** The only key. Its bytes are valid during `begin`. */
   readonly key: KeyRef;
   readonly protocol: 2 | 3;
-  readonly replyIndex: number;
+  /** The session's by default. */
+  readonly terms?: Payer;
   isSilent: boolean;
   beginReply(): ReplyWriter;
   endReply(hasFailed: boolean): void;
@@ -96,8 +98,7 @@ export class Invocation implements CommandContext {
   }
 
   callContext(): CallContext {
-    const { account } = this.session.store;
-    return { database: this.database, account, replyIndex: this.#exchange.replyIndex, isPatient: undefined };
+    return { database: this.database, terms: this.#exchange.terms ?? this.session.store.terms };
   }
 
   /** Starts the command. @param runner replaces the usual one for this call. */

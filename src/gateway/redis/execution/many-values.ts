@@ -10,13 +10,12 @@ import { copyRange } from '../../../base/bytes.js';
 import { definite, type ErrorCode, KvError } from '../../../base/errors.js';
 import { KeyWindow } from '../../../base/key-window.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
-import type { Origin } from '../../../base/origin.js';
 import { isCollection, type Value } from '../../../collections/collection.js';
 import { EMPTY } from '../../../ops/strings.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import { KeyRef } from '../../../ring/key-ref.js';
-import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
+import type { Payer } from '../../../scheduling/request-terms.js';
 import type { CallContext, CallResponder } from '../../../service/call-context.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { holdsCollection, isAbsent, recordMark, valueStart } from '../../../version/record.js';
@@ -45,7 +44,6 @@ interface Wanted {
 }
 
 export class ManyValues implements CallResponder {
-  readonly origin: Origin;
   readonly database: number;
   readonly #context: CommandContext;
   readonly #args: RequestArguments;
@@ -64,7 +62,6 @@ export class ManyValues implements CallResponder {
 
   /** @param args every argument after the command's name is a key. They are copied. */
   constructor(context: CommandContext, args: RequestArguments, wantsValues: boolean) {
-    this.origin = context.session.store.origin;
     this.database = context.database;
     this.#context = context;
     this.#args = args.clone();
@@ -88,15 +85,16 @@ export class ManyValues implements CallResponder {
     return this.#inOrder;
   }
 
-  get account(): MemoryAccount | undefined {
-    return this.#memory?.reads;
+  /** Only an attempt reads from the store. */
+  get terms(): Payer {
+    return this.#memory!.readTerms;
   }
 
   /** @param resultOf reads the key if there is only one. @throws the first error of any key. */
   read(resultOf: Execute): Promise<void> {
     if (this.#distinct.length === 1) return this.#readOnlyKey(resultOf);
     const call = this.#context.callContext();
-    return new ResultMemory(call).run((memory) => this.#readAll(memory, call));
+    return new ResultMemory(call.terms).run((memory) => this.#readAll(memory, call));
   }
 
   async #readAll(memory: ResultMemory, call: CallContext): Promise<void> {

@@ -53,7 +53,7 @@ export function transactGuessing<R>(
       throw error;
     // Needless keys cost a script no steps.
     if (isStopped(error)) throw error;
-    if (context.account.waitsWithoutDeadline) return store.transact(request, context);
+    if (context.terms.timeout === 'none') return store.transact(request, context);
     const endMs = startMs + ((request.timeoutMs ?? store.timeoutMs) || REQUEST_TIMEOUT_MS_MAX);
     const timeoutMs = Math.max(1, Math.ceil(endMs - host.clock.monotonicMs()));
     return store.transact({ ...request, timeoutMs }, context);

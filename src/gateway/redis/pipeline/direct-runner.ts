@@ -3,9 +3,8 @@
 import { latin1 } from '../../../base/bytes.js';
 import { storedKey } from '../../../base/databases.js';
 import type { ErrorCode } from '../../../base/errors.js';
-import type { Origin } from '../../../base/origin.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { MemoryAccount } from '../../../scheduling/memory/account.js';
+import type { Payer } from '../../../scheduling/request-terms.js';
 import type { Executed } from '../../../service/execution/executor.js';
 import { executeAnyLength } from '../../../service/programs/long-writes.js';
 import type { Message } from '../../../service/pubsub/topics.js';
@@ -18,6 +17,7 @@ import { OperationRunner } from '../execution/operation-runner.js';
 import type { Role } from './pipeline-rule.js';
 
 export interface OrderedExchange extends Exchange {
+  readonly terms: Payer;
   readonly role: Role;
   readonly invocation: CommandContext;
   /** Performs the single store access of a command whose role is `read`. */
@@ -25,21 +25,15 @@ export interface OrderedExchange extends Exchange {
 }
 
 export class DirectRunner extends OperationRunner implements Responder {
-  readonly origin: Origin;
-  readonly account: MemoryAccount;
+  readonly terms: Payer;
   readonly #store: ServiceSession;
   readonly #entry: OrderedExchange;
 
   constructor(session: Session, entry: OrderedExchange) {
     super(session);
-    this.origin = session.store.origin;
-    this.account = session.store.account;
+    this.terms = entry.terms;
     this.#store = session.store;
     this.#entry = entry;
-  }
-
-  get replyIndex(): number {
-    return this.#entry.replyIndex;
   }
 
   override get(_context: CommandContext, r: number): void {
@@ -75,7 +69,7 @@ export class DirectRunner extends OperationRunner implements Responder {
     if (this.#entry.role !== 'read') return super.execute(context, key, operation);
     const { reads } = this.#entry.invocation.host.service;
     const name = latin1(storedKey(this.#store.database, key));
-    return reads.withReader(name, operation, this, (reader) => this.#entry.readInOrder(reader));
+    return reads.withReader(name, operation, this.terms, (reader) => this.#entry.readInOrder(reader));
   }
 
   onRead(_token: number, bytes: Uint8Array, start: number, length: number): void {

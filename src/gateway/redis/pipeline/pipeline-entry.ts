@@ -2,6 +2,7 @@
 
 import type { CollectionCommand } from '../../../ops/collections/command.js';
 import { KeyRef } from '../../../ring/key-ref.js';
+import type { Payer } from '../../../scheduling/request-terms.js';
 import type { RequestTrace } from '../../../service/load/request-trace.js';
 import type { ReplyStream } from '../../../service/reads/reply-stream.js';
 import { type ReadOwner, SharedRead } from '../../../service/reads/shared-read.js';
@@ -80,8 +81,8 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
   isSilent = false;
   /** The reply has been written, either to the outbox or to the reorder buffer. */
   isDone = false;
-  /** The place of its reply on the connection. */
-  replyIndex = 0;
+  /** Its own, with the place of its reply on the connection. */
+  readonly terms: Payer;
   /** What its request counts against the memory budget. */
   requestBytes = 0;
   heldStart = 0;
@@ -97,6 +98,7 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
   constructor(session: Session, owner: EntryOwner) {
     this.#session = session;
     this.#owner = owner;
+    this.terms = session.store.terms.with({ replyIndex: 0 });
     this.#read = new SharedRead(session.host.service, this);
     this.invocation = new Invocation(session, this, new DirectRunner(session, this));
   }

@@ -56,7 +56,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   readonly #reply = new ReplyWriter();
   readonly #pool: PipelineEntry[] = [];
   readonly #onDequeued = (entry: PipelineEntry) => {
-    this.#session.tracker?.onReplied(entry.replyIndex, entry.command);
+    this.#session.tracker?.onReplied(entry.terms.replyIndex, entry.command);
     this.#session.invalidations?.flush();
     if (entry.unknownOutcome !== undefined) {
       entry.unknownOutcome.untilOffset = this.#input.receivedOffset;
@@ -111,7 +111,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     if (entry.role === 'alone' || command.needsView) entry.trace = traceCommand(this.#session, command, args);
     if (this.#session.host.service.feed.isActive) feedCommand(this.#session, command, args);
     this.#enqueue(entry);
-    this.#session.tracker?.onStart(entry.replyIndex, command, args);
+    this.#session.tracker?.onStart(entry.terms.replyIndex, command, args);
     // EXEC takes over the queued commands.
     const { transaction, host } = this.#session;
     const argumentBytes = host.service.memory.ledger.argumentBytes(args.count + transaction.extraArguments);

@@ -61,7 +61,7 @@ export class ReplyOrder {
   /** Appends a command. The queue must not be full. */
   push(entry: PipelineEntry): void {
     this.#entries[(this.#head + this.#count) & INDEX_MASK] = entry;
-    entry.replyIndex = ++this.#lastIndex;
+    entry.terms.replyIndex = ++this.#lastIndex;
     this.#count++;
     this.#running++;
   }
@@ -111,7 +111,7 @@ export class ReplyOrder {
     const reply = this.#held.take(entry.heldStart);
     this.#separate.set(entry, reply);
     this.#separateBytes += reply.length;
-    this.#memory.addReordered(reply.length, entry.replyIndex);
+    this.#memory.addReordered(reply.length, entry.terms.replyIndex);
   }
 
   #send(entry: PipelineEntry): void {
@@ -123,7 +123,7 @@ export class ReplyOrder {
     const reply = this.#separate.get(entry)!;
     this.#separate.delete(entry);
     this.#separateBytes -= reply.length;
-    this.#memory.addReordered(-reply.length, entry.replyIndex);
+    this.#memory.addReordered(-reply.length, entry.terms.replyIndex);
     if (reply.length <= COPIED_BYTES_MAX) this.#copy(reply);
     else this.#outbox.sendShared(reply);
   }

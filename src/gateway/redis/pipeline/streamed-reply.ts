@@ -41,13 +41,12 @@ export class StreamedReply {
   /** Ends the command, which must be the first without a reply. */
   async send(entry: PipelineEntry, stream: ReplyStream): Promise<void> {
     const { outbox, memory, host, connection } = this.#session;
-    const payer = { account: memory.account, replyIndex: entry.replyIndex };
     let hasBegun = false;
     this.#input.beginBacklog();
     try {
       while (!stream.isComplete) {
         while (this.#isBackedUp()) await new Promise<void>((wake) => (this.#wake = wake));
-        const piece = await stream.next(payer).catch((error: unknown) => {
+        const piece = await stream.next(entry.terms).catch((error: unknown) => {
           if (hasBegun && requireKvError(error).code === 'BUSY') return NO_BYTES;
           throw error;
         });

@@ -99,7 +99,7 @@ export class StrictReads {
         const end = (result: Uint8Array | KvError): void => {
           if (results.set(name, result).size === distinct.size) resolve();
         };
-        const responder = new PromiseResponder(this.#store.origin, end);
+        const responder = new PromiseResponder(this.#store.terms, end);
         responder.onRead = (_token, bytes, start, length) => {
           if (length > UNRESERVED_BYTES_MAX && reads.length > 1) {
             roundBytes += length * reads.filter((read) => read.name === name).length;

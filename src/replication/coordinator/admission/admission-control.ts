@@ -5,6 +5,7 @@
  * Gateways avoid the refusals for load by waiting in the line. The steps of a command that has passed it are not shed.
  * `src/docs/waits.md` lists these gates among all others, in order.
  */
+
 import { definite, type KvError, OVERLOADED, stoppingError } from '../../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
 import { FROM_FRAME, FROM_HTTP, type Origin, type RequestKind } from '../../../base/origin.js';
@@ -12,6 +13,7 @@ import { isSystemKey } from '../../../base/system-keys.js';
 import { membershipProblem } from '../../../membership/availability.js';
 import type { KeyRef } from '../../../ring/key-ref.js';
 import { slotOf } from '../../../ring/slot.js';
+import type { RequestTerms } from '../../../scheduling/request-terms.js';
 import type { Responder } from '../../peer.js';
 import { type RequestContext, refuse } from '../request.js';
 import type { OperationCounts } from '../request-meter.js';
@@ -119,19 +121,16 @@ export class AdmissionControl {
     responder: Responder,
     token: number,
   ): boolean {
-    const problem = this.problemWith(key, quorum, responder);
+    const problem = this.problemWith(key, quorum, responder.terms);
     if (problem === undefined) return true;
-    if (operation !== undefined) this.#context.meter.onError(operation, responder.origin, problem.code, true);
+    if (operation !== undefined)
+      this.#context.meter.onError(operation, responder.terms.origin, problem.code, true);
     refuse(responder, token, problem);
     return false;
   }
 
   /** The reason why a request cannot start, if any. */
-  problemWith(
-    key: KeyRef,
-    quorum: number,
-    request?: Pick<Responder, 'isTransactionStep'>,
-  ): KvError | undefined {
+  problemWith(key: KeyRef, quorum: number, { stage }: RequestTerms): KvError | undefined {
     const { placement } = this.#context;
     const problem = membershipProblem(placement);
     if (problem !== undefined) return problem;
@@ -143,7 +142,7 @@ export class AdmissionControl {
       const message = `a quorum of ${quorum} cannot be reached: keys have ${replicas} replicas in this cluster`;
       return definite('QUORUM_UNAVAILABLE', message);
     }
-    if (!this.#node.isFull || request?.isTransactionStep === true || isNeverShed(key)) return undefined;
+    if (!this.#node.isFull || stage === 'transaction step' || isNeverShed(key)) return undefined;
     return this.#fullError();
   }
 
@@ -181,33 +180,25 @@ export class AdmissionControl {
     responder: Responder,
     token: number,
   ): boolean {
-    // Only plain native requests and recovery, which has no operation, can get here without a turn.
-    const hasHadTurn =
-      operation !== undefined &&
-      (responder.origin !== FROM_FRAME || responder.isAdmitted === true || this.#isServing());
-    if (this.#admits(load, timeoutMs, hasHadTurn)) return true;
-    if (operation !== undefined) this.#context.meter.onError(operation, responder.origin, 'BUSY', true);
+    if (this.#admits(load, timeoutMs, responder.terms)) return true;
+    if (operation !== undefined) this.#context.meter.onError(operation, responder.terms.origin, 'BUSY', true);
     responder.onError(token, 'BUSY', OVERLOADED, true);
     return false;
   }
 
   /** Decides once for all the reads of a native command, because they may start after its turn. */
-  admitCommand(): boolean {
-    if (this.#admits(this.readLoad, this.timeoutOf(0), this.#isServing())) return true;
+  admitCommand(terms: RequestTerms): boolean {
+    if (this.#admits(this.readLoad, this.timeoutOf(0), terms)) return true;
     const { meter } = this.#context;
     meter.onError(meter.operations.get, FROM_FRAME, 'BUSY', true);
     return false;
   }
 
-  #isServing(): boolean {
-    return this.reads.isServing || this.writes.isServing || this.cache.lane.isServing;
-  }
-
-  #admits(load: LoadLimit, timeoutMs: number, hasHadTurn: boolean): boolean {
+  #admits(load: LoadLimit, timeoutMs: number, { stage }: RequestTerms): boolean {
     const { clock, waitedMs } = this.#context;
     const nowMs = clock.monotonicMs();
     const lane = load === this.readLoad ? this.reads : this.writes;
-    if (hasHadTurn && waitedMs < timeoutMs && !load.isFailing(nowMs)) return true;
+    if (stage !== 'new' && waitedMs < timeoutMs && !load.isFailing(nowMs)) return true;
     if (load.admits(nowMs, timeoutMs, waitedMs, lane.size > 0 ? LIMIT_BESIDE_WAITERS : 1)) {
       lane.onOvertaken();
       if (lane === this.writes) this.cache.lane.onOvertaken();

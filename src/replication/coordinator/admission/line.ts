@@ -36,11 +36,6 @@ export class Lane {
     return this.#waiters.size;
   }
 
-  /** Whether a waiter is having its turn. */
-  get isServing(): boolean {
-    return this.#served !== undefined;
-  }
-
   /** The place of the first waiter, or infinity if none can have a turn now. */
   get readyPlace(): number {
     return this.size > 0 && this.#hasRoom() ? this.#waiters.values().next().value! : Number.POSITIVE_INFINITY;
