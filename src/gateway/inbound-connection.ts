@@ -208,19 +208,20 @@ export class InboundConnection implements ConnectionHandler {
   }
 
   #waitForTurn(): void {
-    const { stallGuard, scheduler, host } = this.#options;
-    const proceed = (): void => this.#guard(() => this.#releaseHeld());
+    const { stallGuard, scheduler } = this.#options;
+    const proceed = (waitedMs: number): void => this.#guard(() => this.#releaseHeld(waitedMs));
     scheduler.wait((waitedMs) => {
-      if (stallGuard.mustWait) stallGuard.wait(proceed);
-      // A Redis command carries no timeout, so its deadline starts when it is admitted.
-      else host.service.afterWait(this.#redis === undefined ? waitedMs : 0, proceed);
+      if (stallGuard.mustWait) stallGuard.wait(() => proceed(0));
+      else proceed(waitedMs);
     });
   }
 
-  #releaseHeld(): void {
+  #releaseHeld(waitedMs: number): void {
     // The clients ahead may have filled the budget, and these bytes may complete another large request.
     const account = (this.#redis ?? this.#client)?.memory.account;
     if (account?.mayReceive === false) return account.waitToReceive(() => this.#waitForTurn());
+    // A Redis command carries no timeout, so its deadline starts when it is admitted.
+    this.#client?.onReleased(waitedMs);
     this.#connection.resume();
     for (const bytes of this.#held.splice(0)) this.#dispatch(bytes);
     this.#client?.onCaughtUp();

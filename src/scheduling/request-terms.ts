@@ -6,6 +6,7 @@
  * one that a method here derives from it, so a wrapper cannot lose a part. The timeout's length is not a term: it differs from step to
  * step, and each call takes it as an argument.
  */
+import { FLOAT_ZERO } from '../base/float-zero.js';
 import { FROM_NODE, type Origin } from '../base/origin.js';
 import type { MemoryAccount } from './memory/account.js';
 
@@ -51,6 +52,7 @@ interface Fields<Account extends AnyAccount> {
   readonly timeout: TimeoutKind;
   readonly stage: Stage;
   readonly replyIndex: number;
+  readonly waitedMs: number;
 }
 
 export class RequestTerms<Account extends AnyAccount = AnyAccount> implements Fields<Account> {
@@ -64,13 +66,23 @@ export class RequestTerms<Account extends AnyAccount = AnyAccount> implements Fi
    * Only a pooled entry of a Redis pipeline changes it, between two commands.
    */
   replyIndex: number;
+  /** How long a native request has waited in its gateway. The coordinator and a transaction take this from the timeout that they are given. */
+  readonly waitedMs: number;
 
-  constructor(origin: Origin, account: Account, timeout: TimeoutKind, stage: Stage, replyIndex = 0) {
+  constructor(
+    origin: Origin,
+    account: Account,
+    timeout: TimeoutKind,
+    stage: Stage,
+    replyIndex = 0,
+    waitedMs = FLOAT_ZERO,
+  ) {
     this.origin = origin;
     this.account = account;
     this.timeout = timeout;
     this.stage = stage;
     this.replyIndex = replyIndex;
+    this.waitedMs = waitedMs;
   }
 
   /** Whether this wait counts against the request's timeout. */
@@ -84,13 +96,24 @@ export class RequestTerms<Account extends AnyAccount = AnyAccount> implements Fi
     timeout = this.timeout,
     stage = this.stage,
     replyIndex = this.replyIndex,
+    waitedMs = this.waitedMs,
   }: Partial<Fields<Other>>): RequestTerms<Other> {
-    return new RequestTerms(origin, (account ?? this.account) as Other, timeout, stage, replyIndex);
+    return new RequestTerms(origin, (account ?? this.account) as Other, timeout, stage, replyIndex, waitedMs);
+  }
+
+  /** The same terms, with this account if they have none. */
+  orAccount(account: MemoryAccount): Payer {
+    return this.account === undefined ? this.with({ account }) : (this as Payer);
   }
 
   /** For a step that the load limit must not shed, because the request has started already. */
   admitted(): RequestTerms<Account> {
     return this.stage === 'new' ? this.with({ stage: 'admitted' }) : this;
+  }
+
+  /** For a step whose timeout is what remains until the request's deadline, and so excludes the gateway's wait already. */
+  resumed(): RequestTerms<Account> {
+    return (this.waitedMs === 0 ? this : this.with({ waitedMs: 0 })).admitted();
   }
 
   /** The metrics count a step as the node's own request, and the transaction as its client's. */

@@ -8,7 +8,7 @@ import type { Payer } from '../scheduling/request-terms.js';
 import type { GiveUp } from '../scheduling/work-budget.js';
 import type { RetryIdentity } from './execution/executor.js';
 
-/** Immutable. `ServiceSession.context` has the defaults. */
+/** Valid until the request's reply. `ServiceSession.context` has the defaults. */
 export interface CallContext {
   /** The database of the keys that a call takes or returns. In database 0 they are stored keys, which can name any database. */
   readonly database: number;

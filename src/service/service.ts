@@ -48,15 +48,7 @@ export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pa
 /** The line in which clients wait for room, and the checks for a native request that has not waited there. */
 export type GatewayAdmission = Pick<
   AdmissionControl,
-  | 'admits'
-  | 'join'
-  | 'leave'
-  | 'onStarted'
-  | 'lineMsMax'
-  | 'cache'
-  | 'waitedMs'
-  | 'admitCommand'
-  | 'transactionProblem'
+  'admits' | 'join' | 'leave' | 'onStarted' | 'lineMsMax' | 'cache' | 'admitCommand' | 'transactionProblem'
 >;
 
 export class Service {
@@ -196,14 +188,6 @@ export class Service {
   writesToMajority(session: ServiceSession): boolean {
     const replicas = this.#backend.executor.coordinator.placement.owners(0).length;
     return this.copiesPerWrite(session) >= majority(replicas);
-  }
-
-  /**
-   * Runs `begin`, whose requests have already spent this much of their time waiting. The wait counts only for the steps that start before
-   * `begin` returns. It is not part of a `CallContext`, because every later step and retry would then count it again.
-   */
-  afterWait(waitedMs: number, begin: () => void): void {
-    this.#backend.executor.coordinator.afterWait(waitedMs, begin);
   }
 
   /** @returns the number of replicas that keys are to have, if a quorum exceeds it. No later attempt could succeed then. */

@@ -8,7 +8,7 @@
 
 import { copyBytes, latin1, latin1Bytes } from '../base/bytes.js';
 import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js';
-import { assert, type KvError } from '../base/errors.js';
+import { assert, type KvError, overloadedError } from '../base/errors.js';
 import { FROM_FRAME, FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
 import { requireMembership } from '../membership/availability.js';
 import { LARGE_TRANSACTIONS_LEVEL, ORDERED_KEYS_LEVEL } from '../membership/config/feature-level.js';
@@ -21,8 +21,8 @@ import { PromiseResponder } from '../replication/promise-responder.js';
 import type { ScanPage } from '../replication/ranges/by-slot/scan-page.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import type { MemoryAccount } from '../scheduling/memory/account.js';
-import { ResultMemory } from '../scheduling/memory/result-memory.js';
 import { type Payer, RequestTerms } from '../scheduling/request-terms.js';
+import { ResultMemory } from '../scheduling/result-memory.js';
 import type { Claims } from '../transactions/contention/claims.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
 import type { Transactions } from '../transactions/transactions.js';
@@ -390,7 +390,9 @@ export class ServiceSession extends ClusterSession {
   ): Promise<TransactionOutcome<R>> {
     const { database, terms } = context;
     const keys = request.keys.map((key) => storedKey(database, key));
-    const timeoutMs = request.timeoutMs ?? this.timeoutMs;
+    const givenMs = request.timeoutMs ?? this.timeoutMs;
+    if (givenMs !== 0 && givenMs <= terms.waitedMs) throw overloadedError();
+    const timeoutMs = givenMs === 0 ? 0 : givenMs - terms.waitedMs;
     const result = new ResultMemory(terms, { isWrite: request.isReadOnly !== true, timeoutMs });
     const watched = Array.from(request.watched?.keys() ?? [], latin1Bytes);
     const check = (key: Uint8Array): void => {

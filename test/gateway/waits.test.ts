@@ -1,6 +1,8 @@
 /** What each kind of client may wait for, and for how long (`src/docs/waits.md`). Every request of a table meets the same obstacle. */
+
 import t, { type Test } from 'tap';
 import { latin1, toBytes } from '../../src/base/bytes.js';
+import { ClientScheduler } from '../../src/gateway/client-scheduler.js';
 import { Lane } from '../../src/replication/coordinator/admission/line.js';
 import type { RemotePeer } from '../../src/replication/peer.js';
 import { PACE } from '../../src/storage/eviction-notice.js';
@@ -66,6 +68,8 @@ const connect: Record<(typeof CLIENTS)[number], Connect> = {
   async native(cluster, request, key, flags = 0) {
     const client = cluster.client('a');
     const { outbox } = (await cluster.until(client.connect()))!;
+    // A connection's first bytes select its protocol, and wait for no time slice.
+    await cluster.until(client.get('unset'));
     const begin = outbox.begin.bind(outbox);
     outbox.begin = (type, own, ...rest) => begin(type, own | flags, ...rest);
     const [budget, keys] = [TIMEOUT_MS, [toBytes(key)]];
@@ -173,6 +177,20 @@ function table(
     t.strictSame(await rig.cluster.until(outcomes), Object.fromEntries(rows));
   });
 }
+
+table(
+  'the input waits 3 s for a time slice',
+  {
+    'redis forwarded': 'outlasts outlasts outlasts outlasts outlasts outlasts',
+    'http http-timeout': 'passes passes passes passes passes passes',
+    'native patient': 'BUSY@3s BUSY@3s TIMEOUT@3s BUSY@3s BUSY@3s BUSY@3s',
+  },
+  async ({ sendAll, after }, t) => {
+    t.intercept(ClientScheduler.prototype, 'mustWait', { value: true });
+    t.capture(ClientScheduler.prototype, 'wait', (proceed) => void after(3000).then(() => proceed(3000)));
+    return { outcomes: sendAll() };
+  },
+);
 
 table(
   'the line stands still for 5 s',

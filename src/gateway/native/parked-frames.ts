@@ -9,6 +9,7 @@
 import { FROM_FRAME, type RequestKind } from '../../base/origin.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
+import type { Stage } from '../../scheduling/request-terms.js';
 import type { FaultBoundary } from '../../service/fault-boundary.js';
 import type { Service } from '../../service/service.js';
 import { frameBody } from '../../wire/body.js';
@@ -48,8 +49,10 @@ interface Parked {
 export interface Release {
   /** It must be refused. */
   readonly isOverdue: boolean;
-  /** Otherwise the load limit may still shed it. */
-  readonly hasHadTurn: boolean;
+  /** `admitted` if it has had its turn. */
+  readonly stage: Stage;
+  /** The part of its wait that `budgetMs` does not include. */
+  readonly waitedMs: number;
   /** Replaces the `budget` in its body. */
   readonly budgetMs: number | undefined;
 }
@@ -82,9 +85,9 @@ export class ParkedFrames {
   }
 
   /** @returns false if the caller must handle the frame now. Only PING and RING overtake earlier frames. */
-  park(frame: Frame): boolean {
+  park(frame: Frame, waitedMs: number): boolean {
     const { type } = frame;
-    if ((isPlain(frame) || TYPES_WITH_BUDGET.has(type)) && this.#tryAdd(frame)) return true;
+    if ((isPlain(frame) || TYPES_WITH_BUDGET.has(type)) && this.#tryAdd(frame, waitedMs)) return true;
     if (this.count > 0 && type !== PING && type !== RING) this.releaseAll();
     return false;
   }
@@ -98,16 +101,17 @@ export class ParkedFrames {
     while (this.count > 0) this.#shift();
   }
 
-  #tryAdd(frame: Frame): boolean {
+  #tryAdd(frame: Frame, waitedMs: number): boolean {
     const { admission } = this.#service;
     const weight = admission.cache.isPaced ? admission.cache.weigh(growingKeys(frame), frame.bodyLength) : 0;
     const kind = frame.type === GET || frame.type === COMMAND ? 'get' : 'set';
-    if (this.count > 0 || !admission.admits(kind, weight)) return this.#tryAddTo(kind, weight, frame);
+    if (this.count > 0 || !admission.admits(kind, weight))
+      return this.#tryAddTo(kind, weight, frame, waitedMs);
     admission.onStarted(weight);
     return false;
   }
 
-  #tryAddTo(kind: RequestKind, weight: number, frame: Frame): boolean {
+  #tryAddTo(kind: RequestKind, weight: number, frame: Frame, waitedMs: number): boolean {
     const { admission } = this.#service;
     const nowMs = this.#clock.monotonicMs();
     const bytes = payloadBytes(frame);
@@ -115,7 +119,7 @@ export class ParkedFrames {
     if (!this.#fits(bytes, isPaced, nowMs)) return false;
     const timeoutMs = timeoutOf(frame);
     if (timeoutMs === undefined) return false;
-    const arrivedMs = nowMs - admission.waitedMs;
+    const arrivedMs = nowMs - waitedMs;
     const untilMs = arrivedMs + admission.lineMsMax(FROM_FRAME, timeoutMs);
     if (untilMs <= nowMs || this.#service.memory.ledger.isFull) return false;
     this.#bytes += bytes;
@@ -138,7 +142,7 @@ export class ParkedFrames {
     const { admission } = this.#service;
     for (let first = this.#parked[0]; first !== undefined; first = this.#parked[0]) {
       if (!admission.admits(first.kind, first.weight, this.#onTurn)) return this.#join();
-      this.#releaseFirst(true);
+      this.#releaseFirst('admitted');
     }
   }
 
@@ -148,20 +152,21 @@ export class ParkedFrames {
     if (first !== undefined) this.#service.admission.join(first.kind, first.weight, this.#onTurn);
   }
 
-  #releaseFirst(hasHadTurn = false): void {
+  #releaseFirst(stage: Stage = 'new'): void {
     const { frame, weight, isPaced, arrivedMs, timeoutMs, untilMs } = this.#shift();
     this.#service.admission.onStarted(weight);
     const nowMs = this.#clock.monotonicMs();
     const waitedMs = nowMs - arrivedMs;
     if (isPlain(frame))
-      return this.#service.afterWait(waitedMs, () =>
-        this.#onLeft(frame, { isOverdue: !isPaced && nowMs >= untilMs, hasHadTurn, budgetMs: undefined }),
-      );
-    // `afterWait` would reach only the first step. Atomic writes share batches, so even a late one may finish in time.
-    const leftMs = timeoutMs === 0 ? undefined : Math.floor(timeoutMs - waitedMs);
-    this.#service.afterWait(0, () =>
-      this.#onLeft(frame, { isOverdue: leftMs !== undefined && leftMs <= 0, hasHadTurn, budgetMs: leftMs }),
-    );
+      return this.#onLeft(frame, {
+        isOverdue: !isPaced && nowMs >= untilMs,
+        stage,
+        waitedMs,
+        budgetMs: undefined,
+      });
+    // Atomic writes share batches, so even a late one may finish in time. The load limit must not count its wait.
+    const budgetMs = timeoutMs === 0 ? undefined : Math.floor(timeoutMs - waitedMs);
+    this.#onLeft(frame, { isOverdue: budgetMs !== undefined && budgetMs <= 0, stage, waitedMs: 0, budgetMs });
   }
 
   #shift(): Parked {

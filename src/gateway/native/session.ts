@@ -114,6 +114,8 @@ export class NativeSession implements FrameConsumer, Results {
   #isShuttingDown = false;
   #knows: ClientFeatures = {};
   #heldSinceMs = Number.POSITIVE_INFINITY;
+  /** How long the input that is being parsed has waited for its turn. */
+  #waitedMs = 0;
 
   constructor(channel: FrameConnection, host: NativeHost, faults: FaultBoundary, onOtherFrame: OtherFrames) {
     this.channel = channel;
@@ -156,7 +158,9 @@ export class NativeSession implements FrameConsumer, Results {
 
   #callOf({ flags }: Frame, release: Release | undefined): PlainCall {
     const call = (flags & FLAG_PATIENT) === 0 ? this.#chosenCall : this.#patientCall;
-    return release?.hasHadTurn === true ? this.#newCall(call.context.terms.admitted()) : call;
+    if (release === undefined && this.#waitedMs === 0) return call;
+    const { stage = 'new', waitedMs = this.#waitedMs } = release ?? {};
+    return this.#newCall(call.context.terms.with({ stage, waitedMs }));
   }
 
   get access(): CallerAccess {
@@ -181,13 +185,19 @@ export class NativeSession implements FrameConsumer, Results {
     this.#heldSinceMs = sinceMs;
   }
 
+  /** The input that was held back follows. */
+  onReleased(waitedMs: number): void {
+    this.#waitedMs = waitedMs;
+  }
+
   /** All input that was held back has been processed. */
   onCaughtUp(): void {
     this.#heldSinceMs = Number.POSITIVE_INFINITY;
+    this.#waitedMs = 0;
   }
 
   onFrame(frame: Frame): void {
-    if (this.#isShuttingDown || !this.#parked.park(frame)) this.#start(frame);
+    if (this.#isShuttingDown || !this.#parked.park(frame, this.#waitedMs)) this.#start(frame);
     // Checked after every frame type, because any unread response uses memory.
     this.#pauseIfFull();
   }

@@ -115,6 +115,13 @@ export class AtomicBatch implements Responder {
     return this.#waiting.length === 0;
   }
 
+  /** The shortest time that one of its operations has waited in a gateway. */
+  get waitedMs(): number {
+    let waitedMs = this.#waiting[0]?.operation.terms.waitedMs ?? 0;
+    for (const { operation } of this.#waiting) waitedMs = Math.min(waitedMs, operation.terms.waitedMs);
+    return waitedMs;
+  }
+
   /** Whether an operation has told its caller the version that it found. */
   get exposesFoundVersion(): boolean {
     return this.#waiting.some(({ operation }) => operation.wantsFoundVersion === true);

@@ -96,7 +96,9 @@ export class Proposer extends Request {
   }
 
   start(key: KeyRef, batch: AtomicBatch, timeoutMs: number): void {
-    this.init(key, timeoutMs, batch, 0);
+    // The load limit must see the wait as latency, although the operations' deadlines include it already.
+    const { waitedMs } = batch;
+    this.init(key, timeoutMs + waitedMs, batch, 0, waitedMs);
     this.context.counters.atomics++;
     this.#batch = batch;
     this.#attempts.reset();

@@ -166,7 +166,8 @@ export class AtomicQueues {
       queue.open(key);
       this.#lineUp(queue);
     }
-    const deadlineMs = this.#clock.monotonicMs() + (timeoutMs || this.#roundTrips.requestTimeoutMs);
+    const arrivedMs = this.#clock.monotonicMs() - operation.terms.waitedMs;
+    const deadlineMs = arrivedMs + (timeoutMs || this.#roundTrips.requestTimeoutMs);
     const entry = {
       operation,
       deadlineMs,

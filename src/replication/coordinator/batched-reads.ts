@@ -76,7 +76,7 @@ export class BatchedReads implements ComparisonListener {
   /** Adds a read with the default quorum to a batch. @returns false if it is not eligible. */
   tryAdd(key: KeyRef, timeoutMs: number, responder: Responder, token: number): boolean {
     if (key.length > SHORT_KEY_BYTES) return false;
-    const { placement, waitedMs } = this.#context;
+    const { placement } = this.#context;
     const owners = placement.owners(slotOf(key.hashHi));
     const { length } = owners;
     if (length > REPLICAS_MAX || quorumOf(placement.readQuorum, length) !== NEEDED) return false;
@@ -86,7 +86,7 @@ export class BatchedReads implements ComparisonListener {
     const peer = pickPeer(owners, this.#isExploring);
     if (peer === undefined) return false;
     this.waiting++;
-    this.#openFor(peer).add(key, nowMs - waitedMs, timeoutMs, responder, token);
+    this.#openFor(peer).add(key, nowMs - responder.terms.waitedMs, timeoutMs, responder, token);
     return true;
   }
 

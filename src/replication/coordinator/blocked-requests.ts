@@ -93,7 +93,7 @@ export class BlockedRequests {
     };
     const readAgain = () => inTime((timeoutMs) => read(own, rereadQuorum(r), timeoutMs, standIn, token));
     const commit: AtomicOperation = {
-      terms: responder.terms,
+      terms: responder.terms.resumed(),
       apply: () => undefined,
       onIntent: readAgain,
       onDone: readAgain,
@@ -181,7 +181,7 @@ function readStandIn(
   done: (intent?: Uint8Array) => void,
 ): Responder {
   return {
-    terms: responder.terms.admitted(),
+    terms: responder.terms.resumed(),
     fieldCutoffMs: responder.fieldCutoffMs,
     onIntent: (_token, bytes, start, length) => done(copyBytes(recordValue(bytes, start, length))),
     onRead(token, bytes, start, length) {
@@ -214,7 +214,7 @@ function operationStandIn(operation: AtomicOperation, done: () => void): AtomicO
     legacyId: operation.legacyId,
     wantsVersion: operation.wantsVersion === true,
     wantsFoundVersion: operation.wantsFoundVersion === true,
-    terms: operation.terms,
+    terms: operation.terms.resumed(),
     timeMax: operation.timeMax,
     isPaced: operation.isPaced === true,
     get givesUp() {

@@ -62,8 +62,6 @@ export interface RequestContext {
   readonly prefix: ReplicaPrefix;
   placement: Placement;
   events: EventSink | undefined;
-  /** How long the requests that start now have already waited. */
-  waitedMs: number;
   /** Assigns a new request id, so that late replies to an earlier round are dropped. */
   renew(request: Request): void;
   /** Sets the bytes that the request counts against the node's in-flight limit. */
@@ -196,7 +194,7 @@ export abstract class Request implements InFlight {
     timeoutMs: number,
     responder: Responder,
     token: number,
-    waitedMs = this.context.waitedMs,
+    waitedMs = responder.terms.waitedMs,
   ): void {
     this.key.copyFrom(key);
     this.responder = responder;

@@ -8,7 +8,6 @@ import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
-import type { Payer, RequestTerms } from '../request-terms.js';
 import {
   type AccountOptions,
   type Arbiter,
@@ -62,11 +61,6 @@ export class MemoryBudget implements Arbiter {
     this.ledger = new MemoryLedger(limitBytes);
     this.#intake = new Intake(this.ledger);
     this.nodeAccount = this.open({});
-  }
-
-  /** The same terms, with the node's account if they have none. */
-  payerOf(terms: RequestTerms): Payer {
-    return terms.account === undefined ? terms.with({ account: this.nodeAccount }) : (terms as Payer);
   }
 
   open(options: AccountOptions): MemoryAccount {

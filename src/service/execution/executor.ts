@@ -22,8 +22,8 @@ import type { LegacyId } from '../../replication/legacy-hooks.js';
 import { bytesOfPages } from '../../replication/pages/batches.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { RequestTerms } from '../../scheduling/request-terms.js';
+import { ResultMemory } from '../../scheduling/result-memory.js';
 import type { GiveUp } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
 import { type Body, decodeBody, encodeBody } from '../../wire/body.js';
@@ -130,7 +130,11 @@ export class Executor {
     r: number,
     { terms, timeoutMs }: Execution,
   ): Promise<Executed<ResultOf<O>>> {
-    return this.reads.read(key, operation, { terms: this.coordinator.memory.payerOf(terms), r, timeoutMs });
+    return this.reads.read(key, operation, {
+      terms: terms.orAccount(this.coordinator.memory.nodeAccount),
+      r,
+      timeoutMs,
+    });
   }
 
   /** A write whose result finds no memory has had no effect, and runs again once there is some. */
@@ -147,7 +151,10 @@ export class Executor {
     if (reservesNothing || mustNotWait || (isSmall && order?.isIdle !== false))
       return this.#write(key, operation, execution, reroute);
     const copy = copyBytes(key);
-    const memory = new ResultMemory(this.coordinator.memory.payerOf(terms), { isWrite: true, timeoutMs });
+    const memory = new ResultMemory(terms.orAccount(this.coordinator.memory.nodeAccount), {
+      isWrite: true,
+      timeoutMs,
+    });
     if (order === undefined)
       return memory.run(() => this.#write(copy, operation, execution, reroute, memory));
     const place = new OrderedWrite(order, copy, !isSmall);

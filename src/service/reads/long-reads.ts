@@ -14,7 +14,7 @@ import type { Operation } from '../../ops/table.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Ask, WorkerMain } from '../../ports/worker.js';
 import type { Coordinator } from '../../replication/coordinator.js';
-import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { ResultMemory } from '../../scheduling/result-memory.js';
 import { workLimitError } from '../../scheduling/work-budget.js';
 import { Deadline } from '../../transactions/deadline.js';
 import { BlockingPages } from '../../transactions/long/blocking-pages.js';

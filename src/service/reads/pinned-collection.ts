@@ -15,8 +15,8 @@ import type { PageFetcher } from '../../replication/pages/fetcher.js';
 import { PageScope, type PageSupply } from '../../replication/pages/page-scope.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { Payer } from '../../scheduling/request-terms.js';
+import { ResultMemory } from '../../scheduling/result-memory.js';
 import type { NewPages } from '../../transactions/protocol/transaction-record.js';
 
 export interface PinnedContext extends Parts<'pages'> {

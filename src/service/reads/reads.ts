@@ -134,6 +134,6 @@ function mayJoin({ request: first, readers }: Group, request: ReadRequest): bool
     isAlike &&
     readers.length < GROUP_READERS_MAX &&
     (first.timeoutMs === 0) === (request.timeoutMs === 0) &&
-    Math.abs(first.timeoutMs - request.timeoutMs) <= TIMEOUT_STEP_MS
+    Math.abs(first.timeoutMs - own.waitedMs - (request.timeoutMs - other.waitedMs)) <= TIMEOUT_STEP_MS
   );
 }

@@ -4,8 +4,8 @@ import { assert, definite, type KvError } from '../../base/errors.js';
 import type { Semaphore } from '../../base/semaphore.js';
 import type { CommandArgs, NextPiece } from '../../ops/collections/operations.js';
 import { clientGoneError, type MemoryAccount } from '../../scheduling/memory/account.js';
-import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { Payer } from '../../scheduling/request-terms.js';
+import { ResultMemory } from '../../scheduling/result-memory.js';
 import type { PinnedCollection } from './pinned-collection.js';
 
 export interface StreamedRead {

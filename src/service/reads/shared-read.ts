@@ -20,8 +20,8 @@ import { spendOnCopy } from '../../base/work-meter.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import type { Responder } from '../../replication/peer.js';
-import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.js';
+import { ResultMemory } from '../../scheduling/result-memory.js';
 import { holdsRoot } from '../../version/record.js';
 import { answerInOrder } from './in-order.js';
 import { OperationRead, prefetchFor } from './operation-read.js';
@@ -123,7 +123,7 @@ export class SharedRead implements Responder {
     memory.addKept(record.length);
     try {
       for (const get of gets) {
-        const payer = memory.payerOf(get.terms);
+        const payer = get.terms.orAccount(memory.nodeAccount);
         try {
           await new ResultMemory(payer, { recordBytes: record.length }).run((reply) => {
             reply.cover(record.length);

@@ -6,8 +6,8 @@
 import { storedKey } from '../../base/databases.js';
 import { allOf } from '../../base/key-window.js';
 import type { ScanPage, ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
-import { ResultMemory } from '../../scheduling/memory/result-memory.js';
 import type { Payer } from '../../scheduling/request-terms.js';
+import { ResultMemory } from '../../scheduling/result-memory.js';
 import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../execution/whole-values.js';
 import { shouldReadAgain } from '../reads/rereads.js';
 

@@ -3,7 +3,7 @@ import { type KvError, stoppingError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Worker } from '../../ports/worker.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { ResultMemory } from '../../scheduling/result-memory.js';
 import type { Deadline } from '../deadline.js';
 import type { AttemptKind } from '../job-state.js';
 import { killedError } from './allowance.js';

@@ -1,5 +1,5 @@
 /** What one run of a transaction's function starts from. */
-import type { ResultMemory } from '../../scheduling/memory/result-memory.js';
+import type { ResultMemory } from '../../scheduling/result-memory.js';
 import type { Deadline } from '../deadline.js';
 import type { JobKeys } from '../job-keys.js';
 import type { AttemptKind } from '../job-state.js';

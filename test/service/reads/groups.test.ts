@@ -37,7 +37,7 @@ function rig() {
     counts,
     add(count: number, { key = 'k', r = 0, timeoutMs = 1000, operation = HLEN } = {}): void {
       const request = {
-        terms: memory.payerOf(NODE_TERMS),
+        terms: NODE_TERMS.orAccount(memory.nodeAccount),
         r,
         timeoutMs,
       } as const;

@@ -9,7 +9,7 @@ import { Semaphore } from '../../../base/semaphore.js';
 import { SHARED_CLIENTS_LEVEL } from '../../../membership/config/feature-level.js';
 import type { Clock } from '../../../ports/clock.js';
 import { within } from '../../../ports/pause.js';
-import type { ResultMemory } from '../../../scheduling/memory/result-memory.js';
+import type { ResultMemory } from '../../../scheduling/result-memory.js';
 import {
   handle,
   type PeerRpc,

@@ -1,5 +1,5 @@
 /** CLIENT: names, lists, unblocks and closes connections. */
-import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
+import { ResultMemory } from '../../../scheduling/result-memory.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt, userNameAt } from '../arguments.js';
 import type { CommandFlag } from '../catalog/command.js';

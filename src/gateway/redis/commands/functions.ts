@@ -3,7 +3,7 @@
 import { latin1Bytes } from '../../../base/bytes.js';
 import { Glob } from '../../../base/glob.js';
 import { spend } from '../../../base/work-meter.js';
-import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
+import { ResultMemory } from '../../../scheduling/result-memory.js';
 import type { FunctionLibrary, StoredFunction } from '../../../service/scripts/library-record.js';
 import { type ReplyValue, typedReply } from '../../../wire/resp/reply-value.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';

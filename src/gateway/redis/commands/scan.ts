@@ -13,7 +13,7 @@ import { KEY_BYTES_MAX } from '../../../base/limits.js';
 import { spendOnScan } from '../../../base/work-meter.js';
 import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from '../../../ring/scan-position.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
-import { ResultMemory } from '../../../scheduling/memory/result-memory.js';
+import { ResultMemory } from '../../../scheduling/result-memory.js';
 import { keysOf, type Page, type ScanOptions } from '../../../service/scan/pages.js';
 import type { KeyFilter } from '../../../transactions/listings/listing.js';
 import type { TransactionView } from '../../../transactions/view.js';

@@ -64,11 +64,6 @@ export class AdmissionControl {
     return load.isCrowded(this.#context.clock.monotonicMs()) ? 'scarce' : 'free';
   }
 
-  /** How long the input that is being handled has already waited. */
-  get waitedMs(): number {
-    return this.#context.waitedMs;
-  }
-
   /**
    * Whether a client may start one request now. Otherwise it should {@link join} the line.
    * @param weight from {@link CacheLane.weigh}; 0 unless the request is a paced cache write.
@@ -167,8 +162,9 @@ export class AdmissionControl {
     responder: Responder,
     token: number,
   ): boolean {
-    const { clock, waitedMs } = this.#context;
-    const isCalm = waitedMs < timeoutMs && this.line.isIdle && !load.isOn(clock.monotonicMs());
+    const { clock } = this.#context;
+    const isCalm =
+      responder.terms.waitedMs < timeoutMs && this.line.isIdle && !load.isOn(clock.monotonicMs());
     return isCalm || this.#admitOrRefuse(load, timeoutMs, operation, responder, token);
   }
 
@@ -194,9 +190,8 @@ export class AdmissionControl {
     return false;
   }
 
-  #admits(load: LoadLimit, timeoutMs: number, { stage }: RequestTerms): boolean {
-    const { clock, waitedMs } = this.#context;
-    const nowMs = clock.monotonicMs();
+  #admits(load: LoadLimit, timeoutMs: number, { stage, waitedMs }: RequestTerms): boolean {
+    const nowMs = this.#context.clock.monotonicMs();
     const lane = load === this.readLoad ? this.reads : this.writes;
     if (stage !== 'new' && waitedMs < timeoutMs && !load.isFailing(nowMs)) return true;
     if (load.admits(nowMs, timeoutMs, waitedMs, lane.size > 0 ? LIMIT_BESIDE_WAITERS : 1)) {
