@@ -13,7 +13,7 @@ import { KeyPromises } from '../replication/replica/acceptor/key-promises.js';
 import type { Parts } from '../replication/replica/local-parts.js';
 import type { RoundTrips } from '../replication/round-trips.js';
 import { horizonStep } from '../replication/tombstones/horizon.js';
-import { DueIndex } from '../storage/due-index.js';
+import { DueIndex } from '../storage/due/due-index.js';
 import { ACCEPTED_KEY, CLOCK_KEY } from '../storage/keyspace.js';
 import { LoggedVersions } from '../storage/logged-versions.js';
 import { indexedCommitter } from '../storage/ordered/indexed-committer.js';
@@ -146,5 +146,10 @@ export async function openStorage(
     pages,
     orderedKeys,
   };
-  return { ...parts, gcWatermarks, accepted, history, promises, trees, dueIndex: new DueIndex(trees) };
+  const dueIndex = new DueIndex(trees, {
+    engine,
+    hasher,
+    tableBytesMax: (options.memoryLimitBytes || Infinity) / 16,
+  });
+  return { ...parts, gcWatermarks, accepted, history, promises, trees, dueIndex };
 }

@@ -6,7 +6,6 @@
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import type { MemoryUse, ProcessMemory } from '../ports/usage.js';
-import type { DueIndex } from './due-index.js';
 import type { GroupCommitter } from './group-committer.js';
 import type { LoggedVersions } from './logged-versions.js';
 import type { RecordCache } from './record-cache.js';
@@ -32,9 +31,6 @@ const VERSIONS_BYTES_UNLIMITED = 256 * 1024 * 1024;
 const YOUNG_SHARE = 1 / 8;
 /** The share for the garbage of a large old generation. */
 const OLD_GARBAGE_SHARE = 1 / 10;
-
-/** The share of the budget for indexing tombstones. Tombstone GC finds the others by reading their slots. */
-const TOMBSTONES_SHARE = 1 / 16;
 
 type Threshold = 'low' | 'resume' | 'short' | 'exhausted';
 /**
@@ -75,7 +71,6 @@ export interface MemoryMonitorOptions {
   readonly versions: LoggedVersions | undefined;
   readonly committer: Pick<GroupCommitter, 'committedSeq'>;
   readonly trees: Pick<SlotTrees, 'totals'>;
-  readonly dueIndex: DueIndex;
   readonly space: Pick<Space, 'levelOf' | 'report' | 'eviction'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly log: Log;
@@ -122,7 +117,7 @@ export class MemoryMonitor {
   }
 
   onTick(): void {
-    const { memory, cache, versions, space, clock, dueIndex } = this.#options;
+    const { memory, cache, versions, space, clock } = this.#options;
     if (this.hasLimit) {
       memory.capYoungGeneration(this.#budgetBytes * YOUNG_SHARE);
       memory.capHeapGrowth(this.#budgetBytes * OLD_GARBAGE_SHARE);
@@ -154,7 +149,6 @@ export class MemoryMonitor {
     this.load.share = Math.max(otherBytes / this.#budgetBytes, use.heapBytes / heapBudgetBytes);
     this.load.budgetBytes = Math.min(this.#budgetBytes, heapBudgetBytes);
     space.report('memory', level);
-    dueIndex.tombstones.budgetBytes = level === 'enough' ? this.#budgetBytes * TOMBSTONES_SHARE : 0;
     const isDue = this.#hasGrown(otherBytes) || clock.monotonicMs() >= this.#collectAtMs || awaitsCollection;
     this.#hasCollected = hasFreedCache || (isOver && isDue);
     if (this.#hasCollected) this.#collecting = this.#collect();
@@ -198,10 +192,10 @@ export class MemoryMonitor {
       this.#shares = MEMORY;
       return;
     }
-    const { trees, dueIndex } = this.#options;
+    const { trees } = this.#options;
     const { live, tombstones } = trees.totals;
-    const liveBytes = dueIndex.expiring.bytes + live * RECORD_BYTES;
-    const tombstoneBytes = dueIndex.tombstones.bytes + tombstones * RECORD_BYTES;
+    const liveBytes = live * RECORD_BYTES;
+    const tombstoneBytes = tombstones * RECORD_BYTES;
     // Without tombstones, because a few that come and go would look like a fall.
     if (isShort) this.#shortDataBytes = Math.max(this.#shortDataBytes, liveBytes);
     const dataBytes = liveBytes + tombstoneBytes;

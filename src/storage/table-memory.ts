@@ -11,7 +11,7 @@
 const SLAB_WORDS = 262_144;
 const SLABS = 128;
 /** Tolerated ratio of unused to used words, in addition to one slab. */
-const UNUSED_MAX = 0.2;
+const UNUSED_MAX = 0.1;
 /** Words that one {@link TableMemory.compact} call moves. */
 const MOVED_WORDS_MAX = 128 * 1024;
 

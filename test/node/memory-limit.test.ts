@@ -2,7 +2,6 @@
 import t from 'tap';
 import type { ReportedStatus } from '../../src/base/node-status.js';
 import { warningLines } from '../../src/monitoring/status-warnings.js';
-import { DueIndex } from '../../src/storage/due-index.js';
 import { BackupClient } from '../support/backup-client.js';
 import { Cluster } from '../support/cluster.js';
 import { RespClient } from '../support/resp-client.js';
@@ -172,35 +171,4 @@ t.test('Redis clients see the use and the limit', async (t) => {
   await use(10);
   t.matchStrict(await redis.run('CONFIG', 'GET', 'maxmemory'), /121634816/);
   t.matchStrict(await redis.run('INFO', 'memory'), /used_memory:10485760\D.*maxmemory:121634816\D/s);
-});
-
-t.test('FLUSHALL on a full node frees the due index before it deletes a key', async (t) => {
-  const { replace } = DueIndex.prototype;
-  let indexBytes: number | undefined;
-  t.intercept(DueIndex.prototype, 'replace', {
-    value(this: DueIndex, ...change: Parameters<DueIndex['replace']>) {
-      indexBytes ??= this.expiring.bytes;
-      replace.apply(this, change);
-    },
-  });
-  const isFreedBy = async (command: string, mib: number) => {
-    const { cluster, redis, use } = await limitedNode();
-    await redis.lines('SET one 1 EX 1000', 'SET two 2 EX 1000');
-    await use(mib);
-    indexBytes = undefined;
-    t.equal(await redis.run(command), '+OK');
-    const isFreed = indexBytes === 0;
-    await use(50);
-    await redis.run('SET', 'new', 'v', 'EX', '1');
-    await cluster.run(90_000);
-    t.strictSame(
-      ['one', 'two', 'new'].flatMap((key) => cluster.storedValues(key)),
-      ['', '', ''],
-    );
-    t.equal(((await cluster.status('a')) as ReportedStatus).tombstones?.waiting, 0, 'expiry and GC continue');
-    return isFreed;
-  };
-  t.equal(await isFreedBy('FLUSHALL', 89), true);
-  t.equal(await isFreedBy('FLUSHALL', 50), false, 'not with memory to spare');
-  t.equal(await isFreedBy('FLUSHDB', 89), false, 'not if other databases still need it');
 });

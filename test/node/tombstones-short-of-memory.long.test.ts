@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
-import { DueIndex } from '../../src/storage/due-index.js';
+import { DueIndex } from '../../src/storage/due/due-index.js';
 import { Cluster } from '../support/cluster.js';
 import { sampleOf } from '../support/long.js';
 

@@ -15,7 +15,7 @@ import { Votes } from '../../src/replication/replica/votes.js';
 import type { Reply } from '../../src/replication/reply.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
 import type { Slot } from '../../src/ring/slot.js';
-import { DueIndex } from '../../src/storage/due-index.js';
+import { DueIndex } from '../../src/storage/due/due-index.js';
 import { GroupCommitter } from '../../src/storage/group-committer.js';
 import { engineKey } from '../../src/storage/keyspace.js';
 import { OrderedKeys } from '../../src/storage/ordered/ordered-keys.js';

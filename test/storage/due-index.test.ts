@@ -2,8 +2,9 @@ import t from 'tap';
 import { wholeOf } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
-import { DueIndex, DueQueue } from '../../src/storage/due-index.js';
-import { DueTable } from '../../src/storage/due-table.js';
+import { DueIndex } from '../../src/storage/due/due-index.js';
+import { DueTable } from '../../src/storage/due/due-table.js';
+import { TableQueue } from '../../src/storage/due/table-queue.js';
 import { SlotTrees } from '../../src/storage/slot-trees.js';
 import { TableMemory } from '../../src/storage/table-memory.js';
 import { YoungHashes } from '../../src/storage/young-hashes.js';
@@ -49,7 +50,10 @@ longTest('a table holds exactly the keys that are due before its cutoff, within 
       const limit = below(1200);
       const expected = [...model].filter(([, due]) => due <= limit && due < table.cutoff).map(([id]) => id);
       const listed = table.listDue(limit);
-      if (ids(listed).join() !== expected.sort().join() || table.countDue(limit) !== listed.length)
+      if (
+        ids(listed).join() !== expected.sort().join() ||
+        table.countDue(limit, () => true) !== listed.length
+      )
         return false;
       if (listed.some((key) => key.due !== model.get(key.id()) || key.node !== key.due + 1)) return false;
     }
@@ -88,56 +92,39 @@ t.test('a table gives up memory in step with its keys', async (t) => {
 });
 
 t.test('deletes release slabs, and keep both the other keys and earlier lists intact', async (t) => {
-  const queue = new DueQueue(
-    new SlotTrees(),
-    () => 0,
-    () => 0,
-  );
+  const queue = new TableQueue(new SlotTrees(), 'tombstones');
   const slots = Array.from({ length: 1000 }, (_, slot) => slot);
   const keysOf = (slot: number) => Array.from({ length: 10 }, (_, i) => longKeyOf(i, slot));
-  const lists = slots.map((slot) => {
+  const listOf = async (slot: number) => (await queue.listDue([slot], [1]))[0]!;
+  const listing = slots.map((slot) => {
     queue.finishFilling(slot);
-    for (const key of keysOf(slot)) queue.set(key, 1, 0);
-    return queue.listDue(slot, 1)!;
+    for (const key of keysOf(slot)) queue.set(key, recordOf(1, { tombstone: true }), 0);
+    return listOf(slot);
   });
+  const lists = await Promise.all(listing);
   t.ok(queue.slabBytes > 10 * MIB);
   // Every slab keeps some tables, which have to move.
   const kept = slots.filter((slot) => slot % 20 === 0);
   for (const slot of slots) if (slot % 20 !== 0) for (const key of keysOf(slot)) queue.delete(key);
   t.ok(queue.slabBytes <= 3 * MIB, `${queue.slabBytes} bytes are left`);
   const isAll = (slot: number, keys: KeyRef[]) => ids(keys).join() === ids(keysOf(slot)).join();
-  t.ok(kept.every((slot) => isAll(slot, queue.listDue(slot, 1)!)));
+  const left = await Promise.all(kept.map(listOf));
+  t.ok(kept.every((slot, i) => isAll(slot, left[i]!)));
   t.ok(slots.every((slot) => isAll(slot, lists[slot]!)));
 });
 
 t.test(
-  'during a shortage, a table stays small at any key length, and does not answer for the rest',
+  'with little memory, a table stays small at any key length, and does not answer for the rest',
   async (t) => {
     for (const length of [20, 400, 1000, 4000]) {
-      const queue = new DueQueue(
-        new SlotTrees(),
-        () => 0,
-        () => 0,
-      );
+      const queue = new TableQueue(new SlotTrees(), 'tombstones', MIB);
       queue.finishFilling(0);
-      queue.budgetBytes = 0;
-      for (let i = 0; i < 200; i++) queue.set(longKeyOf(i, 0, length), i, 0);
+      for (let i = 1; i <= 200; i++) queue.set(longKeyOf(i, 0, length), recordOf(i, { tombstone: true }), 0);
       t.ok(queue.bytes < 2500, `${queue.bytes} bytes with keys of ${length}`);
-      t.equal(queue.listDue(0, 199), undefined);
+      t.strictSame(await queue.listDue([0], [200]), [undefined]);
     }
   },
 );
-
-t.test('a queue stops growing at its budget', async (t) => {
-  const queue = new DueQueue(
-    new SlotTrees(),
-    () => 0,
-    () => 0,
-  );
-  queue.budgetBytes = 3 * MIB;
-  for (let slot = 0; slot < 1000; slot++) for (let i = 0; i < 10; i++) queue.set(longKeyOf(i, slot), i, 0);
-  t.ok(queue.bytes > MIB && queue.slabBytes <= 4 * MIB, `${queue.slabBytes} bytes for 10 MB of keys`);
-});
 
 /** Slot 0, kept as a replica keeps it. */
 function slot(storedUpTo = 0) {
@@ -203,9 +190,11 @@ t.test('a timed hash is listed for its fields or for its own TTL, whichever is d
       });
       put(1, header.bytes, isIndexed);
       if (!isIndexed) refill();
-      const hashes = index.slotsWithDueFields(500).flatMap((each) => index.listDueFields(each, 500)!);
-      t.strictSame([index.countExpired(0, 500), hashes.length, index.hasKeyTtl(keyOf(1))], expected);
-      t.equal(index.listExpired(0, 500)?.length, expected[0]);
+      const slots = index.slotsWithDueFields(500);
+      const hashes = (await index.expiring.listDue(slots, [500], true)).flat();
+      const { expiring } = index;
+      t.strictSame([expiring.countDue(0, 500), hashes.length, expiring.hasKeyTtl(keyOf(1))], expected);
+      t.equal((await expiring.listDue([0], [500]))[0]?.length, expected[0]);
     }
 });
 
@@ -235,7 +224,8 @@ t.test('beyond the memory bound, refills read a fixed number of records per key 
         reads += records.size;
         refill();
       }
-      for (const key of index.expiring.listDue(0, nowMs)!) put(Number.parseInt(key.id(), 10), undefined);
+      for (const key of (await index.expiring.listDue([0], [nowMs]))[0]!)
+        put(Number.parseInt(key.id(), 10), undefined);
     }
     t.equal(records.size, 0);
     t.ok(reads > 0 && reads < 16 * size, `${reads} records read for ${size} keys`);

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { DueIndex } from '../../storage/due-index.js';
+import type { DueIndex } from '../../storage/due/due-index.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import type { OrderedKeys } from '../../storage/ordered/ordered-keys.js';
 import type { PageStore } from '../../storage/pages/page-store.js';

@@ -6,7 +6,7 @@
  */
 
 import { ChunkSize } from '../../storage/chunk-size.js';
-import type { DueKey } from '../../storage/due-table.js';
+import type { DueKey } from '../../storage/due/due-queue.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import type { Parts } from '../replica/local-parts.js';
 
@@ -21,7 +21,7 @@ const QUEUED_BYTES_MAX = 32 * 1024;
 /** The most keys per step on top of the charged ones, and the most that earlier writes can still add. */
 const EXTRA_MAX = 2048;
 const CREDIT_MAX = 8 * EXTRA_MAX;
-/** While the due index lacks room, a slot is read once that costs at most this many records per key that is due. */
+/** Each key that current writes make due pays for reading this many records of a slot. */
 export const READS_PER_KEY_MAX = 16;
 const READ_BYTES_PER_KEY = READS_PER_KEY_MAX * 1024;
 

@@ -12,8 +12,7 @@ import type { Log } from '../../ports/log.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import { NODE_TERMS } from '../../scheduling/request-terms.js';
-import { isDueByFields } from '../../storage/due-index.js';
-import type { DueKey } from '../../storage/due-table.js';
+import { type DueKey, isDueByFields } from '../../storage/due/due-queue.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { needsExpiry } from '../../version/record.js';
 import type { AtomicOperation } from '../atomic/operation.js';
@@ -86,13 +85,12 @@ export class FieldSweep {
    * @returns hashes with hidden fields.
    */
   async #expireAll(slots: readonly Slot[]): Promise<KeyRef[]> {
-    const { dueIndex, untilMs } = this.#options;
+    const { dueIndex } = this.#options;
     const backlog: KeyRef[] = [];
     let due: DueKey[] = [];
     let size = GROUP_MIN;
     for (const [i, slot] of slots.entries()) {
-      if (this.#maySweep(slot))
-        due = due.concat(dueIndex.listDueFields(slot, untilMs()) ?? (await this.#survey(slot)));
+      if (this.#maySweep(slot)) due = due.concat(await this.#listDue(slot));
       while (due.length >= (i === slots.length - 1 ? 1 : size)) {
         const { hashesTimed } = dueIndex;
         for (const key of await this.#expire(due.splice(0, size)))
@@ -118,8 +116,10 @@ export class FieldSweep {
     return !this.#isStopped && this.#options.untilMs() > 0 && this.#options.maySweep(slot);
   }
 
-  async #survey(slot: Slot): Promise<DueKey[]> {
+  async #listDue(slot: Slot): Promise<DueKey[]> {
     const untilMs = this.#options.untilMs();
+    const [indexed] = await this.#options.dueIndex.expiring.listDue([slot], [untilMs], true);
+    if (indexed !== undefined) return indexed;
     const parts = { ...this.#options, work: this.#work };
     const found = await surveySlots(parts, [slot], (_, record) => isDueByFields(record, 0, untilMs));
     return found.get(slot) ?? [];

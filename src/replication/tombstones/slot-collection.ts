@@ -14,13 +14,12 @@
 import { equalBytes } from '../../base/bytes.js';
 import { assert, definite } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
-import type { DueKey } from '../../storage/due-table.js';
+import type { DueKey } from '../../storage/due/due-queue.js';
 import { SlotTrees } from '../../storage/slot-trees.js';
 import type { Exclusion } from '../../storage/slot-watermarks.js';
 import { isTombstone, recordTime } from '../../version/record.js';
-import { COUNTER_LIMIT } from '../../version/version.js';
 import type { Parts } from '../replica/local-parts.js';
-import { type DueWorkParts, READS_PER_KEY_MAX } from './due-work.js';
+import type { DueWorkParts } from './due-work.js';
 import { type SurveyParts, surveySlots } from './slot-survey.js';
 
 export interface SlotCollectionOptions
@@ -41,8 +40,6 @@ interface Promised extends Summary {
 
 /** A summary is discarded if no COLLECT has come for this long. */
 const PROMISED_MS = 30_000;
-/** Tombstones that are too few to be worth reading their slot wait this long per record of the slot. Over all slots, that reads about 2,000 records a second. */
-const WAIT_PER_RECORD_MS = 2000;
 
 export class SlotCollection {
   readonly #options: SlotCollectionOptions;
@@ -58,35 +55,22 @@ export class SlotCollection {
   }
 
   /**
-   * Whether the slot would have to be read for too few tombstones. Reading it at every step of the horizon would make the
-   * cost of a delete grow with the store. The wait counts from the collected time, so all replicas end it together.
-   */
-  isDeferred(slot: Slot, horizon: number): boolean {
-    const { trees, dueIndex, gcWatermarks } = this.#options;
-    if (!dueIndex.tombstones.lacksRoomFor(slot, horizon)) return false;
-    const records = trees.recordsIn(slot);
-    const due = trees.tombstonesUpTo(slot, horizon) ?? trees.tombstonesIn(slot);
-    const waitedMs = (horizon - gcWatermarks.collected(slot)) / COUNTER_LIMIT;
-    return records > due * READS_PER_KEY_MAX && waitedMs < records * WAIT_PER_RECORD_MS;
-  }
-
-  /**
    * Phase 1: rejects writes with versions up to `horizon` in these slots from now on.
    * @returns per slot, the digest of the records up to the horizon; undefined if the slot is recovering or has a
-   *   corrupt record, or if reading it would take too long or {@link isDeferred}.
+   *   corrupt record, or if reading it would take too long.
    * @throws KvError `STORAGE_FAILED`.
    */
   async promise(slots: readonly Slot[], horizon: number): Promise<(Uint8Array | undefined)[]> {
     const { gcWatermarks, votes, committer, clock } = this.#options;
     for (const slot of slots) gcWatermarks.propose(slot, horizon);
     const { failures } = committer;
-    const recalled = slots.map((slot) => (votes.isSyncing(slot) ? undefined : this.#recall(slot, horizon)));
-    const unknown = slots.filter(
-      (slot, i) => recalled[i] === undefined && !votes.isSyncing(slot) && !this.isDeferred(slot, horizon),
-    );
+    // The log engine lists only committed tombstones.
+    if (!(await committer.whenCommitted())) throw storageFailed();
+    const recalled = await this.#recall(slots, horizon);
+    const unknown = slots.filter((slot) => !recalled.has(slot) && !votes.isSyncing(slot));
     const read = unknown.length === 0 ? undefined : await this.#read(unknown, horizon);
-    const summaries = slots.map((slot, i) =>
-      votes.isSyncing(slot) ? undefined : (recalled[i] ?? read?.get(slot)),
+    const summaries = slots.map((slot) =>
+      votes.isSyncing(slot) ? undefined : (recalled.get(slot) ?? read?.get(slot)),
     );
     // The summaries include queued writes, which a failure would have lost.
     await committer.synced();
@@ -149,12 +133,23 @@ export class SlotCollection {
     return isSame && !this.#options.votes.isSyncing(slot) ? promised : undefined;
   }
 
-  #recall(slot: Slot, horizon: number): Summary | undefined {
-    const { trees, dueIndex } = this.#options;
-    const digest = trees.digestUpTo(slot, horizon);
-    if (digest === undefined) return undefined;
-    const tombstones = dueIndex.tombstones.listDue(slot, horizon);
-    return tombstones === undefined ? undefined : { digest, tombstones };
+  /** Takes the digests and chooses the tombstones at one instant. Omits a slot for which the list is not that of the digest. */
+  async #recall(given: readonly Slot[], horizon: number): Promise<Map<Slot, Summary>> {
+    const { trees, dueIndex, votes } = this.#options;
+    const known = given.flatMap((slot) => {
+      const digest = votes.isSyncing(slot) ? undefined : trees.digestUpTo(slot, horizon);
+      return digest === undefined ? [] : { slot, digest, count: trees.tombstonesUpTo(slot, horizon)! };
+    });
+    const lists = await dueIndex.tombstones.listDue(
+      known.map(({ slot }) => slot),
+      known.map(() => horizon),
+    );
+    const summaries = new Map<Slot, Summary>();
+    for (const [i, { slot, digest, count }] of known.entries()) {
+      const tombstones = lists[i];
+      if (tombstones !== undefined && tombstones.length >= count) summaries.set(slot, { digest, tombstones });
+    }
+    return summaries;
   }
 
   async #read(slots: readonly Slot[], horizon: number): Promise<Map<Slot, Summary>> {

@@ -5,7 +5,7 @@
  * rule as a repair. To the protocols, this is a read that has written the expired form back to some replicas.
  */
 import { type Slot, slotOf } from '../../ring/slot.js';
-import type { DueKey } from '../../storage/due-table.js';
+import type { DueKey } from '../../storage/due/due-queue.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { expiredForm, isExpired, isTombstone } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
@@ -39,7 +39,7 @@ export class SlotExpiry {
   async expire(slots: readonly Slot[], untilMs: readonly number[]): Promise<number> {
     const { dueIndex, work } = this.#options;
     const limits = new Map(slots.map((slot, i) => [slot, untilMs[i]!]));
-    const indexed = slots.map((slot, i) => dueIndex.listExpired(slot, untilMs[i]!));
+    const indexed = await dueIndex.expiring.listDue(slots, untilMs);
     const read = await surveySlots(
       this.#options,
       slots.filter((_, i) => indexed[i] === undefined),

@@ -4,13 +4,10 @@
  */
 
 import { copyBytes } from '../../base/bytes.js';
-import type { KeyHasher } from '../../ring/hash.js';
 import type { Slot } from '../../ring/slot.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
-import { dueOf } from '../../storage/due-index.js';
-import { DueKey } from '../../storage/due-table.js';
+import { DueKey } from '../../storage/due/due-queue.js';
 import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import { recordNode } from '../../version/record.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { DueWork } from './due-work.js';
 
@@ -66,7 +63,7 @@ async function surveySlot(parts: SurveyParts, slot: Slot, select: Select): Promi
       let bytes = 0;
       for (const [engineKey, record] of entries) {
         if (!isSound(engineKey, record)) return undefined;
-        const key = dueKeyOf(hasher, keyOfEngineKey(engineKey), record);
+        const key = DueKey.of(hasher, keyOfEngineKey(engineKey), record);
         dueIndex.fill(key, record);
         bytes += record.length;
         if (!select(key, record)) continue;
@@ -84,13 +81,4 @@ async function surveySlot(parts: SurveyParts, slot: Slot, select: Select): Promi
   }
   dueIndex.finishFilling(slot, fill);
   return selected;
-}
-
-function dueKeyOf(hasher: KeyHasher, bytes: Uint8Array, record: Uint8Array): DueKey {
-  const key = new DueKey();
-  hasher.hash(bytes);
-  key.set(bytes, 0, bytes.length, hasher.hi, hasher.lo);
-  key.due = dueOf(record, 0);
-  key.node = recordNode(record);
-  return key;
 }

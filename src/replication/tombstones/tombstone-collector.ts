@@ -191,9 +191,8 @@ export class TombstoneCollector {
       if (trees.tombstonesIn(slot) + trees.expiringIn(slot) === 0 || !trees.isBuilt(slot)) continue;
       if (!leads(placement, slot)) continue;
       const records = trees.recordsIn(slot);
-      const expired = dueIndex.countExpired(slot, untilMs) ?? records;
-      const mayCollect =
-        horizon > 0 && nowMs >= this.#backoffUntilMs[slot]! && !this.#collection.isDeferred(slot, horizon);
+      const expired = dueIndex.expiring.countDue(slot, untilMs) ?? records;
+      const mayCollect = horizon > 0 && nowMs >= this.#backoffUntilMs[slot]!;
       const old = mayCollect ? (dueIndex.tombstones.countDue(slot, horizon) ?? records) : 0;
       if (expired + old === 0) continue;
       const isStable = !isMoving(placement, slot);

@@ -36,8 +36,6 @@ const FULL_SHARE = 0.95;
 const BEHIND_MS = 10_000;
 /** Rounds grow while they take less than this share of the request timeout. Longer ones would make the clients' requests time out. */
 const ROUND = { keysMin: 128, keysMax: 1024, timeoutShare: 1 / 4 };
-/** The due index's share of the memory limit. It holds the names of keys with a TTL, many of which a cache evicts before they expire. */
-const EXPIRING_SHARE = 1 / 32;
 const SEARCHED_PER_VICTIM = 6;
 /** After this many searches without an eviction, the node waits for the next tick. */
 const SEARCHES_MAX = 128;
@@ -156,7 +154,7 @@ export class Eviction {
   }
 
   #declare(keys: CacheKeys): void {
-    const { clock, graceMs, memory, memoryLimitBytes, dueIndex } = this.#options;
+    const { clock, graceMs, memory } = this.#options;
     this.recency.follow(keys);
     this.#pacer.follow(keys);
     this.#sizes.follow(keys.sized);
@@ -164,8 +162,6 @@ export class Eviction {
     this.#state = 'idle';
     this.#resource = undefined;
     memory.isEvicting = false;
-    const isBounded = keys.ranges.length > 0 && memoryLimitBytes > 0;
-    dueIndex.expiring.fitInto(isBounded ? memoryLimitBytes * EXPIRING_SHARE : Infinity);
     if (keys.ranges.length === 0) return;
     const periodMs = graceMs * GRACE_PERIODS;
     const capacities = { memory: new Capacity(periodMs), disk: new Capacity(periodMs) };

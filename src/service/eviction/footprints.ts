@@ -3,7 +3,6 @@ import { latin1 } from '../../base/bytes.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { dueBytesOf } from '../../storage/due-table.js';
 import { engineKey } from '../../storage/keyspace.js';
 import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
 import { type KeySize, readHeads, sizeOf, usageOf } from '../space/key-sizes.js';
@@ -13,9 +12,8 @@ import type { Footprint, Measure } from './gauges.js';
 export type FootprintParts = Parts<'engine' | 'store' | 'pages' | 'dueIndex' | 'clock'>;
 
 /** @param bytes including `pageBytes`. */
-export function footprintOf(key: KeyRef, bytes: number, pageBytes: number, hasTtl: boolean): Footprint {
-  const dueBytes = hasTtl ? dueBytesOf(1, key.length) : 0;
-  return { keys: 1, entries: 1 + pageBytes / TYPICAL_PAGE_BYTES, bytes, dueBytes };
+export function footprintOf(bytes: number, pageBytes: number): Footprint {
+  return { keys: 1, entries: 1 + pageBytes / TYPICAL_PAGE_BYTES, bytes };
 }
 
 /** The key's size on the disk, if the engine's index has all of it. */
@@ -54,15 +52,14 @@ export async function costsOf(
   const costs = new Map<KeyRef, number>();
   const unknown: KeyRef[] = [];
   for (const key of keys) {
-    const hasTtl = parts.dueIndex.hasKeyTtl(key);
-    const isEvictable = cache.mayEvict(key, 0) || hasTtl;
+    const isEvictable = cache.mayEvict(key, 0) || parts.dueIndex.expiring.hasKeyTtl(key);
     if (isEvictable === false) continue;
     const bytes = measure.countsKeys ? 0 : indexedBytesOf(parts, key);
     if (isEvictable === undefined || bytes === undefined) unknown.push(key);
-    else costs.set(key, measure.sizeOf(footprintOf(key, bytes, 0, hasTtl === true)));
+    else costs.set(key, measure.sizeOf(footprintOf(bytes, 0)));
   }
   for (const [key, { bytes, isPaged, expiryMs }] of await readSizes(parts, unknown))
     if (cache.mayEvict(key, expiryMs))
-      costs.set(key, measure.sizeOf(footprintOf(key, bytes, isPaged ? bytes : 0, expiryMs !== 0)));
+      costs.set(key, measure.sizeOf(footprintOf(bytes, isPaged ? bytes : 0)));
   return costs;
 }

@@ -33,7 +33,7 @@ const YIELDING = { stubsPerValue: 4, share: 1 / 3 };
 const MEAN_KEYS = 10_000;
 
 export interface GaugeParts
-  extends Parts<'engine' | 'trees' | 'promises' | 'pages' | 'space' | 'orderedKeys' | 'dueIndex'> {
+  extends Parts<'engine' | 'trees' | 'promises' | 'pages' | 'space' | 'orderedKeys'> {
   readonly hints: Hints;
   readonly memory: MemoryMonitor;
   readonly diskWatch: DiskWatch;
@@ -45,8 +45,6 @@ export interface Footprint {
   /** Records and pages. */
   readonly entries: number;
   readonly bytes: number;
-  /** The memory of keys with a TTL in the due index, which holds their names. */
-  readonly dueBytes: number;
 }
 
 /** How a limit counts data. */
@@ -115,8 +113,8 @@ export class Gauges {
     const { engine, memory } = this.#parts;
     const holdsValues = engine.heapBytes !== undefined;
     if (!holdsValues && (engine.indexedPages === undefined || !memory.hasLimit)) return undefined;
-    const sizeOf = ({ entries, bytes, dueBytes }: Footprint) =>
-      dueBytes + (holdsValues ? entries * HEAP_ENTRY_BYTES + bytes : entries * INDEX_BYTES);
+    const sizeOf = ({ entries, bytes }: Footprint) =>
+      holdsValues ? entries * HEAP_ENTRY_BYTES + bytes : entries * INDEX_BYTES;
     return {
       resource: 'memory',
       pressure: this.#pressure('memory', this.#isMemoryNear, this.memoryShare >= MEMORY.over),
@@ -155,7 +153,7 @@ export class Gauges {
 
   /** What the engine holds, less everything that will go by itself. */
   #liveData(): LiveData {
-    const { engine, trees, promises, hints, pages, orderedKeys, dueIndex } = this.#parts;
+    const { engine, trees, promises, hints, pages, orderedKeys } = this.#parts;
     const { live, tombstones } = trees.totals;
     let unsweptBytes = 0;
     for (const ledger of pages.ledgers.all()) unsweptBytes += ledger.garbageBytes;
@@ -169,7 +167,6 @@ export class Gauges {
       entries: live + Math.max(0, (engine.indexedPages ?? 0) - unsweptBytes / TYPICAL_PAGE_BYTES),
       bytes: storedBytes - journalBytes - stubBytes - unsweptBytes,
       stubBytes,
-      dueBytes: dueIndex.expiring.liveBytes,
     };
   }
 }

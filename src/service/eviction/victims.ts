@@ -70,7 +70,7 @@ export class Victims {
     if (!isEvictable(found)) return undefined;
     const { value, version, expiryMs } = found;
     const pageBytes = isPaged(value) ? value.length : 0;
-    const footprint = footprintOf(key, key.length + store.length + pageBytes, pageBytes, expiryMs !== 0);
+    const footprint = footprintOf(key.length + store.length + pageBytes, pageBytes);
     return { key, usedAtMs, version, expiryMs, ...footprint };
   }
 }

@@ -78,10 +78,8 @@ export class FlushMember {
    * a handshake carries this node's clock.
    */
   async #begin({ epoch, id, database, time }: Extract<FenceStep, { step: 'begin' }>): Promise<void> {
-    const { coordinator, hybridClock, clock, space, dueIndex } = this.#parts;
+    const { coordinator, hybridClock, clock } = this.#parts;
     this.#set({ id, database, time });
-    // The due index is the only memory that a flush can free early: a tombstone keeps its key's entry in the key index.
-    if (database === undefined && space.levelOf('memory') !== 'enough') dueIndex.forgetAll();
     for (const link of await this.#relay({ step: 'set', id, database, time, relays: false }))
       link.disconnect('it did not confirm the fence of a flush');
     while (!hybridClock.isDurablyPast(time) && hybridClock.expectsBound) await pause(clock, BOUND_POLL_MS);

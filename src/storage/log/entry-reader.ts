@@ -186,7 +186,7 @@ function valueAt(words: Int32Array, buffer: ArrayBufferLike, at: number): Uint8A
   return new Uint8Array(buffer, valueStartAt(words, at) * 4, valueLengthAt(words, at));
 }
 
-function compareLocations(x: IndexEntry, y: IndexEntry): number {
+export function compareLocations(x: IndexEntry, y: IndexEntry): number {
   const byFile = fileAt(x.location, x.extent) - fileAt(y.location, y.extent);
   return byFile !== 0 ? byFile : offsetAt(x.location) - offsetAt(y.location);
 }

@@ -2,10 +2,12 @@
  * Finds one key in the index, and reads its value on the main thread. The reader holds the entry that it last found, and
  * reads small entries into one reused buffer, because allocating a buffer and its views costs as much as the read.
  */
+
 import { type ByteSlice, copyRange } from '../../base/bytes.js';
 import { RecordRef } from '../../version/record-ref.js';
 import type { DataFile } from './data-file.js';
 import { type IndexEntry, indexEntryAt } from './entry-reader.js';
+import type { KeyTable } from './key-table.js';
 import { fileAt, lengthAt, offsetAt } from './location.js';
 import {
   checkOf,
@@ -26,6 +28,9 @@ export class KeyReader {
   #key = new Int32Array(64);
   #keyBytes = new Uint8Array(this.#key.buffer);
   #keyLength = 0;
+  /** Its place in the index. Valid until the index changes. */
+  table: KeyTable | undefined;
+  at = -1;
   /** Its index entry. Valid until the index changes. */
   readonly #entry = new Int32Array(4);
   readonly #words = new Int32Array(BUFFER_BYTES / 4);
@@ -52,6 +57,8 @@ export class KeyReader {
     const table = index.table(index.groupOf(bytes, 0, length));
     const at = table === undefined ? -1 : table.find(hash.a, hash.b);
     if (at < 0) return false;
+    this.table = table;
+    this.at = at;
     for (let i = 0; i < this.#entry.length; i++) this.#entry[i] = table!.words[at + i]!;
     return true;
   }

@@ -24,7 +24,7 @@ import { KeyRef } from '../../../src/ring/key-ref.js';
 import { SLOT_COUNT, type Slot, slotOf } from '../../../src/ring/slot.js';
 import { Scheduler } from '../../../src/scheduling/scheduler.js';
 import { StopSignal } from '../../../src/scheduling/stop-signal.js';
-import { DueIndex } from '../../../src/storage/due-index.js';
+import { DueIndex } from '../../../src/storage/due/due-index.js';
 import { GroupCommitter } from '../../../src/storage/group-committer.js';
 import { engineKey, slotOfEngineKey } from '../../../src/storage/keyspace.js';
 import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';

@@ -1,6 +1,6 @@
 /** Fields expire and are purged without requests, also under faults. */
 import t from 'tap';
-import { DueQueue } from '../../../src/storage/due-index.js';
+import { DueQueue } from '../../../src/storage/due/due-queue.js';
 import { show } from '../../clients/resp-reply.js';
 import { RespClient } from '../../support/resp-client.js';
 import { PagedCluster } from '../pages/paged-cluster.js';
@@ -67,7 +67,7 @@ for (const end of ['stop', 'crash'] as const)
 
 t.test('a hash that the due index cannot list is found by reading its slot', async (t) => {
   const { run, events } = await expiryRig();
-  t.intercept(DueQueue.prototype, 'listDue', { value: () => undefined });
+  t.intercept(DueQueue.prototype, 'listDue', { value: async () => [] });
   t.intercept(DueQueue.prototype, 'countDue', { value: () => undefined });
   await run('a', timed('h', 500));
   t.equal((await events(4000)).length, 2);

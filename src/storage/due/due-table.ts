@@ -5,9 +5,11 @@
  * Its size is bounded. When the keys outgrow the bound, it keeps the half that is due first, and takes no key that is
  * due at or after its {@link DueTable.cutoff}.
  */
-import { equalLongRanges, KEY_LOOP_BYTES_MAX } from '../base/bytes.js';
-import { KeyRef } from '../ring/key-ref.js';
-import type { MovableTable, TableMemory } from './table-memory.js';
+
+import { equalLongRanges, KEY_LOOP_BYTES_MAX } from '../../base/bytes.js';
+import type { KeyRef } from '../../ring/key-ref.js';
+import type { MovableTable, TableMemory } from '../table-memory.js';
+import { DueKey } from './due-queue.js';
 
 // An entry, in 32-bit words. The first two are the due time, a float.
 const HASH_HI = 2;
@@ -26,18 +28,6 @@ const KEY_BYTES_MIN = 128;
 const SHRINK_AT = 2 / 3;
 /** Up to this length, a loop is faster than `set` with the view that it needs. */
 const LOOP_BYTES_MAX = 48;
-
-/** The memory that keys of this total length add to a table that has just been resized. */
-export function dueBytesOf(keys: number, keyBytes: number): number {
-  return (capacityFor(keys) - CAPACITY_MIN) * ENTRY_BYTES + KEY_ROOM * (keyBytes + keys * LENGTH_BYTES);
-}
-
-/** A key and its entry. */
-export class DueKey extends KeyRef {
-  due = 0;
-  /** The node part of the record's version. */
-  node = 0;
-}
 
 /** Shared by the tables of a slab. A table's own views would be slow to create, and each would cost a cache miss. */
 class SlabViews {
@@ -88,11 +78,6 @@ export class DueTable implements MovableTable {
     this.#onFree = onFree;
   }
 
-  /** The memory that its keys need. Unlike {@link bytes}, it falls with each delete. */
-  get liveBytes(): number {
-    return dueBytesOf(this.size, this.#keyBytes - this.size * LENGTH_BYTES);
-  }
-
   /** Allocated memory. */
   get bytes(): number {
     return this.#blockBytes;
@@ -141,15 +126,15 @@ export class DueTable implements MovableTable {
     if (blockBytesFor(this.size, this.#keyBytes) <= this.#blockBytes * SHRINK_AT) this.#rebuild(0);
   }
 
-  /** The number of keys due at or before `limit`. @param skippedBits leaves out the entries with one of these in their node. */
-  countDue(limit: number, skippedBits = 0): number {
+  /** The number of keys due at or before `limit` whose node passes the test. */
+  countDue(limit: number, isWanted: (node: number) => boolean): number {
     if (this.#earliest > limit) return 0;
     let count = 0;
     let earliest = Infinity;
     for (let index = this.#first; index < this.#first + this.#capacity; index++) {
       if (this.#views.entries[index * ENTRY_WORDS + KEY_AT] === 0) continue;
       const due = this.#views.floats[index * ENTRY_FLOATS]!;
-      if (due <= limit && (this.#views.entries[index * ENTRY_WORDS + NODE]! & skippedBits) === 0) count++;
+      if (due <= limit && isWanted(this.#views.entries[index * ENTRY_WORDS + NODE]!)) count++;
       if (due < earliest) earliest = due;
     }
     this.#earliest = earliest;
