@@ -5,7 +5,7 @@
  * The server is bundled as one CommonJS file. V8 compiles that as a single function and treats its constants, classes and functions as
  * constant. At the top level of an ES module esbuild turns them into variables, which V8 looks up on every use.
  */
-import { chmodSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { CONSOLE_BUILD, writeConsole } from './bundle-console.js';
@@ -44,12 +44,12 @@ function external(filter: RegExp, path: string): Plugin {
   return { name: path, setup: ({ onResolve }) => onResolve({ filter }, () => ({ path, external: true })) };
 }
 
-/** @returns the files written. */
-async function bundleServer(): Promise<string[]> {
-  const outfile = join(folder, SERVER);
+/** @returns the file written. */
+async function bundleServer(entry: string, name: string): Promise<string> {
+  const outfile = join(folder, name);
   const { metafile } = await build({
     ...shared,
-    entryPoints: ['src/server/index.ts'],
+    entryPoints: [entry],
     outfile,
     format: 'cjs',
     // CommonJS has no `import.meta`. The server passes it only to `createRequire`, which also takes a path.
@@ -60,7 +60,10 @@ async function bundleServer(): Promise<string[]> {
     if (imports.some(({ kind, external }) => kind === 'dynamic-import' && external !== true))
       throw new Error(`${path} has an import(), which would slow down every node: import at its top`);
   }
-  return [outfile];
+  // One character above U+00FF, even in a comment, makes V8 hold the whole source with two bytes per character.
+  const escaped = (char: string) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  writeFileSync(outfile, readFileSync(outfile, 'utf8').replace(/[\u0080-\uffff]/g, escaped));
+  return outfile;
 }
 
 /** @returns the files written. */
@@ -93,8 +96,9 @@ async function bundleEmbedding(): Promise<void> {
   });
 }
 
-const [server, programs] = await Promise.all([
-  bundleServer(),
+const [server, worker, programs] = await Promise.all([
+  bundleServer('src/server/index.ts', SERVER),
+  bundleServer('src/server/worker-entry.ts', 'worker.cjs'),
   bundlePrograms(),
   bundleEmbedding(),
   build({
@@ -106,4 +110,4 @@ const [server, programs] = await Promise.all([
   }),
   build(CONSOLE_BUILD).then(writeConsole),
 ]);
-writeSourceLines(folder, [...server, ...programs]);
+writeSourceLines(folder, [server, worker, ...programs]);
