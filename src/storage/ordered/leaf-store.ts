@@ -21,7 +21,8 @@ export interface Leaf {
   readonly liveCount: number;
   /** The content includes the changes of all journal entries below this number. */
   readonly journalFrom: number;
-  pending: Changes | undefined;
+  /** See `pending.ts`. */
+  pending: Changes | string | undefined;
 }
 
 /** No leaf precedes the first, so its id also marks the end of the list. */

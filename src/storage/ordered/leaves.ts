@@ -14,6 +14,7 @@ import { recycleContent } from './leaf-memory.js';
 import { LeafSplicer } from './leaf-splice.js';
 import { type Leaf, LeafStore } from './leaf-store.js';
 import { MergedEntries } from './merged-entries.js';
+import { addShortForm, changesOf, ownChangesOf, pendingMemoryOf } from './pending.js';
 import { Removals } from './removals.js';
 import type { IndexStorage } from './stored-values.js';
 
@@ -32,9 +33,8 @@ const UNROUTED_LEAVES = 4;
 const WHOLE_REMOVAL_BYTES_MAX = 32;
 /** Each read of the leaf then hashes its keys of that length, which may add up to this many leaves. Shared prefixes can make it more. */
 const HASHED_LEAVES_MAX = 4;
-/** About what the objects of a leaf, and those of its pending changes, take on the heap. */
+/** About what the objects of a leaf take on the heap. */
 const LEAF_OBJECT_BYTES = 120;
-const PENDING_OBJECT_BYTES = 250;
 
 const entries = new MergedEntries();
 const writer = new LeafWriter();
@@ -136,7 +136,7 @@ export class Leaves {
 
   /** The result is valid until the next call of any method. */
   entriesOf(leaf: Leaf): MergedEntries {
-    return entries.open(this.#read(leaf), this.#removals, leaf.pending);
+    return entries.open(this.#read(leaf), this.#removals, changesOf(leaf));
   }
 
   /** Whether a leaf has pending changes, or is nearly empty, as after a join of two empty ones. */
@@ -157,14 +157,13 @@ export class Leaves {
 
   #addPending(leaf: Leaf, changes: Uint8Array, at: number): void {
     const before = pendingMemoryOf(leaf);
-    leaf.pending ??= new Changes();
     if (this.#takesShortForm(leaf, changes, at)) {
       const shortForm = this.#removals.shorten(changes, at);
       this.savedBytes += changeBytesAt(changes, at) - shortForm.length;
-      leaf.pending.add(shortForm, 0);
-    } else leaf.pending.add(changes, at);
+      addShortForm(leaf, shortForm);
+    } else ownChangesOf(leaf).add(changes, at);
     this.#memoryBytes += pendingMemoryOf(leaf) - before;
-    if (leaf.pending.length > this.leafBytes) this.#full.add(leaf);
+    if (leaf.pending!.length > this.leafBytes) this.#full.add(leaf);
   }
 
   #takesShortForm({ count }: Leaf, changes: Uint8Array, at: number): boolean {
@@ -183,7 +182,7 @@ export class Leaves {
   #contentOf(index: number): LeafContent {
     const leaf = this.all[index]!;
     const { pending, count, liveCount } = leaf;
-    if (pending?.removalCount === 0)
+    if (typeof pending === 'object' && pending.removalCount === 0)
       return splicer.splice({ bytes: this.#read(leaf), count, liveCount }, pending);
     for (const merged = this.entriesOf(leaf); merged.next(); ) writer.add(merged);
     return writer.finish();
@@ -241,8 +240,4 @@ export class Leaves {
     this.entryCount += sign * leaf.count;
     this.#memoryBytes += sign * (LEAF_OBJECT_BYTES + leaf.fence.length + pendingMemoryOf(leaf));
   }
-}
-
-function pendingMemoryOf({ pending }: Leaf): number {
-  return pending === undefined ? 0 : PENDING_OBJECT_BYTES + pending.bytes.length;
 }

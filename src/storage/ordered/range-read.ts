@@ -1,4 +1,5 @@
 /** One bounded read of the ordered index. It visits each leaf once, however many of the ranges lie in it. */
+
 import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { boundaryPast, type KeyRange } from '../../base/key-range.js';
 import { LIVE } from './changes.js';
@@ -6,6 +7,7 @@ import type { Entry } from './leaf-content.js';
 import type { Leaf } from './leaf-store.js';
 import type { Leaves } from './leaves.js';
 import { Bound } from './merged-entries.js';
+import { changesOf } from './pending.js';
 
 export interface ReadOptions {
   readonly isReverse: boolean;
@@ -99,7 +101,8 @@ export class RangeRead {
   }
 
   /** A leaf without live keys is read only if its tombstones may still be few. */
-  #isSkipped({ count, liveCount, pending }: Leaf): boolean {
+  #isSkipped(leaf: Leaf): boolean {
+    const [{ count, liveCount }, pending] = [leaf, changesOf(leaf)];
     if (this.#options.tombstones || liveCount + (pending?.liveCount ?? 0) > 0) return false;
     if (count + (pending?.count ?? 0) > FEW_TOMBSTONES_MAX) this.#tombstones = undefined;
     return this.#tombstones === undefined;
