@@ -44,6 +44,8 @@ class Credit {
 }
 
 export class DueWork {
+  /** The mean length of the latest keys. Until there were any, they are taken to be long. */
+  keyBytes = 1024;
   readonly #parts: DueWorkParts;
   readonly #credit: Credit;
   readonly #readCredit: Credit;
@@ -61,6 +63,7 @@ export class DueWork {
   async run(keys: readonly DueKey[], act: (key: DueKey) => boolean): Promise<number> {
     const { store, committer, replica, scheduler } = this.#parts;
     const chunk = new ChunkSize();
+    if (keys.length > 0) this.keyBytes = keys.reduce((sum, key) => sum + key.length, 0) / keys.length;
     let [changed, bytes, allowed, queuedBytes] = [0, 0, 0, 0];
     for (let at = 0; at < keys.length; ) {
       if (allowed === 0 || bytes > STEP_BYTES) {

@@ -25,6 +25,7 @@ import type { CheckedClock } from '../../membership/time/checked-clock.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import type { MemoryMonitor } from '../../storage/memory-monitor.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import { requireEpoch } from '../../wire/epoch.js';
 import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
@@ -56,6 +57,7 @@ export interface TombstoneCollectorOptions extends Omit<SlotCollectionOptions, '
   readonly graceMs: number;
   /** Whether this node should start no collection for now. Expiry goes on. */
   readonly isDeferred: () => boolean;
+  readonly memory: Pick<MemoryMonitor, 'pace'>;
 }
 
 /** A slot that is due, with the number of records that its round will work on. */
@@ -68,6 +70,8 @@ interface DueSlot {
 const PASS_INTERVAL_MS = 1000;
 /** The replicas' trees differ while they work through a round, so a round is small. */
 const RECORDS_PER_ROUND = 4096;
+/** Each replica holds the names of a round's keys in memory. */
+const KEY_BYTES_PER_ROUND = 512 * 1024;
 /** This many reads in search of tombstones count as one record. */
 const READS_PER_RECORD = 8;
 /** Slots per pass if a replica is of an older release, which reads them whole and without pauses. */
@@ -86,6 +90,7 @@ export class TombstoneCollector {
   ];
   readonly horizon: Horizon;
   readonly #options: TombstoneCollectorOptions;
+  readonly #work: DueWork;
   readonly #collection: SlotCollection;
   readonly #expiry: SlotExpiry;
   readonly #fields: FieldSweep;
@@ -101,6 +106,7 @@ export class TombstoneCollector {
   constructor(options: TombstoneCollectorOptions) {
     const work = new DueWork(options);
     this.#options = options;
+    this.#work = work;
     this.#collection = new SlotCollection({ ...options, work });
     this.#expiry = new SlotExpiry({ ...options, work });
     this.#fields = new FieldSweep({
@@ -152,21 +158,27 @@ export class TombstoneCollector {
 
   /** Alternates between the two kinds of round, so that neither waits for the other's backlog. */
   async #runPass(nowMs: number): Promise<void> {
-    const { coordinator, state, clock, peer, log } = this.#options;
+    const { coordinator, state, clock, peer, log, memory } = this.#options;
     const { placement } = coordinator;
     const isCurrent = (): boolean => state.epoch === placement.epoch && !this.#isStopped;
     const round: Round = { placement, peer, isCurrent };
     const { toExpire, toCollect } = this.#dueSlots(nowMs);
     while (toExpire.length + toCollect.length > 0 && isCurrent()) {
-      const expiring = takeRound(toExpire).filter((slot) => hasLiveMajority(placement.owners(slot)));
+      const expiring = takeRound(toExpire, this.#work).filter((slot) =>
+        hasLiveMajority(placement.owners(slot)),
+      );
       if (expiring.length > 0) {
         const count = await expiryRound(round, this.#expiry, expiring, this.#expiredUntilMs());
         this.#expired += count;
       }
-      const slots = takeRound(toCollect).filter((slot) => awaitedOwner(placement, slot) === undefined);
+      const slots = takeRound(toCollect, this.#work).filter(
+        (slot) => awaitedOwner(placement, slot) === undefined,
+      );
       if (slots.length === 0 || !isCurrent()) continue;
       for (const slot of slots) this.#backoffUntilMs[slot] = clock.monotonicMs() + BACKOFF_MS;
-      const count = await collectionRound(round, this.#collection, slots, this.horizon.current());
+      const count = await memory.pace(
+        collectionRound(round, this.#collection, slots, this.horizon.current()),
+      );
       this.#collected += count;
       if (count > 0) log.debug('collected tombstones', { count, slots: slots.length });
       // More records have expired by now. The next pass continues with the remaining slots.
@@ -245,7 +257,7 @@ export class TombstoneCollector {
     const { slots, horizon, digests } = request;
     if (horizon > this.#options.hybridClock.current()) throw malformedRequest(COLLECT);
     this.#requireStableOwners(request);
-    return { count: await this.#collection.collect(slots, horizon, digests) };
+    return { count: await this.#options.memory.pace(this.#collection.collect(slots, horizon, digests)) };
   }
 
   #requireStableOwners(request: { readonly epoch: number; readonly slots: readonly Slot[] }): void {
@@ -257,9 +269,10 @@ export class TombstoneCollector {
 }
 
 /** Removes the slots of one round from the front of the list. */
-function takeRound(due: DueSlot[]): Slot[] {
+function takeRound(due: DueSlot[], { keyBytes }: DueWork): Slot[] {
+  const recordsMax = Math.min(RECORDS_PER_ROUND, KEY_BYTES_PER_ROUND / keyBytes);
   let count = 0;
-  for (let records = 0; count < Math.min(due.length, SLOTS_PER_ROUND) && records < RECORDS_PER_ROUND; count++)
+  for (let records = 0; count < Math.min(due.length, SLOTS_PER_ROUND) && records < recordsMax; count++)
     records += due[count]!.records;
   return due.splice(0, count).map(({ slot }) => slot);
 }
