@@ -31,6 +31,9 @@ const PATH_KEYS = OPTION_SPECS.filter(
   ({ placeholder }) => placeholder === 'file' || placeholder === 'dir',
 ).map(({ key }) => key);
 
+/** The rest of the memory belongs to the embedding program. */
+const EMBEDDED_CACHE_MB = 64;
+
 /** @throws KvError `BAD_REQUEST` */
 export function planNode(options: NodeOptions): StartupOptions & { readonly node: ServerOptions } {
   const source = 'the options of startNode';
@@ -101,7 +104,7 @@ function checked<T extends object>(options: T, keys: readonly string[], source: 
 
 function serverOptions(given: DaemonOptions, source: string): ServerOptions {
   const isInMemory = given.data === undefined;
-  const options = validated({ listen: '127.0.0.1:0', ...given }, source);
+  const options = validated({ listen: '127.0.0.1:0', cacheMb: EMBEDDED_CACHE_MB, ...given }, source);
   const storage = isInMemory && options.storage === 'auto' ? 'memory' : options.storage;
   if (isInMemory !== (storage === 'memory')) {
     const advice = isInMemory

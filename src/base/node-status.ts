@@ -153,6 +153,9 @@ const STATUS = {
     isHeapLow: false,
     limitBytes: 0,
     cacheLimitBytes: 0,
+    /** Records including tombstones, and pages. The capacity is 0 without a limit, or without the log engine. */
+    keys: 0,
+    capacityKeys: 0,
     state: '',
   },
   clientMemory: { usedBytes: 0, limitBytes: 0, ...newCounters(CLIENT_MEMORY_COUNTERS) },

@@ -144,7 +144,14 @@ export interface OverviewMember {
   /** The file system of its data directory. */
   readonly disk?: { readonly freeBytes: number; readonly totalBytes: number; readonly state: SpaceState };
   /** `limitBytes` is 0 without a limit; `usedBytes` is then the resident size. */
-  readonly memory?: { readonly usedBytes: number; readonly limitBytes: number; readonly state: SpaceState };
+  readonly memory?: {
+    readonly usedBytes: number;
+    readonly limitBytes: number;
+    /** Including tombstones and pages. Both are absent if the node states no capacity. */
+    readonly keys?: number;
+    readonly capacityKeys?: number;
+    readonly state: SpaceState;
+  };
   /** Present while it evicts keys of the cache. */
   readonly evicting?: true;
   /** The hints that it holds for other members. `targets` lists only members for which it has hints. */

@@ -5,6 +5,13 @@ export function formatCount(count: number): string {
   return String(Math.round(count)).replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
+/** `1.2 of 2.1 million`, or `1,200 of 419,430`. */
+export function formatCountOf(part: number, whole: number): string {
+  const millions = (count: number) => (count / 1e6).toFixed(1);
+  if (part >= 1e6 && whole >= 1e6) return `${millions(part)} of ${millions(whole)} million`;
+  return `${formatCount(part)} of ${whole >= 1e6 ? `${millions(whole)} million` : formatCount(whole)}`;
+}
+
 /** Formats with a binary unit: `512 B`, `84.1 MiB`. */
 export function formatBytes(bytes: number): string {
   let amount = bytes;

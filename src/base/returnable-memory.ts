@@ -31,7 +31,10 @@ export function returnableWords(count: number): Int32Array {
   return new Int32Array(returnableBuffer(count * 4), 0, count);
 }
 
-/** Detaches a buffer, so that the next garbage collection frees it even if a stale view still refers to it. */
+/**
+ * Detaches a buffer, so that the next garbage collection frees it even if a stale view still refers to it. From the first call on, V8 checks
+ * each access to any typed array for that, so only a node that needs the memory should call it.
+ */
 export function discardBuffer(buffer: ArrayBuffer): void {
   structuredClone(buffer, { transfer: [buffer] });
 }

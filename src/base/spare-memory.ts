@@ -21,6 +21,7 @@ let block = new ArrayBuffer(BLOCK_BYTES);
 let blockEnd = 0;
 const spare: Uint8Array[] = [];
 let spareBytes = 0;
+let spareBytesMax = SPARE_BYTES_MAX;
 /** The length is kept apart, because a dereference can keep an array alive through a collection. */
 const overflow: { readonly length: number; readonly memory: WeakRef<Uint8Array> }[] = [];
 
@@ -48,13 +49,18 @@ function takeOverflow(bytes: number): Uint8Array | undefined {
 export function recycleMemory(memory: Uint8Array): void {
   const { length } = memory;
   if (length < BYTES_MIN) return;
-  if (spareBytes + length <= SPARE_BYTES_MAX) {
+  if (spareBytes + length <= spareBytesMax) {
     spare.push(memory);
     spareBytes += length;
   } else if (length >= OVERFLOW_BYTES_MIN) {
     if (overflow.length === OVERFLOW_ARRAYS_MAX) overflow.shift();
     overflow.push({ length, memory: new WeakRef(memory) });
   }
+}
+
+/** For a process with a small memory limit. */
+export function limitSpareMemory(bytes: number): void {
+  spareBytesMax = Math.min(SPARE_BYTES_MAX, bytes);
 }
 
 /** Leaves the pooled arrays to the garbage collector. */

@@ -37,7 +37,8 @@ export function reportedFields(status: ReportedStatus): Partial<OverviewMember> 
 function memoryOf(memory: ReportedPart<'memory'>): NonNullable<OverviewMember['memory']> {
   const limitBytes = numberOf(memory.limitBytes);
   const usedBytes = numberOf(limitBytes > 0 ? memory.usedBytes : memory.rssBytes);
-  return { usedBytes, limitBytes, state: spaceState(memory) };
+  const capacity = numberOf(memory.capacityKeys) > 0 && numbers(memory, 'keys', 'capacityKeys');
+  return { usedBytes, limitBytes, ...capacity, state: spaceState(memory) };
 }
 
 function hintsOf(hints: ReportedPart<'hints'>): NonNullable<OverviewMember['hints']> {

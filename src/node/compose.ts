@@ -132,6 +132,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     flusher,
     hints,
     memory: budget,
+    memoryLimitBytes,
     pages: new PageLoader({
       ...ports,
       memory: budget,
@@ -175,7 +176,14 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     requireVotes: (without, shortage) => requireVotes(peers, unsynced, without, shortage),
   });
   const isSound = recordCheck(hasher, replica);
-  const memory = new MemoryMonitor({ ...ports, ...storage, limitBytes, space });
+  const memory = new MemoryMonitor({
+    ...ports,
+    ...storage,
+    space,
+    memoryLimit: ports.memoryLimit ?? (() => limitBytes),
+    cacheBytes: options.cacheBytes,
+    growthBytes: options.cacheGrowthBytes,
+  });
   // The index of a large store may already exceed the limit.
   memory.onTick();
   const latencies = Object.values(coordinator.meter.operations).map(({ durations }) => durations);

@@ -47,6 +47,8 @@ export interface NodePorts extends ClusterPorts {
   readonly credentials?: Credentials | undefined;
   readonly usage: () => Usage;
   readonly memory: ProcessMemory;
+  /** The present memory limit, if it can change while the node runs. */
+  readonly memoryLimit?: (() => number) | undefined;
   /** Changes when the machine reboots. */
   readonly bootId: string;
   /** Absent when the storage is not on a volume. */

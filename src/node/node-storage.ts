@@ -3,6 +3,7 @@
  */
 
 import { encodeU64 } from '../base/bytes.js';
+import { planMemory } from '../base/memory-plan.js';
 import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.js';
 import type { CheckedClock } from '../membership/time/checked-clock.js';
 import { randomId } from '../ports/random-id.js';
@@ -65,6 +66,7 @@ export async function openStorage(
 ): Promise<NodeStorage> {
   const { clock, random, engine, log, hasher } = ports;
   const { fsync } = options;
+  const plan = planMemory(options.memoryLimitBytes);
   const { committer, orderedKeys } = indexedCommitter({
     engine,
     clock,
@@ -90,7 +92,7 @@ export async function openStorage(
   const gcWatermarks = new SlotWatermarks(committer);
   const damaged = await gcWatermarks.load(engine);
   gcWatermarks.keepsCollected = original !== undefined && hasOldRecords(ports);
-  const promises = new KeyPromises(clock, committer, roundTrips);
+  const promises = new KeyPromises(clock, committer, roundTrips, { bytesMax: plan.promiseBytes });
   const lostPromises = await promises.load(engine, hasher);
   const history = await beginRun({
     ...ports,
@@ -112,6 +114,7 @@ export async function openStorage(
   const versions = engine.use === undefined ? undefined : new LoggedVersions(random);
   const cache = new RecordCache({
     bytes: options.cacheBytes,
+    bytesMax: options.cacheGrowthBytes,
     recordBytesMax: options.cachedRecordBytesMax,
     onEvict: versions && ((key, bytes, start) => versions.set(key, bytes, start)),
   });
@@ -149,7 +152,7 @@ export async function openStorage(
   const dueIndex = new DueIndex(trees, {
     engine,
     hasher,
-    tableBytesMax: (options.memoryLimitBytes || Infinity) / 16,
+    tableBytesMax: plan.dueTableBytes,
   });
   return { ...parts, gcWatermarks, accepted, history, promises, trees, dueIndex };
 }

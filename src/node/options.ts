@@ -13,6 +13,7 @@ type Converted =
   | 'autoRemoveAfter'
   | 'excuseAfter'
   | 'cacheMb'
+  | 'nodesPerHost'
   | 'maxMemory'
   | 'maxCollectionSize'
   | 'maxTransactionKeys'
@@ -75,7 +76,9 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly isExposed?: boolean;
   /** The size of the record cache; 0 disables it. */
   readonly cacheBytes: number;
-  /** Near this much memory, the node shrinks its cache and then refuses new keys; 0 (the default) for no limit. */
+  /** If set, the cache grows with the live data, until it and the logged versions take this much together. */
+  readonly cacheGrowthBytes?: number | undefined;
+  /** The memory limit at the start, from which the node's budgets follow; 0 (the default) for none. */
   readonly memoryLimitBytes?: number;
   /** The budget for the memory held for clients. It follows from `memoryLimitBytes`, unless a test lowers it. */
   readonly clientMemoryBytes?: number | undefined;

@@ -24,6 +24,7 @@ import {
   integer,
   NAME,
   oneOf,
+  orAuto,
   orEmpty,
   orZero,
   SWITCH,
@@ -241,8 +242,16 @@ const TABLE = {
     fallback: false,
     help: 'also accept and make connections without TLS, while you switch a running cluster',
   }),
-  /** The size of the record cache, in MiB. */
-  cacheMb: option(integer('n', 0, 65_536), { fallback: 64, help: 'size of the record cache in MiB' }),
+  /** The size of the record cache in MiB, or `'auto'` to let it grow with the data. An embedded node has 64 by default. */
+  cacheMb: option(orAuto(integer('n', 0, 65_536)), {
+    fallback: 'auto',
+    help: 'size of the record cache in MiB; auto: it grows with the data, into spare memory',
+  }),
+  /** How many nodes divide the machine's spare memory among their caches. */
+  nodesPerHost: option(integer('n', 1, 1000), {
+    fallback: 1,
+    help: "nodes that divide this machine's spare memory among their caches",
+  }),
   /** A limit for the whole process: bytes, a size such as `'2GiB'`, 0 or `'off'`, or `'auto'` for the container's limit. */
   maxMemory: option(sizeLimit(MEMORY_MIB_MIN, '512MiB or 2GB'), {
     fallback: 'auto',

@@ -79,6 +79,14 @@ export function integer(placeholder: string, min: number, max: number): ValueTyp
   };
 }
 
+export function orAuto({ placeholder, allowed, parse }: ValueType<number>): ValueType<number | 'auto'> {
+  return {
+    placeholder,
+    allowed: `${allowed}, or auto`,
+    parse: (given) => (wordOf(given) === 'auto' ? 'auto' : parse(given)),
+  };
+}
+
 export function orZero<Input>({
   placeholder,
   allowed,

@@ -1,5 +1,5 @@
 /**
- * Keeps V8 from discarding optimized code, and from wasting memory on compiling it (`src/docs/storage.md`). In an idle process, V8's
+ * Keeps V8 from discarding optimized code, and from wasting memory on compiling it (`src/docs/memory.md`). In an idle process, V8's
  * memory reducer collects the hidden classes of short-lived objects, and with them all code that handles requests.
  *
  * `--no-memory-reducer` works only on the command line. But the reducer has a single timer, which it first sets when the old generation

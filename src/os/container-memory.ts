@@ -1,6 +1,6 @@
 /**
- * The memory limit of the container or service that this process runs in: the lowest hard limit of its cgroup and the
- * cgroups above it.
+ * The memory limit of the container or service that this process runs in: the lowest limit of its cgroup and the
+ * cgroups above it. `memory.high` counts too, because the kernel stalls a process that exceeds it.
  *
  * `process.constrainedMemory()` does not fit. It returns a soft limit if that is lower, such as Docker's
  * `--memory-reservation`, and in newer versions `ulimit -v`. It also misses the limit of a parent, such as a systemd slice.
@@ -16,15 +16,22 @@ export function containerMemoryLimit(read = readText, machineBytes = totalmem())
   return lowest < machineBytes ? lowest : undefined;
 }
 
+/** The container's limit, or else the machine's memory. */
+export function hostMemory(): number {
+  return containerMemoryLimit() ?? totalmem();
+}
+
 /** Includes the root of the mount, which in a container is the container's own cgroup. */
 function limitFiles(cgroups: string): string[] {
   const v1 = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(cgroups)?.[1];
   const path = v1 ?? /^0::(.*)$/m.exec(cgroups)?.[1];
   if (path === undefined) return [];
-  const [mount, file] =
-    v1 === undefined ? ['/sys/fs/cgroup', 'memory.max'] : ['/sys/fs/cgroup/memory', 'memory.limit_in_bytes'];
+  const [mount, ...files] =
+    v1 === undefined
+      ? ['/sys/fs/cgroup', 'memory.max', 'memory.high']
+      : ['/sys/fs/cgroup/memory', 'memory.limit_in_bytes'];
   const names = path.split('/').filter((name) => name !== '');
   return Array.from({ length: names.length + 1 }, (_, depth) =>
-    [mount, ...names.slice(0, depth), file].join('/'),
-  );
+    files.map((file) => [mount, ...names.slice(0, depth), file].join('/')),
+  ).flat();
 }

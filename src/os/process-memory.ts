@@ -1,18 +1,18 @@
 /** The memory of this process, from the kernel and V8. */
 
 import { Session } from 'node:inspector';
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { mappedBytes } from '../base/returnable-memory.js';
-import { dropSpareMemory } from '../base/spare-memory.js';
+import { freemem, totalmem } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
+import { dropSpareMemory, limitSpareMemory } from '../base/spare-memory.js';
 import type { ProcessMemory } from '../ports/usage.js';
+import { GarbageLimits } from './garbage-limits.js';
 import { readText } from './text-file.js';
 
 const MIB = 1024 * 1024;
+const LOW_SHARE = 1 / 8;
 
 let session: Session | undefined;
-let isYoungCapped = false;
-let growthPercent = 0;
-let lastBufferBytes = 0;
+const garbage = new GarbageLimits();
 
 export function processMemory(): ProcessMemory {
   // V8's own figure includes the young generation, which can be larger than a small old generation.
@@ -21,10 +21,12 @@ export function processMemory(): ProcessMemory {
   const heapLimitBytes = oldSpaceMib > 0 ? oldSpaceMib * MIB : getHeapStatistics().heap_size_limit;
   return {
     read: () => ({ usedBytes: usedBytes(), heapBytes: getHeapStatistics().used_heap_size, heapLimitBytes }),
-    bufferBytes,
     shrinkHeap,
-    capYoungGeneration,
-    capHeapGrowth,
+    isMachineLow: () => freemem() < totalmem() * LOW_SHARE,
+    follow(plan) {
+      garbage.follow(plan);
+      limitSpareMemory(plan.spareBufferBytes);
+    },
   };
 }
 
@@ -33,24 +35,21 @@ export function observedMemory(): ProcessMemory {
   return {
     ...processMemory(),
     shrinkHeap: () => Promise.resolve(),
-    capYoungGeneration() {},
-    capHeapGrowth() {},
+    follow() {},
   };
 }
 
 /** The resident size also counts the executable, and the table files that LevelDB maps, which can be gigabytes. */
 function usedBytes(): number {
-  const [, kib] = /^RssAnon:\s+(\d+) kB/m.exec(readText('/proc/self/status') ?? '') ?? [];
-  return kib === undefined ? process.memoryUsage.rss() : Number(kib) * 1024;
+  return usedBytesIn(readText('/proc/self/status') ?? '') ?? process.memoryUsage.rss();
 }
 
-function bufferBytes(): number {
-  try {
-    lastBufferBytes = process.memoryUsage().arrayBuffers - mappedBytes();
-  } catch {
-    // The call opens a file, so it fails while the process has no descriptor left.
-  }
-  return lastBufferBytes;
+/** Swapped memory counts, because the node needs it back. @param status the text of `/proc/self/status`. */
+export function usedBytesIn(status: string): number | undefined {
+  const [resident, swapped = '0'] = [/^RssAnon:\s+(\d+) kB/m, /^VmSwap:\s+(\d+) kB/m].map(
+    (line) => line.exec(status)?.[1],
+  );
+  return resident === undefined ? undefined : (Number(resident) + Number(swapped)) * 1024;
 }
 
 /**
@@ -67,22 +66,4 @@ function shrinkHeap(): Promise<void> {
     session.post('HeapProfiler.collectGarbage', () => resolve());
     // The permission model denies the inspector. V8's own collections then have to do.
   }).catch(() => {});
-}
-
-/** V8 fixes the maximum at startup, without knowing the node's limit, but reads the growth factor each time. */
-function capYoungGeneration(bytes: number): void {
-  const size = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')?.space_size ?? 0;
-  const isAtCap = size * 2 > bytes;
-  if (isAtCap === isYoungCapped) return;
-  isYoungCapped = isAtCap;
-  setFlagsFromString(`--semi-space-growth-factor=${isYoungCapped ? 1 : 2}`);
-}
-
-/** V8 would let a heap grow to four times its live size. It reads the flag after each full collection, in all threads. */
-function capHeapGrowth(bytes: number): void {
-  const share = bytes / getHeapStatistics().used_heap_size;
-  const percent = share >= 1 ? 0 : Math.max(1, Math.floor(share * 10)) * 10;
-  if (percent === growthPercent) return;
-  growthPercent = percent;
-  setFlagsFromString(`--heap-growing-percent=${percent}`);
 }

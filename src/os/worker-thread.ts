@@ -21,7 +21,7 @@ export interface WorkerThreadOptions {
   readonly file: string | URL;
   readonly memory: Pick<ProcessMemory, 'read'>;
   /** Of the whole process; 0 for none. */
-  readonly memoryLimitBytes: number;
+  readonly memoryLimit: () => number;
 }
 
 interface Link {
@@ -41,6 +41,9 @@ interface Task {
 
 const MIB = 1024 * 1024;
 const IDLE_MS = 30_000;
+const IDLE_CHECK_MS = 500;
+/** No memory is planned for the thread, so an idle one ends in a process that uses this share of its limit. */
+const CROWDED_SHARE = 3 / 4;
 const MEMORY_CHECK_MS = 20;
 const YOUNG_MIB = 12;
 /** Only the end of a thread returns its memory at once. It ends after a task during which the process grew by this much. */
@@ -96,7 +99,8 @@ export class WorkerThread implements Worker {
   }
 
   #start() {
-    const { file, memory, memoryLimitBytes } = this.#options;
+    const { file, memory } = this.#options;
+    const memoryLimitBytes = this.#options.memoryLimit();
     const { port1: port, port2 } = new MessageChannel();
     const signal = new Int32Array(new SharedArrayBuffer(4));
     // The check of the process must come first: a large allocation at the heap's limit would abort the whole process.
@@ -139,15 +143,23 @@ export class WorkerThread implements Worker {
   async #onMessage(task: Task, message: FromThread): Promise<void> {
     if ('question' in message) return this.#send(task, await task.answer(message.question));
     if (this.#holdsTooMuch()) this.#endThread();
-    else this.#idle = setTimeout(() => this.#endThread(), IDLE_MS).unref();
+    else this.#idleFor(IDLE_MS);
     this.#takeTask();
     await this.#ended;
     task.resolve(message.result);
   }
 
+  #idleFor(leftMs: number): void {
+    const { memory, memoryLimit } = this.#options;
+    if (leftMs <= 0 || memory.read().usedBytes >= (memoryLimit() || Infinity) * CROWDED_SHARE)
+      this.#endThread();
+    else this.#idle = setTimeout(() => this.#idleFor(leftMs - IDLE_CHECK_MS), IDLE_CHECK_MS).unref();
+  }
+
   /** A new thread loads and compiles all code again, which costs more than most tasks. */
   #holdsTooMuch(): boolean {
-    const { memory, memoryLimitBytes } = this.#options;
+    const { memory } = this.#options;
+    const memoryLimitBytes = this.#options.memoryLimit();
     const { usedBytes } = memory.read();
     const hasRoom = memoryLimitBytes === 0 || usedBytes < memoryLimitBytes / 2;
     const sharedBytesMax = hasRoom ? SHARED_BYTES_MAX : 0;
@@ -171,11 +183,12 @@ export class WorkerThread implements Worker {
   }
 
   get #grantedBytes(): number {
-    return this.#options.memoryLimitBytes > 0 ? GRANTED_BYTES : UNLIMITED_GRANTED_BYTES;
+    return this.#options.memoryLimit() > 0 ? GRANTED_BYTES : UNLIMITED_GRANTED_BYTES;
   }
 
   #checkMemory(grantedBytes: number): void {
-    const { memory, memoryLimitBytes } = this.#options;
+    const { memory } = this.#options;
+    const memoryLimitBytes = this.#options.memoryLimit();
     if (memory.read().usedBytes > Math.max(memoryLimitBytes - STOP_MARGIN_BYTES, grantedBytes))
       this.stop(new OutOfMemory());
   }

@@ -1,3 +1,6 @@
+/** What a node can learn about its own process. */
+import type { MemoryPlan } from '../base/memory-plan.js';
+
 /**
  * The resource usage of a process, for the status. CPU times are in microseconds. Optional fields are absent when
  * unknown.
@@ -27,7 +30,7 @@ export interface ProcessFacts {
 
 /** The memory that counts against a node's limits. */
 export interface MemoryUse {
-  /** Resident memory, without pages of files, which the operating system can drop. Includes garbage. */
+  /** Resident and swapped memory, without pages of files, which the operating system can drop. Includes garbage. */
   readonly usedBytes: number;
   /** The JavaScript heap, including garbage, and the size at which the runtime ends the process. */
   readonly heapBytes: number;
@@ -36,12 +39,10 @@ export interface MemoryUse {
 
 export interface ProcessMemory {
   read(): MemoryUse;
-  /** The size of all buffers that come from malloc, including garbage. Unlike the resident size, it falls with each collection. */
-  bufferBytes(): number;
+  /** Whether the machine has little memory left for other programs and for its page cache. */
+  isMachineLow(): boolean;
   /** Collects all garbage and shrinks the heap, which pauses the process. Never rejects. */
   shrinkHeap(): Promise<void>;
-  /** Keeps the heap's young generation from growing past about this size. Must be called regularly. */
-  capYoungGeneration(bytes: number): void;
-  /** Makes a large heap collect its garbage whenever it has grown by about this much. Must be called regularly. */
-  capHeapGrowth(bytes: number): void;
+  /** Keeps the garbage and the spare buffers within about their shares. Must be called regularly. */
+  follow(plan: MemoryPlan): void;
 }

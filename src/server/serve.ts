@@ -33,7 +33,7 @@ import type { Log } from '../ports/log.js';
 import type { ProcessMemory } from '../ports/usage.js';
 import { MINORITY_WRITES_FILE } from '../replication/absence/minority-writes.js';
 import { loadKeyHasher } from '../ring/hash.js';
-import { memoryLimit } from './memory-limit.js';
+import { cacheSizes, followContainer, memoryLimit } from './memory-limit.js';
 import { openEngine } from './open-engine.js';
 import { openTls } from './open-tls.js';
 import { type HttpSettings, httpAddressOf, serveHttp } from './serve-http.js';
@@ -81,7 +81,6 @@ export interface ServerProcess {
   onListening?(address: string, cancel: () => void): Promise<void>;
 }
 
-const MIB = 1024 * 1024;
 /** The clients' share of the open-file limit. The rest is for storage and peers. */
 const CLIENTS_SHARE = 2 / 3;
 /**
@@ -185,6 +184,8 @@ async function makeNode(
   const disk = options.storage === 'memory' ? undefined : new SystemDisk(options.data);
   await disk?.makeRoomToStart();
   const memoryLimitBytes = memoryLimit(options.maxMemory, log);
+  const presentLimit =
+    options.maxMemory === 'auto' ? followContainer(memoryLimitBytes, { clock, log }) : () => memoryLimitBytes;
   const { engine, name: storage } = await openEngine(options, clock, log, memoryLimitBytes);
   const filesMax = openFilesMax();
   const positionNote = disk && new PositionFile(COUNTER_DIRECTORY, options.data, options.name, log);
@@ -193,7 +194,7 @@ async function makeNode(
     {
       ...options,
       storage,
-      cacheBytes: options.cacheMb * MIB,
+      ...cacheSizes(options),
       memoryLimitBytes,
       collectionBytesMax: options.maxCollectionSize,
       transactionLimits: {
@@ -227,10 +228,11 @@ async function makeNode(
       hasher: await loadKeyHasher(),
       crypto: systemCrypto,
       luaBinary: installedLuaBinary,
-      worker: new WorkerThread({ file: WORKER_FILE, memory, memoryLimitBytes }),
+      worker: new WorkerThread({ file: WORKER_FILE, memory, memoryLimit: presentLimit }),
       credentials,
       usage: processUsage,
       memory,
+      memoryLimit: presentLimit,
       bootId: bootId(),
       commitCounters: storage === 'memory' ? undefined : new CommitCounterFiles(COUNTER_DIRECTORY, log),
       positionNote,

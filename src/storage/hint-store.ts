@@ -12,6 +12,7 @@
  *
  * States: created → loaded (stored hints have been read) → unloaded (storage has failed) → loaded …
  */
+import { planMemory } from '../base/memory-plan.js';
 import type { EngineEntry, EngineIterator, StorageEngine } from '../ports/storage-engine.js';
 import type { KeyHasher } from '../ring/hash.js';
 import { type Slot, slotOf } from '../ring/slot.js';
@@ -25,8 +26,6 @@ import type { Space } from './space.js';
 export const HINTS_MAX_DEFAULT = 1_000_000;
 /** About what a hint takes in `hint-hashes.ts` and in the engine's key index. */
 export const HINT_MEMORY_BYTES = 45;
-/** The share of the node's memory limit for hints. */
-const MEMORY_SHARE = 1 / 16;
 /** Entries loaded or dropped per step. */
 const CHUNK = 256;
 const EMPTY = new Uint8Array(0);
@@ -76,7 +75,7 @@ export interface HintStoreOptions {
   readonly hintsMax?: number | undefined;
   /** The node's limit, which can lower `hintsMax`. 0 or absent: none. */
   readonly memoryLimitBytes?: number | undefined;
-  readonly space?: Pick<Space, 'shortage'>;
+  readonly space?: Pick<Space, 'refusesCopies'>;
 }
 
 export class HintStore {
@@ -96,7 +95,7 @@ export class HintStore {
     this.#committer = options.committer;
     this.#hasher = options.hasher;
     this.#space = options.space;
-    const fitting = Math.floor(((options.memoryLimitBytes || Infinity) * MEMORY_SHARE) / HINT_MEMORY_BYTES);
+    const fitting = Math.floor(planMemory(options.memoryLimitBytes).hintBytes / HINT_MEMORY_BYTES);
     this.#hintsMax = Math.min(options.hintsMax ?? HINTS_MAX_DEFAULT, fitting);
   }
 
@@ -129,7 +128,7 @@ export class HintStore {
     if (target.sending.size > 0) this.#markRewritten(target, hashHi, hashLo);
     if (target.hashes.has(hashHi, hashLo)) return true;
     const slot = slotOf(hashHi);
-    if (this.#count >= this.#hintsMax || this.#space?.shortage !== undefined) return this.#drop(target, slot);
+    if (this.#count >= this.#hintsMax || this.#space?.refusesCopies === true) return this.#drop(target, slot);
     const { bytes, start, length } = key;
     if (this.#committer.put(hintKey(target.prefix, slot, bytes, start, length), EMPTY) === 0) return false;
     this.#remember(target, hashHi, hashLo);

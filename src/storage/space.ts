@@ -16,10 +16,11 @@ export type Resource = 'disk' | 'memory';
 
 /**
  * - `enough`: the node stores everything.
+ * - `full`: it holds as many keys as its memory limit allows, and refuses clients' new ones. It still stores copies from other replicas.
  * - `short`: it refuses growth, but still stores what reads and deletes depend on.
  * - `exhausted`: it stores no growth at all, except for tombstones and its own metadata.
  */
-export type SpaceLevel = 'enough' | 'short' | 'exhausted';
+export type SpaceLevel = 'enough' | 'full' | 'short' | 'exhausted';
 
 /** How long coordinators may take to learn of a shortage. */
 const NOTICE_MS = 500;
@@ -76,6 +77,11 @@ export class Space {
 
   levelOf(resource: Resource): SpaceLevel {
     return this.#levels[resource];
+  }
+
+  /** Whether recoveries, resyncs, moves and repairs must wait for room too. */
+  get refusesCopies(): boolean {
+    return this.shortage === 'disk' || (this.shortage === 'memory' && this.#levels.memory !== 'full');
   }
 
   get isExhausted(): boolean {

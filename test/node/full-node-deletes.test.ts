@@ -7,10 +7,10 @@ import { RespClient } from '../support/resp-client.js';
 const MIB = 1024 * 1024;
 
 async function limitedCluster() {
-  const cluster = await Cluster.formed({ options: { memoryLimitBytes: 116 * MIB } });
+  const cluster = await Cluster.formed({ options: { memoryLimitBytes: 104 * MIB } });
   const redis = await RespClient.connect(cluster, 'a');
   const fill = async (...names: string[]) => {
-    for (const name of names) cluster.machine(name).memory.liveBytes = 97 * MIB;
+    for (const name of names) cluster.machine(name).memory.liveBytes = 101 * MIB;
     await cluster.run(3500);
   };
   const hints = async () => ((await cluster.status('a')) as ReportedStatus).hints?.hints;

@@ -64,8 +64,8 @@ t.test('a storage failure drops the versions, because the log may have lost thei
   t.equal(calls().length, 1);
 });
 
-t.test('versions give way before the cache does, and return once there is room', async (t) => {
-  const cold = await withColdKey({ memoryLimitBytes: 116 * MIB });
+t.test('versions give way to other use, and return a minute after there is room', async (t) => {
+  const cold = await withColdKey({ memoryLimitBytes: 104 * MIB });
   const { cluster } = cold;
   const { memory } = cluster.machine('b');
   const readsAt = async (mib: number, afterMs: number) => {
@@ -74,20 +74,19 @@ t.test('versions give way before the cache does, and return once there is room',
     await cold.evict();
     return cold.readsOf(() => cold.send('a', ['k'], 'SET', VALUE));
   };
-  t.strictSame(await readsAt(78, 1000), [0, 0, 0]);
-  t.strictSame(await readsAt(81, 1000), [0, 1, 0]);
-  t.strictSame(await readsAt(60, 30_000), [0, 1, 0], 'not at once');
-  t.strictSame(await readsAt(75, 40_000), [0, 1, 0], 'not near the mark');
-  t.strictSame(await readsAt(60, 2000), [0, 0, 0]);
+  t.strictSame(await readsAt(91, 1000), [0, 0, 0]);
+  t.strictSame(await readsAt(95, 1000), [0, 1, 0]);
+  t.strictSame(await readsAt(60, 2000), [0, 1, 0]);
+  t.strictSame(await readsAt(60, 60_000), [0, 0, 0]);
 });
 
 t.test('memory that versions hold is no reason to refuse keys', async (t) => {
-  const cold = await withColdKey({ memoryLimitBytes: 116 * MIB });
+  const cold = await withColdKey({ memoryLimitBytes: 104 * MIB });
   const { cluster } = cold;
   const { memory } = cluster.machine('b');
   const { clear } = LoggedVersions.prototype;
-  // The reading includes their slab of 1 MiB, and only that takes it past 96 %.
-  memory.liveBytes = 96.5 * MIB;
+  // The reading includes their slab of 1 MiB, and only that takes it past the limit's reserve.
+  memory.liveBytes = 100.5 * MIB;
   t.intercept(LoggedVersions.prototype, 'clear', {
     value(this: LoggedVersions) {
       memory.liveBytes = 70 * MIB;

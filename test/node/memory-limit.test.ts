@@ -1,4 +1,4 @@
-/** A node near its memory limit, with readings that the test sets. */
+/** The backstop: a node whose measured memory is near its limit, with readings that the test sets. */
 import t from 'tap';
 import type { ReportedStatus } from '../../src/base/node-status.js';
 import { warningLines } from '../../src/monitoring/status-warnings.js';
@@ -10,8 +10,8 @@ const MIB = 1024 * 1024;
 const OUT_OF_MEMORY = /OOM node a is out of memory/;
 
 /** The default leaves 100 MiB after the reserve. */
-async function limitedNode(limitMib = 116) {
-  const options = { replicas: 1, cacheBytes: 32 * MIB, memoryLimitBytes: limitMib * MIB };
+async function limitedNode(limitMib = 104) {
+  const options = { replicas: 1, cacheBytes: 4 * MIB, memoryLimitBytes: limitMib * MIB };
   const cluster = await Cluster.formed({ nodes: ['a'], options });
   const redis = await RespClient.connect(cluster, 'a');
   const { memory } = cluster.machine('a');
@@ -32,13 +32,12 @@ async function limitedNode(limitMib = 116) {
 t.test('the cache shrinks first, then new keys are refused, and both recover with hysteresis', async (t) => {
   const { redis, use, warnings } = await limitedNode();
   await redis.lines('SET one 1', 'SET two 2');
-  t.equal(await use(45), 'ok, cache 32');
-  t.equal(await use(55), 'ok, cache 15');
-  t.equal(await use(85), 'low, cache 2');
-  t.matchStrict(await warnings(), /low on memory \(85.0 MiB of 116.0 MiB\): .* raise --max-memory/);
+  t.equal(await use(91), 'ok, cache 4');
+  t.equal(await use(95), 'low, cache 2');
+  t.matchStrict(await warnings(), /low on memory \(95.0 MiB of 104.0 MiB\): .* raise --max-memory/);
   t.equal(await redis.run('SET', 'three', '3'), '+OK');
 
-  t.equal(await use(89), 'full, cache 2');
+  t.equal(await use(99), 'full, cache 2');
   t.matchStrict(await warnings(), /out of memory .* new keys are refused/);
   t.matchStrict(await redis.lines('SET new v', 'GET one', 'SET one 9', 'DEL two'), [
     OUT_OF_MEMORY,
@@ -46,42 +45,11 @@ t.test('the cache shrinks first, then new keys are refused, and both recover wit
     '+OK',
     /1/,
   ]);
-  t.equal(await use(86), 'full, cache 2');
-  t.equal(await use(84), 'low, cache 2', 'the end of a brief shortage needs no deletes');
-
-  t.equal(await use(70), 'ok, cache 2');
+  t.equal(await use(97.5), 'full, cache 2');
+  t.equal(await use(95, 1000), 'low, cache 2', 'the end of a brief shortage needs no deletes');
   t.equal(await redis.run('SET', 'new', 'v'), '+OK');
   t.equal(await use(50), 'ok, cache 2', 'the cache does not grow at once');
-  t.equal(await use(50, 20_000), 'ok, cache 20');
-  t.equal(await use(20, 20_000), 'ok, cache 32');
-});
-
-t.test('memory that stays resident after deletes does not refuse keys forever', async (t) => {
-  const { redis, use } = await limitedNode();
-  const keys = Array.from({ length: 20 }, (_, i) => `key${i}`);
-  const store = () => redis.lines(...keys.map((key) => `SET ${key} v`));
-  await store();
-  t.equal(await use(89), 'full, cache 2');
-  await redis.run('DEL', keys[0]!);
-  t.equal(await use(89, 120_000), 'full, cache 2', 'one key makes no difference');
-  await redis.run('DEL', ...keys);
-  t.equal(await use(89, 120_000), 'low, cache 2');
-  t.equal(await redis.run('SET', 'new', 'v'), '+OK');
-  t.equal(await use(96), 'full, cache 2', 'the reserve stays free');
-  t.equal(await use(89), 'low, cache 2');
-  await store();
-  await redis.lines(...keys.map((key) => `SET more${key} v`));
-  t.equal(await use(89), 'full, cache 2', 'the data is back');
-});
-
-t.test('a shortage that returns after the deletes also ends', async (t) => {
-  const { redis, use } = await limitedNode();
-  await redis.run('SET', 'k', 'v');
-  t.equal(await use(89), 'full, cache 2');
-  await redis.run('DEL', 'k');
-  t.equal(await use(75, 120_000), 'low, cache 2');
-  t.equal(await use(96), 'full, cache 2');
-  t.equal(await use(89), 'low, cache 2');
+  t.equal(await use(50, 60_000), 'ok, cache 4');
 });
 
 t.test('a full node collects garbage before it serves a page of a scan or backup', async (t) => {
@@ -89,7 +57,7 @@ t.test('a full node collects garbage before it serves a page of a scan or backup
   await redis.run('SET', 'k', 'v');
   const backup = await new BackupClient(cluster, 'a').begin();
   for (const read of [() => redis.run('SCAN', '0'), () => backup.read(1)]) {
-    await use(97, 1000);
+    await use(99, 1000);
     // The first check after a collection only sets the baseline.
     await redis.run('SCAN', '0');
     memory.garbageBytes = 10 * MIB;
@@ -103,47 +71,34 @@ t.test('garbage is collected instead of refusing keys, and collections are paced
   await use(40);
   t.equal(memory.collections, 0);
   const levels = new Set<string>();
-  memory.garbageBytes = 52 * MIB;
+  memory.garbageBytes = 59 * MIB;
   for (let i = 0; i < 30; i++) {
     await cluster.run(100);
     levels.add(cluster.machine('a').node!.space!.levelOf('memory'));
   }
   t.strictSame([[...levels], memory.collections], [['enough'], 1]);
-  await use(92, 20_000);
+  await use(99, 20_000);
   t.ok(memory.collections > 2 && memory.collections <= 12, `${memory.collections} collections`);
 });
 
 t.test('fast-growing garbage is collected before it reaches the limit', async (t) => {
   const { cluster, memory, use } = await limitedNode();
-  await use(92);
+  await use(93);
   let peakBytes = 0;
   for (let i = 0; i < 100; i++) {
-    memory.garbageBytes += 1.5 * MIB;
+    memory.garbageBytes += 0.75 * MIB;
     peakBytes = Math.max(peakBytes, memory.liveBytes + memory.garbageBytes);
     await cluster.run(100);
   }
-  t.ok(peakBytes < 116 * MIB, `${peakBytes} bytes`);
+  t.ok(peakBytes < 104 * MIB, `${peakBytes} bytes`);
 });
 
-for (const limitMib of [128, 256, 1024])
-  t.test(`the garbage of deletes leaves an emptied node below a limit of ${limitMib} MiB`, async (t) => {
-    const { cluster, redis, memory, use } = await limitedNode(limitMib);
-    await redis.run('SET', 'k', 'v');
-    const fullMib = 0.9 * (limitMib - 16);
-    t.equal(await use(fullMib), 'full, cache 2');
-    memory.isGarbageKept = true;
-    await redis.run('FLUSHALL');
-    let peakBytes = 0;
-    for (let i = 0; i < 100; i++) {
-      // Two seconds of it exceed the room that is left.
-      memory.garbageBytes += ((limitMib - fullMib) / 18) * MIB;
-      peakBytes = Math.max(peakBytes, memory.read().usedBytes);
-      await cluster.run(100);
-    }
-    t.ok(peakBytes < limitMib * MIB, `${peakBytes} bytes`);
-    await use(0.6 * fullMib);
-    t.equal(await redis.run('SET', 'new', 'v'), '+OK');
-  });
+t.test('a shortage ends within a second of its cause, although garbage is left', async (t) => {
+  const { memory, use } = await limitedNode();
+  t.equal(await use(110, 1100), 'full, cache 2');
+  memory.garbageBytes = 9 * MIB;
+  t.equal(await use(90, 1000), 'ok, cache 2');
+});
 
 t.test('a store that exceeds the limit at startup serves reads and refuses new keys', async (t) => {
   const { cluster, redis, memory } = await limitedNode();
@@ -157,18 +112,21 @@ t.test('a store that exceeds the limit at startup serves reads and refuses new k
 
 t.test('without a limit, only the heap limit refuses keys', async (t) => {
   const { redis, memory, use, warnings } = await limitedNode(0);
-  t.equal(await use(100_000), 'ok, cache 32');
+  t.equal(await use(100_000), 'ok, cache 4');
   memory.heapBytes = memory.heapLimitBytes * 0.8;
-  t.equal(await use(100), 'full, cache 32');
+  t.equal(await use(100), 'full, cache 4');
   t.matchStrict(await redis.run('SET', 'new', 'v'), OUT_OF_MEMORY);
   t.matchStrict(await warnings(), /JavaScript heap: .* --max-old-space-size/);
   memory.heapBytes = 0;
-  t.equal(await use(100), 'ok, cache 32');
+  t.equal(await use(100), 'ok, cache 4');
 });
 
 t.test('Redis clients see the use and the limit', async (t) => {
-  const { redis, use } = await limitedNode();
+  const { redis, memory, use } = await limitedNode();
   await use(10);
-  t.matchStrict(await redis.run('CONFIG', 'GET', 'maxmemory'), /121634816/);
-  t.matchStrict(await redis.run('INFO', 'memory'), /used_memory:10485760\D.*maxmemory:121634816\D/s);
+  t.matchStrict(await redis.run('CONFIG', 'GET', 'maxmemory'), /109051904/);
+  t.matchStrict(await redis.run('INFO', 'memory'), /used_memory:10485760\D.*maxmemory:109051904\D/s);
+  memory.limitBytes = 200 * MIB;
+  await use(10);
+  t.matchStrict(await redis.run('CONFIG', 'GET', 'maxmemory'), /209715200/);
 });

@@ -22,6 +22,7 @@ const CASES: [
     { [`${V2}/a/memory.max`]: GIB, [`${V2}/a/b/memory.max`]: 2 * GIB },
     GIB,
   ],
+  ['v2, memory.high', '0::/\n', { [`${V2}/memory.max`]: 2 * GIB, [`${V2}/memory.high`]: GIB }, GIB],
   ['v2, limit above the machine', '0::/\n', { [`${V2}/memory.max`]: 64 * GIB }],
   ['v1, with the path of the host', HYBRID, { [`${V1}/memory.limit_in_bytes`]: GIB }, GIB],
   [

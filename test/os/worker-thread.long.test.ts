@@ -9,7 +9,7 @@ const worker = new WorkerThread({
   memory: {
     read: () => ({ usedBytes: process.memoryUsage.rss() + addedBytes, heapBytes: 0, heapLimitBytes: 0 }),
   },
-  memoryLimitBytes: 64 * 2 ** 20,
+  memoryLimit: () => 64 * 2 ** 20,
 });
 const echo = async (question: unknown) => question;
 

@@ -459,7 +459,7 @@ t.test('promises survive a restart, ended ones for the request lifetime', async 
 
 t.test('over the limit, ended promises are evicted early and reported as possible', async (t) => {
   const rig = await replicaRig();
-  const promises = new KeyPromises(rig.clock, rig.committer, undefined, 2);
+  const promises = new KeyPromises(rig.clock, rig.committer, undefined, { entriesMax: 2 });
   const keyOf = (lo: number) => {
     const key = rig.key(`k${lo}`);
     key.set(key.bytes, 0, 2, HASH_HI, lo);
@@ -471,6 +471,22 @@ t.test('over the limit, ended promises are evicted early and reported as possibl
   t.ok(promises.make(keyOf(3), 20, 2) > 0);
   t.equal(promises.statusOf(keyOf(1), 19, 2), 'skippable');
   t.equal(promises.statusOf(keyOf(1), 21, 2), 'clear', 'a later version is not affected');
+});
+
+t.test('ended promises stay within their bytes, however long their keys are', async (t) => {
+  for (const [keyBytes, size] of [
+    [100, 40],
+    [1600, 10],
+  ] as const) {
+    const rig = await replicaRig();
+    const promises = new KeyPromises(rig.clock, rig.committer, undefined, { bytesMax: 20_000 });
+    for (let i = 0; i < 200; i++) {
+      const key = rig.key(`${i}`.padEnd(keyBytes, 'k'));
+      promises.make(key, 20, 2);
+      promises.onAccepted(key, 20, 2);
+    }
+    t.equal(promises.size, size, `keys of ${keyBytes} bytes`);
+  }
 });
 
 t.test('a promise in the entry of an evicted one has nothing of the other key', async (t) => {
@@ -503,7 +519,7 @@ for (const [when, entriesMax] of [
   t.test(`outstanding promises are not scanned for each new one, when ${when}`, async (t) => {
     const [left, made] = [100, 1000];
     const rig = await replicaRig();
-    const promises = new KeyPromises(rig.clock, rig.committer, undefined, entriesMax);
+    const promises = new KeyPromises(rig.clock, rig.committer, undefined, { entriesMax });
     const key = keyRef('k');
     let looks = 0;
     const get = (): boolean => {

@@ -83,6 +83,7 @@ export class VirtualMachine {
       log,
       hasher,
       memory: this.memory,
+      memoryLimit: () => this.memory.limitBytes ?? options.memoryLimitBytes ?? 0,
       usage: () => ({ userUs: 0, systemUs: 0, rssBytes: 0 }),
       crypto: virtualCrypto(this.clock),
       luaBinary: installedLuaBinary,

@@ -5,33 +5,30 @@ export class VirtualMemory implements ProcessMemory {
   liveBytes = 0;
   /** Counts as used until the next collection. */
   garbageBytes = 0;
-  /** What malloc has kept of collected garbage. New garbage fills it first. */
-  keptBytes = 0;
-  /** Whether the garbage consists of buffers from malloc. */
-  isGarbageKept = false;
+  /** Replaces the node's option, as a container's changed limit does. */
+  limitBytes: number | undefined;
   heapBytes = 0;
   heapLimitBytes = 2 ** 32;
   collections = 0;
+  /** Whether the machine is low on memory. */
+  isLow = false;
 
   read(): MemoryUse {
     const { heapBytes, heapLimitBytes } = this;
     return {
-      usedBytes: this.liveBytes + Math.max(this.garbageBytes, this.keptBytes),
+      usedBytes: this.liveBytes + this.garbageBytes,
       heapBytes,
       heapLimitBytes,
     };
   }
 
-  bufferBytes(): number {
-    return this.isGarbageKept ? this.garbageBytes : 0;
+  isMachineLow(): boolean {
+    return this.isLow;
   }
 
-  capYoungGeneration(): void {}
-
-  capHeapGrowth(): void {}
+  follow(): void {}
 
   async shrinkHeap(): Promise<void> {
-    this.keptBytes = Math.max(this.keptBytes, this.bufferBytes());
     this.garbageBytes = 0;
     this.collections++;
   }

@@ -32,6 +32,6 @@ export interface RedisHost extends GatewayHost {
   /** The storage engine's name, such as `memory`. */
   readonly storage: string;
   readonly cacheBytes: number;
-  /** 0: none. */
-  readonly memoryLimitBytes: number;
+  /** In bytes; 0 for none. A container's limit can change. */
+  readonly memoryLimit: () => number;
 }

@@ -25,7 +25,7 @@ export function absenceTasks(
   const capacity = (): Capacity => {
     const disk = diskWatch.status();
     const isLow = memory.isLow || (disk !== undefined && disk.state !== 'ok');
-    return { memoryBytes: options.memoryLimitBytes ?? 0, diskBytes: disk?.totalBytes, isLow };
+    return { memoryBytes: memory.limitBytes, diskBytes: disk?.totalBytes, isLow };
   };
   const excusal = new Excusal({
     ...parts,

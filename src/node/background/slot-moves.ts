@@ -101,7 +101,7 @@ export class SlotMoves implements BackgroundTask {
       replicasMin: slots?.fewestOwners() ?? 0,
       slotsLater: later,
       ...this.intake.pace.view(toCopy + later),
-      problem: toCopy > 0 && space.shortage !== undefined ? space.message : this.intake.problem,
+      problem: toCopy > 0 && space.refusesCopies ? space.message : this.intake.problem,
     };
   }
 

@@ -165,7 +165,7 @@ export class Inbound {
       fsync,
       storage,
       cacheBytes,
-      memoryLimitBytes: options.memoryLimitBytes ?? 0,
+      memoryLimit: () => parts.memory.limitBytes,
       startedMs: this.#options.startedMs,
       connectionLimit: new ConnectionLimit(log, options.clientsMax),
       parseLegacyId: parts.legacy.parseId,

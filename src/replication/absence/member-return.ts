@@ -84,7 +84,7 @@ export class MemberReturn {
 
   onTick(nowMs: number): void {
     if (this.#running !== undefined || nowMs < this.#notBeforeMs || this.#absence() === undefined) return;
-    if (this.#options.space.shortage !== undefined && nowMs < this.#excusedMs + FULL_WAIT_MS) return;
+    if (this.#options.space.refusesCopies && nowMs < this.#excusedMs + FULL_WAIT_MS) return;
     this.#running = this.#run()
       .catch((error: unknown) => {
         crashOnAssertion(this.#options.clock, error);

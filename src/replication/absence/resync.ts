@@ -115,7 +115,7 @@ export class Resync {
         resync: { dropsOnly, beforeDrop },
       });
     // A copy ends at the first refused record, before it has dropped the ones that take the room.
-    if (space.shortage !== undefined) await exchange(true);
+    if (space.refusesCopies) await exchange(true);
     const result = await exchange(false);
     for (const slot of result.completed) {
       assert(this.#left.has(slot), 'a resync completes only the slots that it has requested, and each once');

@@ -1,4 +1,5 @@
 /** What it costs a node to wait for an absent member, and whether that is too much. */
+import { KEY_BYTES } from '../../base/memory-plan.js';
 import { HINT_MEMORY_BYTES } from '../../storage/hint-store.js';
 
 /** What the node keeps only for the member. */
@@ -14,19 +15,18 @@ export interface Capacity {
   readonly diskBytes: number | undefined;
   /**
    * Memory or disk is running out. The backlog is no measure then: a full node stores no hints, and evicts nothing while tombstones
-   * stay. This also covers long keys, which cost more than the estimates.
+   * stay. This also covers long keys, which take more disk than the estimate.
    */
   readonly isLow: boolean;
 }
 
-/** Estimates for keys of 30 bytes. */
-const TOMBSTONE_MEMORY_BYTES = 110;
+/** An estimate for keys of 30 bytes. */
 const ENTRY_DISK_BYTES = 100;
 const SHARE_MAX = 1 / 16;
 const MEMORY_BYTES_WITHOUT_LIMIT = 64 * 1024 * 1024;
 
 export function memoryBytesOf({ tombstones, hints }: Backlog): number {
-  return tombstones * TOMBSTONE_MEMORY_BYTES + hints * HINT_MEMORY_BYTES;
+  return tombstones * KEY_BYTES + hints * HINT_MEMORY_BYTES;
 }
 
 /** @param bytesMax replaces the share of the memory. */

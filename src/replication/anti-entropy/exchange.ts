@@ -29,7 +29,7 @@ export type { ExchangeDirection } from './key-comparison.js';
 export interface ExchangePorts extends LeafKeysPorts, RecordMoverPorts, ExchangeRpcPorts {
   readonly trees: SlotTrees;
   readonly committer: GroupCommitter;
-  readonly space: Pick<Space, 'shortage' | 'message'>;
+  readonly space: Pick<Space, 'refusesCopies' | 'message'>;
 }
 
 export interface ExchangeOptions {
@@ -293,8 +293,7 @@ class ExchangeRun {
     if (this.#mover.failed.size === 0) return;
     const { space } = this.#ports;
     const { name, shortage } = this.#peer;
-    if (space.shortage !== undefined && this.#options.direction !== 'push')
-      throw definite('NO_SPACE', space.message);
+    if (space.refusesCopies && this.#options.direction !== 'push') throw definite('NO_SPACE', space.message);
     if (shortage !== undefined && this.#options.direction !== 'pull')
       throw definite('NO_SPACE', noSpaceMessage(name, shortage));
   }

@@ -15,6 +15,7 @@ import { KeyEntry, RecentKeys } from '../recent-keys.js';
 
 /** The least recently changed key is evicted first. */
 const KEYS_MAX = 100_000;
+const ENTRY_BYTES = 160;
 
 /** A version that this node committed. */
 export interface FastPathBase {
@@ -46,7 +47,10 @@ export class FastPath {
   /** By 53 bits of the key's hash. A collision only costs a prepare round, because the versions differ. */
   readonly #bases = new RecentKeys(() => new Entry());
 
-  constructor(clock: Clock) {
+  readonly #keysMax: number;
+
+  constructor(clock: Clock, bytesMax = Infinity) {
+    this.#keysMax = Math.min(KEYS_MAX, bytesMax / ENTRY_BYTES);
     this.#clock = clock;
   }
 
@@ -103,7 +107,7 @@ export class FastPath {
   #makeRoom(nowMs: number): void {
     const bases = this.#bases;
     for (let evicted = 0; evicted < 2 && bases.oldest !== undefined; evicted++) {
-      if (bases.size < KEYS_MAX && nowMs - bases.oldest.sinceMs < CHAIN_MS_MAX) return;
+      if (bases.size < this.#keysMax && nowMs - bases.oldest.sinceMs < CHAIN_MS_MAX) return;
       bases.delete(bases.oldest);
     }
   }

@@ -11,7 +11,7 @@ import type { NodeStatus } from '../../base/node-status.js';
 import type { Timer } from '../../ports/clock.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
 import type { PageStore } from '../../storage/pages/page-store.js';
-import type { Resource } from '../../storage/space.js';
+import type { Resource, SpaceLevel } from '../../storage/space.js';
 import { SystemSnapshot } from '../../storage/system-snapshot.js';
 import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
@@ -96,7 +96,7 @@ export class BackupViews {
         view,
         trees,
         failures,
-        shortages: RESOURCES.filter((resource) => space.levelOf(resource) !== 'enough'),
+        shortages: RESOURCES.filter((resource) => !hasRoom(space.levelOf(resource))),
         writtenBytes: committer.writtenBytes,
         endsAtMs: clock.monotonicMs() + VIEW_LEASE_MS,
       });
@@ -169,7 +169,7 @@ export class BackupViews {
   #mustFree({ view, trees, shortages, writtenBytes }: Lease, resource: Resource): boolean {
     const { space, committer } = this.#options;
     const level = space.levelOf(resource);
-    if (level === 'enough' || (level === 'short' && shortages.includes(resource))) return false;
+    if (hasRoom(level) || (level === 'short' && shortages.includes(resource))) return false;
     const retainedBytes = view.retained[resource] ?? committer.writtenBytes - writtenBytes;
     const pinnedBytes = trees.bytes * COST_PER_PAGE_BYTE[resource];
     return retainedBytes + pinnedBytes > RETAINED_BYTES_MAX[resource] / this.#leases.size;
@@ -211,4 +211,9 @@ export class BackupViews {
     this.#leases.get(id)?.trees.release();
     this.#leases.delete(id);
   }
+}
+
+/** A node at its capacity gains no room for keys by releasing a view. */
+function hasRoom(level: SpaceLevel): boolean {
+  return level === 'enough' || level === 'full';
 }

@@ -57,7 +57,7 @@ export interface SlotIntakeOptions
   readonly accepted: Pick<AcceptedBound, 'time'>;
   readonly replica: Pick<Replica, 'legacyTable'>;
   readonly coordinator: Pick<Coordinator, 'rewrite'>;
-  readonly space: Pick<Space, 'shortage'>;
+  readonly space: Pick<Space, 'refusesCopies'>;
   readonly state: ClusterState;
   /** The incoming slots, on which this node does not vote yet. Maintained by this class. */
   readonly incoming: NonVotingSlots;
@@ -126,7 +126,7 @@ export class SlotIntake {
   constructor(options: SlotIntakeOptions) {
     this.#options = options;
     this.#stopSignal = new StopSignal(options.clock);
-    this.#backoff = new ShortageBackoff(options.clock, () => options.space.shortage !== undefined);
+    this.#backoff = new ShortageBackoff(options.clock, () => options.space.refusesCopies);
     this.pace = new CopyPace(options.clock);
     this.#copyRate = new CopyRate(options.clock, () => options.state.config?.copyRate);
     // Without this record, the node repeats any catch-up.

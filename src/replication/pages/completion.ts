@@ -215,7 +215,7 @@ export class TreeCompletion implements TreeCopies {
 
   async #walk(copies: KeyCopies, job: Job, onStored: (bytes: number) => void): Promise<WalkResult> {
     const { copier, incomplete, space } = this.#options;
-    const { root, from, task = 'rebuild', isWanted = () => space.shortage === undefined } = job;
+    const { root, from, task = 'rebuild', isWanted = () => !space.refusesCopies } = job;
     const { key } = copies;
     const bases = [copies.copied, this.#trustedRoot(key)].filter((base) => base !== undefined);
     const pins = bases.map((base) => copies.pin(base));

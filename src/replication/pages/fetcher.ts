@@ -51,7 +51,7 @@ export class PageFetcher {
     await inLanes(LANES, batchesOf(refs), async (batch, index) => {
       const fetched = await this.fetchBatch(key, batch, { from });
       batches[index] = fetched;
-      if (space.shortage !== undefined || !hasSelf(placement().owners(slotOf(key.hashHi)))) return;
+      if (space.refusesCopies || !hasSelf(placement().owners(slotOf(key.hashHi)))) return;
       for (const [i, bytes] of fetched.entries())
         if (bytes !== undefined) pages.put(key, { name: batch[i]!.name, bytes });
     });

@@ -52,7 +52,7 @@ export interface ReplicaRecoveryOptions
   /** This node's name. */
   readonly name: string;
   readonly replica: Pick<Replica, 'legacyTable'>;
-  readonly space: Pick<Space, 'shortage'>;
+  readonly space: Pick<Space, 'refusesCopies'>;
   readonly peers: () => Iterable<RemotePeer & { readonly handshakeEpoch: number }>;
   readonly pull: PullSlots;
   /** The writes that an earlier run may have lost (`node/startup/loss-marker.ts`). */
@@ -86,7 +86,7 @@ export class ReplicaRecovery {
     this.#options = options;
     this.#slots = new RecoveringSlots(options);
     this.#skippable = new SkippableMembers(options);
-    this.#backoff = new ShortageBackoff(options.clock, () => options.space.shortage !== undefined);
+    this.#backoff = new ShortageBackoff(options.clock, () => options.space.refusesCopies);
   }
 
   /** Loads the recovery state. Must run before the node votes on anything. */

@@ -40,7 +40,8 @@ export class GrowthGate {
   /** Call it only during a shortage. It may look the key up, so call it before the lookup that the caller relies on. */
   admits(key: KeyRef, record: RecordRef, source: RecordSource): boolean {
     const { space, trees, hasQuorumWithRoom } = this.#parts;
-    if (isSystemKey(key.bytes, key.start, key.length)) return true;
+    if (isSystemKey(key.bytes, key.start, key.length) || (source !== 'write' && !space.refusesCopies))
+      return true;
     // No delete depends on a replica without a vote, and tombstone GC may leave that replica out.
     if (isTombstone(record.bytes, record.start))
       return source !== 'write' || this.#records.canVote(key) || this.#records.find(key) !== MISSING;

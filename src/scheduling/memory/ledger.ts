@@ -1,4 +1,5 @@
 /** The totals of the memory that a node holds for its clients, and the rules that follow from them (`src/docs/budgets.md`). */
+import { planMemory } from '../../base/memory-plan.js';
 
 const MIB = 1024 * 1024;
 /** Two of the largest values fit. */
@@ -15,13 +16,10 @@ export const UNRESERVED_BYTES_MAX = 4096;
 /** A client that holds no more than this never waits for memory, and is never disconnected for it. */
 export const ALLOWANCE_BYTES = 16 * 1024;
 
-/**
- * The share is small because a request may overdraw the budget, and because freed buffers stay resident until V8 collects them.
- * @param memoryLimitBytes the node's memory limit; 0 for none.
- */
+/** @param memoryLimitBytes the node's memory limit; 0 for none. */
 export function clientMemoryLimit(memoryLimitBytes: number): number {
   if (memoryLimitBytes === 0) return LIMIT_BYTES_DEFAULT;
-  return Math.max(LIMIT_BYTES_MIN, Math.floor(memoryLimitBytes / 8));
+  return Math.max(LIMIT_BYTES_MIN, planMemory(memoryLimitBytes).clientBytes);
 }
 
 export type OutputKind = 'unsent' | 'events';

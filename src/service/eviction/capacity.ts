@@ -1,6 +1,7 @@
 /**
  * How much live data a node may hold, for one resource.
  *
+ * With the log engine, the capacity in memory follows from the memory plan. For the disk and the memory engine, it must be found.
  * The measured use cannot say when to stop evicting: a delete first raises it, and lowers it a grace period later, or never if the allocator
  * keeps the memory. So the use only sets a capacity, and the node evicts its live data above that. Live data falls with each delete,
  * whichever replica has made it.
@@ -17,6 +18,8 @@ export interface Reading {
   readonly sizeMin: number;
   /** Whether a delete frees nothing until its tombstone is collected. */
   readonly needsCollection: boolean;
+  /** The capacity, if it is known in advance. */
+  readonly planned?: number;
 }
 
 /** The share of the capacity that is left after the time in which a delete takes effect. */
@@ -37,8 +40,9 @@ export class Capacity {
 
   /** @param canCollect whether tombstones can be collected. */
   update(reading: Reading, canCollect: boolean, elapsedMs: number): void {
-    const { pressure, size, sizeMin, needsCollection } = reading;
+    const { pressure, size, sizeMin, needsCollection, planned } = reading;
     if (pressure === 'none' || (needsCollection && !canCollect)) this.limit = Infinity;
+    else if (planned !== undefined) this.limit = planned;
     else if (this.limit === Infinity) this.limit = this.#initial = Math.max(size, sizeMin);
     // Shrinking waits for the evictions so far. A debt would otherwise pile up while they fail.
     else if (pressure !== 'near' && canCollect && size * LEFT_PER_PERIOD.over <= this.limit) {

@@ -110,7 +110,6 @@ export class Eviction {
       fill: highestFill(cache.limits),
       evicted,
       reachableReserves: this.#gauges.reachableReserves(cache.capacities.disk.limit),
-      memoryShare: this.#gauges.memoryShare,
       isPaused: this.#state === 'paused',
     });
     if (!canEvict) return;

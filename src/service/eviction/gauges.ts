@@ -7,11 +7,15 @@ import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
 import type { Resource } from '../../storage/space.js';
 import type { Pressure, Reading } from './capacity.js';
 
+/** The live keys' share of the planned capacity. The rest is for the tombstones of evictions. */
+export const LIVE_SHARE = 0.8;
+/** From this share of their own capacity on, a cache counts as full. */
+const NEAR_SHARE = 0.95;
 /**
- * Shares of the memory budget. The room up to the shortage at 0.9 is for the garbage, tombstones and promises of evictions. The pressure
- * ends well below its start, because each garbage collection would otherwise lift the capacity.
+ * For the memory engine, as shares of the measured use at which a shortage begins. The pressure ends well below its start, because each
+ * garbage collection would otherwise lift the capacity.
  */
-const MEMORY = { near: 0.65, nearEnds: 0.55, over: 0.85, dataMin: 1 / 32 };
+const MEMORY = { near: 0.72, nearEnds: 0.61, over: 0.94, dataMin: 1 / 32 };
 /** Garbage looks like use, so the lowest reading of this many ticks counts. */
 const MEMORY_TICKS = 4;
 /** Free space, in reserves. The status warns below 2. */
@@ -19,8 +23,7 @@ const DISK = { near: 3, over: 2, dataMin: 1 / 4 };
 /** The least capacity on a disk if the engine does not know its live bytes. */
 const KEYS_MIN = 1000;
 
-/** The memory of an entry: in the key index and the ordered index, or in the maps of the memory engine. */
-const INDEX_BYTES = 45;
+/** The memory of an entry in the maps of the memory engine. */
 const HEAP_ENTRY_BYTES = 100;
 /** What a tombstone, promise or hint stores beside its key, at most. Too low a figure would make each eviction call for another. */
 const STUB_BYTES = 56;
@@ -77,14 +80,13 @@ export class Gauges {
     this.#parts = parts;
   }
 
-  /** The share of the memory budget in use, without short-lived garbage. */
-  get memoryShare(): number {
+  get #memoryShare(): number {
     return Math.min(...this.#memoryShares);
   }
 
   onTick(): void {
     this.#memoryShares = [this.#parts.memory.load.share, ...this.#memoryShares].slice(0, MEMORY_TICKS);
-    this.#isMemoryNear = this.memoryShare >= (this.#isMemoryNear ? MEMORY.nearEnds : MEMORY.near);
+    this.#isMemoryNear = this.#memoryShare >= (this.#isMemoryNear ? MEMORY.nearEnds : MEMORY.near);
   }
 
   onEvicted(keyBytes: number, bytes: number): void {
@@ -111,18 +113,17 @@ export class Gauges {
 
   #memory(live: Footprint): Gauge | undefined {
     const { engine, memory } = this.#parts;
-    const holdsValues = engine.heapBytes !== undefined;
-    if (!holdsValues && (engine.indexedPages === undefined || !memory.hasLimit)) return undefined;
-    const sizeOf = ({ entries, bytes }: Footprint) =>
-      holdsValues ? entries * HEAP_ENTRY_BYTES + bytes : entries * INDEX_BYTES;
-    return {
-      resource: 'memory',
-      pressure: this.#pressure('memory', this.#isMemoryNear, this.memoryShare >= MEMORY.over),
-      size: sizeOf(live),
-      sizeMin: memory.load.budgetBytes * MEMORY.dataMin,
-      needsCollection: !holdsValues,
-      sizeOf,
-    };
+    if (engine.heapBytes !== undefined) {
+      const sizeOf = ({ entries, bytes }: Footprint) => entries * HEAP_ENTRY_BYTES + bytes;
+      const pressure = this.#pressure('memory', this.#isMemoryNear, this.#memoryShare >= MEMORY.over);
+      const sizeMin = memory.load.budgetBytes * MEMORY.dataMin;
+      return { resource: 'memory', pressure, size: sizeOf(live), sizeMin, needsCollection: false, sizeOf };
+    }
+    if (memory.capacityKeys === Infinity) return undefined;
+    const [size, planned] = [live.entries, Math.floor(memory.capacityKeys * LIVE_SHARE)];
+    const pressure = size >= planned * NEAR_SHARE ? 'near' : 'none';
+    const sizeOf = ({ entries }: Footprint) => entries;
+    return { resource: 'memory', pressure, size, sizeMin: 0, needsCollection: true, planned, sizeOf };
   }
 
   #disk(live: LiveData): Gauge | undefined {

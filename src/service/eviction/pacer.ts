@@ -10,11 +10,8 @@ type Span = readonly [free: number, slowest: number];
 
 const FILL: Span = [1.02, 1.25];
 const FREE_RESERVES: Span = [2, 1.25];
-/** Shares of the memory budget. */
-const MEMORY_USE: Span = [0.78, 0.89];
-const TOMBSTONE_USE: Span = [0.01, 0.08];
-/** About what an eviction holds until its tombstone is collected. */
-const TOMBSTONE_BYTES = 350;
+/** Shares of the capacity, counting the tombstones. */
+const KEYS: Span = [0.92, 0.995];
 /** The best reachable free space of this many ticks counts. They outlast the warm-up, in which the data has no capacity. */
 const DISK_TICKS = 20;
 /** Without progress for this long, waiting does not help. */
@@ -33,8 +30,6 @@ export interface Progress {
   readonly evicted: number;
   /** The free disk space that a pause of all writes would lead to. */
   readonly reachableReserves: number;
-  /** The share of the memory budget in use. */
-  readonly memoryShare: number;
   readonly isPaused: boolean;
 }
 
@@ -86,7 +81,7 @@ export class Pacer {
     if (isPaused) this.#outlook = 'none';
     else if (fill > 1 && nowMs - this.#exhaustedAtMs.node < STALLED_MS) this.#outlook = 'exhausted';
     else this.#outlook = nowMs - this.#progressAtMs < STALLED_MS ? 'working' : 'none';
-    this.#tickPace = Math.max(this.#fillPace(progress), this.#memoryPace(progress));
+    this.#tickPace = Math.max(this.#fillPace(progress), this.#memoryPace());
     this.#reachableReserves = [progress.reachableReserves, ...this.#reachableReserves].slice(0, DISK_TICKS);
     this.#last = progress;
     this.#publish();
@@ -126,13 +121,13 @@ export class Pacer {
     return pace;
   }
 
-  /** Eviction that keeps up can still fill the memory with tombstones. Waiting does not lower any other use. */
-  #memoryPace({ memoryShare }: Progress): number {
+  /** Eviction that keeps up can still fill the capacity with tombstones. Waiting frees no other keys. */
+  #memoryPace(): number {
     const { memory, trees } = this.#parts;
-    const pace = paceIn(MEMORY_USE, memoryShare);
-    if (pace === PACE.free) return pace;
-    const { tombstones } = trees.totals;
-    return Math.min(pace, paceIn(TOMBSTONE_USE, (tombstones * TOMBSTONE_BYTES) / memory.load.budgetBytes));
+    const others = memory.keys - trees.totals.tombstones;
+    return others >= memory.capacityKeys * KEYS[0]
+      ? PACE.free
+      : paceIn(KEYS, memory.keys / memory.capacityKeys);
   }
 
   /** If other data keeps the disk low, the steps span only the room above the reserve that waiting can bring back. */

@@ -2,16 +2,17 @@
  * Caches pages by engine key, in an arena half the size of the record cache. The arena is separate, so that reading a page
  * never moves a record that a caller has just found. A node without pages never allocates it.
  */
-import { type ByteSlice, u32At } from '../../base/bytes.js';
-import type { GroupCommitter } from '../group-committer.js';
-import { RecordCache } from '../record-cache.js';
 
-const SHARE = 1 / 2;
+import { type ByteSlice, u32At } from '../../base/bytes.js';
+import { PAGE_CACHE_SHARE } from '../../base/memory-plan.js';
+import { CacheRing } from '../cache-ring.js';
+import type { GroupCommitter } from '../group-committer.js';
+import type { RecordCache } from '../record-cache.js';
 
 export class PageCache {
   readonly #records: RecordCache;
   readonly #committer: GroupCommitter;
-  #arena: RecordCache | undefined;
+  #arena: CacheRing | undefined;
   #limitBytes = 0;
 
   constructor(records: RecordCache, committer: GroupCommitter) {
@@ -34,7 +35,7 @@ export class PageCache {
 
   /** Returns whether the page fits. If so, it stays at least until batch `seq` has committed. */
   put(where: Uint8Array, page: ByteSlice, seq = 0): boolean {
-    this.#arena ??= new RecordCache({ bytes: this.#records.bytesMax * SHARE });
+    this.#arena ??= new CacheRing({ bytes: this.#records.bytesMax * PAGE_CACHE_SHARE });
     this.fit();
     const arena = this.#arena;
     const hash = hashOf(where);
@@ -45,7 +46,7 @@ export class PageCache {
 
   /** Follows the record cache, which the memory monitor resizes. */
   fit(): void {
-    const limitBytes = this.#records.limitBytes * SHARE;
+    const limitBytes = this.#records.limitBytes * PAGE_CACHE_SHARE;
     if (this.#arena === undefined || limitBytes === this.#limitBytes) return;
     this.#limitBytes = limitBytes;
     this.#arena.resize(limitBytes, this.#committer.committedSeq);

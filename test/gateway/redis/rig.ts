@@ -209,7 +209,7 @@ export class Rig {
         return rig.storage;
       },
       cacheBytes: 1024,
-      memoryLimitBytes: 0,
+      memoryLimit: () => 0,
       address: () => this.address,
       usage: () => ({ userUs: 1_500_000, systemUs: 250_000, rssBytes: 1_611_872 }),
     };

@@ -1,13 +1,13 @@
 /** A virtual cluster on the log engine whose prefix `c:` is a cache, with a Redis client on each node. */
 import { warningLines } from '../../../src/monitoring/status-warnings.js';
+import { LIVE_SHARE } from '../../../src/service/eviction/gauges.js';
 import { show } from '../../clients/resp-reply.js';
+import { setCapacity } from '../../support/capacity.js';
 import { addressOf, Cluster } from '../../support/cluster.js';
 import type { LogDisk } from '../../support/log-disk.js';
 import { RespClient } from '../../support/resp-client.js';
 
 export const MIB = 1024 * 1024;
-/** The memory budget is this small so that the least capacity is about 700 keys. */
-const BUDGET_BYTES = MIB;
 export const GRACE_MS = 15_000;
 
 export const named = (prefix: string, length: number, from = 0) =>
@@ -25,7 +25,7 @@ export class CacheCluster {
 
   /** @param diskBytes the disk of node a. Without it, memory is limited instead. */
   static async start(nodes: readonly string[], diskBytes?: number): Promise<CacheCluster> {
-    const memoryLimitBytes = diskBytes === undefined ? 16 * MIB + BUDGET_BYTES : 0;
+    const memoryLimitBytes = diskBytes === undefined ? 128 * MIB : 0;
     const options = { tombstoneGraceMs: GRACE_MS, memoryLimitBytes, cacheBytes: 16 * 1024 };
     const cluster = new Cluster({ nodes, storage: 'log', options });
     if (diskBytes !== undefined)
@@ -70,9 +70,9 @@ export class CacheCluster {
     return keys.filter((_, i) => !replies[i]!.endsWith('1'));
   }
 
-  /** Sets the share of the memory budget in use, whatever is deleted, and waits until it counts. */
-  async useMemory(share: number, nodes = this.cluster.names): Promise<void> {
-    for (const name of nodes) this.cluster.machine(name).memory.liveBytes = share * BUDGET_BYTES;
+  /** Lowers the nodes' memory limits, so that eviction keeps this many live keys, and waits until that counts. */
+  async keepKeys(keys: number, nodes = this.cluster.names): Promise<void> {
+    for (const name of nodes) setCapacity(this.cluster, name, Math.ceil(keys / LIVE_SHARE));
     await this.cluster.run(6000);
   }
 

@@ -83,24 +83,24 @@ t.test('near the memory limit, each new key costs one old key, except while a re
     }
     await cluster.run(1000);
   };
-  await write(40);
-  await cache.useMemory(0.79);
+  await cache.set(named('c:old', 2000));
+  await cache.keepKeys(2000);
   t.strictSame([cache.status().eviction!.state, cache.warnings()], ['evicting', []]);
   await write(15);
   await cluster.run(2 * GRACE_MS);
   within(t, 'evicted for 300 new keys', cache.total('evicted'), 290, 350);
   within(t, 'deletes in vain', cache.total('spared'), 0, 100);
-  t.strictSame(await cache.missing(named('c:', 400, 700)), []);
+  t.strictSame(await cache.missing(named('c:', 300)), []);
 
   cluster.crash('c');
-  await cache.useMemory(0.851);
+  await cluster.run(6000);
   const before = cache.total('evicted');
   await write(10);
   t.equal(cache.total('evicted'), before);
   t.matchStrict(cache.warnings(), [/low on memory/, /eviction is paused/, /hints .* wait for c/]);
 
-  await cache.useMemory(0.7, ['c']);
-  await cache.useMemory(0.2, ['a', 'b']);
+  await cache.keepKeys(2200, ['c']);
+  await cache.keepKeys(10_000, ['a', 'b']);
   await cluster.restart('c');
   await cluster.run(10_000);
   await write(5);
@@ -113,7 +113,7 @@ t.test('whole leaves of hot keys survive, and keys outside the cache are never e
   const long = (keys: string[]) => keys.map((key) => key.padEnd(200, 'x'));
   const [hot, others] = [long(named('c:hot', 500)), long(named('d:', 800))];
   await cache.set([...hot, ...long(named('c:old', 500)), ...others]);
-  await cache.useMemory(0.7);
+  await cache.keepKeys(1805);
   await cache.missing(hot);
   await cache.cluster.run(1000);
   await cache.set(named('c:new', 250));
@@ -121,7 +121,10 @@ t.test('whole leaves of hot keys survive, and keys outside the cache are never e
   within(t, 'evicted', cache.total('evicted'), 240, 270);
   t.strictSame(await cache.missing(hot), []);
 
-  await cache.set(named('e:', 1200));
+  for (let at = 0; at < 1050; at += 150) {
+    await cache.cluster.run(2 * GRACE_MS);
+    await cache.set(named('e:', 150, at));
+  }
   await cache.cluster.run(15_000);
   t.equal(cache.total('evicted'), 1250, 'other keys have displaced the whole cache');
   const examined = cache.total('examined');
@@ -166,35 +169,30 @@ t.test('a cache that is full before a replica goes down evicts again after the e
   const { cluster } = cache;
   await cache.set(named('c:', 800));
   await cache.declare('');
-  await cache.useMemory(0.92);
+  await cache.keepKeys(630);
   cluster.crash('c');
-  await cache.useMemory(0.92);
+  await cluster.run(6000);
   await cache.declare('0:c:*');
   await cluster.run(45_000);
   await cache.set(['c:new']);
   t.matchStrict(cache.errors, [/^-OOM/]);
   t.hasStrict(cache.status(), {
     eviction: { state: 'paused' },
-    hints: { hints: 0 },
     tombstones: { waiting: 0 },
   });
   await cluster.run(30_000);
   t.ok(cache.total('evicted') > 0);
 });
 
-t.test('garbage neither fails the writes of a full cache nor lifts its capacity', async (t) => {
+t.test('eviction follows a changed limit, and ignores garbage', async (t) => {
   const cache = await CacheCluster.start(['a']);
   const { memory } = cache.cluster.machine('a');
   await cache.set(named('c:', 800));
-  await cache.useMemory(0.7);
-  memory.garbageBytes = 0.3 * MIB;
-  for (const key of named('d:', 20)) {
-    await cache.set([key]);
-    await cache.cluster.run(100);
-  }
-  t.strictSame([cache.errors, memory.garbageBytes], [[], 0]);
-  await cache.useMemory(0.6);
-  t.equal(cache.status().eviction!.state, 'evicting');
-  await cache.useMemory(0.5);
+  memory.garbageBytes = 118 * MIB;
+  await cache.cluster.run(6000);
+  t.strictSame([cache.total('evicted'), memory.garbageBytes], [0, 0]);
+  await cache.keepKeys(700);
+  within(t, 'evicted', cache.total('evicted'), 100, 120);
+  await cache.keepKeys(1000);
   t.equal(cache.status().eviction!.state, 'idle');
 });

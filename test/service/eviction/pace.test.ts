@@ -3,7 +3,6 @@
 import t from 'tap';
 import { evictionLine, evictionWarnings } from '../../../src/monitoring/eviction-status.js';
 import { reportedFields } from '../../../src/monitoring/overview-member.js';
-import { SLOT_COUNT } from '../../../src/ring/slot.js';
 import { Pacer } from '../../../src/service/eviction/pacer.js';
 import { roomOf } from '../../../src/storage/disk-budget.js';
 import { PACE } from '../../../src/storage/eviction-notice.js';
@@ -138,8 +137,8 @@ t.test('a node asks for a slower pace only if that helps', async (t) => {
     { name: 'stalled', fills: Array<number>(8).fill(1.3), perTick: 0, pace: 0 },
     { name: 'paused', fills: [1.3], isPaused: true, pace: 0 },
     { name: 'no key left', fills: [1.3], isExhausted: true, pace: 0 },
-    { name: 'tombstones fill the memory', fills: [1], share: 0.85, tombstones: 1000, pace: 9 },
-    { name: 'something else does', fills: [1], share: 0.85, pace: 0 },
+    { name: 'tombstones fill the memory', fills: [1], keys: 960, tombstones: 160, pace: 7 },
+    { name: 'something else does', fills: [1], keys: 960, pace: 0 },
   ];
   for (const {
     name,
@@ -148,16 +147,16 @@ t.test('a node asks for a slower pace only if that helps', async (t) => {
     perTick = 1024,
     isPaused = false,
     isExhausted,
-    share = 0,
+    keys = 0,
     tombstones = 0,
   } of cases) {
     let asked = -1;
     const pacer = new Pacer({
       clock: { monotonicMs: () => 0 },
       space: { reportEviction: (notice: { pace: number }) => (asked = notice.pace) },
-      memory: { load: { budgetBytes: MIB } },
+      memory: { keys, capacityKeys: 1000 },
       diskWatch: { status: () => undefined },
-      trees: { totals: { tombstones: tombstones * SLOT_COUNT } },
+      trees: { totals: { tombstones } },
       coordinator: { admission: { cache: { refresh: () => {} } } },
     } as never);
     if (isExhausted) pacer.onExhausted('disk');
@@ -166,7 +165,6 @@ t.test('a node asks for a slower pace only if that helps', async (t) => {
         fill,
         evicted: i * perTick,
         reachableReserves: 3,
-        memoryShare: share,
         isPaused,
       });
     t.equal(asked, pace, name);

@@ -122,21 +122,21 @@ for (const [limit, diskBytes, patterns] of [
     },
   );
 
-t.test('near the memory limit, a long key with a TTL displaces several keys without one', async (t) => {
+t.test('near the memory limit, a long key with a TTL displaces one key, like any other', async (t) => {
   const cache = await CacheCluster.start(['a']);
   await cache.set(named('c:', 800));
-  await cache.useMemory(0.7);
+  await cache.keepKeys(800);
   await cache.send(expiring(named('c:'.padEnd(200, 'x'), 10)));
   await cache.cluster.run(2000);
   const evicted = cache.total('evicted');
-  t.ok(evicted > 60 && evicted < 120, `${evicted} evicted`);
+  t.ok(evicted >= 10 && evicted < 20, `${evicted} evicted`);
 });
 
-t.test('the names of keys with a TTL take bounded memory, and the keys still expire', async (t) => {
+t.test('the names of keys with a TTL take no memory, and the keys still expire', async (t) => {
   const cache = await CacheCluster.start(['a']);
   const keys = named('c:'.padEnd(1010, 'x'), 200);
   await cache.send(keys.map((key) => ['SET', key, 'v', 'EX', '5']));
-  t.ok(cache.status().tombstones!.indexBytes < keys.length * 100);
+  t.equal(cache.status().tombstones!.indexBytes, 0);
   await cache.cluster.run(9000);
   t.equal(cache.status().tombstones!.expired, keys.length);
 });

@@ -17,6 +17,8 @@ const OLD = named('c:old', 40);
 const KINDS = [[], ['EX', '1000'], ['NX', 'EX', '1000'], ['NX']];
 const WITHOUT_TTL = OLD.filter((_, i) => !KINDS[i % KINDS.length]!.includes('EX'));
 const OUTSIDE = ['b', 'c', 'c;', 'd'];
+/** With the cluster's own records. */
+const FULL_KEYS = 746;
 
 function replace<T, K extends keyof T>(t: Test, target: T, name: K, replacement: T[K]): void {
   const original = target[name];
@@ -35,7 +37,7 @@ async function fullCache(nodes = ['a']): Promise<CacheCluster> {
     );
     await cache.cluster.run(1000);
   }
-  await cache.useMemory(0.7, ['a']);
+  await cache.keepKeys(FULL_KEYS, ['a']);
   return cache;
 }
 
@@ -155,7 +157,7 @@ check(
 
 t.test('each eviction has one `evicted` event, and no other, although all replicas evict', async (t) => {
   const cache = await fullCache(['a', 'b', 'c']);
-  await cache.useMemory(0.7);
+  await cache.keepKeys(FULL_KEYS);
   await cache.send([['CONFIG', 'SET', 'notify-keyspace-events', 'Egex']]);
   const listener = await subscriber(cache.cluster, 'a', 'PSUBSCRIBE __keyevent@*');
   await overfill(cache);

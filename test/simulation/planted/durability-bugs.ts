@@ -1,8 +1,8 @@
 /** Rules of the log, of the clock's bound and of expiry: what may be said before it is certain. */
 import { RESPOND, ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
+import { CacheRing } from '../../../src/storage/cache-ring.js';
 import { GroupCommitter } from '../../../src/storage/group-committer.js';
 import { CLOCK_KEY } from '../../../src/storage/keyspace.js';
-import { RecordCache } from '../../../src/storage/record-cache.js';
 import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/record-store.js';
 import type { WorkloadOptions } from '../../support/workload.js';
 import { coldReadsBesideAWrite } from '../scenarios/cold-reads-beside-a-write.js';
@@ -96,7 +96,7 @@ const queuedOverlooked: PlantedBug = {
   violation: /^a read after that: expected new, found old$/,
   plant() {
     const { warm } = RecordStore.prototype;
-    const { find } = RecordCache.prototype;
+    const { find } = CacheRing.prototype;
     let isLooking = false;
     const leaveStore = patch(RecordStore.prototype, {
       warm(keys) {
@@ -106,7 +106,7 @@ const queuedOverlooked: PlantedBug = {
         return warmed;
       },
     });
-    const leaveCache = patch(RecordCache.prototype, {
+    const leaveCache = patch(CacheRing.prototype, {
       find(...key) {
         return isLooking ? -1 : find.apply(this, key);
       },

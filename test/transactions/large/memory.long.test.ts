@@ -13,7 +13,7 @@ import { appendAll, largeCluster, numbered } from './rig.js';
 const MIB = 1024 * 1024;
 
 t.test('a node that is short of memory runs large deletes until it is at its limit', async (t) => {
-  const options = { replicas: 1, memoryLimitBytes: 116 * MIB, transactionLimits: { small: { keysMax: 2 } } };
+  const options = { replicas: 1, memoryLimitBytes: 104 * MIB, transactionLimits: { small: { keysMax: 2 } } };
   const cluster = await Cluster.formed({ nodes: ['a'], options });
   const client = await RespClient.connect(cluster, 'a');
   const use = async (mib: number) => {
@@ -23,9 +23,9 @@ t.test('a node that is short of memory runs large deletes until it is at its lim
   const onAll = (call: string) =>
     client.run('EVAL', `for i = 1, 40 do redis.call(${call}) end return 1`, '0');
   t.equal(await onAll("'set', 'k' .. i, i"), ':1');
-  await use(99);
+  await use(101);
   t.matchStrict(await onAll("'del', 'k' .. i"), /^-OOM .* --max-memory$/);
-  await use(92);
+  await use(99);
   const locks = t.capture(Steps.prototype, 'lock', Steps.prototype.lock);
   t.matchStrict(await onAll("'set', 'new' .. i, i"), /^-OOM node a is out of memory/);
   const forced = locks().filter(({ args }) => (args[2] as StepOptions).skipsRoomCheck);

@@ -201,7 +201,7 @@ export const NODE_METRICS: readonly Metric[] = [
   {
     name: 'memory_used_bytes',
     type: 'gauge',
-    help: 'Memory that counts against the limit: resident memory without pages of files.',
+    help: 'Memory that counts against the limit: resident and swapped memory, without pages of files.',
     read: ({ status }) => status.memory.usedBytes,
   },
   {
@@ -211,9 +211,21 @@ export const NODE_METRICS: readonly Metric[] = [
     read: ({ status }) => status.memory.limitBytes,
   },
   {
+    name: 'memory_keys',
+    type: 'gauge',
+    help: 'Keys that count against the capacity, including tombstones and the pages of large collections.',
+    read: ({ status }) => status.memory.keys,
+  },
+  {
+    name: 'memory_capacity_keys',
+    type: 'gauge',
+    help: 'Keys that fit into the memory limit; 0 without a limit, or without the log engine.',
+    read: ({ status }) => status.memory.capacityKeys,
+  },
+  {
     name: 'memory_pressure',
     type: 'gauge',
-    help: '0 with enough memory, 1 when it is running low, 2 while the node refuses new keys.',
+    help: '0 with enough memory, 1 from 85 % of the capacity or near the limit, 2 while the node refuses new keys.',
     read: ({ status }) => MEMORY_PRESSURE.get(status.memory.state),
   },
   {

@@ -29,7 +29,7 @@ export const CACHE_KEYS = {
 
 export const MAXMEMORY = {
   name: 'maxmemory',
-  read: ({ memoryLimitBytes }: RedisHost) => String(memoryLimitBytes),
+  read: (host: RedisHost) => String(host.memoryLimit()),
   refusal:
     "can't set immutable config; kvd --max-memory limits a node's memory, " +
     'and CONFIG SET cache-keys "1:*,size=2gb" makes database 1 a cache of that size',

@@ -142,7 +142,7 @@ function memoryFields({ host, database, status }: InfoInput): Field[] {
   const { rssBytes, peakRssBytes = rssBytes, machineBytes } = host.usage();
   const { cache } = host.scripts.shared;
   // Dashboards divide `used_memory` by `maxmemory`, so it must be what counts against the limit.
-  const usedBytes = host.memoryLimitBytes > 0 ? (status.memory?.usedBytes ?? rssBytes) : rssBytes;
+  const usedBytes = host.memoryLimit() > 0 ? (status.memory?.usedBytes ?? rssBytes) : rssBytes;
   return [
     ['used_memory', usedBytes],
     ['used_memory_human', humanBytes(usedBytes)],
@@ -161,8 +161,8 @@ function memoryFields({ host, database, status }: InfoInput): Field[] {
     ['number_of_cached_scripts', cache.count],
     ['used_memory_scripts', cache.bytes],
     ['used_memory_scripts_human', humanBytes(cache.bytes)],
-    ['maxmemory', host.memoryLimitBytes],
-    ['maxmemory_human', humanBytes(host.memoryLimitBytes)],
+    ['maxmemory', host.memoryLimit()],
+    ['maxmemory_human', humanBytes(host.memoryLimit())],
     ['maxmemory_policy', MAXMEMORY_POLICY.read(host, database)],
     ['cache_keys', CACHE_KEYS.read(host)],
     ...(status.eviction?.sizes ?? []).map(

@@ -40,6 +40,10 @@ import { PromiseSpan, type SpanStatus } from './promise-span.js';
 
 /** At this size, ended promises are evicted early. If all are outstanding, new promises are refused. */
 const ENTRIES_MAX = 100_000;
+/** The memory of an entry with its span and its place in the engine's index, beside its key. */
+const ENTRY_BYTES = 400;
+/** Outstanding promises may take this many times the memory at which ended ones are evicted. */
+const OUTSTANDING_FACTOR = 4;
 /** Ended promises are evicted from this size on while the disk is full. They take more space than a delete may free. */
 const ENTRIES_ON_FULL_DISK = 256;
 const EVICTED_BYTES_ON_FULL_DISK = 32 * 1024;
@@ -71,6 +75,8 @@ export class KeyPromises {
   readonly #clock: Clock;
   readonly #committer: GroupCommitter;
   readonly #entriesMax: number;
+  readonly #bytesMax: number;
+  #keyBytes = 0;
   /** Oldest promise first. */
   readonly #entries = new RecentKeys(() => new KeyPromise());
   readonly #storageKey = new EngineKey(PROMISE_RANGE.from);
@@ -93,16 +99,23 @@ export class KeyPromises {
     clock: Clock,
     committer: GroupCommitter,
     roundTrips = new RoundTrips(),
-    entriesMax = ENTRIES_MAX,
+    { entriesMax = ENTRIES_MAX, bytesMax = Infinity } = {},
   ) {
     this.roundTrips = roundTrips;
     this.#clock = clock;
     this.#committer = committer;
     this.#entriesMax = entriesMax;
+    this.#bytesMax = bytesMax;
   }
 
   get size(): number {
     return this.#entries.size;
+  }
+
+  /** How many entries with the present mean size fit into this multiple of the memory. */
+  #sizeMax(factor = 1): number {
+    const entryBytes = ENTRY_BYTES + this.#keyBytes / Math.max(1, this.#entries.size);
+    return Math.min(this.#entriesMax, Math.ceil((factor * this.#bytesMax) / entryBytes));
   }
 
   /**
@@ -170,6 +183,7 @@ export class KeyPromises {
   #enter(known: KeyPromise | undefined, hashHi: number, hashLo: number, id: string): KeyPromise {
     const promise = known ?? this.#entries.add(hashHi, hashLo);
     if (known !== undefined) this.#entries.touch(known);
+    else this.#keyBytes += id.length;
     promise.id = id;
     return promise;
   }
@@ -177,6 +191,7 @@ export class KeyPromises {
   #delete(promise: KeyPromise): void {
     this.#committer.delete(this.#storageKey.ofId(promise.hashHi, promise.id));
     this.#startVoting(promise);
+    this.#keyBytes -= promise.id.length;
     this.#entries.delete(promise);
   }
 
@@ -328,11 +343,11 @@ export class KeyPromises {
    */
   make(key: KeyRef, time: number, node: number, held = NO_VERSION, base = NO_VERSION): number {
     const now = this.#clock.monotonicMs();
-    if (this.#skipped > 0 && this.#entries.size < this.#entriesMax) this.#skipped--;
+    if (this.#skipped > 0 && this.#entries.size < this.#sizeMax(OUTSTANDING_FACTOR)) this.#skipped--;
     else this.evictEnded(key.length);
     const known = this.#find(key);
     const isOutstanding = known !== undefined && !known.hasEnded;
-    if (known === undefined && this.#entries.size >= this.#entriesMax) return 0;
+    if (known === undefined && this.#entries.size >= this.#sizeMax(OUTSTANDING_FACTOR)) return 0;
     const id = known?.id ?? key.id();
     const seq = this.#store(key.hashHi, id, time, node);
     if (seq === 0) return 0;
@@ -402,9 +417,7 @@ export class KeyPromises {
   evictEnded(keyBytesMax = EVICTED_BYTES_ON_FULL_DISK): void {
     let keyBytes = 0;
     const now = this.#clock.monotonicMs();
-    const entriesMax = this.isDiskFull()
-      ? Math.min(ENTRIES_ON_FULL_DISK, this.#entriesMax)
-      : this.#entriesMax;
+    const entriesMax = Math.min(this.#sizeMax(), this.isDiskFull() ? ENTRIES_ON_FULL_DISK : Infinity);
     const wasFull = this.#entries.size >= entriesMax;
     this.#skipped = 0;
     for (let next = this.#entries.oldest; next !== undefined; ) {
