@@ -195,7 +195,7 @@ function devOptions(flags: DevFlags, nodes: number, env: DaemonWorld['env']): De
     throw new UsageError(
       '--latency cannot be used with --secure, because TLS hides which connections to delay',
     );
-  const nodeOptions = forwardedArguments(flags, env);
+  const nodeOptions = [...forwardedArguments(flags, env), '--nodes-per-host', `${nodes}`];
   return { nodes, basePort, data, verbose, load, latencyMs, nodeOptions, sentinelPort };
 }
 

@@ -116,7 +116,8 @@ const ALERTS: readonly Alert[] = [
     duration: '5m',
     severity: 'warning',
     summary: `${NODE} refuses new keys for lack of memory, or soon will.`,
-    action: 'Raise the memory limit or, if all members are up, delete keys or add a node.',
+    action:
+      'Compare quoral_memory_keys with quoral_memory_capacity_keys. Raise the memory limit or, if all members are up, delete keys or add a node.',
   },
   {
     name: 'QuoralCorruptRecords',

@@ -55,6 +55,12 @@ const SECTIONS: Readonly<Record<string, readonly Panel[]>> = {
     ['CPU, as a share of one core', 'percentunit', rate('process_cpu_seconds_total'), NODE],
     ['Event-loop delay, p99', 's', quantile(0.99, 'quoral_event_loop_lag_seconds', 'instance'), NODE],
     ['Memory', 'bytes', 'quoral_memory_used_bytes', NODE],
+    [
+      'Keys, as a share of the capacity',
+      'percentunit',
+      'quoral_memory_keys / (quoral_memory_capacity_keys > 0)',
+      NODE,
+    ],
     ['Connections', 'short', 'sum by (instance) (quoral_connections)', NODE],
     ['Requests in flight', 'short', 'quoral_requests_in_flight', NODE],
     ['Clients waiting for room', 'short', 'quoral_clients_waiting', NODE],

@@ -91,6 +91,10 @@ export function systemdUnit({
   ];
   const settings = [
     ...Object.entries(clusterEnvironment(addresses)).map(([name, value]) => `Environment=${name}=${value}`),
+    // With MemoryMax, each node has a container of its own.
+    ...(nodesPerHost > 1 && memory === undefined
+      ? [`Environment=QUORAL_NODES_PER_HOST=${nodesPerHost}`]
+      : []),
     `EnvironmentFile=${DIRECTORY}/%i.env`,
     ...credentials(tls).map(({ file }) => `LoadCredential=${file}:${DIRECTORY}/${file}`),
     ...(memory === undefined ? [] : [`MemoryMax=${wholeSize(memory, 'M', 'G')}`]),

@@ -18,6 +18,7 @@ const REASONS: Readonly<Partial<Record<OptionKey, string>>> = {
   join: FORMING,
   bootstrapExpect: FORMING,
   founderWait: FORMING,
+  nodesPerHost: 'its nodes divide the memory already; set their number with --nodes',
   forkCluster: ONE_DIRECTORY,
   restored: ONE_DIRECTORY,
   reclaimIdentity: ONE_DIRECTORY,

@@ -9,7 +9,7 @@ import { formatCount, formatShare, plural } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/changes/move-progress.js';
 import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
 import { evictionLine, isEvicting } from '../../src/monitoring/eviction-status.js';
-import { memoryUse } from '../../src/monitoring/memory-status.js';
+import { keysUse, memoryUse } from '../../src/monitoring/memory-status.js';
 import { movesLine, repairLine } from '../../src/monitoring/progress-text.js';
 import { releaseOf } from '../../src/monitoring/release.js';
 import {
@@ -179,7 +179,11 @@ function evictionFacts(status: ReportedStatus): Fact[] {
 
 function memoryFacts(memory: ReportedPart<'memory'>, verbose: boolean): Fact[] {
   if (numberOf(memory.limitBytes) === 0) return verbose ? [['memory', memoryUse(memory)]] : [];
-  return [['memory', `${memoryUse(memory)}, with a cache of up to ${bytes(memory.cacheLimitBytes)}`]];
+  const facts: Fact[] = [
+    ['memory', `${memoryUse(memory)}, with a cache of up to ${bytes(memory.cacheLimitBytes)}`],
+  ];
+  const keys = keysUse(memory);
+  return keys === undefined ? facts : [['capacity', keys], ...facts];
 }
 
 /** Nothing for a node that predates feature levels. */

@@ -1,5 +1,6 @@
 /** The columns of the member tables in the views Overview and Members. Unknown values sort below all others. */
 import type { MemberState, OverviewMember, SpaceState } from '../../../src/base/overview.js';
+import { formatCountOf } from '../../../src/base/quantity.js';
 import { escapeText, formatBytes, formatCount, formatDuration, formatShare } from '../format.js';
 import { Badge } from '../ui/badge.js';
 import type { Tone } from '../ui/icon.js';
@@ -105,6 +106,13 @@ export const COLUMNS = {
         NO_VALUE
       ),
   },
+  capacity: {
+    ...numberColumn('Capacity', ({ memory }) => memory?.keys, formatCount),
+    cell: ({ memory }) =>
+      memory?.capacityKeys === undefined
+        ? NO_VALUE
+        : `${formatCountOf(memory.keys ?? 0, memory.capacityKeys)} keys`,
+  },
 } satisfies Record<string, MemberColumn>;
 
 /** The same columns, left out on a phone. */
@@ -112,11 +120,14 @@ export function optional(...columns: readonly MemberColumn[]): MemberColumn[] {
   return columns.map((column) => ({ ...column, isOptional: true }));
 }
 
-/** A cluster without zones needs no column for them. */
-export function withoutEmptyZones(
+/** A cluster without zones, or without memory limits, needs no column for them. */
+export function withoutEmptyColumns(
   columns: readonly MemberColumn[],
   members: readonly OverviewMember[],
 ): readonly MemberColumn[] {
-  if (members.some(({ zone }) => zone !== '')) return columns;
-  return columns.filter(({ header }) => header !== COLUMNS.zone.header);
+  const isEmpty = {
+    [COLUMNS.zone.header]: members.every(({ zone }) => zone === ''),
+    [COLUMNS.capacity.header]: members.every(({ memory }) => memory?.capacityKeys === undefined),
+  };
+  return columns.filter(({ header }) => isEmpty[header] !== true);
 }

@@ -2,7 +2,7 @@
 import './members.css';
 import type { Overview } from '../../../../src/base/overview.js';
 import { plural } from '../../format.js';
-import { COLUMNS, describeState, optional, withoutEmptyZones } from '../../live/member-columns.js';
+import { COLUMNS, describeState, optional, withoutEmptyColumns } from '../../live/member-columns.js';
 import { WithOverview } from '../../live/with-overview.js';
 import { navigate, useRoute } from '../../route.js';
 import { Card } from '../../ui/card.js';
@@ -21,6 +21,7 @@ const MEMBER_COLUMNS = [
   COLUMNS.requests,
   COLUMNS.p99,
   COLUMNS.memory,
+  COLUMNS.capacity,
   COLUMNS.disk,
   ...optional(COLUMNS.uptime),
 ];
@@ -56,7 +57,7 @@ function Members({ overview: { members, traffic } }: { overview: Overview }) {
       >
         <Table
           label="Members"
-          columns={withoutEmptyZones(MEMBER_COLUMNS, members)}
+          columns={withoutEmptyColumns(MEMBER_COLUMNS, members)}
           rows={shown}
           rowKey={({ name }) => name}
           empty={<Empty title="No member matches">Change the filter, or clear it.</Empty>}

@@ -1,7 +1,7 @@
 /** The Overview view: the cluster's health, its traffic and its members on one screen. */
 import './overview.css';
 import type { Overview } from '../../../../src/base/overview.js';
-import { COLUMNS, optional, withoutEmptyZones } from '../../live/member-columns.js';
+import { COLUMNS, optional, withoutEmptyColumns } from '../../live/member-columns.js';
 import { WithOverview } from '../../live/with-overview.js';
 import { hrefOf } from '../../route.js';
 import { Card } from '../../ui/card.js';
@@ -62,7 +62,7 @@ function Members({ overview: { members, traffic } }: { overview: Overview }) {
     >
       <Table
         label="Members"
-        columns={withoutEmptyZones(MEMBER_COLUMNS, members)}
+        columns={withoutEmptyColumns(MEMBER_COLUMNS, members)}
         rows={shown}
         rowKey={({ name }) => name}
       />
