@@ -1,9 +1,11 @@
 /** Connects {@link runKvd} to the real process: streams, signals, child processes and the server. */
+
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readStatus } from '../src/base/node-status.js';
 import type { KvClient } from '../src/client/index.js';
+import { restartWithAllocator } from '../src/os/allocator.js';
 import {
   canKeepCode,
   freeFinishedCompilations,
@@ -34,7 +36,9 @@ const FLUSH_TIMEOUT_MS = 500;
 /** Loaded lazily: neither `--help` nor the parent process of `kvd dev` needs the storage engines. */
 const serve: Serve = async (options) => {
   const { maxMemory } = options;
-  const keepsCode = canKeepCode(maxMemory === 'auto' ? (containerMemoryLimit() ?? 0) : maxMemory);
+  const limitBytes = maxMemory === 'auto' ? (containerMemoryLimit() ?? 0) : maxMemory;
+  restartWithAllocator(limitBytes);
+  const keepsCode = canKeepCode(limitBytes);
   releaseReducer();
   if (keepsCode) stopReducer();
   const loaded = await import('../src/server/index.js');
