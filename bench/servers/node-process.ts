@@ -1,7 +1,10 @@
 /** A `kvd` process that can be restarted. It exits with the benchmark, even after a crash (`--exit-with-parent`). */
+
 import { execFile, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { parseBytes } from '../../src/base/quantity.js';
+import { allocatorVariables } from '../../src/os/allocator.js';
 import type { Address } from '../../src/ports/network.js';
 import type { Shell } from '../harness/shell.js';
 import { ServerProcess } from './server-process.js';
@@ -62,9 +65,15 @@ export class NodeProcess extends ServerProcess {
     const imports = this.preload === undefined ? [] : ['--import', this.preload.href];
     const child = spawn(process.execPath, [...imports, this.#kvd, ...args, ...more, '--exit-with-parent'], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-      env: { ...process.env, QUORAL_FOUNDER_WAIT: '0' },
+      env: { ...process.env, ...this.#allocatorVariables(), QUORAL_FOUNDER_WAIT: '0' },
     });
     this.attach(child);
+  }
+
+  /** `kvd` sets them itself, but not while it has a channel to its parent. */
+  #allocatorVariables(): NodeJS.ProcessEnv {
+    const at = this.#options.indexOf('--max-memory');
+    return at < 0 || this.#kvd !== KVD ? {} : allocatorVariables(parseBytes(this.#options[at + 1]!) ?? 0);
   }
 
   /** Shuts the node down gracefully. */

@@ -20,6 +20,9 @@ export interface NodeState {
   readonly diskBytes: number;
   /** Entries in its storage engine: records, tombstones, hints and metadata. */
   readonly entries: number;
+  /** The keys that count against its memory limit, and those that fit. */
+  readonly keys: number;
+  readonly capacityKeys: number;
   /** Tombstones that wait for collection. */
   readonly tombstones: number;
   /** The cluster's feature level is below the highest that this node supports. */
@@ -64,6 +67,8 @@ export function parseState(body: Body): NodeState {
     rssBytes: countOf(mapField(body, 'memory'), 'rssBytes'),
     diskBytes: countOf(mapField(body, 'storage'), 'diskBytes'),
     entries: countOf(mapField(body, 'storage'), 'entries'),
+    keys: countOf(mapField(body, 'memory'), 'keys'),
+    capacityKeys: countOf(mapField(body, 'memory'), 'capacityKeys'),
     tombstones: countOf(mapField(body, 'tombstones'), 'waiting'),
     isUpgrading: countOf(level, 'current') < countOf(level, 'supported'),
     antiEntropy: parseAntiEntropy(mapField(body, 'antiEntropy') ?? {}),

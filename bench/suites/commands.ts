@@ -8,7 +8,7 @@ import { collectionsSuite } from './collections/suite.js';
 import { COMPARISONS, compare } from './compare/command.js';
 import { failoverSuite } from './failover/suite.js';
 import { faultsSuite } from './faults/suite.js';
-import { fullSuite } from './full.js';
+import { fullSuite } from './full/suite.js';
 import { healingSuite } from './healing/suite.js';
 import { heavySuite } from './heavy/suite.js';
 import { httpSuite } from './http.js';

@@ -1,4 +1,4 @@
-/** A real node is loaded past `--max-memory`: it refuses new keys, stays near the limit, and resumes after deletes. */
+/** A real node is loaded to the capacity of `--max-memory`: it refuses new keys, stays below the limit, and resumes after deletes. */
 import { Redis } from 'ioredis';
 import t from 'tap';
 import { processBytes } from '../../bench/servers/process-memory.js';
@@ -8,19 +8,18 @@ import { skip } from '../support/skip.js';
 import { until } from './program.js';
 
 const LIMIT_BYTES = 128 * 1024 * 1024;
+const OPTIONS = ['--max-memory', '128MiB', '--replicas', '1', '--tombstone-grace', '15'];
 const BATCH = 100;
 /** Far more than fit. */
-const BATCHES_MAX = 3000;
+const BATCHES_MAX = 6000;
 const TTL = { ttlMs: 3_600_000 };
-/** A key with a TTL is held in memory, so long ones reach the limit quickly. */
-const keysOf = (batch: number) => Array.from({ length: BATCH }, (_, i) => `${batch}:${i}:`.padEnd(1000, 'k'));
+const keysOf = (batch: number) => Array.from({ length: BATCH }, (_, i) => `${batch}:${i}:`.padEnd(100, 'k'));
 
 const usedBytesOf = (cluster: RealCluster) => processBytes(cluster.node('n1').program.pid!, 'RssAnon')!;
 
 t.test('a node that is loaded past its memory limit', { timeout: 600_000 }, async (t) => {
   if (process.platform !== 'linux') return skip(t, 'other systems also count the pages of files');
-  const options = ['--max-memory', '128MiB', '--replicas', '1', '--tombstone-grace', '15'];
-  const cluster = await RealCluster.start(t, 1, options);
+  const cluster = await RealCluster.start(t, 1, OPTIONS);
   const client = await cluster.client();
   let peakBytes = 0;
   // The status would miss a peak while the node is busy.
@@ -29,7 +28,7 @@ t.test('a node that is loaded past its memory limit', { timeout: 600_000 }, asyn
   }, 10);
   t.teardown(() => clearInterval(sampler));
   const memory = async () =>
-    (await cluster.status('n1')).memory as { cacheLimitBytes: number; state: string };
+    (await cluster.status('n1')).memory as { keys: number; capacityKeys: number; state: string };
   const load = async (batch: number): Promise<KvError[]> => {
     const results = await Promise.allSettled(keysOf(batch).map((key) => client.set(key, 'v', TTL)));
     return results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
@@ -40,7 +39,8 @@ t.test('a node that is loaded past its memory limit', { timeout: 600_000 }, asyn
   while (refusal === undefined && batches < BATCHES_MAX)
     refusal = (await load(batches++)).find(({ code }) => code === 'NO_SPACE');
   t.matchStrict(refusal, { definite: true, message: /n1 is out of memory/ }, `after ${batches} batches`);
-  t.equal((await memory()).cacheLimitBytes, 2 * 1024 * 1024, 'the cache has shrunk first');
+  const { keys, capacityKeys } = await memory();
+  t.ok(Math.abs(keys / capacityKeys - 1) < 0.01, `${keys} of ${capacityKeys} keys`);
   for (let i = 0; i < 100; i++) await load(batches);
   t.ok(peakBytes < LIMIT_BYTES, `used at most ${peakBytes} bytes`);
   t.not(await client.get(keysOf(0)[0]!), undefined, 'reads work');
@@ -49,7 +49,6 @@ t.test('a node that is loaded past its memory limit', { timeout: 600_000 }, asyn
     await Promise.all(keysOf(batch).map((key) => client.delete(key)));
   const isEmpty = async () => ((await cluster.status('n1')).tombstones as { waiting: number }).waiting === 0;
   await until('the tombstones are collected', isEmpty, 120_000);
-  // The state may remain `low`, depending on how much of the freed memory malloc keeps.
   await until('the shortage ends', async () => (await memory()).state !== 'full', 120_000);
   t.ok(peakBytes < LIMIT_BYTES, `used at most ${peakBytes} bytes while deleting and collecting`);
   t.strictSame(await load(0), [], 'new keys are stored again');
@@ -57,7 +56,7 @@ t.test('a node that is loaded past its memory limit', { timeout: 600_000 }, asyn
 
 t.test('a full node with the lowest limit accepts keys after FLUSHALL', { timeout: 300_000 }, async (t) => {
   if (process.platform !== 'linux') return skip(t, 'other systems also count the pages of files');
-  const cluster = await RealCluster.start(t, 1, ['--max-memory', '128MiB', '--replicas', '1']);
+  const cluster = await RealCluster.start(t, 1, OPTIONS);
   const redis = new Redis(`redis://${cluster.node('n1').address}`);
   t.teardown(() => redis.disconnect());
   const isRefused = async (batch: number): Promise<boolean> => {
@@ -68,6 +67,6 @@ t.test('a full node with the lowest limit accepts keys after FLUSHALL', { timeou
   while (batches < BATCHES_MAX && !(await isRefused(batches))) batches++;
   t.ok(batches < BATCHES_MAX, 'the node is full');
   t.equal(await redis.flushall(), 'OK');
-  await until('new keys are stored again', async () => !(await isRefused(batches)), 30_000);
+  await until('new keys are stored again', async () => !(await isRefused(batches)), 60_000);
   t.ok(usedBytesOf(cluster) < LIMIT_BYTES, `uses ${usedBytesOf(cluster)} bytes`);
 });
