@@ -14,13 +14,18 @@ type Process = Pick<NodeJS.Process, 'platform' | 'env' | 'execPath' | 'execArgv'
 };
 
 /**
- * The variables to add to the environment. An operator's own settings have priority.
+ * The variables that this process should have been started with. An operator's own settings have priority.
  * @param limitBytes 0: none.
  */
-export function allocatorVariables(limitBytes: number, self: Process = process): NodeJS.ProcessEnv {
+export function missingVariables(limitBytes: number, self: Process = process): NodeJS.ProcessEnv {
   const isSmall = limitBytes > 0 && limitBytes < LIMIT_BYTES_MAX;
   const isSet = Object.keys(VARIABLES).some((name) => name in self.env);
-  return isSmall && !isSet && self.platform === 'linux' && self.execve !== undefined ? VARIABLES : {};
+  return isSmall && !isSet && self.platform === 'linux' ? VARIABLES : {};
+}
+
+/** Those of them that {@link restartWithAllocator} can add. */
+export function allocatorVariables(limitBytes: number, self: Process = process): NodeJS.ProcessEnv {
+  return self.execve === undefined ? {} : missingVariables(limitBytes, self);
 }
 
 /** Starts this program again in the same process, if it needs the variables. */

@@ -1,6 +1,8 @@
 /** Turns `--max-memory` and `--cache-mb` into the limit of a node and the size of its cache. */
+
 import { CACHE_BYTES_DEFAULT } from '../base/memory-plan.js';
 import type { ServerOptions } from '../options/table.js';
+import { missingVariables } from '../os/allocator.js';
 import { containerMemoryLimit, hostMemory } from '../os/container-memory.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
@@ -31,6 +33,18 @@ export function memoryLimit(
     );
   }
   return maxMemory;
+}
+
+export function adviseOnAllocator(
+  limitBytes: number,
+  log: Log,
+  missing = missingVariables(limitBytes),
+): void {
+  const settings = Object.entries(missing).map(([name, value]) => `${name}=${value}`);
+  if (settings.length > 0)
+    log.warn(
+      `malloc may take this small node past its memory limit; set ${settings.join(' and ')} in its environment`,
+    );
 }
 
 /** @returns a function that gives the container's present limit, which an orchestrator can change; 0 for none. */

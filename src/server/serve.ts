@@ -33,7 +33,7 @@ import type { Log } from '../ports/log.js';
 import type { ProcessMemory } from '../ports/usage.js';
 import { MINORITY_WRITES_FILE } from '../replication/absence/minority-writes.js';
 import { loadKeyHasher } from '../ring/hash.js';
-import { cacheSizes, followContainer, memoryLimit } from './memory-limit.js';
+import { adviseOnAllocator, cacheSizes, followContainer, memoryLimit } from './memory-limit.js';
 import { openEngine } from './open-engine.js';
 import { openTls } from './open-tls.js';
 import { type HttpSettings, httpAddressOf, serveHttp } from './serve-http.js';
@@ -184,6 +184,7 @@ async function makeNode(
   const disk = options.storage === 'memory' ? undefined : new SystemDisk(options.data);
   await disk?.makeRoomToStart();
   const memoryLimitBytes = memoryLimit(options.maxMemory, log);
+  adviseOnAllocator(memoryLimitBytes, log);
   const presentLimit =
     options.maxMemory === 'auto' ? followContainer(memoryLimitBytes, { clock, log }) : () => memoryLimitBytes;
   const { engine, name: storage } = await openEngine(options, clock, log, memoryLimitBytes);

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { usedBytesIn } from '../../src/os/process-memory.js';
-import { cacheSizes, followContainer } from '../../src/server/memory-limit.js';
+import { adviseOnAllocator, cacheSizes, followContainer } from '../../src/server/memory-limit.js';
 
 const MIB = 1024 * 1024;
 const log = { level: 'error', debug() {}, info() {}, warn() {}, audit() {}, error() {} } as const;
@@ -35,4 +35,13 @@ t.test('swapped memory counts as used, and the pages of files do not', async (t)
   t.equal(usedBytesIn('RssAnon:\t  100 kB\nRssFile:\t 7000 kB\nVmSwap:\t   20 kB\n'), 120 * 1024);
   t.equal(usedBytesIn('RssAnon:\t  100 kB\n'), 100 * 1024);
   t.equal(usedBytesIn(''), undefined);
+});
+
+t.test('a node that lacks the settings of malloc names them', async (t) => {
+  const warnings: string[] = [];
+  const log = { warn: (message: string) => warnings.push(message) } as never;
+  adviseOnAllocator(1, log, {});
+  t.strictSame(warnings, []);
+  adviseOnAllocator(1, log, { A: '1', B: '2' });
+  t.matchStrict(warnings, [/set A=1 and B=2 in its environment$/]);
 });
