@@ -330,10 +330,14 @@ export class CacheRing {
     this.#capacity = this.#limit;
   }
 
-  /** Calls `visit` with a copy of each cached key. Takes a few milliseconds on a full cache. */
-  forEachKey(visit: (key: Uint8Array, hashHi: number, hashLo: number) => void): void {
+  /** Calls `visit` with a copy of each cached key whose hash is wanted. It passes over the whole ring. */
+  forEachKey(
+    visit: (key: Uint8Array, hashHi: number, hashLo: number) => void,
+    isWanted: (hashHi: number) => boolean,
+  ): void {
     this.#forEachEntry((handle) => {
       const word = handle >>> 2;
+      if (!isWanted(this.#words[word + HASH_HI]!)) return;
       const start = handle + HEADER_BYTES;
       const key = this.bytes.slice(start, start + this.#words[word + KEY_LENGTH]!);
       visit(key, this.#words[word + HASH_HI]!, this.#words[word + HASH_LO]!);

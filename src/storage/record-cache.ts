@@ -98,7 +98,10 @@ export class RecordCache {
   }
 
   /** See {@link CacheRing.forEachKey}. */
-  forEachKey(visit: (key: Uint8Array, hashHi: number, hashLo: number) => void): void {
-    for (const ring of this.#rings) ring.forEachKey(visit);
+  forEachKey(
+    visit: (key: Uint8Array, hashHi: number, hashLo: number) => void,
+    isWanted: (hashHi: number) => boolean,
+  ): void {
+    for (const ring of this.#rings) ring.forEachKey(visit, isWanted);
   }
 }

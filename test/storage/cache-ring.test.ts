@@ -320,9 +320,12 @@ t.test('the cache agrees with a map in arenas that wrap and evict constantly', a
         const model = new Model(cache, keys);
         for (const each of commands) model.run(each);
         let keysVisited = 0;
-        cache.forEachKey((key, hi, lo) => {
-          if (cache.find(hi, lo, key, 0, key.length) >= 0) keysVisited++;
-        });
+        cache.forEachKey(
+          (key, hi, lo) => {
+            if (cache.find(hi, lo, key, 0, key.length) >= 0) keysVisited++;
+          },
+          () => true,
+        );
         if (keysVisited !== cache.count)
           throw new Error(`${keysVisited} of ${cache.count} keys were visited`);
         total.evictions += model.evictions;
