@@ -18,7 +18,7 @@ export type Limit = (typeof LIMITS)[number];
 
 const ROOMY = { maxMemory: '512MiB', mix: '600x100,350x2000,49x20000,1x500000' };
 /** Under a lower limit, a node is near it almost without keys. Values take no memory, so large ones would only slow the run down. */
-const TIGHT = { maxMemory: '192MiB', mix: '900x20,99x200,1x5000' };
+const TIGHT = { maxMemory: '144MiB', mix: '900x20,99x200,1x5000' };
 
 const DISK = integer('disk MIB', 96, [0, 65_536], "each node's disk; implies --limit disk, or memory if 0");
 const LIMIT = mapped(
