@@ -5,7 +5,7 @@ const STATUS = {
   state: 'serving',
   members: [{ state: 'self' }, { state: 'alive' }, { state: 'faulty' }, 'nonsense'],
   hints: { hints: 7, replayed: 5 },
-  memory: { rssBytes: 1000 },
+  memory: { rssBytes: 1000, keys: 9, capacityKeys: 100 },
   storage: { diskBytes: 2000, entries: 11 },
   tombstones: { waiting: 6 },
   antiEntropy: {
@@ -28,6 +28,8 @@ t.test('the repair and move counters are read from a status', async (t) => {
     rssBytes: 1000,
     diskBytes: 2000,
     entries: 11,
+    keys: 9,
+    capacityKeys: 100,
     tombstones: 6,
     isUpgrading: false,
     antiEntropy: {

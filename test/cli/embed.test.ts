@@ -21,6 +21,7 @@ t.test('the defaults are those of kvd, with the documented exceptions', async (t
     listen: '127.0.0.1:0',
     data,
     founderWait: 0,
+    cacheMb: 64,
   });
   t.hasStrict(planNode({ listen: '127.0.0.1:7400' }).node, {
     storage: 'memory',

@@ -5,11 +5,11 @@ import { isExpensive } from '../../src/replication/absence/waiting-cost.js';
 const MIB = 1024 * 1024;
 
 for (const [what, tombstones, hints, capacity, expected] of [
-  ['below the fixed size', 500_000, 0, {}, false],
-  ['hints count too', 500_000, 500_000, {}, true],
-  ['below a share of the memory', 100_000, 0, { memoryBytes: 192 * MIB }, false],
-  ['above it', 120_000, 0, { memoryBytes: 192 * MIB }, true],
-  ['a large limit replaces the fixed size', 2_000_000, 0, { memoryBytes: 8192 * MIB }, false],
+  ['below the fixed size', 1_500_000, 0, {}, false],
+  ['hints count too', 1_500_000, 500_000, {}, true],
+  ['below a share of the memory', 300_000, 0, { memoryBytes: 192 * MIB }, false],
+  ['above it', 330_000, 0, { memoryBytes: 192 * MIB }, true],
+  ['a large limit replaces the fixed size', 5_000_000, 0, { memoryBytes: 8192 * MIB }, false],
   ['below a share of the disk', 80_000, 0, { diskBytes: 128 * MIB }, false],
   ['above it', 80_000, 10_000, { diskBytes: 128 * MIB }, true],
   ['anything on a node that is low on room', 0, 1, { isLow: true }, true],
