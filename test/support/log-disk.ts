@@ -48,6 +48,16 @@ export class LogDisk extends VirtualDisk {
     this.#disk.isInPageCache = () => share > 0 && this.random.next() < share;
   }
 
+  /** Whether the node expects its reads to wait for the disk, by its monotonic time. */
+  setCold(isCold: (nowMs: number) => boolean): void {
+    this.#disk.isCold = isCold;
+  }
+
+  /** See {@link VirtualFiles.blockingReads}. */
+  get blockingReads(): number {
+    return this.#disk.blockingReads;
+  }
+
   /** From the next start on, the disk has this size, and the engine has its default file sizes. */
   limitTo(bytes: number): void {
     this.#totalBytes = bytes;
