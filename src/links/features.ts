@@ -10,6 +10,9 @@ import { COMMAND_STEPS_FEATURE } from '../wire/requests/transact.js';
 /** The node handles REPLICA_COMPARE. */
 export const COMPARES = 'compare';
 
+/** The node handles REPLICA_LOOKUP. */
+export const LOOKS_UP = 'lookup';
+
 /** The node understands APPLIED with the version that a tombstone replaced. */
 export const READS_REPLACED = 'replaced';
 
@@ -20,6 +23,7 @@ export const READS_FENCES = 'fences';
 export function linkFeatures(): string[] {
   return [
     COMPARES,
+    LOOKS_UP,
     READS_REPLACED,
     READS_FENCES,
     ...new Set(declaredRpcs().flatMap(({ feature }) => feature ?? [])),

@@ -17,6 +17,7 @@ import { decodeBody, writeBody } from '../wire/body.js';
 import { beginCompared, markSame, readReplicaCompare, VersionList } from '../wire/comparison-messages.js';
 import { readError, readRefusal, writeError } from '../wire/error-message.js';
 import type { Frame } from '../wire/frame.js';
+import { AnswerWriter, INCONCLUSIVE, KeyList, readReplicaLookup } from '../wire/lookup-messages.js';
 import {
   APPLIED,
   COMPARED,
@@ -24,6 +25,7 @@ import {
   FLAG_RELEASE,
   FLAG_REPAIR,
   FLAG_UNANSWERED,
+  LOOKED_UP,
   PING,
   PONG,
   READ_RECORD,
@@ -32,6 +34,7 @@ import {
   REPLICA_APPLY,
   REPLICA_COMPARE,
   REPLICA_COMPARE_KEYS,
+  REPLICA_LOOKUP,
   REPLICA_PAGES,
   REPLICA_PROMISE,
   REPLICA_READ,
@@ -81,6 +84,8 @@ const keyRef = new KeyRef();
 const recordRef = new RecordRef();
 const reply = new Reply();
 const named = new VersionList();
+const listed = new KeyList();
+const answers = new AnswerWriter();
 
 export function dispatchPeerFrame<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): void {
   switch (frame.type) {
@@ -89,8 +94,11 @@ export function dispatchPeerFrame<L extends FrameLink>(link: L, context: LinkCon
     case REPLICA_COMPARE:
     case REPLICA_COMPARE_KEYS:
       return onReplicaCompare(link, context, frame);
+    case REPLICA_LOOKUP:
+      return onReplicaLookup(link, context, frame);
     case COMPARED:
-      return onCompared(link, context, frame);
+    case LOOKED_UP:
+      return onBatchReply(link, context, frame);
     case REPLICA_APPLY:
       return onReplicaApply(link, context, frame);
     case REPLICA_PROMISE:
@@ -121,14 +129,16 @@ export function dispatchPeerFrame<L extends FrameLink>(link: L, context: LinkCon
 
 function onReplicaRead<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): void {
   if (frame.bodyLength !== REPLICA_READ_BYTES) return refuseMalformed(link, frame);
-  if (!admitRequest(link, context, frame)) return;
-  if (link.outbox.isCongested && link.outbox.pendingBytes > UNREAD_BYTES_MAX) {
-    const message = 'too many unread responses on this peer link; retry later';
-    return refuse(link, frame, definite('BUSY', message));
-  }
+  if (!admitRequest(link, context, frame) || refusesRead(link, frame)) return;
   const haveTime = readHaveTimeField(frame);
   const haveNode = readHaveNodeField(frame);
   context.replica.read(keyRef, haveTime, haveNode, frame.flags, link.client!, frame.id);
+}
+
+function refusesRead(link: FrameLink, frame: Frame): boolean {
+  if (!link.outbox.isCongested || link.outbox.pendingBytes <= UNREAD_BYTES_MAX) return false;
+  refuse(link, frame, definite('BUSY', 'too many unread responses on this peer link; retry later'));
+  return true;
 }
 
 /** If the configurations differ, no version is confirmed, and the coordinator falls back to individual reads. */
@@ -144,10 +154,21 @@ function onReplicaCompare(link: FrameLink, context: LinkNode, frame: Frame): voi
   for (let i = 0; i < count; i++) if (heldVersions.confirms(named, i)) markSame(link.outbox, bits, i);
 }
 
-function onCompared(link: FrameLink, context: LinkNode, frame: Frame): void {
+function onReplicaLookup(link: FrameLink, context: LinkNode, frame: Frame): void {
+  const epoch = readReplicaLookup(frame, listed);
+  if (epoch < 0) return refuseMalformed(link, frame);
+  if (refusesRead(link, frame)) return;
+  const { hybridClock, coordinator, heldVersions } = context;
+  hybridClock.observe(readClockField(frame));
+  if (coordinator.admitsAll(epoch)) heldVersions.answer(listed, frame.bytes, answers);
+  else for (let i = 0; i < listed.count; i++) answers.addCode(INCONCLUSIVE);
+  answers.writeTo(link.outbox, frame.id, hybridClock.current());
+}
+
+function onBatchReply(link: FrameLink, context: LinkNode, frame: Frame): void {
   if (frame.bodyLength < REPLY_PREFIX_BYTES) return;
   context.hybridClock.observe(readClockField(frame));
-  context.coordinator.onCompared(link, frame);
+  context.coordinator.onBatchReply(link, frame);
 }
 
 function onReplicaApply<L extends FrameLink>(link: L, context: LinkContext<L>, frame: Frame): void {
@@ -166,7 +187,7 @@ function onReplicaApply<L extends FrameLink>(link: L, context: LinkContext<L>, f
   }
   const repair = (frame.flags & FLAG_REPAIR) !== 0;
   recordRef.set(frame.bytes, frame.view, start, length);
-  context.replica.apply(keyRef, recordRef, repair, link.client!, frame.id);
+  context.replica.inbox.apply(keyRef, recordRef, repair, link.client!, frame.id);
 }
 
 /** A page that was corrupted in transit is dropped. The replica fetches it when its record arrives. */
@@ -191,18 +212,18 @@ function onReplicaPromise<L extends FrameLink>(link: L, context: LinkContext<L>,
   const ballotTime = readBallotTimeField(frame);
   const ballotNode = readBallotNodeField(frame);
   if ((frame.flags & FLAG_RELEASE) !== 0)
-    return context.replica.acceptor.release(keyRef, ballotTime, ballotNode);
+    return context.replica.inbox.release(keyRef, ballotTime, ballotNode);
   if (hasBase && !isIntact(context, frame, start, length)) {
     context.coordinator.counters.damagedRecords++;
     return refuse(link, frame, definite('PROTOCOL', 'the record or its key was corrupted in transit'));
   }
   if (hasBase) recordRef.set(frame.bytes, frame.view, start, length);
-  context.replica.acceptor.promise(
+  const ballot = { time: ballotTime, node: ballotNode };
+  const have = { time: readHaveTimeField(frame), node: readHaveNodeField(frame) };
+  context.replica.inbox.promise(
     keyRef,
-    ballotTime,
-    ballotNode,
-    readHaveTimeField(frame),
-    readHaveNodeField(frame),
+    ballot,
+    have,
     hasBase ? recordRef : undefined,
     link.client!,
     frame.id,

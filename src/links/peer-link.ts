@@ -40,7 +40,7 @@ import type { PeerRpc } from '../wire/peer-rpc.js';
 import { readHashesAhead, readPingEvictionField, readPingWallField } from '../wire/replica-messages.js';
 import { parse } from '../wire/schema.js';
 import { DiallerLogin } from './dialler-login.js';
-import { COMPARES, READS_FENCES, READS_REPLACED } from './features.js';
+import { COMPARES, LOOKS_UP, READS_FENCES, READS_REPLACED } from './features.js';
 import { clockVerdictIn, reachIn, shortageIn, writeHeartbeat } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import { dispatchPeerFrame } from './peer-frames.js';
@@ -115,6 +115,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   client: LinkClient | undefined;
   latencyMs = 1;
   canCompare = false;
+  canLookUp = false;
   shortage: Resource | undefined;
   eviction = NO_EVICTION;
   /** From the peer's last heartbeat on this connection. */
@@ -443,6 +444,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#context.hybridClock.observe(time);
     this.#features = features;
     this.canCompare = this.#features.includes(COMPARES);
+    this.canLookUp = this.#features.includes(LOOKS_UP);
     this.levelSupport = parseSupport(body);
     this.handshakeEpoch = epoch;
     this.httpAddress = addressProblem(http) === undefined ? http : '';

@@ -58,7 +58,7 @@ export class LinkClient extends ReplicaClient {
     this.#clock = clock;
   }
 
-  override awaits(): boolean {
+  override get isConnected(): boolean {
     return this.#outbox.isOpen;
   }
 

@@ -14,6 +14,7 @@ export class SelfPeer implements ReplicaPeer {
   readonly isSuspect = false;
   readonly isConnecting = false;
   readonly canCompare = false;
+  readonly canLookUp = false;
   readonly name: string;
   readonly address: string;
   readonly roundTripMs = 0;

@@ -28,8 +28,9 @@ export interface ReplicaPeer {
   /** The resource that the replica is short of, as of its last heartbeat. It refuses growth meanwhile. */
   readonly shortage?: Resource | undefined;
   readonly eviction?: EvictionNotice;
-  /** Whether the replica supports REPLICA_COMPARE. */
+  /** Whether the replica supports REPLICA_COMPARE, and REPLICA_LOOKUP. */
   readonly canCompare: boolean;
+  readonly canLookUp: boolean;
   /** Buffers requests to the replica. Valid only while `isLive`, and unused for the local node. */
   readonly outbox: Outbox;
   /** The network's round trip, without queues, pauses and jitter; 0 until known, and for the local node. */

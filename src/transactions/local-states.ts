@@ -6,7 +6,10 @@ import { NO_VERSION } from '../version/version.js';
 import type { Registers } from './protocol/registers.js';
 import type { RememberedStates } from './protocol/remembered-states.js';
 
-export type LocalRecords = Pick<RecordStore, 'find' | 'findForRead' | 'bytes' | 'start' | 'length'>;
+export type LocalRecords = Pick<
+  RecordStore,
+  'find' | 'findForRead' | 'isCold' | 'bytes' | 'start' | 'length'
+>;
 
 const NO_RECORD: FoundKey = { ...ABSENT, version: NO_VERSION };
 /** The guess for a key of which nothing is known: most undeclared keys of that kind are new. */
@@ -24,7 +27,8 @@ export class LocalStates {
   }
 
   /**
-   * @param mayBlock asked if the read would wait for the disk. If it may not, the key is {@link UNKNOWN}.
+   * @param mayBlock asked if the record is too large to read at once, or the turn's reads are used up. If it may not, or the files are
+   *   cold, the key is {@link UNKNOWN}.
    * @returns undefined if the key is locked in this node's replica. The value is valid until the next call.
    */
   peek(key: Uint8Array, mayBlock?: () => boolean): FoundKey | undefined {
@@ -32,7 +36,8 @@ export class LocalStates {
     const records = this.#records;
     const { hashHi, hashLo } = this.#registers.keyRef(key);
     let state = records.findForRead(hashHi, hashLo, key, 0, key.length);
-    if (state === COLD && mayBlock?.()) state = records.find(hashHi, hashLo, key, 0, key.length);
+    if (state === COLD && !records.isCold && mayBlock?.())
+      state = records.find(hashHi, hashLo, key, 0, key.length);
     if (state === COLD) return UNKNOWN;
     if (state !== COMMITTED && state !== QUEUED) return NO_RECORD;
     const found = foundByRead(records.bytes, records.start, records.length);

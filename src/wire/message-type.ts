@@ -69,6 +69,7 @@ export const REPLICA_APPLY = 0x51;
 export const REPLICA_PROMISE = 0x53;
 export const REPLICA_COMPARE = 0x54;
 export const REPLICA_COMPARE_KEYS = 0x5f;
+export const REPLICA_LOOKUP = 0x79;
 export const REPLICA_PAGES = 0x4f;
 export const READ_SAME = 0x58;
 export const READ_VERSION = 0x59;
@@ -77,6 +78,7 @@ export const APPLIED = 0x5b;
 export const STALE = 0x5c;
 export const UNSURE = 0x5d;
 export const COMPARED = 0x5e;
+export const LOOKED_UP = 0x7a;
 
 /** The protocol version in HELLO and WELCOME. */
 export const PROTOCOL_VERSION = 1;
@@ -199,6 +201,8 @@ const NAMES: Record<number, string> = {
   [UNSURE]: 'UNSURE',
   [COMPARED]: 'COMPARED',
   [REPLICA_COMPARE_KEYS]: 'REPLICA_COMPARE_KEYS',
+  [REPLICA_LOOKUP]: 'REPLICA_LOOKUP',
+  [LOOKED_UP]: 'LOOKED_UP',
 };
 
 /** Claims the number of a type that is declared elsewhere. */

@@ -8,7 +8,7 @@ import { RespClient } from '../support/resp-client.js';
 import { startMeter, steadyCluster } from './meter.js';
 
 /** Replica requests and their replies, but not heartbeats and other background traffic. */
-const COUNTED = /^(REPLICA_|READ_|APPLIED|STALE|UNSURE|COMPARED)/;
+const COUNTED = /^(REPLICA_|READ_|APPLIED|STALE|UNSURE|COMPARED|LOOKED_UP)/;
 const BACKLOG = 5;
 const WARM_UP_JOBS = 3;
 const JOBS = 20;

@@ -30,7 +30,7 @@ async function countSteps(...words: string[]) {
   await cluster.run(50);
   const counts = { reads: 0, largestBatch: 0, updates: 0 };
   const { get, executeAtomic } = Coordinator.prototype;
-  const { onCompared } = BatchedReads.prototype;
+  const { onAnswers } = BatchedReads.prototype;
   const isOwn = (key: KeyRef) => latin1(key.key()).startsWith('k:');
   const undo = undoAll(
     patch(Coordinator.prototype, {
@@ -44,9 +44,9 @@ async function countSteps(...words: string[]) {
       },
     }),
     patch(BatchedReads.prototype, {
-      onCompared(comparison, frame) {
-        counts.largestBatch = Math.max(counts.largestBatch, comparison.count);
-        onCompared.call(this, comparison, frame);
+      onAnswers(batch, frame) {
+        counts.largestBatch = Math.max(counts.largestBatch, batch.count);
+        onAnswers.call(this, batch, frame);
       },
     }),
   );

@@ -77,6 +77,7 @@ export function planOf(seed: number, given: GivenPlan = {}, undrawn: readonly St
     isSettled: random.below(4) > 0,
     isAtomic: seed % 2 === 0,
     isLevelHeld: seed % 5 === 0,
+    isCold: seed % 3 === 0,
   };
   const drawnSkewMs = pick(0, 0, 2, HOUR_MS);
   const { strategy, steps, skewMs = drawnSkewMs, weights, engine, ...world } = given;
@@ -193,6 +194,7 @@ async function finish(world: World): Promise<readonly string[]> {
   const sites = [...world.sites.values()];
   for (const site of sites) {
     site.isStalled = false;
+    site.isCold = false;
     site.disk.failure = undefined;
   }
   const isOver = (): boolean =>

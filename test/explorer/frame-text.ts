@@ -1,12 +1,21 @@
 /** What frames say, in words. Versions are named by the values that they brought. */
 
+import { readU64 } from '../../src/base/bytes.js';
 import { isSystemKey } from '../../src/base/system-keys.js';
 import { decodeValue } from '../../src/collections/collection.js';
 import { holdsCollection, holdsRoot, isProvisional } from '../../src/version/record.js';
-import { EXPIRED_BIT } from '../../src/version/version.js';
+import { EXPIRED_BIT, VERSION_BYTES } from '../../src/version/version.js';
 import { isSame, readReplicaCompare, VersionList } from '../../src/wire/comparison-messages.js';
 import { readError } from '../../src/wire/error-message.js';
 import type { Frame } from '../../src/wire/frame.js';
+import {
+  AnswerList,
+  KeyList,
+  NO_RECORD,
+  NOT_IN_MEMORY,
+  readLookedUp,
+  readReplicaLookup,
+} from '../../src/wire/lookup-messages.js';
 import {
   APPLIED,
   COMPARED,
@@ -14,12 +23,14 @@ import {
   FLAG_BARRED,
   FLAG_RELEASE,
   FLAG_REPAIR,
+  LOOKED_UP,
   READ_RECORD,
   READ_SAME,
   READ_VERSION,
   REPLICA_APPLY,
   REPLICA_COMPARE,
   REPLICA_COMPARE_KEYS,
+  REPLICA_LOOKUP,
   REPLICA_PROMISE,
   REPLICA_READ,
   STALE,
@@ -75,6 +86,19 @@ export class FrameText {
       }
       case COMPARED:
         return `I have those with a 1: ${Array.from({ length: 8 }, (_, i) => Number(isSame(frame, i))).join('')}`;
+      case REPLICA_LOOKUP: {
+        const listed = new KeyList();
+        readReplicaLookup(frame, listed);
+        const keys = Array.from({ length: listed.count }, (_, i) => {
+          const name = Buffer.from(
+            frame.bytes.subarray(listed.starts[i], listed.starts[i]! + listed.lengths[i]!),
+          );
+          return `the ${listed.wantsRecord[i] === 1 ? 'record' : 'version'} of ${name}`;
+        });
+        return `send me ${keys.join(', ')}`;
+      }
+      case LOOKED_UP:
+        return `I have ${this.#answers(frame).join(', ')}`;
       case READ_SAME:
         return 'I have the same';
       case READ_VERSION:
@@ -94,6 +118,19 @@ export class FrameText {
       default:
         return typeName(frame.type);
     }
+  }
+
+  #answers(frame: Frame): string[] {
+    const answers = new AnswerList();
+    let count = 1;
+    while (count < answers.starts.length && !readLookedUp(frame, count, answers)) count++;
+    return Array.from({ length: count }, (_, i) => {
+      const [start, length] = [answers.starts[i]!, answers.lengths[i]!];
+      if (length >= NOT_IN_MEMORY) return 'no answer';
+      if (length === NO_RECORD) return 'nothing';
+      if (length > VERSION_BYTES) return this.#record(frame.bytes.subarray(start, start + length));
+      return this.#name(readU64(frame.view, start), frame.view.getUint32(start + 8));
+    });
   }
 
   #record(bytes: Uint8Array): string {

@@ -33,6 +33,7 @@ export interface SiteOptions {
   /** What the disk holds at first; undefined: nothing. */
   readonly disk: VirtualDisk | undefined;
   readonly skewMs: number;
+  readonly isCold?: boolean;
   /** Receives the messages that the node logs at level info. */
   readonly onInfo?: (message: string) => void;
 }
@@ -56,6 +57,8 @@ export class Site {
   isStalled = false;
   /** It has lost what it had stored, or the end of it: until it has got that back, its word must not count. */
   hasForgotten = false;
+  /** Each read of a file waits in {@link log}. */
+  isCold: boolean;
   /** Its machine does not come back. */
   isBuried = false;
   #boots = 0;
@@ -65,12 +68,14 @@ export class Site {
   constructor(options: SiteOptions) {
     this.#options = options;
     this.name = options.node.name;
+    this.isCold = options.isCold === true;
     const coin = { u32: () => this.#coin, next: () => this.#coin, below: () => this.#coin };
     this.disk =
       options.engine === 'log'
         ? new LogDisk(new SeededRandom(options.seed))
         : new VirtualDisk(coin as unknown as SeededRandom);
     if (options.disk !== undefined) this.disk.copyFrom(options.disk);
+    if (this.disk instanceof LogDisk) this.disk.setCold(() => this.isCold && this.isServing);
     this.clock = new ExploredClock(options.time);
   }
 

@@ -13,12 +13,14 @@ import { LENGTH_BYTES } from '../../src/wire/frame.js';
 import {
   APPLIED,
   COMPARED,
+  LOOKED_UP,
   READ_RECORD,
   READ_SAME,
   READ_VERSION,
   REPLICA_APPLY,
   REPLICA_COMPARE,
   REPLICA_COMPARE_KEYS,
+  REPLICA_LOOKUP,
   REPLICA_PROMISE,
   REPLICA_READ,
   SCAN,
@@ -66,6 +68,8 @@ export interface WorldOptions {
   readonly hasTransactions?: boolean;
   /** The keys hold collections with tiny pages; see `page-plan.ts`. */
   readonly hasPages?: boolean;
+  /** With the log engine: each read of a file is a step, like a write to the log. Nodes read records after a restart. */
+  readonly isCold?: boolean;
 }
 
 /** Longer than any request can live. */
@@ -110,6 +114,7 @@ export class World {
     this.options = options;
     const { time, network } = this;
     const { seed } = options;
+    const isCold = options.isCold === true && options.engine === 'log';
     const site = (name: string, i: number): Site =>
       new Site({
         time,
@@ -119,6 +124,7 @@ export class World {
         skewMs: options.skewsMs[i] ?? 0,
         engine: options.engine,
         disk: formation.disks.get(name),
+        isCold,
         node: nodeOptions(name, formation.names, options),
       });
     const names = options.isChanging ? [...formation.names, SPARE] : formation.names;
@@ -411,6 +417,8 @@ const REQUEST_TYPES: ReadonlySet<number> = new Set([
   REPLICA_COMPARE,
   REPLICA_COMPARE_KEYS,
   COMPARED,
+  REPLICA_LOOKUP,
+  LOOKED_UP,
   REPLICA_APPLY,
   REPLICA_PROMISE,
   READ_SAME,

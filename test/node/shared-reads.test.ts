@@ -1,6 +1,8 @@
 /** Reads that travel together: what members ask each other of many keys at once, and what they answer. */
+
 import t from 'tap';
 import { COMPARE_KEYS_LEVEL } from '../../src/membership/config/feature-level.js';
+import { HeldVersions } from '../../src/replication/replica/held-versions.js';
 import { Votes } from '../../src/replication/replica/votes.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { SlotWatermarks } from '../../src/storage/slot-watermarks.js';
@@ -13,11 +15,13 @@ import {
   writeReplicaCompare,
 } from '../../src/wire/comparison-messages.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
+import { LOOKED_UP_BYTES_MAX } from '../../src/wire/lookup-messages.js';
 import {
   COMPARED,
   ERROR,
   REPLICA_COMPARE,
   REPLICA_COMPARE_KEYS,
+  REPLICA_LOOKUP,
   REPLICA_READ,
 } from '../../src/wire/message-type.js';
 import { patch } from '../simulation/planted/planted-bug.js';
@@ -211,4 +215,59 @@ t.test('a peer without the compare feature gets one read per key', async (t) => 
   t.ok(types.has(REPLICA_READ));
   t.notOk(types.has(REPLICA_COMPARE));
   peer.close();
+});
+
+/** Node d stores nothing. */
+async function withOutsider(): Promise<Cluster> {
+  const cluster = await Cluster.formed();
+  cluster.add('d', { weight: 0 });
+  await cluster.until(cluster.start('d'));
+  await cluster.linked();
+  await cluster.settled();
+  cluster.network.pieceBytesMax = 0;
+  return cluster;
+}
+
+t.test('a coordinator that is no replica', async (t) => {
+  const cluster = await withOutsider();
+  const client = cluster.client('d');
+  const set = (key: string, value: string) => cluster.until(client.set(key, value, { quorum: 3 }));
+  const read = async (...keys: string[]) => {
+    await cluster.run(50);
+    const counts = framesOf(cluster);
+    const values = (await cluster.until(Promise.all(keys.map((key) => client.get(key))))).map(brief);
+    return { values, lookups: counts.get(REPLICA_LOOKUP) ?? 0, isIndividual: counts.has(REPLICA_READ) };
+  };
+
+  for (const key of KEYS) await set(key, `v of ${key}`);
+  await cluster.until(client.delete('k0'));
+  const all = await read(...KEYS, 'never written');
+  t.strictSame(all.values, ['absent', ...KEYS.slice(1).map((key) => `v of ${key}`), 'absent']);
+  t.ok(all.lookups >= 2 && all.lookups <= 3, 'sends one message to each replica that it asks');
+  t.notOk(all.isIndividual);
+
+  const large = 'x'.repeat(LOOKED_UP_BYTES_MAX);
+  await set('large', large);
+  t.strictSame(
+    await read('large'),
+    { values: [large], lookups: 2, isIndividual: true },
+    'falls back for a large record',
+  );
+  t.equal((await read('k1')).lookups, 0, 'then expects another');
+  t.strictSame(await read('k1'), { values: ['v of k1'], lookups: 2, isIndividual: false });
+
+  const undo = patch(HeldVersions.prototype, { isInLog: () => false });
+  t.strictSame(
+    await read('k2').finally(undo),
+    { values: ['v of k2'], lookups: 2, isIndividual: true },
+    'falls back for a queued record',
+  );
+
+  cluster.crash('a');
+  t.strictSame(
+    (await read(...KEYS.slice(3))).values,
+    KEYS.slice(3).map((key) => `v of ${key}`),
+    'reads from the other two',
+  );
+  t.equal((await cluster.requests('d')).inFlight, 0);
 });

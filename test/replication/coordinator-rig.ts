@@ -41,7 +41,16 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
   const flusher = new Flusher(clock);
   const outbox = new Outbox(connection, flusher);
   const peer = (name: string): Peer => ({
-    ...{ name, address: name, isSelf: false, isLive: true, isSuspect: false, canCompare: false, outbox },
+    ...{
+      name,
+      address: name,
+      isSelf: false,
+      isLive: true,
+      isSuspect: false,
+      canCompare: false,
+      canLookUp: false,
+      outbox,
+    },
     ...{ isConnecting: false, latencyMs: 1, unsureUntilMs: 0, replyTimes: new ReplyTimes(clock) },
     roundTripMs: 0,
   });

@@ -68,6 +68,7 @@ function receiver(): {
   const applied: string[] = [];
   const reply = new Reply();
   const replica = {
+    inbox: { preload() {} },
     apply(key: KeyRef, _record: RecordRef, repair: boolean, client: ReplicaClient, id: number) {
       const text = Buffer.from(key.key()).toString();
       applied.push(`${text}${repair ? '' : ' as a write'}`);

@@ -146,7 +146,8 @@ t.test(
     for (const peer of peers.slice(1)) coordinator.onReply(peer, id, reply.named('barred', 1, 7));
     peers[0]!.isLive = false;
     peers[1]!.isSelf = true;
-    rig.replica.apply = () => coordinator.onReply(peers[1]!, id, reply.named('barred', 1, 7));
+    const apply = () => coordinator.onReply(peers[1]!, id, reply.named('barred', 1, 7));
+    Object.assign(rig.replica, { inbox: { apply } });
     t.equal(proposalsSentBySweep(rig), 0);
   },
 );
@@ -161,7 +162,7 @@ t.test(
     for (const peer of peers) coordinator.onReply(peer, id, reply.refused('EPOCH_MISMATCH', 'ask again'));
     peers[0]!.isSelf = true;
     const promise = () => coordinator.onReply(peers[0]!, id, reply.named('stale', 1, 7));
-    Object.assign(rig.replica, { acceptor: { promise, release() {} } });
+    Object.assign(rig.replica, { inbox: { promise, release() {} } });
     t.equal(proposalsSentBySweep(rig), 0);
   },
 );

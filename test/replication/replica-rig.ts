@@ -116,7 +116,7 @@ export async function replicaRig(
   });
   const cache = new RecordCache({ bytes: options.cacheBytes ?? 65536 });
   const store: RecordStore = new RecordStore({ clock, engine, committer, cache, log });
-  const pages: PageStore = new PageStore({ clock, engine, committer, cache });
+  const pages: PageStore = new PageStore({ clock, engine, committer, cache, store });
   const corruptKeys: string[] = [];
   const onCorrupt = (key: KeyRef): void => void corruptKeys.push(new TextDecoder().decode(key.key()));
   const abandonedKeys: string[] = [];

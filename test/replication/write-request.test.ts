@@ -4,6 +4,7 @@ import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { PARTS } from '../../src/membership/config/move.js';
 import type { Responder } from '../../src/replication/peer.js';
+import type { Inbox } from '../../src/replication/replica/inbox.js';
 import { Reply } from '../../src/replication/reply.js';
 import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { coordinating } from './coordinator-rig.js';
@@ -65,8 +66,9 @@ t.test('a write that the local replica ends during a sweep is released once', as
   const rig = coordinating(2);
   const self = rig.peers[1]!;
   self.isSelf = true;
-  rig.replica.apply = (_key, _record, _isRepair, _client, id) =>
+  const apply: Inbox['apply'] = (_key, _record, _isRepair, _client, id) =>
     rig.coordinator.onReply(self, id, reply.named('barred', 1e15, 7));
+  Object.assign(rig.replica, { inbox: { apply } });
   const { coordinator, first, id, answer } = writing(rig);
   coordinator.onReply(first, id, reply.refused('EPOCH_MISMATCH', 'ask again'));
   first.isLive = false;

@@ -131,6 +131,7 @@ class Simulation {
       nodes: [],
       storage: options.engine,
       pageCacheShare: 0.5,
+      coldPeriodMs: 500,
       options: {
         replicas,
         fsync,

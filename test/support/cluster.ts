@@ -44,6 +44,8 @@ export interface ClusterOptions {
   readonly storage?: 'level' | 'log';
   /** See {@link LogDisk.setPageCacheShare}. */
   readonly pageCacheShare?: number;
+  /** Each log engine's files are cold in every other period of this length. Default: never. */
+  readonly coldPeriodMs?: number;
   /** Sees every line of the log as it is written. */
   readonly onLog?: (node: string, level: string, message: string, fields: LogFields) => void;
 }
@@ -72,6 +74,7 @@ export class Cluster {
   readonly #machines = new Map<string, VirtualMachine>();
   readonly #overrides: (name: string) => Partial<NodeOptions>;
   readonly #pageCacheShare: number;
+  readonly #coldPeriodMs: number;
   readonly #storage: 'level' | 'log';
   readonly #onLog: ClusterOptions['onLog'];
   readonly #credentials: Credentials;
@@ -86,6 +89,7 @@ export class Cluster {
     this.#overrides = (name) => ({ ...options.options, ...options.optionsOf?.(name) });
     this.#storage = options.storage ?? 'level';
     this.#pageCacheShare = options.pageCacheShare ?? 0;
+    this.#coldPeriodMs = options.coldPeriodMs ?? Infinity;
     this.#allowsGatewayFaults = options.allowsGatewayFaults === true;
     this.#onLog = options.onLog;
     this.#credentials = options.credentials ?? NO_CREDENTIALS;
@@ -134,7 +138,12 @@ export class Cluster {
     };
     const Disk = this.#storage === 'log' ? LogDisk : VirtualDisk;
     const disk = new Disk(randomStream(this.seed, `disk ${name}`));
-    if (disk instanceof LogDisk) disk.setPageCacheShare(this.#pageCacheShare);
+    if (disk instanceof LogDisk) {
+      // The periods of different machines overlap only partly.
+      const periodMs = this.#coldPeriodMs * (1 + this.#machines.size / 8);
+      disk.setPageCacheShare(this.#pageCacheShare);
+      disk.setCold((nowMs) => Math.floor(nowMs / periodMs) % 2 === 1);
+    }
     disk.onOpened = (hasDroppedWrites) => this.losses.onOpened(name, hasDroppedWrites);
     const { clock, network } = this;
     const random = randomStream(this.seed, `machine ${name}`);

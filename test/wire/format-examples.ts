@@ -89,6 +89,7 @@ import {
   writeReplicaCompare,
 } from '../../src/wire/comparison-messages.js';
 import { writeError } from '../../src/wire/error-message.js';
+import { AnswerWriter, NOT_IN_MEMORY, writeReplicaLookup } from '../../src/wire/lookup-messages.js';
 import * as type from '../../src/wire/message-type.js';
 import type { Outbox } from '../../src/wire/outbox.js';
 import { writeReplicaPages } from '../../src/wire/page-messages.js';
@@ -529,6 +530,15 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     named.keyLengths[0] = 1;
     named.keys.set(Buffer.from('k'));
     writeReplicaCompare(outbox, ID, CLOCK, EPOCH, named);
+  },
+  REPLICA_LOOKUP: (outbox) => {
+    const key = { bytes: Buffer.from('k'), start: 0, length: 1, hashHi: HASH_HI, hashLo: HASH_LO };
+    writeReplicaLookup(outbox, ID, CLOCK, EPOCH, [{ key }], Uint8Array.of(1));
+  },
+  LOOKED_UP: (outbox) => {
+    const answers = new AnswerWriter();
+    answers.addCode(NOT_IN_MEMORY);
+    answers.writeTo(outbox, ID, CLOCK);
   },
   COMPARED: (outbox) => markSame(outbox, beginCompared(outbox, ID, CLOCK, 1), 0),
   REPLICA_LIST: map(REPLICA_LIST.type, {

@@ -165,6 +165,8 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   UNSURE: 0x5d,
   COMPARED: 0x5e,
   REPLICA_COMPARE_KEYS: 0x5f,
+  REPLICA_LOOKUP: 0x79,
+  LOOKED_UP: 0x7a,
 };
 
 const CONSTANTS: Readonly<Record<string, unknown>> = {

@@ -18,6 +18,7 @@ export function hintedHandoff(parts: NodeParts, ports: NodePorts): HintedHandoff
   const drainer = new HintDrainer({
     hints,
     records: store,
+    isWriteWaiting: (key) => replica.inbox.has(key),
     clock,
     scheduler,
     log,

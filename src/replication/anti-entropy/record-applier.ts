@@ -41,12 +41,15 @@ export class RecordApplier {
    * @returns for each record, whether it or a newer version is in the log.
    */
   async apply(records: readonly KeyedRecord[], delivery: Delivery): Promise<boolean[]> {
+    const { replica, hasher } = this.#options;
     const paged: PagedRecord[] = [];
     const client = new Outcomes(records.length);
     for (let at = 0; at < records.length; ) {
       let [end, bytes] = [at, 0];
       while (end < records.length && end - at < STEP_RECORDS && bytes < STEP_BYTES)
         bytes += records[end++]!.record.length;
+      const loading = replica.inbox.preload(hasher, keyedRecords(records, at, end));
+      if (loading !== undefined) await loading;
       await this.#options.scheduler.turn(delivery.task, { written: end - at, bytes });
       for (; at < end; at++) this.#applyOne(records[at]!, client, at, paged);
     }
@@ -80,4 +83,12 @@ export class RecordApplier {
     hasher.hash(key);
     this.#key.set(key, 0, key.length, hasher.hi, hasher.lo);
   }
+}
+
+function* keyedRecords(
+  records: readonly KeyedRecord[],
+  from: number,
+  to: number,
+): Iterable<[Uint8Array, Uint8Array]> {
+  for (const { engineKey, record } of records.slice(from, to)) yield [keyOfEngineKey(engineKey), record];
 }

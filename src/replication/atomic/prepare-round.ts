@@ -109,7 +109,7 @@ export class PrepareRound {
     for (let i = 0; i < this.#states.length; i++) {
       const peer = request.owners[i]!;
       if (!peer.isLive || this.#states[i] === IDLE) continue;
-      if (peer.isSelf) this.#context.replica.acceptor.release(key, ballot.time, ballot.node);
+      if (peer.isSelf) this.#context.replica.inbox.release(key, ballot.time, ballot.node);
       else writePromiseRelease(peer.outbox, request.messagePrefix(), key.bytes, key.length, ballot);
     }
   }
@@ -280,18 +280,8 @@ export class PrepareRound {
     const base = sentBase.time === 0 ? undefined : this.base;
     if (peer.isSelf) {
       const { replica: local, localClient } = this.#context;
-      local.acceptor.promise(
-        key,
-        ballot.time,
-        ballot.node,
-        sentBase.time,
-        sentBase.node,
-        base,
-        localClient,
-        id,
-      );
-      const { promisedBytes } = local.acceptor;
-      if (promisedBytes !== undefined) this.#onSize(promisedBytes);
+      const bytes = local.inbox.promise(key, ballot, sentBase, base, localClient, id);
+      if (bytes !== undefined) this.#onSize(bytes);
     } else {
       const prefix = request.messagePrefix();
       peer.replyTimes.onRequest();

@@ -363,7 +363,7 @@ export class AcceptRound {
     this.pages?.sendTo(peer, key);
     if (peer.isSelf) {
       peer.replyTimes.time(id, true);
-      this.#context.replica.apply(key, this.record, false, this.#context.localClient, id);
+      this.#context.replica.inbox.apply(key, this.record, false, this.#context.localClient, id);
     } else {
       const prefix = request.messagePrefix();
       peer.replyTimes.onSent(id, true);

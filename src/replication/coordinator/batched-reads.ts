@@ -1,6 +1,7 @@
 /**
- * Batches the common kind of read, whose quorum is the local replica and one other. The reads of one event-loop turn
- * share one message per peer and one reply ({@link Comparison}), which saves most of the cost of a read.
+ * Batches the common kind of read, whose quorum is two. The reads of one event-loop turn share one message per peer and one reply, which
+ * saves most of the cost of a read. A replica compares its own record with one peer's ({@link Comparison}), and any other coordinator asks
+ * two peers ({@link Lookup}).
  *
  * The rule is that of any read (`read-quorum.ts`): two replicas hold the same version. Otherwise the read falls back to
  * an individual request. Keys on which the replicas recently differed skip the batch.
@@ -12,13 +13,16 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { isProvisional, isTombstone } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
-import { SHORT_KEY_BYTES, writeReplicaCompare } from '../../wire/comparison-messages.js';
+import { SHORT_KEY_BYTES } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
+import { LOOKED_UP_BYTES_MAX } from '../../wire/lookup-messages.js';
 import type { Flusher } from '../../wire/outbox.js';
 import type { ReplicaPeer, Responder } from '../peer.js';
 import type { HeldVersions } from '../replica/held-versions.js';
-import { Comparison, type ComparisonListener } from './comparison.js';
+import { Comparison } from './comparison.js';
 import { hedgeDelayMs, isBetterToAsk, observeLatency } from './latency.js';
+import { Lookup, RemoteReadPool } from './lookup.js';
+import type { BatchListener, ReadBatch } from './read-batch.js';
 import type { RequestContext } from './request.js';
 import type { InFlight } from './request-table.js';
 
@@ -35,7 +39,7 @@ export interface BatchedReadsOptions {
   readonly context: RequestContext;
   readonly held: HeldVersions;
   readonly flusher: Flusher;
-  /** Adds a comparison to the request table. */
+  /** Adds a batch to the request table. */
   readonly enter: (inFlight: InFlight) => void;
   readonly leave: (inFlight: InFlight) => void;
   readonly onSuccess: (elapsedMs: number) => void;
@@ -49,13 +53,21 @@ export interface BatchedReadsOptions {
   ) => void;
 }
 
-export class BatchedReads implements ComparisonListener {
+interface Batches<B extends ReadBatch> {
+  /** Those to send at the end of this turn. */
+  open: B[];
+  readonly pool: B[];
+  create(): B;
+}
+
+export class BatchedReads implements BatchListener {
   readonly #options: BatchedReadsOptions;
   readonly #context: RequestContext;
   readonly #clock: Clock;
-  /** The comparisons to send at the end of this turn. */
-  #open: Comparison[] = [];
-  readonly #pool: Comparison[] = [];
+  readonly #comparisons: Batches<Comparison>;
+  readonly #lookups: Batches<Lookup>;
+  readonly #remoteReads = new RemoteReadPool();
+  #isSendDue = false;
   /** By key hash: until when to read individually. */
   readonly #differedUntilMs = new Float64Array(DIFFERED_CELLS);
   /** The latest of those times. Usually it has passed, and a read need not load its cell. */
@@ -65,12 +77,14 @@ export class BatchedReads implements ComparisonListener {
   #isExploring = false;
   /** Reads in batches, sent or not. */
   waiting = 0;
-  comparisonsInFlight = 0;
+  batchesInFlight = 0;
 
   constructor(options: BatchedReadsOptions) {
     this.#options = options;
     this.#context = options.context;
     this.#clock = options.context.clock;
+    this.#comparisons = { open: [], pool: [], create: () => new Comparison(this.#clock, options.held, this) };
+    this.#lookups = { open: [], pool: [], create: () => new Lookup(this.#context, this.#remoteReads, this) };
   }
 
   /** Adds a read with the default quorum to a batch. @returns false if it is not eligible. */
@@ -83,49 +97,77 @@ export class BatchedReads implements ComparisonListener {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#anyDifferedUntilMs && nowMs < this.#differedUntilMs[key.hashLo & (DIFFERED_CELLS - 1)]!)
       return false;
-    const peer = pickPeer(owners, this.#isExploring);
-    if (peer === undefined) return false;
+    const startMs = nowMs - responder.terms.waitedMs;
+    if (!hasLiveSelf(owners)) return this.#tryLookUp(key, owners, startMs, timeoutMs, responder, token);
+    const peer = pickPeer(owners, undefined, this.#isExploring);
+    if (peer?.canCompare !== true) return false;
     this.waiting++;
-    this.#openFor(peer).add(key, nowMs - responder.terms.waitedMs, timeoutMs, responder, token);
+    this.#openFor(this.#comparisons, peer).add(key, startMs, timeoutMs, responder, token);
     return true;
   }
 
-  #openFor(peer: ReplicaPeer): Comparison {
-    const open = this.#open;
+  #tryLookUp(
+    key: KeyRef,
+    owners: readonly ReplicaPeer[],
+    startMs: number,
+    timeoutMs: number,
+    responder: Responder,
+    token: number,
+  ): boolean {
+    const expectedBytes = responder.terms.account?.expectedRecordBytes ?? 0;
+    if (responder.onWatermark !== undefined || expectedBytes > LOOKED_UP_BYTES_MAX) return false;
+    const first = pickPeer(owners, undefined, this.#isExploring);
+    const second = pickPeer(owners, first, this.#isExploring);
+    if (first?.canLookUp !== true || second?.canLookUp !== true) return false;
+    const read = this.#remoteReads.take(key, startMs, timeoutMs, responder, token);
+    this.waiting++;
+    this.#openFor(this.#lookups, first).add(read, true);
+    this.#openFor(this.#lookups, second).add(read, false);
+    return true;
+  }
+
+  #openFor<B extends ReadBatch>(batches: Batches<B>, peer: ReplicaPeer): B {
+    const { open } = batches;
     for (let i = 0; i < open.length; i++) if (open[i]!.peer === peer && !open[i]!.isFull) return open[i]!;
-    const comparison = this.#pool.pop() ?? new Comparison(this.#clock, this.#options.held, this);
-    comparison.peer = peer;
-    comparison.placement = this.#context.placement;
-    if (open.length === 0) this.#options.flusher.beforeFlush(this.#send);
-    open.push(comparison);
-    return comparison;
+    const batch = batches.pool.pop() ?? batches.create();
+    batch.peer = peer;
+    batch.placement = this.#context.placement;
+    if (!this.#isSendDue) this.#options.flusher.beforeFlush(this.#send);
+    this.#isSendDue = true;
+    open.push(batch);
+    return batch;
   }
 
   #sendAll(): void {
-    const all = this.#open;
-    this.#open = [];
+    this.#isSendDue = false;
     this.#isExploring = (this.#context.random.u32() & 15) === 0;
-    for (let i = 0; i < all.length; i++) this.#sendOne(all[i]!);
+    if (this.#comparisons.open.length > 0) this.#sendOpen(this.#comparisons);
+    if (this.#lookups.open.length > 0) this.#sendOpen(this.#lookups);
   }
 
-  #sendOne(comparison: Comparison): void {
+  #sendOpen(batches: Batches<ReadBatch>): void {
+    const { open } = batches;
+    batches.open = [];
+    for (let i = 0; i < open.length; i++) this.#sendOne(open[i]!);
+  }
+
+  #sendOne(batch: ReadBatch): void {
     const { placement, hybridClock } = this.#context;
-    const peer = comparison.peer!;
-    if (!peer.isLive || comparison.placement !== placement) return comparison.fallBackAll();
-    comparison.lookUp();
-    if (comparison.count === 0) return this.#release(comparison);
-    this.#options.enter(comparison);
-    this.comparisonsInFlight++;
-    comparison.sentMs = this.#clock.monotonicMs();
-    comparison.hedgeMs = comparison.sentMs + hedgeDelayMs(peer);
-    peer.replyTimes.onSent(comparison.id);
-    writeReplicaCompare(peer.outbox, comparison.id, hybridClock.current(), placement.epoch, comparison.named);
+    const peer = batch.peer!;
+    if (!peer.isLive || batch.placement !== placement) return batch.fallBackAll();
+    batch.close();
+    if (batch.count === 0) return this.#release(batch);
+    this.#options.enter(batch);
+    this.batchesInFlight++;
+    batch.sentMs = this.#clock.monotonicMs();
+    batch.hedgeMs = batch.sentMs + hedgeDelayMs(peer);
+    peer.replyTimes.onSent(batch.id);
+    batch.write(hybridClock.current());
   }
 
-  onCompared(comparison: Comparison, frame: Frame): void {
-    const nowMs = this.#clock.monotonicMs();
-    observeLatency(comparison.peer!, nowMs - comparison.sentMs);
-    comparison.onCompared(frame);
+  onAnswers(batch: ReadBatch, frame: Frame): void {
+    observeLatency(batch.peer!, this.#clock.monotonicMs() - batch.sentMs);
+    batch.onAnswers(frame);
   }
 
   onAgreed(
@@ -165,38 +207,46 @@ export class BatchedReads implements ComparisonListener {
     this.#options.readIndividually(key, startMs, timeoutMs, responder, token);
   }
 
-  onSlow({ peer, sentMs, count }: Comparison, nowMs: number): void {
+  onSlow({ peer, sentMs, count }: ReadBatch, nowMs: number): void {
     this.#context.counters.hedges += count;
     // Penalize the peer once per read, so that the fallback reads prefer a faster replica.
     for (let i = 0; i < count; i++) observeLatency(peer!, nowMs - sentMs);
   }
 
-  onDone(comparison: Comparison): void {
-    if (comparison.id !== 0) {
-      this.comparisonsInFlight--;
-      this.#options.leave(comparison);
+  onDone(batch: ReadBatch): void {
+    if (batch.id !== 0) {
+      this.batchesInFlight--;
+      this.#options.leave(batch);
     }
-    this.#release(comparison);
+    this.#release(batch);
   }
 
-  #release(comparison: Comparison): void {
-    comparison.reset();
-    if (this.#pool.length < POOL_MAX) this.#pool.push(comparison);
+  #release(batch: ReadBatch): void {
+    batch.reset();
+    const { pool }: Batches<ReadBatch> = batch instanceof Comparison ? this.#comparisons : this.#lookups;
+    if (pool.length < POOL_MAX) pool.push(batch);
   }
 }
 
+function hasLiveSelf(owners: readonly ReplicaPeer[]): boolean {
+  for (let i = 0; i < owners.length; i++) if (owners[i]!.isSelf) return owners[i]!.isLive;
+  return false;
+}
+
 /**
- * The fastest other replica; undefined if this node is not a live replica or no peer is eligible.
+ * The fastest other replica that is neither down nor suspect.
  * @param isAny ignore latency.
  */
-function pickPeer(owners: readonly ReplicaPeer[], isAny: boolean): ReplicaPeer | undefined {
-  let isOwner = false;
+function pickPeer(
+  owners: readonly ReplicaPeer[],
+  except: ReplicaPeer | undefined,
+  isAny: boolean,
+): ReplicaPeer | undefined {
   let best: ReplicaPeer | undefined;
   for (let i = 0; i < owners.length; i++) {
     const peer = owners[i]!;
-    if (peer.isSelf) isOwner = peer.isLive;
-    else if (peer.canCompare && peer.isLive && !peer.isSuspect)
-      if (best === undefined || isBetterToAsk(peer, best, isAny)) best = peer;
+    if (peer.isSelf || peer === except || !peer.isLive || peer.isSuspect) continue;
+    if (best === undefined || isBetterToAsk(peer, best, isAny)) best = peer;
   }
-  return isOwner ? best : undefined;
+  return best;
 }

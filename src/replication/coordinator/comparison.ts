@@ -19,12 +19,14 @@ import {
   NO_WATERMARK,
   SHORT_KEY_BYTES,
   VersionList,
+  writeReplicaCompare,
 } from '../../wire/comparison-messages.js';
 import type { Frame } from '../../wire/frame.js';
-import type { Placement, ReplicaPeer, Responder } from '../peer.js';
+import { COMPARED } from '../../wire/message-type.js';
+import type { Responder } from '../peer.js';
 import { type HeldVersions, listedKey } from '../replica/held-versions.js';
 import { mayCopyNow } from './large-reads.js';
-import type { InFlight } from './request-table.js';
+import { type BatchListener, ReadBatch } from './read-batch.js';
 
 const NO_RECORD: RecordBytes = new RecordRef();
 
@@ -34,58 +36,23 @@ const NO_RECORD: RecordBytes = new RecordRef();
  */
 const LOOKUP_BATCH = 16;
 
-/** Receives the outcomes of the reads. */
-export interface ComparisonListener {
-  /** Both replicas hold this record, or none if it is empty. @param sentMs when the comparison was sent. */
-  onAgreed(
-    key: KeyRef,
-    record: RecordBytes,
-    startMs: number,
-    sentMs: number,
-    responder: Responder,
-    token: number,
-  ): void;
-  /** The key must be read individually. @param hasDiffered the other replica did not confirm the version. */
-  onFallBack(
-    key: KeyRef,
-    startMs: number,
-    timeoutMs: number,
-    responder: Responder,
-    token: number,
-    hasDiffered: boolean,
-  ): void;
-  /** The other replica is slower than usual. All reads are about to fall back. */
-  onSlow(comparison: Comparison, nowMs: number): void;
-  /** The comparison no longer waits for a reply. */
-  onDone(comparison: Comparison): void;
-}
-
-export class Comparison implements InFlight {
-  index = 0;
-  id = 0;
-  /** Each read has its own deadline. */
-  readonly deadlineMs = Number.POSITIVE_INFINITY;
-  peer: ReplicaPeer | undefined;
-  placement: Placement | undefined;
-  sentMs = 0;
-  hedgeMs = 0;
+export class Comparison extends ReadBatch {
   readonly named = new VersionList();
   /** How many of the reads have been looked up locally. */
   #lookedUp = 0;
   #isLookingUp = false;
   readonly #clock: Clock;
   readonly #held: HeldVersions;
-  readonly #listener: ComparisonListener;
   readonly #startMs = new Float64Array(COMPARED_MAX);
   readonly #timeoutMs = new Float64Array(COMPARED_MAX);
   readonly #tokens = new Float64Array(COMPARED_MAX);
   readonly #responders: (Responder | undefined)[] = [];
   readonly #key = new KeyRef();
 
-  constructor(clock: Clock, held: HeldVersions, listener: ComparisonListener) {
+  constructor(clock: Clock, held: HeldVersions, listener: BatchListener) {
+    super(listener);
     this.#clock = clock;
     this.#held = held;
-    this.#listener = listener;
   }
 
   get count(): number {
@@ -113,11 +80,11 @@ export class Comparison implements InFlight {
     this.#timeoutMs[i] = timeoutMs;
     this.#tokens[i] = token;
     this.#responders[i] = responder;
-    if (this.named.count - this.#lookedUp === LOOKUP_BATCH) this.lookUp();
+    if (this.named.count - this.#lookedUp === LOOKUP_BATCH) this.#lookUp();
   }
 
   /** Looks up the newly added keys locally. A read falls back if the lookup fails, or the record cannot be its result. */
-  lookUp(): void {
+  #lookUp(): void {
     const { named } = this;
     const { count } = named;
     const from = this.#lookedUp;
@@ -179,18 +146,24 @@ export class Comparison implements InFlight {
     this.#responders[from] = undefined;
   }
 
-  reset(): void {
-    this.peer = undefined;
-    this.placement = undefined;
+  override close(): void {
+    this.#lookUp();
+  }
+
+  write(clock: number): void {
+    writeReplicaCompare(this.peer!.outbox, this.id, clock, this.placement!.epoch, this.named);
+  }
+
+  override reset(): void {
+    super.reset();
     this.named.count = 0;
     this.#lookedUp = 0;
   }
 
-  /** Handles the other replica's reply. It does not count for a read whose deadline has passed. */
-  onCompared(frame: Frame): void {
+  onAnswers(frame: Frame): void {
     const { named } = this;
     const [nowMs, wallMs] = [this.#clock.monotonicMs(), this.#clock.wallMs()];
-    if (!isComparedShape(frame, named.count)) return this.fallBackAll();
+    if (frame.type !== COMPARED || !isComparedShape(frame, named.count)) return this.fallBackAll();
     const held = this.#held;
     const { record } = held;
     held.touch(named.hashLo, 0, named.count);
@@ -211,7 +184,7 @@ export class Comparison implements InFlight {
       const responder = this.#responders[i]!;
       this.#responders[i] = undefined;
       if (named.watermark[i] !== NO_WATERMARK) responder.onWatermark!(named.watermark[i]!);
-      this.#listener.onAgreed(
+      this.listener.onAgreed(
         this.#keyOf(i),
         isMissing ? NO_RECORD : record,
         this.#startMs[i]!,
@@ -220,45 +193,22 @@ export class Comparison implements InFlight {
         this.#tokens[i]!,
       );
     }
-    this.#listener.onDone(this);
+    this.listener.onDone(this);
   }
 
   fallBackAll(): void {
     for (let i = 0; i < this.named.count; i++) this.#fallBack(i, false);
-    this.#listener.onDone(this);
+    this.listener.onDone(this);
   }
 
   #fallBack(i: number, hasDiffered: boolean): void {
     const responder = this.#responders[i]!;
     this.#responders[i] = undefined;
     const [startMs, timeoutMs, token] = [this.#startMs[i]!, this.#timeoutMs[i]!, this.#tokens[i]!];
-    this.#listener.onFallBack(this.#keyOf(i), startMs, timeoutMs, responder, token, hasDiffered);
+    this.listener.onFallBack(this.#keyOf(i), startMs, timeoutMs, responder, token, hasDiffered);
   }
 
   #keyOf(i: number): KeyRef {
     return listedKey(this.named, i, this.#key);
-  }
-
-  replicaIndexOf(peer: ReplicaPeer): number {
-    return peer === this.peer ? 0 : -1;
-  }
-
-  /** A successful reply is a COMPARED frame, so this is a refusal or a lost link. */
-  onReply(): void {
-    this.fallBackAll();
-  }
-
-  onSweep(nowMs: number): void {
-    if (nowMs < this.hedgeMs) return;
-    this.#listener.onSlow(this, nowMs);
-    this.fallBackAll();
-  }
-
-  onDeadline(): void {
-    this.fallBackAll();
-  }
-
-  onPlacement(): void {
-    this.fallBackAll();
   }
 }

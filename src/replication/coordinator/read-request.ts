@@ -457,7 +457,7 @@ export class ReadRequest extends Request {
     this.#sentNode[replica] = this.#recordNode();
     const peer = this.owners[replica]!;
     const { key } = this;
-    if (peer.isSelf) this.context.replica.apply(key, this.#record, true, this.context.localClient, id);
+    if (peer.isSelf) this.context.replica.inbox.apply(key, this.#record, true, this.context.localClient, id);
     else writeReplicaApply(peer.outbox, id, this.messagePrefix(), key.bytes, key.length, this.#record, true);
   }
 

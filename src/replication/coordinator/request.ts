@@ -65,7 +65,7 @@ export interface RequestContext {
   /** Assigns a new request id, so that late replies to an earlier round are dropped. */
   renew(request: Request): void;
   /** Sets the bytes that the request counts against the node's in-flight limit. */
-  trackBytes(request: Request, bytes: number): void;
+  trackBytes(request: { trackedBytes: number }, bytes: number): void;
   /** Starts the read again once its memory is reserved. */
   waitForMemory(read: WaitingRead): void;
   /** When a request of the same kind last succeeded on this node (monotonic). */

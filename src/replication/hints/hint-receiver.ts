@@ -58,8 +58,10 @@ export class HintReceiver {
     if (!this.#options.credit.use(holder, records.length)) {
       throw definite('BUSY', 'hints exceed the granted credit; request more credit');
     }
-    const { credit, scheduler, hybridClock, pagedRecords } = this.#options;
+    const { credit, scheduler, hybridClock, pagedRecords, replica, hasher } = this.#options;
     try {
+      const loading = replica.inbox.preload(hasher, keyedRecords(records));
+      if (loading !== undefined) await loading;
       await scheduler.turn('hints', { written: records.length, bytes: recordBytes(records) });
     } finally {
       credit.onTaken(records.length);
@@ -92,6 +94,10 @@ export class HintReceiver {
     if (holdsRoot(record)) paged.push({ key: this.#key.copy(), record, index });
     else replica.apply(this.#key, ref, true, outcomes, index);
   }
+}
+
+function* keyedRecords(entries: readonly HintEntry[]): Iterable<[Uint8Array, Uint8Array]> {
+  for (const entry of entries) if (entry !== undefined) yield [keyOfEngineKey(entry[0]), entry[1]];
 }
 
 function recordBytes(entries: readonly HintEntry[]): number {

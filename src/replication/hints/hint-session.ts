@@ -42,6 +42,8 @@ export interface HintPeer extends RpcPeer {
 export interface HintSessionOptions {
   readonly store: HintStore;
   readonly records: RecordStore;
+  /** Whether a write of the key waits in the replica's inbox. Its hint is already stored. */
+  readonly isWriteWaiting: (key: KeyRef) => boolean;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly hybridTime: () => number;
@@ -162,7 +164,9 @@ export class HintSession {
     const cold: HintedKey[] = [];
     for (const key of begun) {
       const state = records.findInMemory(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
-      if (state === COLD) cold.push(key);
+      this.#ref.set(key.bytes, key.start, key.length, key.hashHi, key.hashLo);
+      if (this.#options.isWriteWaiting(this.#ref)) store.end(this.target, key, false);
+      else if (state === COLD) cold.push(key);
       else this.#onFound(state, key, replays);
     }
     if (cold.length > 0) await this.#readCold(cold, replays);

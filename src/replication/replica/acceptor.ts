@@ -193,10 +193,11 @@ export class Acceptor {
     this.resumeWaiting(key);
   }
 
-  /** The held record, if it has this version and can be the base of the fast path. Valid until the next lookup; it may still be queued. */
+  /** The held record, if it has this version, needs no wait for the disk, and can be the base of the fast path. Valid until the next lookup; it may still be queued. */
   heldAt(key: KeyRef, { time, node }: Version): RecordBytes | undefined {
     const { gcWatermarks, promises, store } = this.#parts;
     const records = this.#records;
+    if (store.isCold && store.mustRead(key, false)) return undefined;
     if (!records.canVote(key) || records.findWhole(key) === CORRUPT) return undefined;
     // If this replica blocked the proposal, only all the others together could decide it.
     if (promises.blockerOf(key, time, node) !== undefined) return undefined;

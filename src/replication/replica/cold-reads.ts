@@ -57,6 +57,21 @@ export class ColdReads {
       this.#clock.defer(() => void this.#serve(this.#small.splice(0)));
   }
 
+  /** Loads those of the keys whose records are small, in steps. */
+  async loadSmall(keys: readonly KeyRef[]): Promise<void> {
+    let [step, stepBytes]: [StoredKey[], number] = [[], 0];
+    for (const key of keys) {
+      const bytes = this.#store.diskBytesOf(key.hashHi, key.bytes, key.start, key.length);
+      if (bytes > SMALL_BYTES_MAX) continue;
+      step.push({ key: key.key(), hashHi: key.hashHi, hashLo: key.hashLo });
+      stepBytes += bytes;
+      if (stepBytes < STEP_BYTES) continue;
+      await this.#store.warm(step);
+      [step, stepBytes] = [[], 0];
+    }
+    await this.#store.warm(step);
+  }
+
   async #runStep(): Promise<void> {
     let [count, bytes] = [0, 0];
     const batch: Waiting[] = [];

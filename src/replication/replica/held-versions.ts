@@ -6,9 +6,18 @@
 
 import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { MISSING } from '../../storage/record-store.js';
+import { COLD, CORRUPT, MISSING } from '../../storage/record-store.js';
+import { recordNodeIn, recordTimeIn } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { NO_WATERMARK, SHORT_KEY_BYTES, type VersionList } from '../../wire/comparison-messages.js';
+import {
+  type AnswerWriter,
+  INCONCLUSIVE,
+  type KeyList,
+  LOOKED_UP_BYTES_MAX,
+  NO_RECORD,
+  NOT_IN_MEMORY,
+} from '../../wire/lookup-messages.js';
 import type { Parts } from './local-parts.js';
 
 export type HeldVersionsOptions = Parts<'committer' | 'store' | 'votes' | 'incomplete' | 'gcWatermarks'>;
@@ -81,6 +90,32 @@ export class HeldVersions {
       }
     }
     return this.#holds(list.hashHi[i]!, list.hashLo[i]!, list.time[i]!, list.node[i]!);
+  }
+
+  /** Answers a coordinator that is no replica, where an individual read would reply at once. @param bytes holds the keys. */
+  answer(list: KeyList, bytes: Uint8Array, answers: AnswerWriter): void {
+    const key = this.#key;
+    this.touch(list.hashLo, 0, list.count);
+    this.requests += list.count;
+    for (let i = 0; i < list.count; i++) {
+      key.set(bytes, list.starts[i]!, list.lengths[i]!, list.hashHi[i]!, list.hashLo[i]! >>> 0);
+      if (this.canVote(key.hashHi, key.hashLo)) this.#answer(key, list.wantsRecord[i] === 1, answers);
+      else answers.addCode(INCONCLUSIVE);
+    }
+  }
+
+  #answer(key: KeyRef, wantsRecord: boolean, answers: AnswerWriter): void {
+    const { store } = this.#options;
+    const { hashHi, hashLo, bytes, start, length } = key;
+    if (!store.findCached(hashHi, hashLo, bytes, start, length) && (wantsRecord || !store.findLogged(key))) {
+      const state = store.findForRead(hashHi, hashLo, bytes, start, length, !wantsRecord);
+      if (state === MISSING) return answers.addCode(NO_RECORD);
+      if (state === COLD) return answers.addCode(NOT_IN_MEMORY);
+      if (state === CORRUPT) return answers.addCode(INCONCLUSIVE);
+    }
+    if (!this.isInLog() || (wantsRecord && store.length > LOOKED_UP_BYTES_MAX)) answers.addCode(INCONCLUSIVE);
+    else if (wantsRecord) answers.addRecord(store.view, store.start, store.length);
+    else answers.addVersion(recordTimeIn(store.view, store.start), recordNodeIn(store.view, store.start));
   }
 
   /** Like {@link findVersion}, for a peer that has the record. The value need not be in memory. */

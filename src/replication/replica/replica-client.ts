@@ -11,9 +11,14 @@ export abstract class ReplicaClient implements CommitListener {
   peer: ReplicaPeer | undefined;
   readonly #reply = new Reply();
 
+  /** False once its link has closed. */
+  get isConnected(): boolean {
+    return true;
+  }
+
   /** False once the request has ended or its connection has closed, so that no record need be loaded for it. */
   awaits(_id: number): boolean {
-    return true;
+    return this.isConnected;
   }
 
   /** Called exactly once for each request, during the call or later. */

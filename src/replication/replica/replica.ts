@@ -32,7 +32,7 @@
  *
  * The methods do not return replies. They call `client.onReply(id, reply)` exactly once, synchronously or after a
  * commit. To avoid allocation, one lookup result (`#records`, `#incoming`) and one reply object are reused for all
- * requests.
+ * requests. Coordinators send writes and prepare requests through the {@link Inbox}.
  */
 
 import { unreachable } from '../../base/errors.js';
@@ -56,6 +56,7 @@ import { type AcceptVerdict, decideAccept } from './accept-rule.js';
 import { Acceptor } from './acceptor.js';
 import { ColdReads } from './cold-reads.js';
 import { GrowthGate, type RecordSource } from './growth-gate.js';
+import { Inbox } from './inbox.js';
 import { IncomingRecord } from './incoming-record.js';
 import type { LapseListener } from './lapses.js';
 import { LocalRecords, type RecordObserver, type StoreListener } from './local-records.js';
@@ -67,6 +68,7 @@ import { Replier } from './replier.js';
 
 export class Replica {
   readonly acceptor: Acceptor;
+  readonly inbox: Inbox;
   readonly maintenance: Maintenance;
   readonly pageGate: PageGate;
   readonly legacyTable: LegacyTable;
@@ -92,6 +94,12 @@ export class Replica {
     this.acceptor = new Acceptor(parts, this.#records, this.#replier, {
       growth: this.#gate,
       pages: this.pageGate,
+    });
+    this.inbox = new Inbox(parts, {
+      replica: this,
+      records: this.#records,
+      replier: this.#replier,
+      coldReads: this.#coldReads,
     });
     this.maintenance = new Maintenance(parts, this.#records, this.pageGate);
     this.legacyTable = parts.legacyTable;

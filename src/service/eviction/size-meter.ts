@@ -70,6 +70,7 @@ export class SizeMeter {
     const parts = this.#parts;
     await parts.committer.whenCommitted();
     while (from < to) {
+      if (parts.store.isCold) await parts.orderedKeys.preload([{ from, to }], LISTING);
       const page = this.isValid ? parts.orderedKeys.read([{ from, to }], LISTING) : undefined;
       if (page === undefined) return this.stop();
       const keys = storedKeysAt(page.positions)

@@ -107,6 +107,11 @@ export class FlushMember {
     const record = new RecordRef().setWhole(encodeRecord(fields, 0));
     const [key, outcomes] = [new KeyRef(), new Outcomes(request.keys.length)];
     coordinator.flushFences.onDelete(request.time);
+    const loading = replica.inbox.preload(
+      hasher,
+      request.keys.map((bytes) => [bytes, record.bytes]),
+    );
+    if (loading !== undefined) await loading;
     await coordinator.work.forEach(request.keys.entries(), ([index, bytes]) => {
       requireEpoch(request, coordinator.placement.epoch);
       spend(STEPS_PER_KEY);

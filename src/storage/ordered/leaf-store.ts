@@ -93,6 +93,12 @@ export class LeafStore implements CommitListener {
     return content;
   }
 
+  /** Brings leaves into the kernel's cache, so that {@link read} does not wait for the disk. That read reports any failure. */
+  async preload(leaves: readonly Leaf[]): Promise<void> {
+    const keys = leaves.filter(({ id }) => !this.#queued.has(id)).map(({ id }) => leafKey(id));
+    if (keys.length > 0) await this.#storage.engine.getMany(keys).catch(() => undefined);
+  }
+
   /** Takes ownership of the content. */
   write(leaf: Leaf, content: Uint8Array, next: Leaf | undefined): void {
     const { committer } = this.#storage;

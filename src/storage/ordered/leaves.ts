@@ -139,6 +139,11 @@ export class Leaves {
     return entries.open(this.#read(leaf), this.#removals, changesOf(leaf));
   }
 
+  /** See {@link LeafStore.preload}. */
+  preload(leaves: readonly Leaf[]): Promise<void> {
+    return this.#store.preload(leaves);
+  }
+
   /** Whether a leaf has pending changes, or is nearly empty, as after a join of two empty ones. */
   needsRewrite(index: number): boolean {
     const { pending, count } = this.all[index]!;

@@ -74,6 +74,13 @@ export class OrderedKeys {
     }
   }
 
+  /** Keeps the same {@link read} from waiting for the disk. @returns undefined if it would not. */
+  preload(ranges: readonly KeyRange[], options: ReadOptions): Promise<void> | undefined {
+    if (this.#options.engine.isCold !== true || !this.isReadable()) return undefined;
+    const { leaves } = this.index!;
+    return leaves.preload(new RangeRead(leaves, ranges, options).predictLeaves());
+  }
+
   /**
    * Divides the ranges at the leaves' fences, and picks one part without reading it.
    * @param place from 0 for the first part, to below 1.

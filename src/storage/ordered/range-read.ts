@@ -70,6 +70,25 @@ export class RangeRead {
     return { positions, boundary, hasTombstones: true };
   }
 
+  /** Instead of {@link run}: the leaves that it would probably read. How many of a leaf's keys are in a range is known only if all are. */
+  predictLeaves(): Leaf[] {
+    const { all } = this.#leaves;
+    const { isReverse, limit, tombstones } = this.#options;
+    const found: Leaf[] = [];
+    for (
+      let keys = 0;
+      this.#ranges.length > 0 && keys < limit && found.length < LEAVES_MAX && this.#skipsLeft > 0;
+    ) {
+      const index = this.#nextLeaf(this.#ranges.at(-1)!);
+      const [leaf, end] = [all[index]!, all[index + 1]?.fence];
+      const [first] = isReverse ? this.#takeFrom(leaf.fence) : this.#takeBelow(end);
+      if (this.#isSkipped(leaf)) continue;
+      found.push(leaf);
+      if (covers(first!, leaf, end)) keys += tombstones ? leaf.count : leaf.liveCount;
+    }
+    return found;
+  }
+
   #read(): IndexPage {
     const [leaves, positions] = [this.#leaves, this.#positions];
     const { isReverse } = this.#options;
@@ -118,9 +137,8 @@ export class RangeRead {
     if (this.#isSkipped(leaf)) return true;
     const listedBefore = this.#positions.length;
     const isDone = isReverse ? this.#listBackward(leaf, ranges) : this.#listForward(leaf, ranges);
-    const isCovered = ranges[0]!.from <= leaf.fence && end !== undefined && ranges[0]!.to >= end;
     // Later reads skip a leaf without live keys once it is rewritten, as at the head of a queue.
-    const isDead = isCovered && this.#positions.length === listedBefore;
+    const isDead = covers(ranges[0]!, leaf, end) && this.#positions.length === listedBefore;
     if ((leaf.pending?.length ?? 0) > (isDead ? 0 : leaves.leafBytes * PENDING_SHARE)) leaves.rewrite(index);
     return isDone;
   }
@@ -191,4 +209,9 @@ export class RangeRead {
     this.#tombstones.add(latin1(key, start, length));
     if (this.#tombstones.size > FEW_TOMBSTONES_MAX) this.#tombstones = undefined;
   }
+}
+
+/** @param end the next leaf's fence. */
+function covers({ from, to }: KeyRange, { fence }: Leaf, end: string | undefined): boolean {
+  return from <= fence && end !== undefined && to >= end;
 }

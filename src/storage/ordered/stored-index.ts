@@ -4,12 +4,14 @@
  *
  * Every method that reads a leaf can throw `UnreadableIndex`.
  */
+
 import { u64At, viewOf, writeU64 } from '../../base/bytes.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { ORDERED_HEAD_KEY } from '../keyspace.js';
 import { changeBytesAt, encodeChange, type KeyState } from './changes.js';
 import { Journal } from './journal.js';
 import { journalLimit } from './journal-limit.js';
+import type { Leaf } from './leaf-store.js';
 import { Leaves } from './leaves.js';
 import { CRC_BYTES, type IndexStorage, isCorrupt, UnreadableIndex, withChecksum } from './stored-values.js';
 
@@ -128,6 +130,18 @@ export class StoredIndex {
     const pass = this.#pass!;
     if (pass.position === undefined) this.#trimJournal(pass);
     else pass.position = this.#rewriteNext(pass.position);
+  }
+
+  /** Loads the leaves that the next steps of the pass will rewrite. */
+  preloadPass(steps: number): Promise<void> {
+    const { leaves } = this;
+    const position = this.#pass?.position;
+    const next: Leaf[] = [];
+    const first = position === undefined ? leaves.all.length : leaves.indexOf(position);
+    const end = Math.min(leaves.all.length, first + steps * STEP_SKIPPED_LEAVES);
+    for (let index = first; index < end && next.length < steps; index++)
+      if (leaves.needsRewrite(index)) next.push(leaves.all[index]!);
+    return leaves.preload(next);
   }
 
   #rewriteNext(position: string): string | undefined {

@@ -1,4 +1,5 @@
 /** The ledgers of the keys that have changed since their last sweep, or are pinned or held. Other keys take no memory. */
+
 import { copyBytes } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
@@ -6,6 +7,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { checkRecord, recordRoot } from '../../version/record.js';
 import { engineKey } from '../keyspace.js';
+import type { RecordStore } from '../record-store.js';
 import { Ledger } from './ledger.js';
 import type { PageSlots } from './page-slots.js';
 
@@ -15,14 +17,22 @@ export type FoundRoot = Uint8Array | undefined | 'unreadable';
 /** Deletions can outrun the sweeper, and a snapshot can stop it. */
 export const TRACKED_KEYS_MAX = 32_768;
 
+export interface LedgersOptions {
+  readonly clock: Clock;
+  readonly engine: StorageEngine;
+  readonly store: Pick<RecordStore, 'peekCommitted'>;
+}
+
 export class Ledgers {
   readonly #clock: Clock;
   readonly #engine: StorageEngine;
+  readonly #store: LedgersOptions['store'];
   readonly #slots: PageSlots;
   readonly #byId = new Map<string, Ledger>();
   #last: Ledger | undefined;
 
-  constructor(clock: Clock, engine: StorageEngine, slots: PageSlots) {
+  constructor({ clock, engine, store }: LedgersOptions, slots: PageSlots) {
+    this.#store = store;
     this.#clock = clock;
     this.#engine = engine;
     this.#slots = slots;
@@ -79,6 +89,8 @@ export class Ledgers {
 
   /** The root of the record in the engine, whatever is queued. */
   committedRoot(key: KeyRef): FoundRoot {
+    const cached = this.#store.peekCommitted(key);
+    if (cached !== undefined) return recordRoot(cached);
     try {
       const record = this.#engine.getSync(engineKey(slotOf(key.hashHi), key.key()));
       if (record === undefined) return undefined;

@@ -4,13 +4,11 @@
  */
 import type { NodeStatus } from '../../base/node-status.js';
 import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.js';
-import type { Clock } from '../../ports/clock.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import type { GroupCommitter } from '../group-committer.js';
 import type { RecordCache } from '../record-cache.js';
-import { Ledgers } from './ledgers.js';
+import { Ledgers, type LedgersOptions } from './ledgers.js';
 import { PageCache } from './page-cache.js';
 import { PageSlots } from './page-slots.js';
 import { SnapshotPins } from './snapshot-pins.js';
@@ -23,9 +21,7 @@ const READ_BYTES = 2048;
 /** What a read counts if the engine cannot predict whether it blocks. */
 const BLOCKING_READ_BYTES = TURN_BYTES / 8;
 
-export interface PageStoreOptions {
-  readonly clock: Clock;
-  readonly engine: StorageEngine;
+export interface PageStoreOptions extends LedgersOptions {
   readonly committer: GroupCommitter;
   /** Determines the size of the page cache. */
   readonly cache: RecordCache;
@@ -48,12 +44,12 @@ export class PageStore {
   };
 
   constructor(options: PageStoreOptions) {
-    const { clock, engine, committer, cache } = options;
+    const { engine, committer, cache } = options;
     this.#options = options;
     this.#cache = new PageCache(cache, committer);
     this.stored = new StoredPages(engine, committer, this.#cache);
     this.slots = new PageSlots(engine, committer);
-    this.ledgers = new Ledgers(clock, engine, this.slots);
+    this.ledgers = new Ledgers(options, this.slots);
   }
 
   /**

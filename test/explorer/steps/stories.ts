@@ -4,7 +4,12 @@ import { CHANGES } from '../../../src/service/execution/forwarded-batch.js';
 import { FORWARD, OFFER } from '../../../src/transactions/forwarding/rpcs.js';
 import { isTombstone } from '../../../src/version/record.js';
 import { LENGTH_BYTES } from '../../../src/wire/frame.js';
-import { REPLICA_COMPARE, REPLICA_COMPARE_KEYS, REPLICA_READ } from '../../../src/wire/message-type.js';
+import {
+  REPLICA_COMPARE,
+  REPLICA_COMPARE_KEYS,
+  REPLICA_LOOKUP,
+  REPLICA_READ,
+} from '../../../src/wire/message-type.js';
 import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
 import { keySlot, placeOf } from '../holdings.js';
 import type { World } from '../world.js';
@@ -61,7 +66,9 @@ function isOnItsWay(
 }
 
 function isRead(frame: Uint8Array | undefined): boolean {
-  return [REPLICA_READ, REPLICA_COMPARE, REPLICA_COMPARE_KEYS].some((type) => frame?.[LENGTH_BYTES] === type);
+  return [REPLICA_READ, REPLICA_COMPARE, REPLICA_COMPARE_KEYS, REPLICA_LOOKUP].some(
+    (type) => frame?.[LENGTH_BYTES] === type,
+  );
 }
 
 function holds(world: World, condition: string): boolean {

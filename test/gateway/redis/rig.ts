@@ -239,6 +239,7 @@ export class Rig {
         isOutOfMemory: () => false,
         records: {
           find: () => MISSING,
+          isCold: false,
           findForRead: () => MISSING,
           bytes: new Uint8Array(0),
           start: 0,

@@ -98,7 +98,7 @@ export class Side implements ExchangePeer {
     const { committer, trees } = this;
     const cache = new RecordCache({ bytes: 65536 });
     this.store = new RecordStore({ clock, engine, committer, cache, log });
-    const pages: PageStore = new PageStore({ clock, engine, committer, cache });
+    const pages: PageStore = new PageStore({ clock, engine, committer, cache, store: this.store });
     const onCorrupt = (key: KeyRef): void => void this.corrupt.push(textOf(key.key()));
     this.gcWatermarks = new SlotWatermarks(committer);
     const parts = { clock, store: this.store, pages, committer, trees, gcWatermarks: this.gcWatermarks };

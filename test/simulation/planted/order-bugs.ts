@@ -1,9 +1,11 @@
 /** Rules that matter only when messages, logs and timers come in an order that chance seldom draws: found by exploring. */
 
+import { RemoteRead } from '../../../src/replication/coordinator/lookup.js';
 import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
 import { ReadRequest } from '../../../src/replication/coordinator/read-request.js';
 import { Request, type RequestContext } from '../../../src/replication/coordinator/request.js';
 import { HeldVersions } from '../../../src/replication/replica/held-versions.js';
+import { Inbox } from '../../../src/replication/replica/inbox.js';
 import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
 import { Reply } from '../../../src/replication/reply.js';
 import { ReplicaScan } from '../../../src/service/cluster/replica-scan.js';
@@ -172,7 +174,31 @@ const comparedWithoutVote: PlantedBug = {
   plant: () => patch(HeldVersions.prototype, { canVote: () => true }),
 };
 
+const lookupIgnoresVersion: PlantedBug = {
+  name: 'a coordinator that is no replica returns a record that the second replica lacks',
+  run: schedules.readBesideAStaleReplica,
+  violation: NOT_LINEARIZABLE,
+  plant: () => patch(RemoteRead.prototype, { agreesWith: () => true }),
+};
+
+const acknowledgedInInbox: PlantedBug = {
+  name: 'a replica acknowledges a write that still waits for the disk',
+  run: schedules.writeToColdReplicas,
+  violation: NOT_COMMITTED,
+  plant() {
+    const { apply } = Inbox.prototype;
+    return patch(Inbox.prototype, {
+      apply(key, record, isRepair, client, id) {
+        apply.call(this, key, record, isRepair, client, id);
+        if (this.has(key)) client.onReply(id, new Reply().applied(false));
+      },
+    });
+  },
+};
+
 export const ORDER_BUGS: readonly PlantedBug[] = [
+  acknowledgedInInbox,
+  lookupIgnoresVersion,
   comparedBeforeLog,
   comparedWithoutVote,
   votelessScanned,

@@ -37,9 +37,13 @@ const request = (client: number, node: string, what: string) => `request ${clien
 const ask = (client: number, node: string, what: string) => [request(client, node, what), SETTLE];
 
 /** @param skewsMs how far the wall clocks are ahead, from node a on. */
-function scheduled(steps: readonly (string | readonly string[])[], skewsMs = [0, 0, 0, 0, 0]): Finder {
+function scheduled(
+  steps: readonly (string | readonly string[])[],
+  skewsMs = [0, 0, 0, 0, 0],
+  given: GivenPlan = {},
+): Finder {
   return finder('script', (seed) => {
-    const plan = planOf(seed, PLAN);
+    const plan = planOf(seed, { ...PLAN, ...given });
     const world = { ...plan.world, skewsMs };
     return replay({ ...plan, world }, ['pass 600', ...ask(1, 'c', 'set v0'), ...steps.flat()]);
   });
@@ -67,6 +71,32 @@ export const writeArrivesAfterItsRead = scheduled([
   release('ab'),
   release('ad'),
 ]);
+
+/** Each replica in turn misses a write, which c then reads. One of them is the replica that c asks for the record. */
+export const readBesideAStaleReplica = scheduled(
+  ['b', 'd', 'e'].flatMap((stale) => [
+    ...hold(`a${stale}`),
+    ...ask(1, 'a', `set v${stale}`),
+    ...ask(2, 'c', 'get'),
+    ...release(`a${stale}`),
+  ]),
+);
+
+/** Two replicas have restarted, and must read the old record before they store a write. Their logs then stand still. */
+export const writeToColdReplicas = scheduled(
+  [
+    ['b', 'd'].flatMap((name) => [
+      `crash ${name} stored`,
+      `start ${name}`,
+      `until serves:${name}`,
+      'pass 2000',
+    ]),
+    request(1, 'a', 'set v1'),
+    ['a b', 'a d', 'b a', 'd a'].flatMap((link) => Array(4).fill(`message ${link}`)),
+  ],
+  undefined,
+  { engine: 'log', isCold: true },
+);
 
 /** A newer write overtakes the write-back, so the older write is dead, and is sent again. */
 export const writeBackOvertaken = scheduled([

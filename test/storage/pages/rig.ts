@@ -131,7 +131,7 @@ export class Rig {
       space: this.space,
     };
     this.store = new RecordStore(parts);
-    this.pages = new PageStore(parts);
+    this.pages = new PageStore({ ...parts, store: this.store });
     this.pages.onDamaged = (_, { name }) => this.damaged.push(name);
     const scheduler = new Scheduler(clock, () => (this.isBusy ? 100 * clock.monotonicMs() : 0));
     this.sweeper = new PageSweeper({ ...parts, scheduler, store: this.store, pages: this.pages });

@@ -60,6 +60,8 @@ export class RunReader {
     const { work } = this.#parts.coordinator;
     this.requireEpoch();
     const before = this.nonVotingSlots();
+    const loading = this.#parts.orderedKeys.preload(this.#request.ranges, this.#request);
+    if (loading !== undefined) await loading;
     await work.inSlices(this.#begin());
     while (this.#next < this.#positions.length) {
       await this.#load();

@@ -1,0 +1,197 @@
+/**
+ * The batched reads of a coordinator that is no replica. Each read is in the batches of two replicas: one sends its record, and the other
+ * its version. The read succeeds if they agree, and otherwise falls back to an individual request, with the rest of its timeout.
+ */
+import { copyBetween, readU64 } from '../../base/bytes.js';
+import { FLOAT_ZERO } from '../../base/float-zero.js';
+import { KeyRef } from '../../ring/key-ref.js';
+import {
+  checkRecord,
+  isProvisional,
+  isRecordShape,
+  needsExpiry,
+  recordNodeIn,
+  recordTimeIn,
+} from '../../version/record.js';
+import { type RecordBytes, RecordRef } from '../../version/record-ref.js';
+import { VERSION_BYTES } from '../../version/version.js';
+import { COMPARED_MAX } from '../../wire/comparison-messages.js';
+import type { Frame } from '../../wire/frame.js';
+import {
+  AnswerList,
+  INCONCLUSIVE,
+  NO_RECORD,
+  NOT_IN_MEMORY,
+  readLookedUp,
+  writeReplicaLookup,
+} from '../../wire/lookup-messages.js';
+import { LOOKED_UP } from '../../wire/message-type.js';
+import type { Responder } from '../peer.js';
+import { OwnRecord } from './own-record.js';
+import { type BatchListener, ReadBatch } from './read-batch.js';
+import type { RequestContext } from './request.js';
+
+const POOL_MAX = 1024;
+const ABSENT: RecordBytes = new RecordRef();
+const answers = new AnswerList();
+const received = new RecordRef();
+
+/** One read, which two batches share. */
+export class RemoteRead {
+  readonly key = new KeyRef();
+  startMs = FLOAT_ZERO;
+  timeoutMs = FLOAT_ZERO;
+  token = FLOAT_ZERO;
+  /** Undefined once the read has succeeded or fallen back. */
+  responder: Responder | undefined;
+  /** The batches that still list it. */
+  batches = 0;
+  /** The version of the first answer; time 0 for no record. */
+  time = FLOAT_ZERO;
+  node = FLOAT_ZERO;
+  /** The record, if it has arrived first. */
+  readonly record = new OwnRecord();
+  trackedBytes = 0;
+
+  agreesWith(time: number, node: number): boolean {
+    return time === this.time && node === this.node;
+  }
+}
+
+export class RemoteReadPool {
+  readonly #free: RemoteRead[] = [];
+
+  /** The key is copied. */
+  take(key: KeyRef, startMs: number, timeoutMs: number, responder: Responder, token: number): RemoteRead {
+    const read = this.#free.pop() ?? new RemoteRead();
+    read.key.copyFrom(key);
+    read.startMs = startMs;
+    read.timeoutMs = timeoutMs;
+    read.responder = responder;
+    read.token = token;
+    return read;
+  }
+
+  recycle(read: RemoteRead): void {
+    if (this.#free.length < POOL_MAX) this.#free.push(read);
+  }
+}
+
+export class Lookup extends ReadBatch {
+  readonly #context: RequestContext;
+  readonly #pool: RemoteReadPool;
+  #reads: RemoteRead[] = [];
+  readonly #wantsRecord = new Uint8Array(COMPARED_MAX);
+
+  constructor(context: RequestContext, pool: RemoteReadPool, listener: BatchListener) {
+    super(listener);
+    this.#context = context;
+    this.#pool = pool;
+  }
+
+  get count(): number {
+    return this.#reads.length;
+  }
+
+  get isFull(): boolean {
+    return this.#reads.length === COMPARED_MAX;
+  }
+
+  add(read: RemoteRead, wantsRecord: boolean): void {
+    this.#wantsRecord[this.#reads.length] = wantsRecord ? 1 : 0;
+    this.#reads.push(read);
+    read.batches++;
+  }
+
+  write(clock: number): void {
+    const { peer, id, placement } = this;
+    writeReplicaLookup(peer!.outbox, id, clock, placement!.epoch, this.#reads, this.#wantsRecord);
+  }
+
+  override reset(): void {
+    super.reset();
+    this.#reads = [];
+  }
+
+  onAnswers(frame: Frame): void {
+    const reads = this.#reads;
+    if (frame.type !== LOOKED_UP || !readLookedUp(frame, reads.length, answers)) return this.fallBackAll();
+    for (let i = 0; i < reads.length; i++) {
+      const read = reads[i]!;
+      const length = answers.lengths[i]!;
+      if (length >= NOT_IN_MEMORY) this.#fallBack(read, length === INCONCLUSIVE);
+      else if (read.responder !== undefined)
+        this.#onAnswer(
+          read,
+          received.set(frame.bytes, frame.view, answers.starts[i]!, length),
+          this.#wantsRecord[i] === 1,
+        );
+      this.#leave(read);
+    }
+    this.listener.onDone(this);
+  }
+
+  #onAnswer(read: RemoteRead, answer: RecordRef, isRecord: boolean): void {
+    const { view, start, length } = answer;
+    let [time, node] = [0, 0];
+    if (length !== NO_RECORD) {
+      if (isRecord ? !this.#isIntact(answer, read) : length !== VERSION_BYTES)
+        return this.#fallBack(read, true);
+      time = isRecord ? recordTimeIn(view, start) : readU64(view, start);
+      node = isRecord ? recordNodeIn(view, start) : view.getUint32(start + 8);
+    }
+    if (read.batches === 2) return this.#keepFirst(read, time, node, isRecord ? answer : undefined);
+    if (!read.agreesWith(time, node)) return this.#fallBack(read, true);
+    this.#respond(read, time === 0 ? ABSENT : isRecord ? answer : read.record);
+  }
+
+  #isIntact({ bytes, start, length }: RecordRef, { key }: RemoteRead): boolean {
+    if (isRecordShape(bytes, start, length) && checkRecord(bytes, key.hashLo, start, length)) return true;
+    this.#context.counters.damagedRecords++;
+    return false;
+  }
+
+  #keepFirst(read: RemoteRead, time: number, node: number, record: RecordRef | undefined): void {
+    read.time = time;
+    read.node = node;
+    if (record === undefined) return;
+    read.record.reserve(record.length);
+    copyBetween(read.record.view, read.record.start, record.view, record.start, record.length);
+    this.#context.trackBytes(read, record.length);
+  }
+
+  /** Only an individual read waits for an intent, or expires a record or its fields. */
+  #respond(read: RemoteRead, record: RecordBytes): void {
+    const { clock } = this.#context;
+    const { bytes, start, length } = record;
+    const responder = read.responder!;
+    const isResult =
+      length === 0 ||
+      (!needsExpiry(bytes, start, clock.wallMs()) &&
+        (responder.onIntent !== undefined || !isProvisional(bytes, start)));
+    if (!isResult || clock.monotonicMs() >= read.startMs + read.timeoutMs) return this.#fallBack(read, false);
+    read.responder = undefined;
+    this.listener.onAgreed(read.key, record, read.startMs, this.sentMs, responder, read.token);
+  }
+
+  fallBackAll(): void {
+    for (const read of this.#reads) {
+      this.#fallBack(read, false);
+      this.#leave(read);
+    }
+    this.listener.onDone(this);
+  }
+
+  #fallBack(read: RemoteRead, hasDiffered: boolean): void {
+    const { responder } = read;
+    if (responder === undefined) return;
+    read.responder = undefined;
+    this.listener.onFallBack(read.key, read.startMs, read.timeoutMs, responder, read.token, hasDiffered);
+  }
+
+  #leave(read: RemoteRead): void {
+    if (--read.batches > 0) return;
+    if (read.trackedBytes > 0) this.#context.trackBytes(read, 0);
+    this.#pool.recycle(read);
+  }
+}

@@ -1,0 +1,67 @@
+/** While the files are cold, no request reads them on the main thread. */
+import t from 'tap';
+import { show } from '../clients/resp-reply.js';
+import { ColdCluster, VALUE } from '../support/cold-cluster.js';
+import { RespClient } from '../support/resp-client.js';
+import { disksOf } from './meter.js';
+
+const cold = await ColdCluster.start({ pageBytes: 256 });
+const { cluster } = cold;
+const redis = await RespClient.connect(cluster, 'a');
+const KEYS = Array.from({ length: 40 }, (_, i) => `key${i}`);
+const FIELDS = Array.from({ length: 200 }, (_, i) => [`field${i}`, VALUE]).flat();
+
+async function run(commands: string[][]): Promise<string> {
+  return show((await cluster.until(redis.pipeline(commands))).at(-1)!);
+}
+
+await run([
+  ['HSET', 'small', 'f', 'v'],
+  ['HSET', 'other', 'f', 'v'],
+  ['HSET', 'paged', ...FIELDS],
+]);
+await cold.store(KEYS);
+
+async function costOf(commands: string[][], isCold: boolean) {
+  await cold.evict();
+  for (const disk of disksOf(cluster)) disk.setCold(() => isCold);
+  const blocking = () => disksOf(cluster).reduce((sum, disk) => sum + disk.blockingReads, 0);
+  const before = blocking();
+  const reply = await run(commands);
+  await cluster.run(50);
+  const reads = blocking() - before;
+  for (const disk of disksOf(cluster)) disk.setCold(() => false);
+  return { reply, reads };
+}
+
+/** Each case runs on warm files first, to show that it would read. */
+const CASES: Record<string, (key: string, other: string) => [commands: string[][], reply: RegExp]> = {
+  'an atomic operation': (key) => [[['APPEND', key, 'x']], /^:101$/],
+  'a delete': (key) => [[['DEL', key]], /^:1$/],
+  'a failed condition': (key) => [[['SET', key, 'v', 'NX']], /^\$-1$/],
+  'a transaction': (key, other) => [
+    [['MULTI'], ['APPEND', key, 'x'], ['APPEND', other, 'y'], ['EXEC']],
+    /101.*101/,
+  ],
+  'a script with an undeclared key': (key) => [
+    [['EVAL', "return redis.call('STRLEN', ARGV[1])", '0', key]],
+    /^:100$/,
+  ],
+  'a set of a key without a logged version': (key) => [
+    [['SET', key.endsWith('0') ? 'small' : 'other', 'v']],
+    /OK/,
+  ],
+  'a write to a large hash': (key) => [[['HSET', 'paged', `field${key.slice(3)}`, 'v']], /^:0$/],
+  'a listing': () => [[['KEYS', 'key39*']], /key39/],
+};
+
+let next = 0;
+for (const [name, make] of Object.entries(CASES))
+  await t.test(name, async (t) => {
+    for (const isCold of [false, true]) {
+      const [commands, expected] = make(KEYS[next++]!, KEYS[next++]!);
+      const { reply, reads } = await costOf(commands, isCold);
+      t.matchStrict(reply, expected);
+      t.equal(reads === 0, isCold, `${reads} blocking reads, ${isCold ? 'cold' : 'warm'}`);
+    }
+  });

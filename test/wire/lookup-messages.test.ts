@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict';
+import t from 'tap';
+import { viewOf } from '../../src/base/bytes.js';
+import { COMPARED_MAX, SHORT_KEY_BYTES } from '../../src/wire/comparison-messages.js';
+import type { Frame } from '../../src/wire/frame.js';
+import { FrameDecoder } from '../../src/wire/frame-decoder.js';
+import {
+  AnswerList,
+  AnswerWriter,
+  INCONCLUSIVE,
+  KeyList,
+  LOOKED_UP_BYTES_MAX,
+  NO_RECORD,
+  NOT_IN_MEMORY,
+  readLookedUp,
+  readReplicaLookup,
+  writeReplicaLookup,
+} from '../../src/wire/lookup-messages.js';
+import { fc } from '../support/fast-check.js';
+import { written } from '../support/wire.js';
+
+const RUNS = { numRuns: 30 };
+
+function decoded(bytes: Uint8Array, onFrame: (frame: Frame) => void): void {
+  const decoder = new FrameDecoder({ onFrame, onRefused: () => assert.fail('the frame was refused') });
+  decoder.push(bytes);
+}
+
+t.test('a lookup keeps its keys, and is malformed without its last byte', async (t) => {
+  const entry = fc.tuple(
+    fc.uint8Array({ minLength: 1, maxLength: SHORT_KEY_BYTES }),
+    fc.nat(2 ** 32 - 1),
+    fc.nat(1),
+  );
+  const property = fc.property(
+    fc.array(entry, { minLength: 1, maxLength: COMPARED_MAX, size: 'max' }),
+    (entries) => {
+      const reads = entries.map(([bytes, hash]) => ({
+        key: { bytes, start: 0, length: bytes.length, hashHi: hash, hashLo: hash },
+      }));
+      const wants = Uint8Array.from(entries, ([, , wantsRecord]) => wantsRecord);
+      decoded(
+        written((outbox) => writeReplicaLookup(outbox, 1, 2, 3, reads, wants)),
+        (frame) => {
+          const list = new KeyList();
+          assert.equal(readReplicaLookup(frame, list), 3);
+          const found = Array.from({ length: list.count }, (_, i) => [
+            Uint8Array.from(frame.bytes.subarray(list.starts[i], list.starts[i]! + list.lengths[i]!)),
+            list.hashLo[i]! >>> 0,
+            list.wantsRecord[i],
+          ]);
+          assert.deepEqual(found, entries);
+          frame.bodyLength--;
+          assert.equal(readReplicaLookup(frame, list), -1);
+        },
+      );
+    },
+  );
+  t.doesNotThrow(() => fc.assert(property, RUNS));
+});
+
+t.test('a reply keeps its answers, and fits only their number', async (t) => {
+  const writer = new AnswerWriter();
+  const answer = fc.oneof(
+    fc.constantFrom(NO_RECORD, NOT_IN_MEMORY, INCONCLUSIVE),
+    fc.constantFrom(17, 100, LOOKED_UP_BYTES_MAX).map((length) => new Uint8Array(length).fill(length)),
+  );
+  const property = fc.property(
+    fc.array(answer, { minLength: 1, maxLength: COMPARED_MAX - 1, size: 'max' }),
+    (answers) => {
+      for (const each of answers)
+        if (typeof each === 'number') writer.addCode(each);
+        else writer.addRecord(viewOf(each), 0, each.length);
+      decoded(
+        written((outbox) => writer.writeTo(outbox, 1, 2)),
+        (frame) => {
+          const { starts, lengths } = new AnswerList();
+          assert.ok(readLookedUp(frame, answers.length, { starts, lengths }));
+          const found = answers.map((each, i) =>
+            typeof each === 'number'
+              ? lengths[i]
+              : Uint8Array.from(frame.bytes.subarray(starts[i], starts[i]! + lengths[i]!)),
+          );
+          assert.deepEqual(found, answers);
+          for (const count of [answers.length - 1, answers.length + 1])
+            assert.ok(!readLookedUp(frame, count, { starts, lengths }));
+        },
+      );
+    },
+  );
+  t.doesNotThrow(() => fc.assert(property, RUNS));
+});
