@@ -119,7 +119,7 @@ export async function openStorage(
     onEvict: versions && ((key, bytes, start) => versions.set(key, bytes, start)),
   });
   const store = new RecordStore({ clock, engine, committer, cache, versions, log });
-  const pages = new PageStore({ clock, engine, committer, cache });
+  const pages = new PageStore({ clock, engine, committer, cache, store });
   const accepted = new AcceptedBound(
     readBound(engine.getSync(ACCEPTED_KEY) ?? engine.getSync(CLOCK_KEY)),
     (bound) => committer.put(ACCEPTED_KEY, encodeU64(bound)),

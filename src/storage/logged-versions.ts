@@ -102,11 +102,11 @@ export class LoggedVersions {
     return at >= 0 && table!.words[at + NODE] === (node | 0) && timeAt(table!.words, at) === time;
   }
 
-  /** @param record the key's newest record, or its header. It must be in the log. */
-  set(key: KeyRef, record: Uint8Array, start: number): void {
+  /** @param record the key's newest record, or its header. It must be in the log. @param expected the slot's final number of entries, if it is known. */
+  set(key: KeyRef, record: Uint8Array, start: number, expected = 0): void {
     const expiryMs = recordExpiryMs(record, start);
     if (!isPlain(record, start) || expiryMs >= EXPIRY_MS_LIMIT) return;
-    const table = this.#tableWithRoom(slotOf(key.hashHi));
+    const table = this.#tableWithRoom(slotOf(key.hashHi), expected);
     if (table === undefined) return;
     const { a, b } = this.#secretHash.of(key.bytes, key.start, key.length);
     const tag = this.#tagOf(key.hashLo);
@@ -154,9 +154,9 @@ export class LoggedVersions {
     return this.#load;
   }
 
-  /** Adds a verified record of the snapshot, unless its key has changed or entries were dropped meanwhile. */
-  load(load: VersionLoad, key: KeyRef, record: Uint8Array): void {
-    if (load === this.#load && !load.changed.has(key.hashLo | 0)) this.set(key, record, 0);
+  /** Whether the key's record in the snapshot is still its newest, and no entries were dropped meanwhile. */
+  isUnchanged(load: VersionLoad, key: KeyRef): boolean {
+    return load === this.#load && !load.changed.has(key.hashLo | 0);
   }
 
   endLoad(load: VersionLoad, isComplete: boolean): void {
@@ -179,19 +179,19 @@ export class LoggedVersions {
     return finish(hashLo ^ this.#tagSeed);
   }
 
-  #tableWithRoom(slot: number): VersionTable | undefined {
+  #tableWithRoom(slot: number, expected: number): VersionTable | undefined {
     let table = this.#tables[slot];
     if (table?.isFull === false) return table;
     if (!this.hasRoom) return undefined;
     this.#tagSeed ||= this.#secretHash.of(this.header.bytes, 0, 0).a | 1;
     table ??= new VersionTable(this.#memory);
     this.#tables[slot] = table;
-    this.#resize(table);
+    this.#resize(table, expected);
     return table;
   }
 
-  #resize(table: VersionTable): void {
-    table.move();
+  #resize(table: VersionTable, expected = 0): void {
+    table.move(expected);
     this.#memory.compact(this.#tables);
   }
 }

@@ -1,20 +1,24 @@
 /**
- * Refills the {@link LoggedVersions} from the stored records: after a start, and after entries were dropped. It skips a store that
- * fits in the cache, whose records are read at most once anyway.
+ * Reads the stored records after a start, and after logged versions were dropped. It fills the record cache if the store fits in it, and
+ * otherwise the {@link LoggedVersions}. It skips a small store that fits, whose records are soon read anyway.
  */
+
 import { messageOf } from '../base/errors.js';
+import { CACHE_BYTES_DEFAULT } from '../base/memory-plan.js';
 import type { Log } from '../ports/log.js';
-import type { StorageEngine } from '../ports/storage-engine.js';
+import type { EngineEntry, StorageEngine } from '../ports/storage-engine.js';
 import type { KeyHasher } from '../ring/hash.js';
-import { hashedKey } from '../ring/key-ref.js';
-import type { Slot } from '../ring/slot.js';
+import { KeyRef } from '../ring/key-ref.js';
+import { type Slot, slotOf } from '../ring/slot.js';
 import type { Scheduler } from '../scheduling/scheduler.js';
 import { checkRecord } from '../version/record.js';
+import { RecordRef } from '../version/record-ref.js';
 import { ChunkSize } from './chunk-size.js';
 import type { GroupCommitter } from './group-committer.js';
-import { keyOfEngineKey, slotRange } from './keyspace.js';
+import { SLOT_BYTES, slotRange } from './keyspace.js';
 import type { LoggedVersions, VersionLoad } from './logged-versions.js';
 import type { RecordCache } from './record-cache.js';
+import type { RecordStore } from './record-store.js';
 import type { SlotTrees } from './slot-trees.js';
 
 /** Slots per snapshot. */
@@ -25,7 +29,8 @@ export interface VersionLoaderOptions {
   readonly engine: StorageEngine;
   readonly committer: GroupCommitter;
   readonly cache: Pick<RecordCache, 'limitBytes'>;
-  readonly trees: Pick<SlotTrees, 'isBuilt'>;
+  readonly trees: Pick<SlotTrees, 'isBuilt' | 'recordsIn'>;
+  readonly store: Pick<RecordStore, 'adopt'>;
   readonly scheduler: Pick<Scheduler, 'turn'>;
   readonly hasher: KeyHasher;
   readonly log: Log;
@@ -44,7 +49,8 @@ export class VersionLoader {
   onTick(): void {
     const { versions, engine, committer, cache, log } = this.#options;
     if (versions.unloaded.size === 0 || this.#running !== undefined || committer.isFailed) return;
-    if ((engine.use?.liveBytes ?? 0) <= cache.limitBytes) return versions.unloaded.clear();
+    if ((engine.use?.liveBytes ?? 0) <= Math.min(cache.limitBytes, CACHE_BYTES_DEFAULT))
+      return versions.unloaded.clear();
     this.#running = this.#loadAll()
       .catch((error) => log.debug('cannot load the versions of records', { error: messageOf(error) }))
       .finally(() => {
@@ -57,9 +63,14 @@ export class VersionLoader {
     await this.#running;
   }
 
+  get #fitsCache(): boolean {
+    const { engine, cache } = this.#options;
+    return (engine.use?.liveBytes ?? 0) <= cache.limitBytes;
+  }
+
   get #mayContinue(): boolean {
     const { versions, committer } = this.#options;
-    return !this.#isStopped && versions.hasRoom && !committer.isFailed;
+    return !this.#isStopped && (versions.hasRoom || this.#fitsCache) && !committer.isFailed;
   }
 
   async #loadAll(): Promise<void> {
@@ -84,21 +95,16 @@ export class VersionLoader {
 
   /** A corrupt record gets no entry, so the request that meets it reads it, and starts its repair. */
   async #read(load: VersionLoad): Promise<boolean> {
-    const { versions, engine, committer, scheduler, hasher } = this.#options;
+    const { engine, committer, scheduler } = this.#options;
     if (!(await committer.whenCommitted())) return false;
     const { from } = slotRange(load.first as Slot);
     const { to } = slotRange((load.end - 1) as Slot);
-    const iterator = engine.iterate({ from, to });
+    const iterator = engine.iterate({ from, to, isUnordered: true });
     try {
       while (this.#mayContinue) {
         const entries = await iterator.next(this.#chunk.records);
         if (entries.length === 0) return true;
-        let bytes = 0;
-        for (const [engineKey, record] of entries) {
-          const key = hashedKey(hasher, keyOfEngineKey(engineKey));
-          if (checkRecord(record, key.hashLo)) versions.load(load, key, record);
-          bytes += record.length;
-        }
+        const bytes = this.#keep(load, entries);
         this.#chunk.onRead(entries.length, bytes);
         await scheduler.turn('trees', { read: entries.length, bytes });
       }
@@ -106,5 +112,23 @@ export class VersionLoader {
     } finally {
       await iterator.close();
     }
+  }
+
+  /** @returns the size of the records. */
+  #keep(load: VersionLoad, entries: readonly EngineEntry[]): number {
+    const { versions, store, trees, hasher } = this.#options;
+    const [key, whole, fitsCache] = [new KeyRef(), new RecordRef(), this.#fitsCache];
+    let bytes = 0;
+    for (let i = 0; i < entries.length; i++) {
+      const [engineKey, record] = entries[i]!;
+      const length = engineKey.length - SLOT_BYTES;
+      hasher.hashRange(engineKey, SLOT_BYTES, length);
+      key.set(engineKey, SLOT_BYTES, length, hasher.hi, hasher.lo);
+      bytes += record.length;
+      if (!checkRecord(record, key.hashLo) || !versions.isUnchanged(load, key)) continue;
+      if (fitsCache) store.adopt(key, whole.setWhole(record));
+      else versions.set(key, record, 0, trees.recordsIn(slotOf(key.hashHi)));
+    }
+    return bytes;
   }
 }

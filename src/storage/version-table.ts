@@ -61,10 +61,10 @@ export class VersionTable implements MovableTable {
     this.#count--;
   }
 
-  /** Moves the entries to a new block that suits their number. */
-  move(): number {
+  /** Moves the entries to a new block that suits their number, or the expected number if that is larger. */
+  move(expected = 0): number {
     const [old, from, to] = [this.words, this.#start, this.#end];
-    this.#capacity = Math.max(CAPACITY_MIN, Math.ceil((this.#count + 1) / LOAD.resized));
+    this.#capacity = Math.max(CAPACITY_MIN, Math.ceil(Math.max(this.#count + 1, expected) / LOAD.resized));
     this.words = this.#memory.allocate(this.#capacity * ENTRY_WORDS);
     this.#start = this.#memory.start;
     this.#end = this.#start + this.#capacity * ENTRY_WORDS;

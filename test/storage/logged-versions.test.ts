@@ -110,7 +110,7 @@ t.test('a load adds nothing that has changed, or was dropped, since it began', a
     const versions = newVersions();
     const load = versions.beginLoad(0, 2);
     change(versions);
-    versions.load(load, keyOf('k'), recordOf());
+    if (versions.isUnchanged(load, keyOf('k'))) versions.set(keyOf('k'), recordOf(), 0);
     versions.endLoad(load, true);
     t.strictSame([versions.find(keyOf('k')), versions.unloaded.has(0)], expected, name);
   }
