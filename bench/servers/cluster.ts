@@ -84,10 +84,10 @@ export class Cluster {
     return this.#nodes.filter(({ hasExited }) => !hasExited).map(({ pid }) => pid);
   }
 
-  /** Does not wait for the node. It gets the others as seeds, because it may have lost its data. */
-  restart(node: NodeProcess): void {
+  /** Does not wait for the node. It gets the others as seeds, because it may have lost its data. @param more arguments for this run. */
+  restart(node: NodeProcess, more: readonly string[] = []): void {
     const others = this.#nodes.filter((other) => other !== node);
-    this.#start(node, others);
+    this.#start(node, others, more);
   }
 
   /** Starts another node, and waits until all members report it alive. @param more its extra arguments. */

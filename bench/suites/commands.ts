@@ -1,4 +1,5 @@
 /** The subcommands, in the order of the help. */
+
 import type { Host } from '../harness/host.js';
 import type { Command, CommandOutput } from '../harness/suite.js';
 import { allSuite } from './all.js';
@@ -16,12 +17,14 @@ import { newKeysSuite } from './listing/new-keys.js';
 import { listingSuite } from './listing/suite.js';
 import { migrationSuite } from './migration/suite.js';
 import { movingSuite } from './moving/suite.js';
+import { nodesSuite } from './nodes.js';
 import { outageSuite } from './outage/suite.js';
 import { overloadSuite } from './overload/suite.js';
 import { burstsSuite } from './queue/bursts.js';
 import { queueSuite } from './queue/suite.js';
 import { regionsSuite } from './regions/suite.js';
 import { scaleSuite } from './scale/suite.js';
+import { slowDiskSuite } from './slow-disk/suite.js';
 import { steadySuite } from './steady/suite.js';
 import { measureThroughput } from './throughput/suite.js';
 import { transactionsSuite } from './transactions/suite.js';
@@ -36,6 +39,8 @@ const SUITES = [
   overloadSuite,
   httpSuite,
   scaleSuite,
+  slowDiskSuite,
+  nodesSuite,
   transactionsSuite,
   regionsSuite,
   listingSuite,

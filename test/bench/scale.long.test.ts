@@ -25,6 +25,15 @@ else {
     t.strictSame(await readdir(run.data), []);
   });
 
+  t.test('restarts the nodes for the rows that need other options', async (t) => {
+    const names = ['cold-del', 'cached-get', 'evicted-get', 'restart'];
+    const run = await Run.start(t, [...TINY, '--no-redis', '--only', names.join(','), '--json', '-']);
+    t.equal(await run.exited, 0, run.stderr);
+    const { cells }: ScaleResult = JSON.parse(run.stdout);
+    const measured = cells.filter(({ keys, value }) => keys === 1000 && value! > 0).map(({ row }) => row);
+    t.strictSame(measured, ['load', 'set', 'get', ...names]);
+  });
+
   t.test('SIGINT leaves no process and no data', async (t) => {
     const run = await Run.start(t, [...TINY, '--no-redis']);
     await run.untilPrinted(/^set, Quoral/m);

@@ -1,8 +1,11 @@
 /** The Quoral cluster under test: a {@link Store} whose nodes can also be watched, stopped and restarted. */
+
 import { connect, type KvClient } from '../../../src/client/index.js';
 import type { Shell } from '../../harness/shell.js';
 import type { Cluster } from '../../servers/cluster.js';
 import type { NodeState } from '../../servers/node-state.js';
+import { cacheFiles } from '../../servers/page-cache.js';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
 import { HealingBench } from '../healing/bench.js';
 import { Monitor, type MonitorTimes, type Sample } from '../healing/monitor.js';
 import type { ScaleSettings } from './settings.js';
@@ -20,6 +23,8 @@ export class ClusterStore extends Store {
   readonly cluster: Cluster;
   readonly monitor: Monitor;
   readonly healing: HealingBench;
+  /** The nodes run with other options than they started with. */
+  isLimited = false;
 
   constructor(cluster: Cluster, keys: number, settings: ScaleSettings, shell: Shell) {
     const addresses = () => cluster.nodes.filter((node) => !node.hasExited).map((node) => node.address);
@@ -48,6 +53,21 @@ export class ClusterStore extends Store {
       this.cluster.restart(node);
     }
     await this.monitor.untilIdle();
+  }
+
+  /** Restarts all nodes with their files in the page cache, and waits until they are idle. @param flags further options for this run. */
+  async restartAll(flags: readonly string[]): Promise<void> {
+    const { nodes } = this.cluster;
+    await Promise.all(nodes.map((node) => node.stop(this.shell)));
+    await cacheFiles(nodes.map(({ data }) => data));
+    for (const node of nodes) this.cluster.restart(node, flags);
+    this.isLimited = flags.length > 0;
+    await this.monitor.untilIdle();
+  }
+
+  /** The CPU time of the running nodes since their start. */
+  cpuUs(): number {
+    return preciseGroupCpuUs(this.cluster.pids) ?? Number.NaN;
   }
 
   /** Waits until the tombstones of earlier rows are gone, so that their collection does not disturb the next. */

@@ -3,19 +3,13 @@ import { KvError } from '../../../src/base/errors.js';
 import type { Reply } from '../../../src/wire/resp/reply-reader.js';
 import { grouped } from '../../harness/table.js';
 import { type CommandArgs, itemsOf, textOf } from '../../protocols/batch-connection.js';
-import { type Figure, rounded } from './figure.js';
+import type { Figure } from './figure.js';
 import type { Store } from './store.js';
 
 const MGET_KEYS = 100;
 const ATOMIC_KEYS_MAX = 100_000;
 /** SET NX leaves its keys behind, so they must be few beside the permanent ones. */
 const ATOMIC_KEYS_SHARE = 1 / 15;
-
-/** @param hotUs the cost of the same operation on a hot key, at the smaller size. */
-export async function coldCost(store: Store, operation: 'get' | 'set', hotUs: number): Promise<Figure> {
-  const cpuUs = await store.cpuPerOperation(operation, store.keys);
-  return { value: cpuUs / hotUs, text: `${rounded(cpuUs / hotUs)} ×, ${rounded(cpuUs)} µs` };
-}
 
 export async function dbsizeCost(store: Store): Promise<Figure> {
   const isRight = (reply: Reply) => Number(textOf(reply)) >= store.keys;
@@ -94,21 +88,29 @@ export function setNxCost(store: Store): Promise<Figure> {
   return pipelinedCost(store, (i) => ['SET', `new:${i}`, value, 'NX'], 'OK');
 }
 
-function atomicKeys(store: Store): number {
+export function atomicKeys(store: Store): number {
   return Math.min(ATOMIC_KEYS_MAX, Math.ceil(store.keys * ATOMIC_KEYS_SHARE));
 }
 
-/** The first half of the keys is the warm-up. */
 async function pipelinedCost(
   store: Store,
   command: (i: number) => CommandArgs,
   expected: string,
 ): Promise<Figure> {
+  return store.inSets(await pipelinedCostUs(store, command, expected));
+}
+
+/** The first half of the keys is the warm-up. */
+export async function pipelinedCostUs(
+  store: Store,
+  command: (i: number) => CommandArgs,
+  expected: string,
+): Promise<number> {
   const count = atomicKeys(store);
   const half = Math.floor(count / 2);
   await store.sendEach(0, half, command, expected);
   const cpuUs = await store.cpuOf(() => store.sendEach(half, count, command, expected));
-  return store.inSets(cpuUs / (count - half));
+  return cpuUs / (count - half);
 }
 
 /** If FLUSHALL has not finished after `limitS`, the cost is that of the keys deleted so far. */

@@ -2,11 +2,20 @@
  * The rows of the table, in the order in which they run on one cluster: first those that need warm nodes, then those that
  * restart a node, then those that leave tombstones, and last those that change the members or delete everything.
  */
+
 import type { Address } from '../../../src/ports/network.js';
 import type { ServerGroup } from '../../servers/server-group.js';
+import {
+  anyKeyCost,
+  deleteCost,
+  limitMemory,
+  restartCost,
+  withCachedFiles,
+  withEvictedFiles,
+} from './any-key.js';
 import { backupPause, backupTime, restoreTime } from './backups.js';
 import type { ClusterStore } from './cluster-store.js';
-import { atomicCost, coldCost, dbsizeCost, flushCost, infoCost, mgetCost, setNxCost } from './commands.js';
+import { atomicCost, dbsizeCost, flushCost, infoCost, mgetCost, setNxCost } from './commands.js';
 import type { Figure } from './figure.js';
 import {
   foregroundLatency,
@@ -58,6 +67,8 @@ export interface Row {
   readonly atLarger?: (settings: ScaleSettings) => boolean;
   /** The row changes the members or deletes the permanent keys, so the steady run comes before it. */
   readonly isAfterSteady?: true;
+  /** The row restarts the nodes with the options that it needs. */
+  readonly setsOptions?: true;
   readonly quoral: (store: ClusterStore, context: QuoralContext) => Promise<Figure>;
   readonly redis?: (store: Store, context: RedisContext) => Promise<Figure>;
 }
@@ -66,10 +77,32 @@ function onBoth(measure: (store: Store, context: Context) => Promise<Figure>): P
   return { quoral: measure, redis: measure };
 }
 
-function coldRow(operation: 'get' | 'set'): Row {
-  const title = `${operation.toUpperCase()} of any key ÷ hot ${operation.toUpperCase()} at the smaller size`;
-  const measures = onBoth((store, { smallerHotUs }) => coldCost(store, operation, smallerHotUs[operation]));
-  return { name: `cold-${operation}`, title, target: '', ...measures };
+function anyKeyRow(operation: 'get' | 'set'): Row {
+  const command = operation.toUpperCase();
+  const measure = (store: Store, { smallerHotUs }: Context) =>
+    anyKeyCost(store, operation, smallerHotUs[operation]);
+  return {
+    name: `cold-${operation}`,
+    title: `${command} of any key ÷ hot ${command} at the smaller size`,
+    target: operation === 'get' ? '≤ 1.3 ×' : '≤ 1.2 ×',
+    quoral: (store, context) => withCachedFiles(store, () => measure(store, context)),
+    redis: measure,
+  };
+}
+
+/** Under a memory limit that holds only the key index and the logged versions. */
+function limitedRow(operation: 'get' | 'set', files: 'cached' | 'evicted', target = ''): Row {
+  const withFiles = files === 'cached' ? withCachedFiles : withEvictedFiles;
+  return {
+    name: `${files}-${operation}`,
+    title: `${operation.toUpperCase()} beyond memory, files ${files} ÷ hot`,
+    target,
+    setsOptions: true,
+    async quoral(store, { smallerHotUs }) {
+      await limitMemory(store);
+      return withFiles(store, () => anyKeyCost(store, operation, smallerHotUs[operation]));
+    },
+  };
 }
 
 function atomicRow(name: 'del' | 'expire' | 'incr'): Row {
@@ -85,8 +118,15 @@ function flushRow(store: Store): Promise<Figure> {
 const ifCopiesLarge = (settings: ScaleSettings) => settings.copiesLarge;
 
 export const ROWS: readonly Row[] = [
-  coldRow('get'),
-  coldRow('set'),
+  anyKeyRow('get'),
+  anyKeyRow('set'),
+  {
+    name: 'cold-del',
+    title: 'DEL ÷ SET of any key',
+    target: '≤ 2 ×',
+    quoral: (store) => withCachedFiles(store, () => deleteCost(store)),
+    redis: deleteCost,
+  },
   { name: 'scan', title: 'Default SCAN, per key', target: '≤ 1 SET', ...onBoth(scanCost) },
   {
     name: 'prefix',
@@ -106,6 +146,16 @@ export const ROWS: readonly Row[] = [
   { name: 'backup', title: 'Backup ÷ load time', target: '≤ 1 ×', quoral: backupTime },
   { name: 'backup-pause', title: 'Pause of writes for a backup', target: '≤ 100 ms', quoral: backupPause },
   { name: 'restore', title: 'Restore ÷ load time', target: '≤ 1 ×', quoral: restoreTime },
+  limitedRow('get', 'cached', '≤ 2 ×'),
+  limitedRow('set', 'cached'),
+  limitedRow('get', 'evicted'),
+  {
+    name: 'restart',
+    title: 'CPU of a restart, per node and million keys',
+    target: '≤ 3 s',
+    setsOptions: true,
+    quoral: restartCost,
+  },
   { name: 'hints', title: 'Hint replay rate ÷ write rate', target: '≥ 1 ×', quoral: hintReplay },
   { name: 'trees', title: 'Merkle trees after SIGKILL', target: '≤ 20 s at 3 M', quoral: treeBuildTime },
   {

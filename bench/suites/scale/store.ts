@@ -48,16 +48,23 @@ export interface Servers {
   readonly replicasAwaited: number;
 }
 
-export class Store {
+export type StoreSettings = Pick<
+  ScaleSettings,
+  'valueBytes' | 'seed' | 'connections' | 'durationS' | 'waitS' | 'rate'
+>;
+
+export class Store<Settings extends StoreSettings = ScaleSettings> {
   readonly keys: number;
   readonly hotKeys: number;
-  readonly settings: ScaleSettings;
+  readonly settings: Settings;
   readonly shell: Shell;
   readonly payload: Payload;
   /** Measured by {@link load}. */
   loadS = 0;
   /** CPU per pipelined operation on a hot key, measured by {@link calibrate}. */
   readonly hotUs = { get: Number.NaN, set: Number.NaN };
+  /** CPU per pipelined overwrite of any key, once a row has measured it. */
+  overwriteUs: number | undefined;
   /** DBSIZE before the first short-lived key was written. */
   baselineSize: number | undefined;
   readonly #servers: Servers;
@@ -65,7 +72,7 @@ export class Store {
   /** Short-lived keys continue the numbering of the permanent ones. */
   #nextKey: number;
 
-  constructor(servers: Servers, keys: number, settings: ScaleSettings, shell: Shell) {
+  constructor(servers: Servers, keys: number, settings: Settings, shell: Shell) {
     this.#servers = servers;
     this.keys = keys;
     this.hotKeys = Math.min(keys, HOT_KEYS_MAX);
@@ -188,7 +195,7 @@ export class Store {
 
   /** Runs `use` on a connection to the first server. */
   withConnection<T>(use: (connection: BatchConnection) => Promise<T>): Promise<T> {
-    return this.#withConnections(1, ([connection]) => use(connection!));
+    return this.withConnections(1, ([connection]) => use(connection!));
   }
 
   /** Sends `command(i)` for each i in `[from, to)`, pipelined. @throws Error if a reply is not `expected`. */
@@ -200,7 +207,7 @@ export class Store {
         await this.#sendBatch(connection, batch, expected);
       }
     };
-    return this.#withConnections(this.settings.connections, async (connections) => {
+    return this.withConnections(this.settings.connections, async (connections) => {
       await Promise.all(connections.map(work));
     });
   }
@@ -227,7 +234,7 @@ export class Store {
     }
   }
 
-  async #withConnections<T>(count: number, use: (connections: BatchConnection[]) => Promise<T>): Promise<T> {
+  async withConnections<T>(count: number, use: (connections: BatchConnection[]) => Promise<T>): Promise<T> {
     const create = (address: Address) => new BatchConnection(address, this.shell);
     const connections = await openEach(this.#servers.addresses(), count, create);
     try {

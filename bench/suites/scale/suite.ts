@@ -111,10 +111,11 @@ class ScaleRun {
         await store.recover();
         loadedBytes = perNode(await store.monitor.sample(), 'diskBytes');
       });
-      const measure = ({ name, quoral }: Row) =>
-        this.#measure(name, position, () =>
-          store.recover().then(() => quoral(store, { smallerHotUs, loadedBytes })),
-        );
+      const measure = ({ name, quoral, setsOptions }: Row) =>
+        this.#measure(name, position, async () => {
+          await (store.isLimited && !setsOptions ? store.restartAll([]) : store.recover());
+          return quoral(store, { smallerHotUs, loadedBytes });
+        });
       for (const row of rows) if (!row.isAfterSteady) await measure(row);
       if (hasSteady) this.steady = await this.#runSteady(store);
       for (const row of rows) if (row.isAfterSteady) await measure(row);
@@ -135,7 +136,7 @@ class ScaleRun {
   async #runSteady(store: ClusterStore): Promise<SteadyResult> {
     const intervals: SteadyInterval[] = [];
     try {
-      await store.recover();
+      await (store.isLimited ? store.restartAll([]) : store.recover());
       await runSteady(store, (interval) => {
         intervals.push(interval);
         this.#host.shell.say(intervalLine(interval));
