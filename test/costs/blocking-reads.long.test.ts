@@ -22,13 +22,13 @@ await run([
 ]);
 await cold.store(KEYS);
 
-async function costOf(commands: string[][], isCold: boolean) {
+async function costOf(commands: string[][], isCold: boolean, afterMs = 50) {
   await cold.evict();
   for (const disk of disksOf(cluster)) disk.setCold(() => isCold);
   const blocking = () => disksOf(cluster).reduce((sum, disk) => sum + disk.blockingReads, 0);
   const before = blocking();
   const reply = await run(commands);
-  await cluster.run(50);
+  await cluster.run(afterMs);
   const reads = blocking() - before;
   for (const disk of disksOf(cluster)) disk.setCold(() => false);
   return { reply, reads };
@@ -65,3 +65,16 @@ for (const [name, make] of Object.entries(CASES))
       t.equal(reads === 0, isCold, `${reads} blocking reads, ${isCold ? 'cold' : 'warm'}`);
     }
   });
+
+await t.test('the sweep of a large hash', async (t) => {
+  const freed = () => cluster.names.map((name) => cluster.machine(name).node!.status().storage!.pages.freed);
+  for (const isCold of [false, true]) {
+    await run([
+      ['HSET', 'paged', ...FIELDS.slice(0, 80).map((text) => (text === VALUE ? `${isCold}` : text))],
+    ]);
+    const before = freed();
+    const { reads } = await costOf([['PING']], isCold, 8000);
+    t.ok(freed().every((pages, i) => pages > before[i]!));
+    t.equal(reads === 0, isCold, `${reads} blocking reads, ${isCold ? 'cold' : 'warm'}`);
+  }
+});

@@ -67,7 +67,8 @@ pages take 1 ms to read. Reports the hot client's p99, and how many disk reads b
         blocking: 0,
         concurrentMax: 0,
       };
-      await turn();
+      // In the first seconds after a restart, a contended write can end without a known outcome.
+      await turn().catch(() => turn());
       for (let round = 0; round < settings.rounds; round++) {
         await cacheFiles(cluster.nodes.map(({ data }) => data));
         row.cachedP99Us.push(await turn());

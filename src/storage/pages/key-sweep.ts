@@ -25,16 +25,19 @@ const INNER_PAGE_COST = 8;
 export const BLOCKING_READ_COST = 128;
 
 const PRESIZED_NAMES_MAX = 2 ** 20;
+const PRELOADED_PAGES_MAX = 32;
 
 export interface SweepContext {
   readonly pages: PageStore;
   /** The work left in this step. */
   budget: number;
+  /** Whether pages must be preloaded off the main thread. */
+  readonly shouldPreload: boolean;
   /** The root of the newest record, queued or not. Valid until the next call. */
   newestRoot(ledger: Ledger): FoundRoot;
 }
 
-/** `paused`: the budget is spent. `unreadable`: the live pages are unknown, so the sweep must be abandoned. */
+/** `paused`: the budget is spent, or pages are wanted. `unreadable`: the live pages are unknown, so the sweep must be abandoned. */
 type Progress = 'done' | 'paused' | 'unreadable';
 
 export class KeySweep {
@@ -52,6 +55,9 @@ export class KeySweep {
   readonly #absent = new Map<PageName, PageRef>();
   readonly #markedPins = new WeakSet<Uint8Array>();
   #markedFresh = 0;
+  /** Unread pages that have been wanted. */
+  readonly #preloaded = new Set<PageName>();
+  readonly #wanted: PageName[] = [];
 
   constructor(context: SweepContext, ledger: Ledger, cutRoot: Uint8Array | undefined) {
     this.#context = context;
@@ -66,6 +72,11 @@ export class KeySweep {
   step(): Progress {
     const isDone = this.#markCut() && this.#replaceBase() && this.#markNewest() && this.#deleteUnmarked();
     return this.#isUnreadable ? 'unreadable' : isDone ? 'done' : 'paused';
+  }
+
+  /** The pages to bring into the kernel's cache before the next step. */
+  takeWanted(): PageName[] {
+    return this.#wanted.splice(0);
   }
 
   get #canContinue(): boolean {
@@ -84,7 +95,7 @@ export class KeySweep {
   #replaceBase(): boolean {
     if (this.#phase !== 'base') return true;
     while (this.#replaced.length > 0) {
-      if (!this.#canContinue) return false;
+      if (!this.#canContinue || this.#wantsPagesOf(this.#replaced)) return false;
       const page = this.#read(this.#replaced.pop()!);
       this.#addReplaced(typeof page === 'string' ? undefined : refsOf(page, childRefs));
     }
@@ -140,7 +151,7 @@ export class KeySweep {
   }
 
   #markBelow(unread: PageRef[]): boolean {
-    while (unread.length > 0 && this.#canContinue) {
+    while (unread.length > 0 && this.#canContinue && !this.#wantsPagesOf(unread)) {
       const ref = unread.pop()!;
       const page = this.#read(ref);
       if (page === 'absent' && unread === this.#pinned) this.#absent.set(ref.name, ref);
@@ -168,12 +179,29 @@ export class KeySweep {
     return candidates.length === 0;
   }
 
-  /** Reads synchronously, because marking that waits for the disk would never catch up with a busy key. */
+  /** If the next page may wait for the disk, asks for it and for those that follow. */
+  #wantsPagesOf(unread: readonly PageRef[]): boolean {
+    if (!this.#context.shouldPreload || !this.#mayBlock(unread.at(-1)!)) return false;
+    for (const ref of unread.slice(-PRELOADED_PAGES_MAX)) {
+      if (!this.#mayBlock(ref)) continue;
+      this.#preloaded.add(ref.name);
+      this.#wanted.push(ref.name);
+    }
+    return true;
+  }
+
+  /** A fresh page has just been written. Marking that waited for those would never catch up with a busy key. */
+  #mayBlock({ name }: PageRef): boolean {
+    if (this.#preloaded.has(name) || (this.#flags.get(name) & FRESH) !== 0) return false;
+    return this.#context.pages.stored.findInMemory(this.#ledger.key, name) === undefined;
+  }
+
   #read({ name }: PageRef) {
     const { stored } = this.#context.pages;
     const { key } = this.#ledger;
     const page = stored.findInMemory(key, name) ?? stored.tryRead(key, name);
-    const isQuick = page !== undefined || (this.#flags.get(name) & FRESH) !== 0;
+    const isQuick =
+      this.#preloaded.delete(name) || page !== undefined || (this.#flags.get(name) & FRESH) !== 0;
     this.#context.budget -= isQuick ? INNER_PAGE_COST : BLOCKING_READ_COST;
     return page ?? stored.read(key, name);
   }

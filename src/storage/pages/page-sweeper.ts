@@ -97,6 +97,11 @@ export class PageSweeper implements SweepContext {
     await this.#running;
   }
 
+  /** A sweeper that has fallen behind blocks instead, which slows the writers down. */
+  get shouldPreload(): boolean {
+    return this.#options.store.isCold && !this.#isCrowded;
+  }
+
   newestRoot({ key: { hashHi, hashLo, bytes, length } }: Ledger): FoundRoot {
     const { store } = this.#options;
     let state = store.findForRead(hashHi, hashLo, bytes, 0, length, true);
@@ -116,9 +121,22 @@ export class PageSweeper implements SweepContext {
       const budget = Math.min(STEP_BUDGET + earned, STEP_BUDGET_MAX);
       written = stored.written;
       this.budget = budget;
-      while (this.budget > 0 && this.#hasWork()) this.#work();
+      while (this.budget > 0 && this.#hasWork()) {
+        if (this.shouldPreload) await this.#preload();
+        if (this.#hasWork()) this.#work();
+      }
       await this.#pause(budget - this.budget, isCrowded || written - writtenAtStart > LAG_PAGES_MAX);
     }
+  }
+
+  /** Reads off the main thread what the next piece of work will read. That work reports any failure. */
+  async #preload(): Promise<void> {
+    const { store } = this.#options;
+    const { key } = this.#due.at(-1) ?? this.#cuts.oldest!.key;
+    const wanted = this.#due.length > 0 ? undefined : this.#cuts.oldest!.value.sweep?.takeWanted();
+    if (wanted !== undefined && wanted.length > 0) await this.pages.stored.readMany(key, wanted);
+    if (store.mustRead(key, false))
+      await store.warm([{ key: key.key(), hashHi: key.hashHi, hashLo: key.hashLo }]);
   }
 
   async #pause(spent: number, isLagging: boolean): Promise<void> {
