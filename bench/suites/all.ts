@@ -1,22 +1,19 @@
-/** `npm run bench -- all`: the commands behind most tables of `README.md`. */
-import { spawn, spawnSync } from 'node:child_process';
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import type { Host } from '../harness/host.js';
-import { helpLine, optionalText, unsaved } from '../harness/options.js';
-import { DATA, JSON_FILE, selection } from '../harness/shared-options.js';
-import { defineSuite } from '../harness/suite.js';
-import { grouped, table } from '../harness/table.js';
+/** `npm run bench -- headline` and `all`: the commands behind the tables of the project's README, and of `bench/README.md`. */
+import { defineSequence } from './sequence.js';
 
-const MAIN = fileURLToPath(new URL('../main.js', import.meta.url));
 const TURNS = '--duration 0.8 --warmup 0.2 --max-warmup 120';
+const MANY_KEYS = '--keys 3000000 --duration 1 --warmup 0.2 --max-warmup 45';
 
-/** Transactions get their own servers, so that their cleanup does not run during the other loads. */
+export const HEADLINE_COMMANDS: Readonly<Record<string, string>> = {
+  redis: `compare redis --only get,set ${MANY_KEYS}`,
+  etcd: `compare etcd --only get,set,txn-2 ${MANY_KEYS}`,
+  queue: 'queue --backlogs 1000 --max-warmup 90',
+};
+
 export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
-  redis: `compare redis --only get,set,incr,hot-incr --floor ${TURNS}`,
-  etcd: `compare etcd --only get,set ${TURNS}`,
+  headline: 'headline',
   failover: 'failover --rounds 3',
-  'redis-txn': `compare redis --only incr,limiter,txn-2,txn-10 ${TURNS}`,
+  'redis-txn': `compare redis --only incr,hot-incr,limiter,txn-2,txn-10 ${TURNS}`,
   transactions: 'transactions',
   regions: 'regions',
   listing: 'listing',
@@ -29,73 +26,23 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   heavy: 'heavy',
   full: 'full',
   scale: 'scale --minutes 5',
-  cold: 'compare cold',
+  'slow-disk': 'slow-disk',
+  nodes: 'nodes',
   'queue-builds': 'compare queue',
 };
 
-export const allSuite = defineSuite({
-  name: 'all',
-  summary: 'the main run of bench/README.md',
-  about: `
-Runs the commands below one after another, and prints each report as soon as it is ready. A command that
-fails does not stop the others. The run takes hours.
-Requires redis-server and etcd on the PATH.`,
-  epilogue: ['', 'Commands:', ...Object.entries(PAGE_COMMANDS).map(([name, line]) => helpLine(name, line))],
-  options: {
-    Run: {
-      names: selection('LIST', 'command', Object.keys(PAGE_COMMANDS), 'run only these commands'),
-      dataParent: DATA,
-    },
-    Report: {
-      json: { ...JSON_FILE, help: "save each command's outcome as JSON; - for standard output" },
-      charts: unsaved(optionalText('charts DIR', 'write the charts to this directory')),
-    },
-  },
-
-  async run({ names, dataParent, charts, json }, host) {
-    const { clock } = host.shell;
-    const output = json === '-' ? process.stderr : process.stdout;
-    const build = currentCommit();
-    const commands = [];
-    for (const name of names) {
-      host.checkNotInterrupted();
-      const line = PAGE_COMMANDS[name]!;
-      const args = [...line.split(' '), '--data', dataParent];
-      if (name === 'etcd' && charts !== undefined) args.push('--charts', charts);
-      output.write(`== build ${build}: ${line}\n`);
-      const startMs = clock.monotonicMs();
-      const hasPassed = await host.scoped(() => runCommand(args, output, host));
-      commands.push({ name, hasPassed, seconds: (clock.monotonicMs() - startMs) / 1000 });
-      output.write('\n');
-    }
-    return { build, commands };
-  },
-
-  isComplete: ({ commands }) => commands.every(({ hasPassed }) => hasPassed),
-
-  report: ({ build, commands }) =>
-    table(commands, [
-      [`build ${build}`, ({ name }) => name],
-      ['seconds', ({ seconds }) => grouped(seconds)],
-      ['outcome', ({ hasPassed }) => (hasPassed ? 'ok' : 'FAILED')],
-    ]),
+export const headlineSuite = defineSequence({
+  name: 'headline',
+  summary: "the figures of the project's README",
+  length: 'The run takes about 25 minutes on two cores.',
+  commands: HEADLINE_COMMANDS,
+  charted: 'etcd',
 });
 
-/** Each command gets a new process, so that neither its crash nor its heap and compiled code affect the next. */
-function runCommand(args: readonly string[], output: NodeJS.WriteStream, host: Host): Promise<boolean> {
-  const child = spawn(process.execPath, [MAIN, ...args], { stdio: ['ignore', output, 'inherit'] });
-  child.on('error', (error) => host.shell.say(error.message));
-  const hasPassed = new Promise<boolean>((resolve) => child.once('close', (code) => resolve(code === 0)));
-  host.track({
-    async stop() {
-      if (!child.killed) child.kill('SIGTERM');
-      await hasPassed;
-    },
-  });
-  return hasPassed;
-}
-
-function currentCommit(): string {
-  const git = spawnSync('git', ['describe', '--always', '--dirty'], { cwd: dirname(MAIN), encoding: 'utf8' });
-  return git.status === 0 ? git.stdout.trim() : 'unknown';
-}
+export const allSuite = defineSequence({
+  name: 'all',
+  summary: 'the main run of bench/README.md',
+  length: 'The run takes hours.',
+  commands: PAGE_COMMANDS,
+  charted: 'headline',
+});

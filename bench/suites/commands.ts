@@ -2,7 +2,7 @@
 
 import type { Host } from '../harness/host.js';
 import type { Command, CommandOutput } from '../harness/suite.js';
-import { allSuite } from './all.js';
+import { allSuite, headlineSuite } from './all.js';
 import { backlogSuite } from './backlog/suite.js';
 import { cacheSuite } from './cache/suite.js';
 import { collectionsSuite } from './collections/suite.js';
@@ -31,6 +31,7 @@ import { transactionsSuite } from './transactions/suite.js';
 import { watchSuite } from './watch/suite.js';
 
 const SUITES = [
+  headlineSuite,
   allSuite,
   faultsSuite,
   failoverSuite,

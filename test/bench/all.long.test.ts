@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { PAGE_COMMANDS } from '../../bench/suites/all.js';
+import { HEADLINE_COMMANDS, PAGE_COMMANDS } from '../../bench/suites/all.js';
 import { dispatch } from '../../bench/suites/commands.js';
 import { projectRoot } from '../support/project-root.js';
 import { Run } from './bench-run.js';
@@ -15,14 +15,14 @@ t.test('the benchmark page names each command once, in the order of the run', as
 });
 
 t.test('each command exists and accepts its options', async (t) => {
-  for (const line of Object.values(PAGE_COMMANDS)) {
+  for (const line of [PAGE_COMMANDS, HEADLINE_COMMANDS].flatMap(Object.values)) {
     const { lines } = await dispatch([...line.split(' '), '--data', '.', '--help'], NO_HOST);
     t.equal(lines[0], `Usage: npm run bench -- ${line.split(' --')[0]} [options]`);
   }
 });
 
 t.test('a command that fails does not stop the next, and fails the run', async (t) => {
-  const run = await Run.start(t, ['all', '--only', 'redis,etcd'], { PATH: t.testdir() });
+  const run = await Run.start(t, ['headline', '--only', 'redis,etcd'], { PATH: t.testdir() });
   t.equal(await run.exited, 1);
   t.matchStrict(run.stderr, /cannot run redis-server.*cannot run etcd/s);
   t.matchStrict(run.stdout, /\nredis +\d+ +FAILED\netcd +\d+ +FAILED\n$/);

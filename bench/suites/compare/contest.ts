@@ -3,7 +3,7 @@ import type { Shell } from '../../harness/shell.js';
 import { preloadOver } from '../../load/preload.js';
 import { measureTurn } from '../../load/turn.js';
 import { type WarmUp, warmUntilSteady } from '../../load/warm-up.js';
-import { needsKeys, WORKLOADS, Workload, type WorkloadName } from '../../load/workload.js';
+import { needsKeys, transactionSize, WORKLOADS, Workload, type WorkloadName } from '../../load/workload.js';
 import type { DrivenConnection } from '../../protocols/connection.js';
 import type { ComparisonSettings } from './options.js';
 import type { Load, LoadResult, Pair, Rival, Round } from './result.js';
@@ -98,8 +98,23 @@ export async function runContest<R extends Rival>(
 ): Promise<LoadResult<R>[]> {
   const contest = new Contest(rival, contestants, settings, shell);
   await contest.preload(0);
+  // Transactions come last, so that their cleanup does not run during the other loads.
+  const isTransaction = ({ workload }: Load) => transactionSize(WORKLOADS[workload].writeKind) > 0;
+  const others = settings.loads.filter((load) => !isTransaction(load));
+  return [
+    ...(await runLoads(contest, others, settings, shell)),
+    ...(await runLoads(contest, settings.loads.filter(isTransaction), settings, shell)),
+  ];
+}
+
+async function runLoads<R extends Rival>(
+  contest: Contest<R>,
+  loads: readonly Load[],
+  settings: ContestSettings,
+  shell: Shell,
+): Promise<LoadResult<R>[]> {
   const warmUps: (WarmUp | undefined)[] = [];
-  for (const load of settings.loads) {
+  for (const load of loads) {
     const warmUp = await warmUntilSteady(settings.maxWarmupS ?? 0, shell.clock, async (index) => {
       if (index === 0) shell.say(`warm-up rounds until the cost is steady: ${load.name}`);
       // A round's number seeds its keys, which the measured rounds must not repeat.
@@ -108,7 +123,7 @@ export async function runContest<R extends Rival>(
     });
     warmUps.push(warmUp);
   }
-  const results = await runRounds(settings.loads, settings.rounds, shell, (load, round) =>
+  const results = await runRounds(loads, settings.rounds, shell, (load, round) =>
     contest.runRound(load, round, round === 0 ? settings.warmupRoundS : undefined),
   );
   return results.map((result, i) => ({ ...result, warmUp: warmUps[i] }));

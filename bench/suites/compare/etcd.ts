@@ -76,7 +76,7 @@ export const etcdSuite = defineSuite({
 Runs the same load on three Quoral nodes and on three etcd members, in alternating turns, each over
 its native protocol. Both fsync before they acknowledge a write, and both serve linearizable reads.
 Then kills the etcd leader and one Quoral node with SIGKILL under a constant load, and reports the
-longest gap between responses. Requires etcd on the PATH (tested with 3.4). Both stores run on
+longest gap between responses. Requires etcd on the PATH (tested with 3.4 and 3.7). Both stores run on
 loopback with temporary data.`,
   options: OPTIONS,
 
