@@ -15,7 +15,9 @@ import { performance } from 'node:perf_hooks';
 const SLOW_MS = 0.05;
 /** Copying from the page cache into fresh memory is at least this fast. */
 const COPIED_BYTES_PER_MS = 250_000;
-const FAST_STREAK = 512;
+/** The run of fast reads that ends a suspicion. Counting switches costs more than a read, so each false suspicion halves it. */
+const FAST_STREAK_MAX = 512;
+const FAST_STREAK_MIN = 16;
 const OFFLOAD_MIN = 64;
 const OFFLOAD_MAX = 16_384;
 /** Readers yield to the event loop after this long. */
@@ -33,6 +35,7 @@ export class ReadPace {
   #offloadCount = 0;
   #nextOffloadCount = OFFLOAD_MIN;
   #fastStreak = 0;
+  #fastStreakWanted = FAST_STREAK_MAX;
   #turnStartMs: number | undefined;
 
   /** @param nowMs a clock that advances during synchronous code, which the clock port does not. */
@@ -62,7 +65,9 @@ export class ReadPace {
   end(startMs: number, bytes: number): boolean {
     const nowMs = this.#nowMs();
     if (nowMs - startMs >= SLOW_MS + bytes / COPIED_BYTES_PER_MS) this.#onSlow();
-    else if (this.#isSuspicious && ++this.#fastStreak === FAST_STREAK) {
+    else if (this.#isSuspicious && ++this.#fastStreak === this.#fastStreakWanted) {
+      if (this.#nextOffloadCount === OFFLOAD_MIN)
+        this.#fastStreakWanted = Math.max(this.#fastStreakWanted / 2, FAST_STREAK_MIN);
       this.#nextOffloadCount = OFFLOAD_MIN;
       this.#isSuspicious = false;
     }
@@ -73,6 +78,7 @@ export class ReadPace {
   #onSlow(): void {
     if (this.#before !== undefined) {
       if (!hasSlept(this.#before, this.#switches())) return;
+      this.#fastStreakWanted = FAST_STREAK_MAX;
       this.#offloadCount = this.#nextOffloadCount;
       this.#nextOffloadCount = Math.min(this.#nextOffloadCount * 4, OFFLOAD_MAX);
     }

@@ -3,17 +3,23 @@ import { SeededRandom } from '../../src/base/seeded-random.js';
 import { ReadPace } from '../../src/os/read-pace.js';
 
 const FAST_MS = 0.005;
+const READS = 200_000;
 
 /** Reads that take as long as they are told to. */
 function paced(cause: 'disk' | 'preemption' | 'page faults' | 'unknown' = 'disk') {
   let nowMs = 1000;
   const switches = { voluntaryContextSwitches: cause === 'unknown' ? 0 : 1, involuntaryContextSwitches: 0 };
+  let counts = 0;
   const pace = new ReadPace(
     () => nowMs,
-    () => ({ ...switches }),
+    () => {
+      counts++;
+      return { ...switches };
+    },
   );
   return {
     pace,
+    counts: () => counts,
     /** Whether it ran on the main thread; `turn`: and others should have their turn. */
     read(tookMs: number, bytes = 100): boolean | 'turn' {
       const startMs = pace.begin();
@@ -34,7 +40,6 @@ function paced(cause: 'disk' | 'preemption' | 'page faults' | 'unknown' = 'disk'
 /** The shares of the slow reads that blocked, and of all reads that were offloaded. */
 function sharesAt(slowShare: number, { read } = paced()) {
   const random = new SeededRandom(1);
-  const READS = 200_000;
   let [slow, blocked, offloaded] = [0, 0, 0];
   for (let i = 0; i < READS; i++) {
     const isSlow = random.next() < slowShare;
@@ -56,6 +61,12 @@ t.test('few of the reads that miss the page cache block', async (t) => {
 t.test('reads that are slow for another reason stay on the main thread', async (t) => {
   for (const cause of ['preemption', 'page faults'] as const)
     t.equal(sharesAt(0.01, paced(cause)).offloaded, 0, cause);
+});
+
+t.test('on a busy machine, few reads pay for counting the switches', async (t) => {
+  const busy = paced('preemption');
+  sharesAt(1 / 300, busy);
+  t.ok(busy.counts() < 0.1 * READS, `${busy.counts()} counts`);
 });
 
 t.test('without counts of context switches, the time decides', async (t) => {
