@@ -2,8 +2,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-export function cacheFiles(directories: readonly string[]): Promise<void> {
-  return forEachFile(directories, ['dd', 'if={}', 'of=/dev/null', 'bs=1M']);
+/** Reads the files twice, because Linux counts a page as active only from its second use. */
+export async function cacheFiles(directories: readonly string[]): Promise<void> {
+  for (let pass = 0; pass < 2; pass++)
+    await forEachFile(directories, ['dd', 'if={}', 'of=/dev/null', 'bs=1M']);
 }
 
 /** Pages that have not been written to the disk yet stay cached, and so do all pages of a file system in memory. */

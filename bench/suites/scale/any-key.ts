@@ -1,6 +1,6 @@
 /** The rows for requests that spread over all keys. They control the page cache, because a machine may drop idle pages at any time. */
 import { cacheFiles, evictFiles } from '../../servers/page-cache.js';
-import { mainThreadDiskShare } from '../../servers/process-cpu.js';
+import { groupIo, mainThreadDiskShare } from '../../servers/process-cpu.js';
 import type { ClusterStore } from './cluster-store.js';
 import { atomicKeys, pipelinedCostUs } from './commands.js';
 import { asRatio, type Figure, rounded } from './figure.js';
@@ -9,19 +9,29 @@ import type { Store } from './store.js';
 const EVICTION_GAP_S = 0.5;
 const SMALL_CACHE_MB = 64;
 /** What a key takes in the key index and among the logged versions, and the rest of a node. */
-const KEY_BYTES = 110;
-const FIXED_MIB = 400;
+const KEY_BYTES = 90;
+const FIXED_MIB = 200;
+/** The caches fill a limit only to two thirds, and leave a fifth of their room free. */
+const LIMIT_FACTOR = 1.75;
 
 /** @param hotUs the cost of the same operation on a hot key, at the smaller size. */
 export async function anyKeyCost(store: Store, operation: 'get' | 'set', hotUs: number): Promise<Figure> {
+  // The first run caches the records that writing them has not.
+  if (operation === 'get') await store.cpuPerOperation(operation, store.keys);
   const cpuUs = await store.cpuPerOperation(operation, store.keys);
   if (operation === 'set') store.overwriteUs = cpuUs;
   return { value: cpuUs / hotUs, text: `${rounded(cpuUs / hotUs)} ×, ${rounded(cpuUs)} µs` };
 }
 
 export async function withCachedFiles(store: ClusterStore, measure: () => Promise<Figure>): Promise<Figure> {
+  const diskBytes = () => groupIo(store.cluster.pids, 'read_bytes') ?? 0;
   await cacheFiles(directoriesOf(store));
-  return measure();
+  const before = diskBytes();
+  const figure = await measure();
+  const readMib = Math.floor((diskBytes() - before) / 2 ** 20);
+  if (readMib === 0) return figure;
+  const warning = `the system dropped cached pages: ${readMib} MiB came from the disk`;
+  return { ...figure, note: figure.note === undefined ? warning : `${figure.note}; ${warning}` };
 }
 
 /** Reads bring pages back, so the files are evicted again and again. */
@@ -67,7 +77,7 @@ export async function restartCost(store: ClusterStore): Promise<Figure> {
 /** Restarts the nodes under a memory limit that has no room for the values, unless they already have it. */
 export async function limitMemory(store: ClusterStore): Promise<void> {
   if (store.isLimited) return;
-  const limitMib = FIXED_MIB + Math.ceil((store.keys * KEY_BYTES) / 2 ** 20);
+  const limitMib = Math.ceil(LIMIT_FACTOR * (FIXED_MIB + (store.keys * KEY_BYTES) / 2 ** 20));
   await store.restartAll(['--max-memory', `${limitMib}MiB`, '--cache-mb', `${SMALL_CACHE_MB}`]);
   // Compiles the code, and fills the cache, so that each further read evicts a record.
   for (const operation of ['get', 'set'] as const) await store.cpuPerOperation(operation, store.keys, 3);
