@@ -117,6 +117,8 @@ export async function openStorage(
     bytesMax: options.cacheGrowthBytes,
     recordBytesMax: options.cachedRecordBytesMax,
     onEvict: versions && ((key, bytes, start) => versions.set(key, bytes, start)),
+    // The version loader then fills the new rings.
+    onOutgrown: () => versions?.clear(),
   });
   const store = new RecordStore({ clock, engine, committer, cache, versions, log });
   const pages = new PageStore({ clock, engine, committer, cache, store });

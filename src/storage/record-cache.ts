@@ -13,6 +13,8 @@ const PREFETCH_MAX = 128;
 export interface RecordCacheOptions extends CacheRingOptions {
   /** The most that {@link RecordCache.resize} may ask for; `bytes` by default. */
   readonly bytesMax?: number | undefined;
+  /** The cache has outgrown its first ring, and has lost all but the queued records. */
+  readonly onOutgrown?: (() => void) | undefined;
 }
 
 export class RecordCache {
@@ -74,6 +76,7 @@ export class RecordCache {
     this.#rings = Array.from({ length: count }, () => this.#newRing());
     this.#mask = count - 1;
     first.handOver(committedSeq, (hashLo) => this.ringOf(hashLo));
+    this.#options.onOutgrown?.();
   }
 
   #newRing(): CacheRing {

@@ -4,7 +4,6 @@
  */
 
 import { messageOf } from '../base/errors.js';
-import { CACHE_BYTES_DEFAULT } from '../base/memory-plan.js';
 import type { Log } from '../ports/log.js';
 import type { EngineEntry, StorageEngine } from '../ports/storage-engine.js';
 import type { KeyHasher } from '../ring/hash.js';
@@ -23,6 +22,8 @@ import type { SlotTrees } from './slot-trees.js';
 
 /** Slots per snapshot. */
 const SLOTS_MAX = 64;
+/** Below the size at which a store outgrows the cache's first ring. */
+const SMALL_STORE_BYTES = 32 * 1024 * 1024;
 
 export interface VersionLoaderOptions {
   readonly versions: LoggedVersions;
@@ -49,7 +50,7 @@ export class VersionLoader {
   onTick(): void {
     const { versions, engine, committer, cache, log } = this.#options;
     if (versions.unloaded.size === 0 || this.#running !== undefined || committer.isFailed) return;
-    if ((engine.use?.liveBytes ?? 0) <= Math.min(cache.limitBytes, CACHE_BYTES_DEFAULT))
+    if ((engine.use?.liveBytes ?? 0) <= Math.min(cache.limitBytes, SMALL_STORE_BYTES))
       return versions.unloaded.clear();
     this.#running = this.#loadAll()
       .catch((error) => log.debug('cannot load the versions of records', { error: messageOf(error) }))

@@ -16,7 +16,8 @@ function seqOf(cache: RecordCache, hash: number): number | undefined {
 }
 
 t.test('queued records survive when the cache outgrows one ring, and when it shrinks', async (t) => {
-  const cache = new RecordCache({ bytes: MIB, bytesMax: 512 * MIB });
+  let outgrown = 0;
+  const cache = new RecordCache({ bytes: MIB, bytesMax: 512 * MIB, onOutgrown: () => outgrown++ });
   for (const [i, hash] of HASHES.entries()) cache.ringOf(hash).put(1, hash, KEY, 0, 1, RECORD, i + 1, 0);
   const queuedAfter = (committed: number) => HASHES.map((_, i) => (i < committed ? undefined : i + 1));
   const found = () => HASHES.map((hash) => seqOf(cache, hash));
@@ -25,6 +26,7 @@ t.test('queued records survive when the cache outgrows one ring, and when it shr
   t.equal(new Set(HASHES.map((hash) => cache.ringOf(hash))).size, 8);
   cache.resize(512 * MIB, 150);
   t.strictSame(found(), queuedAfter(100), 'further growth evicts nothing');
+  t.equal(outgrown, 1);
   cache.resize(2 * MIB, 150);
   t.strictSame(found().slice(150), queuedAfter(150).slice(150));
 });

@@ -16,8 +16,6 @@ const LIMIT_FACTOR = 1.75;
 
 /** @param hotUs the cost of the same operation on a hot key, at the smaller size. */
 export async function anyKeyCost(store: Store, operation: 'get' | 'set', hotUs: number): Promise<Figure> {
-  // The first run caches the records that writing them has not.
-  if (operation === 'get') await store.cpuPerOperation(operation, store.keys);
   const cpuUs = await store.cpuPerOperation(operation, store.keys);
   if (operation === 'set') store.overwriteUs = cpuUs;
   return { value: cpuUs / hotUs, text: `${rounded(cpuUs / hotUs)} ×, ${rounded(cpuUs)} µs` };
