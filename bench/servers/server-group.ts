@@ -13,13 +13,13 @@ const POLL_MS = 50;
 export class ServerGroup {
   readonly shell: Shell;
   readonly #program: Program;
-  readonly #directory: string;
+  readonly directory: string;
   #servers: ServerProcess[] = [];
   #stopping: Promise<void> | undefined;
 
   constructor(program: Program, directory: string, shell: Shell) {
     this.#program = program;
-    this.#directory = directory;
+    this.directory = directory;
     this.shell = shell;
   }
 
@@ -39,7 +39,7 @@ export class ServerGroup {
 
   /** Starts a server. `args` builds its command line from its new, empty data directory. */
   async add(address: Address, args: (data: string) => readonly string[]): Promise<void> {
-    const data = join(this.#directory, `${this.#servers.length + 1}`);
+    const data = join(this.directory, `${this.#servers.length + 1}`);
     await mkdir(data, { mode: 0o700 });
     if (this.#stopping !== undefined)
       throw definite('CLOSED', `stopped while starting ${this.#program.name}`);
@@ -83,6 +83,6 @@ export class ServerGroup {
 
   async #stopAll(): Promise<void> {
     await Promise.all(this.#servers.map((server) => server.kill()));
-    await rm(this.#directory, { recursive: true, force: true });
+    await rm(this.directory, { recursive: true, force: true });
   }
 }

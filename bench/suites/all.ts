@@ -34,7 +34,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
 export const headlineSuite = defineSequence({
   name: 'headline',
   summary: "the figures of the project's README",
-  length: 'The run takes about 25 minutes on two cores.',
+  length: 'The run takes about 20 minutes on two cores.',
   commands: HEADLINE_COMMANDS,
   charted: 'etcd',
 });

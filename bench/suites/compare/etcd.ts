@@ -17,6 +17,7 @@ import { EtcdConnection } from '../../protocols/etcd-connection.js';
 import { ETCD_VALUE_BYTES_MAX, transactionValueBytesMax } from '../../protocols/etcd-messages.js';
 import type { Cluster } from '../../servers/cluster.js';
 import { ETCD, leaderOf, MEMBERS, startEtcd } from '../../servers/etcd-group.js';
+import { cacheFiles } from '../../servers/page-cache.js';
 import type { ServerGroup } from '../../servers/server-group.js';
 import { programVersion } from '../../servers/server-process.js';
 import { IN_FLIGHT_MAX } from '../faults/phased-load.js';
@@ -36,6 +37,7 @@ import type { Load } from './result.js';
 import { isComplete } from './result.js';
 
 const LOAD = loadOptions([...GET_SET_LOADS, ...TRANSACTION_LOADS]);
+const CACHE_AGAIN_MS = 15_000;
 const ETCD_VALUE_SIZE = integer('value-size BYTES', 100, [0, ETCD_VALUE_BYTES_MAX], 'value size');
 
 const OPTIONS = {
@@ -157,9 +159,16 @@ export async function startContestants(settings: ContestantSettings, host: Host)
 
 function etcdContestant(etcd: ServerGroup, settings: ContestantSettings): Contestant {
   const shared = connectionSettings(settings, etcd.shell);
+  const { clock } = etcd.shell;
+  let cachedAtMs = clock.monotonicMs();
   return {
     pids: etcd.pids,
     async connect(count, pipeline) {
+      // etcd reads through the page cache, and some systems drop idle pages although memory is free. This works only on Linux.
+      if (clock.monotonicMs() - cachedAtMs > CACHE_AGAIN_MS) {
+        await cacheFiles([etcd.directory]).catch(() => {});
+        cachedAtMs = clock.monotonicMs();
+      }
       const addresses = settings.endpoints === 'leader' ? [await leaderOf(etcd)] : etcd.addresses;
       return openEach(addresses, count, (address) => new EtcdConnection(address, { ...shared, pipeline }));
     },
