@@ -225,21 +225,33 @@ export class CacheRing {
     return recordNodeIn(view, start) === node && recordTimeIn(view, start) === time;
   }
 
-  /** The first of three steps that load an entry into the CPU's cache. Returns a word of its index slot. */
+  /**
+   * Reads a few words of the entries with these hashes. The reads of each loop are independent, so the CPU overlaps their cache misses.
+   * @param positions scratch space. Returns a sum of the words.
+   */
+  prefetch(hashes: Int32Array, from: number, to: number, positions: Int32Array): number {
+    const index = this.#index;
+    const words = this.#words;
+    let sum = 0;
+    for (let i = from; i < to; i++) sum ^= index.prefetch(hashes[i]!);
+    for (let i = from; i < to; i++) positions[i - from] = index.guess(hashes[i]!);
+    for (let i = 0; i < to - from; i++) sum ^= entryWords(words, positions[i]!);
+    return sum;
+  }
+
+  /** The first step of {@link prefetch}, for one key. */
   prefetchSlot(hashLo: number): number {
     return this.#index.prefetch(hashLo);
   }
 
-  /** The position of an entry with this hash, or 0. */
+  /** The second step: the position of an entry with this hash, or 0. */
   guess(hashLo: number): number {
     return this.#index.guess(hashLo);
   }
 
-  /** Key, version and a short value span three cache lines. */
+  /** The third step. */
   prefetchEntry(position: number): number {
-    const words = this.#words;
-    const word = position * 2;
-    return words[word]! ^ words[word + LINE_WORDS]! ^ words[word + 2 * LINE_WORDS]!;
+    return entryWords(this.#words, position);
   }
 
   /** The batch number that was passed to {@link put}. */
@@ -495,6 +507,12 @@ export class CacheRing {
     this.#words[(handle >>> 2) + RECORD_LENGTH] = length;
     copyBetween(this.view, this.recordStart(handle), view, start, length);
   }
+}
+
+/** Key, version and a short value span three cache lines. */
+function entryWords(words: Uint32Array, position: number): number {
+  const word = position * 2;
+  return words[word]! ^ words[word + LINE_WORDS]! ^ words[word + 2 * LINE_WORDS]!;
 }
 
 function newArena(bytes: number): [Uint8Array, DataView, Uint32Array, Float64Array] {

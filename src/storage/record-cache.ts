@@ -84,11 +84,16 @@ export class RecordCache {
   }
 
   /**
-   * Reads a few words of each entry that is about to be looked up. The reads are independent, so the CPU overlaps their cache misses.
+   * Loads the entries that are about to be looked up into the CPU's cache, as {@link CacheRing.prefetch} does.
    * @param hashes low halves of key hashes. Those from `from` to `to` are used, at most 128.
    */
   prefetch(hashes: Int32Array, from: number, to: number): void {
     const positions = this.#positions;
+    // The shorter a loop, the more misses overlap, so a single ring runs the loops itself.
+    if (this.#mask === 0) {
+      this.prefetchSink = this.#rings[0]!.prefetch(hashes, from, to, positions);
+      return;
+    }
     let sum = 0;
     for (let i = from; i < to; i++) sum ^= this.ringOf(hashes[i]!).prefetchSlot(hashes[i]!);
     for (let i = from; i < to; i++) positions[i - from] = this.ringOf(hashes[i]!).guess(hashes[i]!);
