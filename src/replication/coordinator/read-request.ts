@@ -74,6 +74,7 @@ export class ReadRequest extends Request {
   #hasWrittenBack = false;
   #purpose: ReadPurpose = 'read';
   #hedgeAtMs = 0;
+  #mayExplore = true;
   /** A copy of the newest record received. */
   readonly #record = new OwnRecord();
   #lastProblem = '';
@@ -91,6 +92,8 @@ export class ReadRequest extends Request {
     this.#purpose = purpose;
     this.init(key, timeoutMs, responder, token, waitedMs);
     this.#r = r;
+    // A read that has fallen back may have waited for a silent replica already.
+    this.#mayExplore = waitedMs === undefined;
     this.#lastProblem = '';
     this.#hasWrittenBack = false;
     this.#restart();
@@ -370,7 +373,7 @@ export class ReadRequest extends Request {
    * estimates current. Suspect replicas come last.
    */
   #nextToAsk(): number {
-    const explore = (this.context.random.u32() & 15) === 0;
+    const explore = (this.context.random.u32() & 15) === 0 && this.#mayExplore;
     let best = -1;
     for (let i = 0; i < this.owners.length; i++) {
       if (this.#state[i] !== IDLE || !this.owners[i]!.isLive) continue;
