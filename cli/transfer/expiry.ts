@@ -13,8 +13,16 @@ const WHOLE_NUMBER = /^\d+(\.0+)?$/;
 const DATE = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(.*))?$/i;
 const ZONE = /^(?:Z|UTC|GMT|([+-])([01]\d|2[0-3])(?::?([0-5]\d))?)$/i;
 
-/** Returns Unix time in milliseconds, or null for no expiry. @throws MalformedLine */
-export function parseExpiry(given: unknown, name = '"expiresAt"', latestMs = EXPIRY_MS_MAX): number | null {
+/** A larger number is probably in microseconds. */
+const YEAR_10000_MS = Date.UTC(10_000, 0, 1);
+
+/** Returns Unix time in milliseconds, at most the latest that a record can hold, or null for no expiry. @throws MalformedLine */
+export function parseExpiry(given: unknown): number | null {
+  const expiresAtMs = parseTime(given, '"expiresAt"', YEAR_10000_MS - 1);
+  return expiresAtMs === null ? null : Math.min(expiresAtMs, EXPIRY_MS_MAX);
+}
+
+function parseTime(given: unknown, name: string, latestMs: number): number | null {
   if (given === undefined || given === null) return null;
   const isDate = typeof given === 'string' && !WHOLE_NUMBER.test(given);
   const expiresAtMs = isDate ? parseDate(given, name) : parseMilliseconds(given, name);
@@ -31,7 +39,7 @@ export function parseFieldExpiries(given: unknown): Record<string, number> | und
   if (typeof given !== 'object' || Array.isArray(given))
     throw new MalformedLine('"fieldExpiresAt" must be an object that maps fields to their expiry times');
   const entries = Object.entries(given).flatMap(([field, time]) => {
-    const deadlineMs = parseExpiry(time, `"fieldExpiresAt" of ${shown(field)}`, FIELD_DEADLINE_MS_MAX);
+    const deadlineMs = parseTime(time, `"fieldExpiresAt" of ${shown(field)}`, FIELD_DEADLINE_MS_MAX);
     // A deadline of 0 would mean none.
     return deadlineMs === null ? [] : [[field, Math.max(1, deadlineMs)] as const];
   });

@@ -23,6 +23,7 @@ import { closeValue, typeOfAny } from '../large/spooled-collection.js';
 import { hasFieldTtls, withoutFieldTtls } from '../large/timed-hash.js';
 import { RemoteClock } from '../remote-clock.js';
 import { isTransient } from '../retry.js';
+import { CAPPED_FROM_MS } from './difference.js';
 import { fieldTtlProblem, KeyProblem } from './findings.js';
 import { ClusterFeed } from './follow/cluster-feed.js';
 import { KeyRefused } from './key-refused.js';
@@ -142,15 +143,12 @@ export class ClusterStore implements Target {
     });
   }
 
-  async requireStorable(key: StoreKey, { value, endsAtMs }: KeyState): Promise<void> {
+  async requireStorable(key: StoreKey, { value }: KeyState): Promise<void> {
     const { parts, anyType, fieldTtls } = this.#options.limits;
     this.#require(key);
     if (typeOfAny(value) === 'stream' && !parts) throw levelProblem('streams', STREAMS_LEVEL);
     if (!(value instanceof Uint8Array) && !anyType) throw levelProblem('collections');
     if (!fieldTtls && hasFieldTtls(value)) throw fieldTtlProblem(`cluster feature level ${FIELD_TTLS_LEVEL}`);
-    if (!Number.isFinite(endsAtMs) || endsAtMs + this.clock.offsetMs <= EXPIRY_MS_MAX) return;
-    const latest = new Date(EXPIRY_MS_MAX).toISOString().slice(0, 10);
-    throw new KeyProblem('expiry', `it expires after ${latest}; shorten or remove its TTL`);
   }
 
   async write(
@@ -161,8 +159,9 @@ export class ClusterStore implements Target {
   ): Promise<'written'> {
     const write = { key: this.#require(key), value };
     const expiry = () => {
-      const ttlMs = Math.max(1, Math.ceil(endsAtMs - this.#session.clock.monotonicMs()));
-      return Number.isFinite(ttlMs) ? { ttlMs } : {};
+      if (!Number.isFinite(endsAtMs)) return {};
+      if (endsAtMs + this.clock.offsetMs > CAPPED_FROM_MS) return { expiresAtMs: EXPIRY_MS_MAX };
+      return { ttlMs: Math.max(1, Math.ceil(endsAtMs - this.#session.clock.monotonicMs())) };
     };
     await this.#ask('writes', (writer) => writer.store(write, expiry, onBytes));
     return 'written';

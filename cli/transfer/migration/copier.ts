@@ -6,7 +6,7 @@ import { nextTurn, type Session } from '../../session.js';
 import { type AnyValue, closeValue } from '../large/spooled-collection.js';
 import { hasFieldTtls } from '../large/timed-hash.js';
 import { CLOCK_ERROR_MS } from '../remote-clock.js';
-import { differenceOf } from './difference.js';
+import { CAPPED_FROM_MS, differenceOf } from './difference.js';
 import { KeyProblem, type Reason } from './findings.js';
 import type { Guard, KeyState, Sides, StoreKey } from './store.js';
 import { type Summary, summaryOf, UNREADABLE } from './summary.js';
@@ -40,6 +40,11 @@ export class Copier {
   /** A field with a deadline up to this may be gone from either side, and so counts in no comparison. */
   get lapsedUntilMs(): number {
     return Math.max(...this.sides.clocksMs()) + CLOCK_ERROR_MS;
+  }
+
+  /** On the clock of the `endsAtMs` fields. All later expiries count as equal. */
+  get cappedFromMs(): number {
+    return CAPPED_FROM_MS - Math.max(...this.sides.clocksMs()) + this.#parts.session.clock.monotonicMs();
   }
 
   /** Resolves with the state that was handled, or with undefined if the key is gone. */
@@ -124,6 +129,7 @@ export class Copier {
       targetName,
       nowMs: session.clock.monotonicMs(),
       toleranceMs,
+      cappedFromMs: this.cappedFromMs,
       lapsedUntilMs: this.lapsedUntilMs,
     });
   }

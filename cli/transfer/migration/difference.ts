@@ -1,10 +1,14 @@
 /** Compares the state of a key in the source with its state in the target. */
 
 import { formatDuration } from '../../../src/base/duration.js';
+import { EXPIRY_MS_MAX } from '../../../src/base/limits.js';
 import { plural } from '../../../src/base/quantity.js';
 import { KeyProblem } from './findings.js';
 import type { Summary } from './summary.js';
 import { goneAtMs, isSameContents } from './timed-fields.js';
+
+/** The cluster stores a later expiry as the latest that a record can hold. The day in between allows for any difference of the clocks. */
+export const CAPPED_FROM_MS = EXPIRY_MS_MAX - 24 * 3_600_000;
 
 export interface Comparison {
   readonly sourceName: string;
@@ -12,6 +16,8 @@ export interface Comparison {
   /** On the clock of the `endsAtMs` fields. */
   readonly nowMs: number;
   readonly toleranceMs: number;
+  /** {@link CAPPED_FROM_MS} on the same clock. */
+  readonly cappedFromMs: number;
   /** A field with a deadline up to this may be gone from either side. */
   readonly lapsedUntilMs: number;
 }
@@ -20,7 +26,7 @@ export interface Comparison {
 export function differenceOf(
   source: Summary | undefined,
   copy: Summary | undefined,
-  { sourceName, targetName, nowMs, toleranceMs, lapsedUntilMs }: Comparison,
+  { sourceName, targetName, nowMs, toleranceMs, cappedFromMs, lapsedUntilMs }: Comparison,
 ): KeyProblem | undefined {
   if (source === undefined || copy === undefined) {
     const only = source ?? copy;
@@ -36,7 +42,7 @@ export function differenceOf(
     return (source.untimedDigest ?? source.digest) === (copy.untimedDigest ?? copy.digest)
       ? new KeyProblem('other-ttl', `the TTLs of fields differ: ${both(fieldTtlsText)}`)
       : new KeyProblem('other-value', `the contents differ: ${both(sizeText)}`);
-  if (isSameExpiry(source, copy, toleranceMs)) return undefined;
+  if (isSameExpiry(source, copy, { toleranceMs, cappedFromMs })) return undefined;
   return new KeyProblem(
     'other-ttl',
     both(({ endsAtMs }) => ttlText(endsAtMs - nowMs)),
@@ -46,9 +52,10 @@ export function differenceOf(
 export function isSameExpiry(
   a: Pick<Summary, 'endsAtMs'>,
   b: Pick<Summary, 'endsAtMs'>,
-  toleranceMs: number,
+  { toleranceMs, cappedFromMs }: Pick<Comparison, 'toleranceMs' | 'cappedFromMs'>,
 ): boolean {
-  return a.endsAtMs === b.endsAtMs || Math.abs(a.endsAtMs - b.endsAtMs) <= toleranceMs;
+  if (!Number.isFinite(a.endsAtMs) || !Number.isFinite(b.endsAtMs)) return a.endsAtMs === b.endsAtMs;
+  return Math.abs(Math.min(a.endsAtMs, cappedFromMs) - Math.min(b.endsAtMs, cappedFromMs)) <= toleranceMs;
 }
 
 function typeText({ type }: Summary): string {

@@ -161,7 +161,8 @@ export class Mirror {
 
   #isSame(entry: LedgerEntry | undefined, state: Summary | undefined, toleranceMs: number): boolean {
     if (entry === undefined || state === undefined) return entry === state;
-    return this.#isSameContents(entry, state) && isSameExpiry(entry, state, toleranceMs);
+    const { cappedFromMs } = this.#copier;
+    return this.#isSameContents(entry, state) && isSameExpiry(entry, state, { toleranceMs, cappedFromMs });
   }
 
   #isSameContents(a: Contents, b: Contents): boolean {

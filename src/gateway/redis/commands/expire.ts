@@ -1,15 +1,13 @@
 /** Commands that set or remove a key's expiry. */
 
-import { EXPIRY_MS_MAX } from '../../../base/limits.js';
 import type { ExpiryCondition } from '../../../ops/expiry.js';
-import { isInt64 } from '../../../ops/fields.js';
 import { WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, keywordAt, wideIntegerAt } from '../arguments.js';
 import { NOT_AN_INTEGER } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
+import type { Command } from '../execution/command-context.js';
 import { replyDone } from '../replies.js';
-import { invalidExpiry } from './set.js';
+import { cappedExpiryMs, invalidExpiry } from './set.js';
 
 const GENERIC_WRITE = { flags: ['write', 'fast'], group: 'generic', keyAccess: WRITE } as const;
 
@@ -52,24 +50,11 @@ function expireCommand(name: string, since: string, summary: string, unit: strin
       if (typeof conditions === 'string') return context.fail(conditions);
       const number = wideIntegerAt(args, 2);
       if (number === undefined) return context.fail(NOT_AN_INTEGER);
-      const expiryMs = expiryMsOf(context, number, unitMs, isAbsolute);
+      const expiryMs = cappedExpiryMs(number * unitMs, isAbsolute ? 0 : context.ttlStartMs);
       if (expiryMs === undefined) return context.fail(invalidExpiry(context));
-      context.execute({ op: 'expire', expiry: expiryMs, if: conditions }, replyDone);
+      context.execute({ op: 'expire', expiry: Math.max(1, expiryMs), if: conditions }, replyDone);
     },
   };
-}
-
-/** The expiry as Unix time in ms, at least 1. Undefined if it overflows 64 bits or is too late to store. */
-function expiryMsOf(
-  context: CommandContext,
-  number: bigint,
-  unitMs: bigint,
-  isAbsolute: boolean,
-): number | undefined {
-  const given = number * unitMs;
-  if (!isInt64(given)) return undefined;
-  const expiryMs = Number(given) + (isAbsolute ? 0 : context.ttlStartMs);
-  return expiryMs > EXPIRY_MS_MAX ? undefined : Math.max(1, expiryMs);
 }
 
 /** Returns the parsed conditions, or an error text. */

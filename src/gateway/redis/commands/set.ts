@@ -5,9 +5,10 @@
 
 import { EXPIRY_MS_MAX } from '../../../base/limits.js';
 import { transientCopy } from '../../../base/spare-memory.js';
+import { isInt64 } from '../../../ops/fields.js';
 import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, keywordAt } from '../arguments.js';
+import { integerAt, keywordAt, wideIntegerAt } from '../arguments.js';
 import type { Fence } from '../catalog/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
@@ -90,7 +91,7 @@ function setForCommand(name: string, since: string, unit: string, unitMs: number
     summary: `Sets the value of a key with a TTL in ${unit}.`,
     since,
     begin(context, args) {
-      const expiryMs = expiryMsOf(context, integerAt(args, 2), { ms: unitMs, isAbsolute: false });
+      const expiryMs = expiryMsOf(context, args, 2, { ms: unitMs, isAbsolute: false });
       if (typeof expiryMs === 'string') return context.fail(expiryMs);
       context.put(args.bytes, args.start(3), args.length(3), expiryMs);
     },
@@ -214,17 +215,28 @@ export function expiryFrom(
   options: Options,
 ): number | string {
   const { expiry, numberIndex } = options;
-  return expiry === undefined ? 0 : expiryMsOf(context, integerAt(args, numberIndex), expiry);
+  return expiry === undefined ? 0 : expiryMsOf(context, args, numberIndex, expiry);
 }
 
 function expiryMsOf(
   context: CommandContext,
-  number: number | undefined,
+  args: RequestArguments,
+  index: number,
   { ms, isAbsolute }: ExpiryUnit,
 ): number | string {
+  const number = integerAt(args, index);
   if (number === undefined) return NOT_AN_INTEGER;
-  const expiryMs = (isAbsolute ? 0 : context.ttlStartMs) + number * ms;
-  return number > 0 && expiryMs <= EXPIRY_MS_MAX ? expiryMs : invalidExpiry(context);
+  const startMs = isAbsolute ? 0 : context.ttlStartMs;
+  if (number <= 0) return invalidExpiry(context);
+  const expiryMs = startMs + number * ms;
+  if (expiryMs <= EXPIRY_MS_MAX) return expiryMs;
+  return cappedExpiryMs(wideIntegerAt(args, index)! * BigInt(ms), startMs) ?? invalidExpiry(context);
+}
+
+/** The Unix time in ms, or the latest that a record can hold. Undefined if it overflows 64 bits, which Redis refuses. */
+export function cappedExpiryMs(givenMs: bigint, startMs: number): number | undefined {
+  if (!isInt64(givenMs) || !isInt64(givenMs + BigInt(Math.floor(startMs)))) return undefined;
+  return Math.min(Number(givenMs) + startMs, EXPIRY_MS_MAX);
 }
 
 export function invalidExpiry({ command }: CommandContext): string {
