@@ -1,28 +1,26 @@
-/**
- * Formats doubles as Redis does: `inf`, `-inf`, `nan`, or the layout of C's `%.17g` with the fewest digits that
- * round-trip. Redis 7.0 writes all 17 digits; later versions match this format.
- */
+/** Formats doubles as Redis 7.4 does: an integer of up to 2^62 with all its digits, and any other number with the fewest that round-trip. */
 
-/** `%.17g` uses exponent notation outside this range of powers of ten. */
-const EXPONENT_FROM = 17;
-const EXPONENT_BELOW = -4;
+const EXACT_MAX = 2 ** 62;
+/** Beyond this many trailing zeros, Redis writes an exponent. */
+const ZEROS_MAX = 7;
+/** Beyond this many decimal places it does so too, unless the exponent is small. */
+const PLACES_MAX = 6;
+const SMALL_EXPONENT_MAX = 3;
 
 export function doubleText(x: number): string {
   if (Number.isNaN(x)) return 'nan';
-  if (!Number.isFinite(x)) return x > 0 ? 'inf' : '-inf';
-  const sign = x < 0 || Object.is(x, -0) ? '-' : '';
+  if (x < 0 || Object.is(x, -0)) return `-${doubleText(-x)}`;
+  if (x === Number.POSITIVE_INFINITY) return 'inf';
+  if (Number.isSafeInteger(x)) return String(x);
+  if (Number.isInteger(x) && x <= EXACT_MAX) return BigInt(x).toString();
   // Without an argument, toExponential returns the fewest digits that round-trip.
-  const [mantissa, power] = Math.abs(x).toExponential().split('e') as [string, string];
+  const scientific = x.toExponential();
+  const [mantissa, power] = scientific.split('e') as [string, string];
   const digits = mantissa.replace('.', '');
   const exponent = Number(power);
-  if (exponent < EXPONENT_BELOW || exponent >= EXPONENT_FROM) return sign + mantissa + exponentText(exponent);
-  if (exponent < 0) return `${sign}0.${'0'.repeat(-exponent - 1)}${digits}`;
-  const whole = digits.slice(0, exponent + 1).padEnd(exponent + 1, '0');
-  const fraction = digits.slice(exponent + 1);
-  return fraction === '' ? sign + whole : `${sign}${whole}.${fraction}`;
-}
-
-/** C writes a sign and at least two digits. */
-function exponentText(exponent: number): string {
-  return `e${exponent < 0 ? '-' : '+'}${String(Math.abs(exponent)).padStart(2, '0')}`;
+  const places = digits.length - 1 - exponent;
+  if (places <= 0) return -places <= ZEROS_MAX ? digits + '0'.repeat(-places) : scientific;
+  if (places > PLACES_MAX && Math.abs(exponent) > SMALL_EXPONENT_MAX) return scientific;
+  const padded = digits.padStart(places + 1, '0');
+  return `${padded.slice(0, -places)}.${padded.slice(-places)}`;
 }
