@@ -30,42 +30,47 @@ export function hello(context: CommandContext, args: RequestArguments): void {
   const version = integerAt(args, 1);
   if (version === undefined) return context.fail('ERR Protocol version is not an integer or out of range');
   if (version !== 2 && version !== 3) return context.fail('NOPROTO unsupported protocol version');
-  applyOptions(context, args.clone(), 2, version);
+  const options = parseOptions(context, args);
+  if (typeof options === 'string') return context.fail(options);
+  const { session } = context;
+  const finish = () => finishHello(context, version, options.name);
+  // This waits only for a login, because `LoginGate` holds back further input only while one is pending.
+  if (options.authAt === undefined) return finish();
+  session.store.access
+    .logIn(userNameAt(args, options.authAt), args.copy(options.authAt + 1))
+    .then(finish, (error: unknown) => context.failWith(error))
+    .catch(session.faults.onFault);
 }
 
-/**
- * As in Redis, AUTH and SETNAME take effect even if a later option is invalid. The protocol version does not.
- * This waits only for a login, because `LoginGate` holds back further input only while one is pending.
- */
-function applyOptions(context: CommandContext, args: RequestArguments, from: number, protocol: 2 | 3): void {
-  const { session, host } = context;
-  for (let i = from; i < args.count; i += 2) {
+interface HelloOptions {
+  /** The index of the user's name, which the password follows. */
+  authAt?: number;
+  name?: string;
+}
+
+/** Returns an error text if any option is invalid, so that none takes effect. */
+function parseOptions({ host }: CommandContext, args: RequestArguments): HelloOptions | string {
+  const options: HelloOptions = {};
+  for (let i = 2; i < args.count; i += 2) {
     const option = keywordAt(args, i);
-    if (option === 'AUTH' && i + 2 < args.count) {
-      return void session.store.access
-        .logIn(userNameAt(args, i + 1), args.view(i + 2))
-        .then(
-          () => applyOptions(context, args, i + 3, protocol),
-          (error: unknown) => context.failWith(error),
-        )
-        .catch(session.faults.onFault);
-    }
-    if (option !== 'SETNAME' || i + 1 === args.count) {
+    if (option === 'AUTH' && i + 2 < args.count) options.authAt = ++i;
+    else if (option === 'SETNAME' && i + 1 < args.count) {
+      options.name = args.text(i + 1);
+      if (!isFieldText(options.name)) return CLIENT_NAME_ERROR;
+    } else {
       // A misplaced argument may be a password.
       const shown = host.service.authenticator.hasPassword ? '...' : errorArgumentAt(args, i);
-      return context.fail(`ERR Syntax error in HELLO option '${shown}'`);
+      return `ERR Syntax error in HELLO option '${shown}'`;
     }
-    const name = args.text(i + 1);
-    if (!isFieldText(name)) return context.fail(CLIENT_NAME_ERROR);
-    session.name = name;
   }
-  finishHello(context, protocol);
+  return options;
 }
 
-function finishHello(context: CommandContext, protocol: 2 | 3): void {
+function finishHello(context: CommandContext, protocol: 2 | 3, name = context.session.name): void {
   const { host, session } = context;
   if (!session.store.access.isLoggedIn) return context.fail(HELLO_NEEDS_LOGIN);
   session.protocol = protocol;
+  session.name = name;
   context.reply((reply) =>
     reply.value({
       server: host.helloServer,
