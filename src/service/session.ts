@@ -528,10 +528,10 @@ export class ServiceSession extends ClusterSession {
   }
 
   /** Counts all keys of the database, also those that the caller may not read. */
-  async countKeys({ database } = this.context()): Promise<KeyCount> {
+  async countKeys({ database } = this.context(), waitMs?: number): Promise<KeyCount> {
     this.require(permissions.COUNT_KEYS);
     requireMembership(this.#coordinator.placement);
-    return this.#backend.keyCounts.count(database);
+    return this.#backend.keyCounts.count(database, waitMs);
   }
 
   async countDatabases(): Promise<DatabaseKeyCounts> {

@@ -8,7 +8,7 @@
  */
 
 import { viewOf } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
+import { definite, KvError } from '../../base/errors.js';
 import { SYSTEM_KEYS } from '../../base/system-keys.js';
 import { spend } from '../../base/work-meter.js';
 import type { PeerLink } from '../../links/peer-link.js';
@@ -31,6 +31,7 @@ const TIMEOUT_MS = 500;
 /** A count is repeated for this long while a DEL that has replied still holds keys. */
 const RECOUNT_MS_MAX = 2000;
 const RECOUNT_PAUSE_MS = 100;
+const COUNT_WAIT_MS = 4000;
 /** Sent for a slot that the replica cannot count. */
 const UNKNOWN = 0xffffffff;
 const UNKNOWN_BYTE = 0xff;
@@ -82,12 +83,25 @@ export class KeyCounts {
     });
   }
 
-  /** @throws KvError `QUORUM_UNAVAILABLE` if no replica of some slot responds, or no slot has been counted yet. */
-  async count(database: number): Promise<KeyCount> {
-    return this.#sum(await this.#collect(), database);
+  /**
+   * @param waitMs how long to try again. Just after a restart, the links are not up and the trees are not built.
+   * @throws KvError `QUORUM_UNAVAILABLE` if no replica of some slot responds, or no slot has been counted yet.
+   */
+  async count(database: number, waitMs = COUNT_WAIT_MS): Promise<KeyCount> {
+    const { clock } = this.#parts;
+    const untilMs = clock.monotonicMs() + waitMs;
+    for (;;) {
+      try {
+        return await this.#sum(await this.#collect(), database);
+      } catch (error) {
+        const mayPass = error instanceof KvError && error.code === 'QUORUM_UNAVAILABLE';
+        if (!mayPass || clock.monotonicMs() >= untilMs) throw error;
+      }
+      await pause(clock, RECOUNT_PAUSE_MS);
+    }
   }
 
-  /** @throws KvError as {@link count} does. */
+  /** It does not wait. @throws KvError as {@link count} does. */
   async countDatabases(): Promise<DatabaseKeyCounts> {
     const reports = await this.#collect();
     const used = new Set([0, ...[...reports.values()].flatMap(({ others }) => [...others.keys()])]);

@@ -305,7 +305,7 @@ async function randomKey(context: CommandContext): Promise<Reply> {
  * Finds keys in a sparse keyspace. To skip tombstones, it reads only slots known to have live keys, from `start` on.
  */
 async function keysAnywhere(context: CommandContext, start: number): Promise<readonly Uint8Array[]> {
-  const counts = await context.session.store.countKeys(context.callContext()).catch(() => undefined);
+  const counts = await context.session.store.countKeys(context.callContext(), 0).catch(() => undefined);
   if (counts === undefined) {
     for await (const keys of eachPage(context)) if (keys.length > 0) return keys;
     return [];
