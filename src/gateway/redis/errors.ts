@@ -13,7 +13,7 @@ export const ABORTED =
 export const CLOSED = 'ABORTED not executed, because the connection is closed';
 const MAY_HAVE_HAPPENED = '; it may have happened';
 /** These messages begin with their code in every protocol. */
-const CODED_ERROR = /^(NOGROUP|BUSYGROUP|UNBLOCKED|INVALIDOBJ) /;
+const CODED_ERROR = /^(NOGROUP|BUSYGROUP|INVALIDOBJ) /;
 
 const REDIS_CODES: Partial<Record<ErrorCode, string>> = {
   BAD_REQUEST: 'ERR',

@@ -31,6 +31,7 @@ interface Cursor {
   readonly after: StreamId | undefined;
 }
 
+const IN_XREADGROUP = ' in XREADGROUP with GROUP option';
 const STREAMS_SYNTAX = '<streams: STREAMS key [key ...] id [id ...]>';
 /** Without these bounds, a consumer that gives no COUNT would exceed the work limit on a backlog, and never reduce it. */
 const DELIVERED_ENTRIES_MAX = 5000;
@@ -101,6 +102,7 @@ function waitOf(name: string, args: readonly string[]): Wait | undefined {
     type: 'stream',
     timeoutMs: blockMs,
     usesAll: true,
+    needsKeys: reader !== undefined,
     count: reader === undefined ? 0 : count,
     sources: names.map((key, i) =>
       reader === undefined ? entriesAfter(key, ids[i]!) : undelivered(key, reader.group),
@@ -127,12 +129,8 @@ function undelivered(key: string, name: string): Source {
     key,
     line: `group ${name}`,
     supply(keys) {
-      if (keys.typeOf(key) !== 'stream') throw badArgument('UNBLOCKED the stream key no longer exists');
-      const stream = keys.open(key, 'stream');
-      const group = stream.group(name);
-      if (group === undefined)
-        throw badArgument('NOGROUP the consumer group this client was blocked on no longer exists');
-      return countAfter(stream, group.state.lastId);
+      const { lastId } = requireGroup(keys, key, name, IN_XREADGROUP).state;
+      return countAfter(keys.open(key, 'stream'), lastId);
     },
   };
 }
@@ -150,7 +148,7 @@ function parseTimeout(text: string): number {
 function cursorsOf({ keys: names, ids, reader }: StreamRead, keys: Workspace): Cursor[] {
   return names.map((key, i) => {
     const [stream, id] = [keys.open(key, 'stream'), ids[i]!];
-    if (reader !== undefined) requireGroup(keys, key, reader.group, ' in XREADGROUP with GROUP option');
+    if (reader !== undefined) requireGroup(keys, key, reader.group, IN_XREADGROUP);
     if (reader !== undefined && id === '$')
       throw badArgument(
         'The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying ' +

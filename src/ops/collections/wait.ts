@@ -10,6 +10,8 @@ export interface Wait {
   readonly sources: readonly Source[];
   /** It uses every source, and not only the first that has something. */
   readonly usesAll?: boolean;
+  /** A value of another type ends the wait. Other commands wait on, as if the key were absent. */
+  readonly needsKeys?: boolean;
   /** The most that it takes from a source's supply. */
   readonly count: number;
   readonly destination?: string;
@@ -27,7 +29,7 @@ export interface Source {
   readonly onlyReads?: boolean;
   /**
    * How much the key has for this line. It is above 0 exactly if the command would reply with something from this key.
-   * @throws KvError, which ends a wait unless it is `WRONG_TYPE`.
+   * @throws KvError, which ends a wait unless it is `WRONG_TYPE` and the wait lacks `needsKeys`.
    */
   supply(keys: Workspace): number;
 }

@@ -170,13 +170,13 @@ export class BlockedCommand {
   }
 
   #statesIn(view: TransactionView, attempt: Attempt): Map<string, KeyState> {
-    const { type, sources, destination } = this.wait;
+    const { type, sources, destination, needsKeys } = this.wait;
     const states = new Map<string, KeyState>();
     if (destination !== undefined) states.set(destination, view.readForWrite(latin1Bytes(destination)));
     for (const [i, { key }] of sources.slice(0, attempt.depth).entries()) {
       const state = view.read(latin1Bytes(key));
       const isForeign = state.value !== undefined && typeOf(state.value) !== type;
-      states.set(key, isForeign && attempt.hasWaitedFor(i) ? ABSENT : state);
+      states.set(key, isForeign && needsKeys !== true && attempt.hasWaitedFor(i) ? ABSENT : state);
     }
     return states;
   }

@@ -17,6 +17,8 @@ export interface LineMember {
   /** The most that it takes from the supply. */
   readonly count: number;
   attempt(line: Line): void;
+  /** See `Wait.needsKeys`. */
+  readonly needsKeys: boolean;
   /** It is no longer a newcomer in one of its lines. */
   onFoundEmpty(): void;
   onFailure(error: KvError): void;
@@ -166,8 +168,9 @@ export class Line {
       for (const member of this.#newcomers.keys()) member.onFailure(error);
       return;
     }
-    if (error.code !== 'WRONG_TYPE')
-      for (const member of this.#members.keys()) if (!this.isNewcomer(member)) member.onFailure(error);
+    for (const member of this.#members.keys())
+      if (!this.isNewcomer(member) && (error.code !== 'WRONG_TYPE' || member.needsKeys))
+        member.onFailure(error);
     if (this.#members.size > this.#newcomers.size) this.#key.subscribe();
     // Only the command knows its error, and an earlier key may serve it instead.
     const idle = [...this.#newcomers.keys()].filter(({ isIdle }) => isIdle);

@@ -79,6 +79,10 @@ export class Waiter implements Blocked, LineMember {
     return this.#command.wait.count;
   }
 
+  get needsKeys(): boolean {
+    return this.#command.wait.needsKeys === true;
+  }
+
   cancel(reason: 'gone' | 'timeout' | KvError): void {
     if (reason === 'gone') return this.#succeed(this.#command.timeoutReply());
     this.#cancelled ??= reason;
