@@ -1,4 +1,5 @@
 /** The fixed-size parts of a backup file, its limits, and what its header and trailer hold. See `FORMAT.md`. */
+import type { RedisBehavior } from '../../src/base/redis-version.js';
 import { isSystemKey } from '../../src/base/system-keys.js';
 import type { BackupRecord } from '../../src/wire/backup-records.js';
 
@@ -44,6 +45,8 @@ export interface BackupOrigin {
   readonly takenAtMs: number;
   /** A packed version time. A restore issues only versions above it, so that fencing tokens keep growing. */
   readonly versionTime: number;
+  /** Undefined for 7.0. */
+  readonly redisBehavior?: RedisBehavior | undefined;
 }
 
 export interface BackupHeader extends BackupOrigin {

@@ -5,6 +5,7 @@
 
 import { crc32 } from '../../src/base/crc32.js';
 import { formatCount } from '../../src/base/quantity.js';
+import { REDIS_BEHAVIORS } from '../../src/base/redis-version.js';
 import { unpackRecords } from '../../src/wire/backup-records.js';
 import { fileError } from '../system-error.js';
 import { openSource, type Source } from '../transfer/files.js';
@@ -183,7 +184,8 @@ class BackupReader implements OpenBackup {
 
   async #readHeader(id: string, formatVersion: number): Promise<void> {
     const { type, content } = await this.#readBlock();
-    const { clusterId, takenAtMs, versionTime } = type === HEADER_BLOCK ? this.#fieldsOf(content) : {};
+    const fields = type === HEADER_BLOCK ? this.#fieldsOf(content) : {};
+    const { clusterId, takenAtMs, versionTime } = fields;
     if (
       typeof clusterId !== 'string' ||
       !isCount(versionTime) ||
@@ -192,7 +194,16 @@ class BackupReader implements OpenBackup {
     )
       throw this.#damaged('is not a valid header');
     const isEncrypted = this.#cipher !== undefined;
-    this.header = { clusterId, takenAtMs, versionTime, id, formatVersion, isEncrypted };
+    const redisBehavior = REDIS_BEHAVIORS.find((known) => known === fields.redisBehavior);
+    this.header = {
+      clusterId,
+      takenAtMs,
+      versionTime,
+      ...(redisBehavior && { redisBehavior }),
+      id,
+      formatVersion,
+      isEncrypted,
+    };
   }
 
   async #checkEnd(trailer: Buffer): Promise<void> {

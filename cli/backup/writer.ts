@@ -63,7 +63,8 @@ export class BackupWriter {
 
   /** Writes the preamble and the header. With a `key`, the file is encrypted. */
   static async start(write: Write, from: BackupOrigin & Features, key?: string): Promise<BackupWriter> {
-    const origin = { clusterId: from.clusterId, takenAtMs: from.takenAtMs, versionTime: from.versionTime };
+    const { clusterId, takenAtMs, versionTime, redisBehavior } = from;
+    const origin = { clusterId, takenAtMs, versionTime, ...(redisBehavior && { redisBehavior }) };
     const formatVersion = versionFor(from);
     const writer = new BackupWriter(write, { ...origin, formatVersion }, key);
     await writer.#writeChecked(Buffer.concat([MAGIC, Uint8Array.of(0, formatVersion)]), writer.#parameters);

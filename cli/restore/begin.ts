@@ -10,7 +10,7 @@ import { UsageError } from '../usage-error.js';
 import type { StepSender } from './step-sender.js';
 
 export interface RestorePlan {
-  readonly header: Pick<BackupHeader, 'id' | 'takenAtMs'>;
+  readonly header: Pick<BackupHeader, 'id' | 'takenAtMs' | 'redisBehavior'>;
   /** Empty for all keys. */
   readonly prefix: Uint8Array;
   readonly overwrite: boolean;

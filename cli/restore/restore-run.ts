@@ -10,6 +10,7 @@ import { setMaxListeners } from 'node:events';
 import { copyBytes, equalBytes } from '../../src/base/bytes.js';
 import { isUnderPrefix } from '../../src/base/databases.js';
 import { definite, KvError } from '../../src/base/errors.js';
+import { REDIS_BEHAVIOR_SETTING } from '../../src/base/redis-version.js';
 import { FUNCTIONS_KEY, isSystemKey, SETTINGS_KEY, USERS_KEY } from '../../src/base/system-keys.js';
 import { encodeValue } from '../../src/collections/collection.js';
 import { type BackupRecord, packRecords } from '../../src/wire/backup-records.js';
@@ -107,6 +108,7 @@ export class RestoreRun {
     await this.#pass(this.#sender.hasDoubt ? await this.#newFence() : this.#earlierFence);
     if (this.#usersRecord !== undefined) await this.#restoreUsers(this.#usersRecord);
     for (const part of SYSTEM_PARTS) await this.#restorePart(part);
+    await this.#restoreBehavior();
     await this.#sender.send({ step: 'finish', run });
   }
 
@@ -114,14 +116,19 @@ export class RestoreRun {
     const { run, overwrite, omitted } = this.#options;
     const record = this.#partRecords.get(step);
     if (record === undefined || omitted?.includes(step)) return;
-    try {
-      this.parts[step] = await this.#sender.send({ step, run, record, overwrite });
-    } catch (error) {
-      if (!(error instanceof KvError && ['BAD_REQUEST', 'TOO_LARGE'].includes(error.code))) throw error;
-      // An older node calls the step malformed.
-      const advice = `upgrade any older nodes, or add --no-${step}, and run the command again`;
-      throw definite('BAD_REQUEST', `the ${step} were refused: ${error.message}; ${advice}`, error);
-    }
+    this.parts[step] = await withAdvice(step, this.#sender.send({ step, run, record, overwrite }));
+  }
+
+  /** The data may hold numbers that scripts have written, so the source's behaviour replaces the cluster's. */
+  async #restoreBehavior(): Promise<void> {
+    const { run, header, prefix, omitted } = this.#options;
+    if (prefix.length > 0 || omitted?.includes('settings')) return;
+    const behavior = header.redisBehavior ?? '7.0';
+    const { redisBehavior: present = '7.0' } = await this.#sender.send({ step: 'inspect' });
+    if (behavior === present) return;
+    await withAdvice('settings', this.#sender.send({ step: 'behavior', run, behavior }));
+    const { restored = [], skipped = [] } = this.parts.settings ?? {};
+    this.parts.settings = { restored: [...restored, REDIS_BEHAVIOR_SETTING], skipped };
   }
 
   async #restoreUsers(record: Uint8Array): Promise<void> {
@@ -247,6 +254,17 @@ export class RestoreRun {
   #fail(error: unknown): void {
     this.#failure ??= { error };
     this.#abort.abort();
+  }
+}
+
+async function withAdvice<T>(part: SystemPart, sending: Promise<T>): Promise<T> {
+  try {
+    return await sending;
+  } catch (error) {
+    if (!(error instanceof KvError && ['BAD_REQUEST', 'TOO_LARGE'].includes(error.code))) throw error;
+    // An older node calls the step malformed.
+    const advice = `upgrade any older nodes, or add --no-${part}, and run the command again`;
+    throw definite('BAD_REQUEST', `the ${part} were refused: ${error.message}; ${advice}`, error);
   }
 }
 

@@ -1,3 +1,4 @@
+import type { RedisBehavior } from '../base/redis-version.js';
 import { BACKUP_RPC } from '../wire/requests/backup.js';
 import { type RequestOf, type StepReply, stepOf } from '../wire/requests/client-rpc.js';
 import type { Dispatcher } from './dispatcher.js';
@@ -15,6 +16,8 @@ export interface BackupCut {
   readonly clusterId: string;
   readonly takenAtMs: number;
   readonly versionTime: number;
+  /** Undefined for 7.0. */
+  readonly redisBehavior?: RedisBehavior | undefined;
   /** How long writes were paused. */
   readonly pauseMs: number;
   /** Set if the pages may hold collections and keys of databases other than 0. */

@@ -34,6 +34,7 @@ import { FunctionLibraries } from '../service/scripts/function-libraries.js';
 import { Service } from '../service/service.js';
 import { ClusterSpace } from '../service/space/cluster-space.js';
 import { ReplicaSpace } from '../service/space/replica-space.js';
+import { BehaviorSetting } from '../service/system/behavior-setting.js';
 import { ClusterSettings } from '../service/system/cluster-settings.js';
 import { RecordSync } from '../service/system/record-sync.js';
 import { Tracking } from '../service/tracking/tracking.js';
@@ -174,6 +175,7 @@ export function composeService(context: ServiceContext) {
     pubsub: background.pubsub,
     feed: background.feed,
     settings,
+    redisBehavior: new BehaviorSetting(parts),
     routing: routingOf(context),
     readiness: () => readinessOf(parts, credentials.passwords.length > 0),
     advanceClocks: (time) => advanceClocks(parts, time),

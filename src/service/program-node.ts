@@ -1,5 +1,7 @@
 /** What a program on the worker needs of its node: some settings, which travel with it, and a few services, which it asks for. */
+
 import { KvError } from '../base/errors.js';
+import type { RedisBehavior } from '../base/redis-version.js';
 import type { Availability } from '../membership/availability.js';
 import type { WorkLimits } from '../scheduling/work-budget.js';
 import { type PlainError, plainError } from '../transactions/long/messages.js';
@@ -8,6 +10,7 @@ import type { Collections } from './execution/collections.js';
 import type { Executor } from './execution/executor.js';
 import type { PubSub } from './pubsub/pubsub.js';
 import type { ChannelKind } from './pubsub/topics.js';
+import type { BehaviorSetting } from './system/behavior-setting.js';
 
 export interface NodeSettings {
   readonly placement: Availability;
@@ -15,6 +18,7 @@ export interface NodeSettings {
   readonly requestBytesMax: number;
   readonly workLimits: WorkLimits;
   readonly doubtMs: number;
+  readonly redisBehavior: RedisBehavior;
 }
 
 /** They take and return plain data, and may throw a KvError. */
@@ -39,9 +43,11 @@ interface NodeParts {
   readonly authenticator: Authenticator;
   readonly collections: Collections;
   readonly pubsub: PubSub;
+  readonly redisBehavior: BehaviorSetting;
 }
 
-export function programNodeOf({ executor, authenticator, collections, pubsub }: NodeParts): ProgramNode {
+export function programNodeOf(parts: NodeParts): ProgramNode {
+  const { executor, authenticator, collections, pubsub, redisBehavior } = parts;
   const { coordinator, clock } = executor;
   const services: NodeServices = {
     logDenial: (denial) => authenticator.denials.add(denial),
@@ -61,6 +67,7 @@ export function programNodeOf({ executor, authenticator, collections, pubsub }: 
       requestBytesMax: coordinator.memory.ledger.requestBytesMax,
       workLimits: coordinator.work.limits,
       doubtMs: clock.doubtMs,
+      redisBehavior: redisBehavior.value,
     }),
     answer(call) {
       const [name, ...args] = call as ServiceCall;

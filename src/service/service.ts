@@ -32,6 +32,7 @@ import { ResponderGuards } from './responder-guards.js';
 import type { ClientRouting } from './routing/client-routing.js';
 import { PageValues } from './scan/page-values.js';
 import { type Backend, ServiceSession } from './session.js';
+import type { BehaviorSetting } from './system/behavior-setting.js';
 import type { ClusterSettings } from './system/cluster-settings.js';
 import type { Tracking } from './tracking/tracking.js';
 
@@ -67,6 +68,7 @@ export class Service {
   readonly pubsub: PubSub;
   readonly routing: ClientRouting;
   readonly settings: ClusterSettings;
+  readonly redisBehavior: BehaviorSetting;
   readonly reservations: Reservations;
   readonly tracking: Tracking;
   readonly work: WorkBudget;
@@ -93,6 +95,7 @@ export class Service {
     this.pubsub = options.pubsub;
     this.routing = options.routing;
     this.settings = options.settings;
+    this.redisBehavior = options.redisBehavior;
     this.readiness = options.readiness;
     const { executor } = options;
     this.work = executor.coordinator.work;

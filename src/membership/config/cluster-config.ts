@@ -79,6 +79,8 @@ export interface ClusterConfig {
   readonly featureLevel?: number;
   /** The names of the members that decide on the next configuration. Present from feature level 4 on, and never below. */
   readonly acceptors?: readonly string[];
+  /** Absent for 7.0. It is here, and not among the settings, so that a node knows it before its first request. */
+  readonly redisBehavior?: '7.4';
 }
 
 /** Member numbers stay far below the name hashes that members created by 0.1.0 use instead. */
@@ -183,6 +185,7 @@ export const configSchema = s.where(
     replicasGoal: s.lenient(replicasSchema),
     numbers: s.lenient(s.integer(0, NUMBER_MAX)),
     isPaused: trueOrAbsent,
+    redisBehavior: s.lenient(s.oneOf('7.4')),
     copyRate: s.lenient(s.integer(COPY_RATE_MIN, COPY_RATE_MAX)),
     since: s.optional(s.where(s.array(epoch), ({ length }) => length === PARTS)),
     move: s.optional(moveSchema),

@@ -77,6 +77,12 @@ export const SLOTS_LEFT_LEVEL = 10;
  * write in flight, and would reply from a record that the replica has only copied.
  */
 export const SKIPPED_MEMBERS_LEVEL = 10;
+/** The configuration may select the behaviour of Redis 7.4. An older release would drop that field. */
+export const REDIS_BEHAVIOR_LEVEL = 10;
+/** Members tell each other the cursors behind their scan handles. */
+export const SHARED_HANDLES_LEVEL = 10;
+/** A stream's consumer may have a second time. An older release could not read it. */
+export const CONSUMER_TIMES_LEVEL = 10;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = SKIPPED_MEMBERS_LEVEL;
 /** The highest number that is valid as a level, in any version. */

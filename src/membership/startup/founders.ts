@@ -6,7 +6,7 @@
 import * as s from '../../wire/schema.js';
 import { type ClusterConfig, type Member, memberSchema, quorumFields } from '../config/cluster-config.js';
 import { withAcceptors } from '../config/config-acceptors.js';
-import { BASE_LEVEL, levelSchema } from '../config/feature-level.js';
+import { BASE_LEVEL, levelSchema, REDIS_BEHAVIOR_LEVEL } from '../config/feature-level.js';
 
 /** The options that all founders must share. */
 export interface FounderSettings extends Pick<ClusterConfig, 'replicas' | 'readQuorum' | 'writeQuorum'> {
@@ -39,7 +39,9 @@ export function firstConfig(founders: readonly Founder[], clusterId: string): Cl
     .map((member, i) => ({ ...member, number: i + 1 }));
   const config = { clusterId, epoch: 1, replicas, readQuorum, writeQuorum, members, numbers: members.length };
   const featureLevel = Math.min(...founders.map((founder) => founder.featureLevel));
-  return featureLevel === BASE_LEVEL ? config : withAcceptors({ ...config, featureLevel });
+  if (featureLevel === BASE_LEVEL) return config;
+  const behavior = featureLevel >= REDIS_BEHAVIOR_LEVEL && ({ redisBehavior: '7.4' } as const);
+  return withAcceptors({ ...config, featureLevel, ...behavior });
 }
 
 /** Everything that {@link firstConfig} depends on, as text that does not depend on the order of the founders. */

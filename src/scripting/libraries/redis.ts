@@ -2,6 +2,7 @@
 
 import { writeLatin1 } from '../../base/bytes.js';
 import type { RedisVersion } from '../../base/redis-version.js';
+import { doubleText } from '../../wire/resp/double-text.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { RequestArguments } from '../../wire/resp/request-arguments.js';
 import { TYPE } from '../interpreter/c-api.js';
@@ -12,7 +13,7 @@ import type { HostFunction, Library, RunState } from './library.js';
 import { formatGeneral, formattingSteps } from './numbers.js';
 import { cString, lineAt, pushReply, trimLineBreaks } from './replies.js';
 
-/** Lua's own conversion keeps 14 digits, which would round large integers. */
+/** As in Redis 7.0. Lua's own conversion keeps 14 digits, which would round large integers. */
 const ARGUMENT_DIGITS = 17;
 const SHA1_STEPS = 800;
 const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 } as const;
@@ -47,7 +48,7 @@ const pcall: HostFunction = (lua, run) => {
 
 function execute(lua: LuaStack, run: RunState): ScriptValue {
   try {
-    return readArguments(lua) ?? callCommand(lua, run);
+    return readArguments(lua, run) ?? callCommand(lua, run);
   } finally {
     args.clear();
     args.release();
@@ -56,14 +57,14 @@ function execute(lua: LuaStack, run: RunState): ScriptValue {
 }
 
 /** Copies the stack to {@link args}. @returns an error if that is no command. */
-function readArguments(lua: LuaStack): ScriptValue | undefined {
+function readArguments(lua: LuaStack, run: RunState): ScriptValue | undefined {
   const count = lua.top;
   if (count === 0) return error('ERR Please specify at least one argument for this redis lib call');
   for (let index = 1; index <= count; index++) {
     const type = lua.type(index);
     const start = held.length;
     if (type === TYPE.string) lua.copyTo(held, index);
-    else if (type === TYPE.number) holdNumber(lua, index);
+    else if (type === TYPE.number) holdNumber(lua, index, run);
     else return error('ERR Lua redis lib command arguments must be strings or integers');
     args.add(start, held.length - start);
   }
@@ -71,10 +72,11 @@ function readArguments(lua: LuaStack): ScriptValue | undefined {
   return undefined;
 }
 
-function holdNumber(lua: LuaStack, index: number): void {
+function holdNumber(lua: LuaStack, index: number, { request }: RunState): void {
   const x = lua.number(index);
   lua.machine.charge(formattingSteps(x));
-  const text = formatGeneral(x, ARGUMENT_DIGITS);
+  // Redis 7.4 passes −0 as the integer 0.
+  const text = request.behavior === '7.4' ? doubleText(x + 0) : formatGeneral(x, ARGUMENT_DIGITS);
   const at = held.reserve(text.length);
   writeLatin1(held.bytes, at, text);
 }

@@ -82,7 +82,7 @@ export class Backups implements BackupMembers {
     const { state, coordinator, clock } = this.#parts;
     const { placement } = coordinator;
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
-    const { clusterId } = state.config;
+    const { clusterId, redisBehavior } = state.config;
     const id = randomId(this.#ports.random);
     const cut = await new CutAttempt(id, placement, this, clock, coordinator).run();
     const anyType = takes.anyType && coordinator.placement.featureLevel >= COLLECTIONS_LEVEL;
@@ -141,6 +141,7 @@ export class Backups implements BackupMembers {
       ...(anyType && { anyType }),
       ...(parts && { parts }),
       ...(fieldTtls && { fieldTtls }),
+      ...(redisBehavior && { redisBehavior }),
     };
   }
 

@@ -26,6 +26,7 @@ import type { Collections } from '../execution/collections.js';
 import { isCursor } from '../scan/cursor.js';
 import { type ScanBackend, scanInAnyOrder } from '../scan/scan-order.js';
 import type { FunctionLibraries } from '../scripts/function-libraries.js';
+import type { BehaviorSetting } from '../system/behavior-setting.js';
 import type { ClusterSettings } from '../system/cluster-settings.js';
 import { type FoundMarker, readMarker, replaceMarker } from './marker.js';
 import { RESTORE_TERMS, type WriteLease, writeRecords } from './record-writer.js';
@@ -36,6 +37,7 @@ export interface RestoreBackend extends ScanBackend {
   readonly authenticator: Authenticator;
   readonly functions: FunctionLibraries;
   readonly settings: ClusterSettings;
+  readonly redisBehavior: BehaviorSetting;
 }
 
 type Step<Name> = Extract<RequestOf<typeof RESTORE_RPC>, { step: Name }>;
@@ -59,7 +61,8 @@ export class RestoreSteps {
     if (body.step === 'users') problem ??= this.#access.commandProblem(SET_USER);
     if (body.step === 'functions')
       problem ??= this.#access.commandProblem(LOAD_FUNCTION) ?? this.#access.allKeysProblem(READ);
-    if (body.step === 'settings') problem ??= this.#access.commandProblem(SET_CONFIG);
+    if (body.step === 'settings' || body.step === 'behavior')
+      problem ??= this.#access.commandProblem(SET_CONFIG);
     if (problem !== undefined) throw problem;
     const request = readClientRequest(RESTORE_RPC, body);
     switch (request.step) {
@@ -80,6 +83,8 @@ export class RestoreSteps {
       case 'functions':
       case 'settings':
         return this.#systemRecord(request);
+      case 'behavior':
+        return this.#behavior(request);
       case 'finish':
         return this.#finish(request);
     }
@@ -114,7 +119,7 @@ export class RestoreSteps {
 
   async #inspect(): Promise<Reply<'inspect'>> {
     const { marker, version } = await readMarker(this.#backend.executor);
-    return { marker, version: pairOf(version) };
+    return { marker, version: pairOf(version), redisBehavior: this.#backend.redisBehavior.value };
   }
 
   /** Looks for a key in one page of a scan. */
@@ -209,6 +214,13 @@ export class RestoreSteps {
     const { marker } = await this.#ownMarker(run);
     this.#audit(step, { backup: marker.backup });
     return this.#backend[step].restore(record, overwrite === true);
+  }
+
+  async #behavior({ run, behavior }: Step<'behavior'>): Promise<Reply<'behavior'>> {
+    const { marker } = await this.#ownMarker(run);
+    this.#audit('behavior', { backup: marker.backup, behavior });
+    await this.#backend.redisBehavior.set(behavior);
+    return {};
   }
 
   async #finish({ run }: Step<'finish'>): Promise<Reply<'finish'>> {

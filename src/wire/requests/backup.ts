@@ -1,10 +1,13 @@
 /** The steps of BACKUP and RESTORE. */
+
 import { KEY_BYTES_MAX } from '../../base/limits.js';
+import { REDIS_BEHAVIORS } from '../../base/redis-version.js';
 import { BACKUP, RESTORE } from '../message-type.js';
 import * as s from '../schema.js';
 import { names, version, versionTime } from './fields.js';
 
 const backup = s.fallback(s.string, '');
+const behavior = s.oneOf(...REDIS_BEHAVIORS);
 
 export const BACKUP_RPC = {
   type: BACKUP,
@@ -27,6 +30,7 @@ export const BACKUP_RPC = {
       anyType: s.flag,
       parts: s.flag,
       fieldTtls: s.flag,
+      redisBehavior: s.lenient(behavior),
     }),
     /** Only an explicit null ends the backup: a missing cursor must not make a part of it look complete. */
     page: s.map({
@@ -76,10 +80,11 @@ export const RESTORE_RPC = {
     users: { run, record: s.bytes },
     functions: { run, record: s.bytes, overwrite: s.flag },
     settings: { run, record: s.bytes, overwrite: s.flag },
+    behavior: { run, behavior },
     finish: { run },
   }),
   replies: {
-    inspect: s.map({ marker: s.optional(MARKER), version }),
+    inspect: s.map({ marker: s.optional(MARKER), version, redisBehavior: s.lenient(behavior) }),
     probe: s.map({ found: s.flag, cursor: s.lenient(s.bytes) }),
     clock: s.map({ unreached: names }),
     begin: s.map({ begun: s.flag }),
@@ -89,6 +94,7 @@ export const RESTORE_RPC = {
     users: s.map({ restored: names, kept: names, skipped: names, added: s.lenient(s.array(s.string)) }),
     functions: s.map({ restored: names, skipped: names }),
     settings: s.map({ restored: names, skipped: names }),
+    behavior: s.empty,
     finish: s.empty,
   },
 };

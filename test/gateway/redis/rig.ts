@@ -220,6 +220,7 @@ export class Rig {
     const executor = new Executor(this.clock, hasher, this.#coordinator());
     return new Service({
       settings: { get: () => '' } as never,
+      redisBehavior: { value: '7.4' } as never,
       executor,
       collections: new Collections({
         clock: this.clock,

@@ -115,7 +115,10 @@ function set(context: CommandContext, args: RequestArguments): void {
     for (const { parameter, value } of changes) parameter.change?.apply?.(host, value);
     return OK;
   };
-  if (settings.size === 0) context.reply(applyHere());
+  const configured = changes.find(({ parameter }) => parameter.change?.configure !== undefined);
+  if (configured !== undefined)
+    context.replyWith(configured.parameter.change!.configure!(host, configured.value).then(applyHere));
+  else if (settings.size === 0) context.reply(applyHere());
   else context.replyWith(host.service.settings.set(settings, problemWith).then(applyHere));
 }
 
@@ -156,6 +159,9 @@ function changesFrom({ host, database }: CommandContext, args: RequestArguments)
   for (const { parameter, value } of changes) {
     const problem = parameter.change?.problem(value);
     if (problem !== undefined) return failed(parameter, problem);
+    // The configuration and the settings cannot change in one atomic step.
+    if (parameter.change?.configure !== undefined && changes.some((each) => each.parameter.change?.stored))
+      return failed(parameter, "set it apart from the cluster's other parameters");
   }
   return changes;
 }

@@ -89,6 +89,7 @@ function sessionOf(service: WorkerService, engine: LuaEngine, protocol: 2 | 3): 
       scripts: { engine },
       service: {
         featureLevel: settings.placement.featureLevel,
+        redisBehavior: { value: settings.redisBehavior },
         collections,
         pubsub,
         work: { limits: settings.workLimits },

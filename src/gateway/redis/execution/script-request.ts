@@ -40,6 +40,7 @@ export function scriptRequest(
   const { random, scripts, service } = session.host;
   const { engine } = scripts;
   const version = redisVersionAt(service.featureLevel);
+  const behavior = service.redisBehavior.value;
   const seed = random.u32();
   const calls = new ScriptCalls(session, isReadOnly);
   const guesses = new ScriptGuesses();
@@ -62,7 +63,7 @@ export function scriptRequest(
     };
     // As in Redis, a SELECT lasts only until the end of the script.
     const result = view.inDatabase(view.database, () =>
-      engine.run(script, { keys, argv, seed, version, stepsMax: lua.stepsMax, call }),
+      engine.run(script, { keys, argv, seed, version, behavior, stepsMax: lua.stepsMax, call }),
     );
     guesses.end(discovery, result.outcome);
     return result;
