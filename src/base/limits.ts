@@ -68,6 +68,9 @@ export const TRANSACTION_BYTES_MAX = 12 * 1024 * 1024;
 /** The default of the longest time that a large transaction may take. */
 export const TRANSACTION_SECONDS_DEFAULT = 600;
 
+/** Under the behaviour of Redis 7.4, a scan with COUNT returns at most this many matches at once, unless COUNT is larger. */
+export const WHOLE_SCAN_ELEMENTS_MAX = 1000;
+
 /** Latest expiry, in milliseconds since 1970: the year 2109, after the packed clock ends in 2089. */
 export const EXPIRY_MS_MAX = 2 ** 42;
 /** Latest expiry of a hash field. It is Redis's limit, so that every hash can be imported. */

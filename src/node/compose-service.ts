@@ -24,6 +24,7 @@ import { Collections } from '../service/execution/collections.js';
 import { Executor } from '../service/execution/executor.js';
 import { Forwarding } from '../service/execution/forwarding.js';
 import { ReceiptForwarder } from '../service/execution/receipt-forwarder.js';
+import { ScanHandles } from '../service/execution/scan-handles.js';
 import { Flushes } from '../service/flush/flushes.js';
 import { ClientLoad } from '../service/load/client-load.js';
 import { ClusterLoad } from '../service/load/cluster-load.js';
@@ -131,7 +132,8 @@ export function composeService(context: ServiceContext) {
   const storedBytes = () => ports.engine.use?.liveBytes;
   const isOptional = options.authOptional;
   const bytesMax = options.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
-  const collections = new Collections({ bytesMax, clock, random, placement });
+  const scanHandles = new ScanHandles({ name, random, links: () => parts.peers.links() });
+  const collections = new Collections({ bytesMax, clock, random, placement, scanHandles });
   const { memory } = coordinator;
   const isFlushing = () => coordinator.flushFences.isFlushing;
   const tracking = new Tracking({ clock, memory, transactions, subscriptions, placement, isFlushing });
@@ -170,6 +172,7 @@ export function composeService(context: ServiceContext) {
     space: new ClusterSpace(parts, replicaSpace),
     functions: new FunctionLibraries(executor, recordSync),
     keyCounts: counts,
+    scanHandles,
     load,
     clusterLoad,
     pubsub: background.pubsub,
@@ -209,6 +212,7 @@ export function composeService(context: ServiceContext) {
     forwarding,
     recordSync,
     replicaSpace,
+    scanHandles,
     startedMs,
     onTick,
     onLinkUp(): void {

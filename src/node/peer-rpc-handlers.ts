@@ -9,6 +9,7 @@ import type { KeyCounts } from '../service/cluster/key-counts.js';
 import type { ReplicaScan } from '../service/cluster/replica-scan.js';
 import type { Eviction } from '../service/eviction/eviction.js';
 import type { Forwarding } from '../service/execution/forwarding.js';
+import type { ScanHandles } from '../service/execution/scan-handles.js';
 import type { Flushes } from '../service/flush/flushes.js';
 import type { ClusterLoad } from '../service/load/cluster-load.js';
 import { pagePrefetchHandler } from '../service/reads/prefetch.js';
@@ -41,6 +42,7 @@ export interface PeerRpcTargets
   readonly recordSync: RecordSync;
   readonly redis: RedisHost;
   readonly scan: ReplicaScan;
+  readonly scanHandles: ScanHandles;
   readonly replicaSpace: ReplicaSpace;
   readonly eviction: Eviction;
   readonly flushes: Flushes;
@@ -81,6 +83,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.redis.clusterClients,
     targets.redis.commonMaster,
     targets.scan,
+    targets.scanHandles,
     targets.replicaSpace,
     targets.scripts,
     targets.transactions,

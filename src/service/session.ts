@@ -46,6 +46,7 @@ import { type ClusterBackend, ClusterSession } from './cluster-session.js';
 import { putAtomically } from './execution/atomic-put.js';
 import type { Executed, Execution } from './execution/executor.js';
 import type { Forwarding } from './execution/forwarding.js';
+import type { ScanHandles } from './execution/scan-handles.js';
 import type { WriteOrder } from './execution/write-order.js';
 import { FaultBoundary } from './fault-boundary.js';
 import type { Flushes, FlushRequest } from './flush/flushes.js';
@@ -93,6 +94,7 @@ export interface Backend extends ClusterBackend {
   readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping' | 'barriers'>;
   readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
+  readonly scanHandles: Pick<ScanHandles, 'fetch'>;
   readonly space: Pick<ClusterSpace, 'report' | 'valueSizes'>;
   readonly flushes: Pick<Flushes, 'run'>;
   readonly pages: PageValues;

@@ -59,6 +59,7 @@ import { AWAIT_LAPSE, CONFIRM_LAPSES, EXPIRED_KEYS, LAPSES } from '../../src/ser
 import { EVICT_KEYS } from '../../src/service/eviction/early-expiry.js';
 import { KEY_AGES } from '../../src/service/eviction/recency.js';
 import { CHANGES } from '../../src/service/execution/forwarded-batch.js';
+import { SCAN_HANDLE } from '../../src/service/execution/scan-handles.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
 import { LOAD_TABLE, LOAD_WAITS } from '../../src/service/load/rpcs.js';
 import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
@@ -315,6 +316,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   LAPSES: map(LAPSES.type, { reports: [[Buffer.from('k'), 5, 9, 1, ['a'], 2]] }),
   AWAIT_LAPSE: map(AWAIT_LAPSE.type, { report: [Buffer.from('k'), 5, 9, 1, ['a'], 2] }),
   CONFIRM_LAPSES: map(CONFIRM_LAPSES.type, { reports: [[Buffer.from('k'), 5, 9, 1, ['a'], 2]] }),
+  SCAN_HANDLE: map(SCAN_HANDLE.type, { handle: 5 }),
   RELOAD: map(RELOAD.type, { record: 'settings' }),
   WATCH_TARGETS: map(WATCH_TARGETS.type, {
     subscription: 1,

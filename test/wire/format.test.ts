@@ -121,6 +121,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   OPEN_SESSION: 0x98,
   INQUIRE: 0x99,
   RELOAD: 0xa0,
+  SCAN_HANDLE: 0xab,
   EXPIRED_KEYS: 0xa1,
   LAPSES: 0xa2,
   AWAIT_LAPSE: 0xa3,

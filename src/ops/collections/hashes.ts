@@ -205,6 +205,7 @@ export const HASH_COMMANDS = inGroup('hash', [
     run: ([key, ...args], keys) =>
       scan(
         args,
+        keys,
         () => keys.open(key!, 'hash'),
         (hash, ranks) => hash.pairs(ranks?.[0], ranks?.[1]),
       ),

@@ -159,6 +159,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         seed: requireInteger(body, 'seed', 0),
         expiry: expiryField(body, nowMs),
         ...(body.ttlLeadMs !== undefined && { ttlLeadMs: requireInteger(body, 'ttlLeadMs', 0) }),
+        ...(body.obeysCount === true && { obeysCount: true }),
         ...packedField(body),
       };
     },

@@ -2,17 +2,19 @@
  * HSCAN, SSCAN and ZSCAN. A *textual* cursor is `@` and, in base64url, a lower bound of the names that remain. It is exact under
  * any edits, and any node can continue it.
  *
- * A numeric cursor starts from the beginning, and returns everything at once unless the collection is very large. The Redis
+ * A numeric cursor starts from the beginning, and returns everything at once unless the collection is very large, or COUNT applies. The Redis
  * gateway translates the textual cursors of such a scan to numbers and back (`service/execution/scan-handles.ts`).
  */
+
 import { definite, errorFor } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';
-import { FLAT_COLLECTION_BYTES_MAX_DEFAULT } from '../../base/limits.js';
+import { FLAT_COLLECTION_BYTES_MAX_DEFAULT, WHOLE_SCAN_ELEMENTS_MAX } from '../../base/limits.js';
 import { spend } from '../../base/work-meter.js';
 import type { NamedEditor } from '../../collections/editor.js';
 import { separatorBetween } from '../../collections/tree/shape.js';
 import { badArgument, integer, keyword, type Ranks, syntaxError } from './arguments.js';
 import type { Reply } from './reply.js';
+import type { Workspace } from './workspace.js';
 
 export const SCAN_SYNTAX = 'key cursor [MATCH pattern] [COUNT count]';
 
@@ -33,21 +35,33 @@ type Read<T> = (editor: T, ranks?: Ranks) => Element[];
  * The steps are in the order in which Redis reports their errors. It ignores the options if the key is absent.
  * @param args the cursor and the options.
  */
-export function scan<T extends NamedEditor>(args: readonly string[], open: () => T, read: Read<T>): Reply {
+export function scan<T extends NamedEditor>(
+  args: readonly string[],
+  { obeysCount }: Workspace,
+  open: () => T,
+  read: Read<T>,
+): Reply {
   const bound = boundOf(args[0]!);
   const editor = open();
   if (editor.size === 0) return [LAST_CURSOR, []];
   const { glob, count, hasValues } = parseOptions(args, editor.type === 'hash');
+  const matchesIn = (elements: Element[]): Element[] => {
+    spend(elements.length * ELEMENT_STEPS);
+    return glob ? elements.filter(([name]) => glob.matches(Buffer.from(name!, 'latin1'))) : elements;
+  };
+  const replyOf = (cursor: string, shown: Element[]): Reply => [
+    cursor,
+    hasValues ? shown.flat() : shown.map(([name]) => name),
+  ];
   // Clients of earlier releases may rely on one call for what those could store.
-  const isWhole =
-    bound === undefined && (!editor.isPaged || editor.bytes <= FLAT_COLLECTION_BYTES_MAX_DEFAULT);
-  const [cursor, elements] = isWhole
-    ? [LAST_CURSOR, read(editor)]
-    : readPage(editor, read, { bound: bound ?? '', count });
-  spend(elements.length * ELEMENT_STEPS);
-  const matches = glob && elements.filter(([name]) => glob.matches(Buffer.from(name!, 'latin1')));
-  const shown = matches ?? elements;
-  return [cursor, hasValues ? shown.flat() : shown.map(([name]) => name)];
+  const fits = bound === undefined && (!editor.isPaged || editor.bytes <= FLAT_COLLECTION_BYTES_MAX_DEFAULT);
+  const wholeMax = obeysCount && count !== undefined ? WHOLE_SCAN_ELEMENTS_MAX : Number.POSITIVE_INFINITY;
+  if (fits && (glob !== undefined || editor.size <= wholeMax)) {
+    const matches = matchesIn(read(editor));
+    if (matches.length <= wholeMax) return replyOf(LAST_CURSOR, matches);
+  }
+  const [cursor, elements] = readPage(editor, read, { bound: bound ?? '', count: count ?? COUNT_DEFAULT });
+  return replyOf(cursor, matchesIn(elements));
 }
 
 export function isScan({ name }: { readonly name: string }): boolean {
@@ -91,7 +105,8 @@ function isNumeric(text: string): boolean {
 }
 
 function parseOptions(args: readonly string[], isHash: boolean) {
-  let [pattern, count, hasValues] = ['*', COUNT_DEFAULT, true];
+  let [pattern, hasValues] = ['*', true];
+  let count: number | undefined;
   for (let i = 1; i < args.length; i++) {
     const option = keyword(args[i]);
     if (option === 'NOVALUES') {

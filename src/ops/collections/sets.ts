@@ -128,6 +128,7 @@ export const SET_COMMANDS = inGroup('set', [
     run: ([key, ...args], keys) =>
       scan(
         args,
+        keys,
         () => keys.open(key!, 'set'),
         (set, ranks) => set.members(ranks?.[0], ranks?.[1]).map((member) => [member]),
       ),

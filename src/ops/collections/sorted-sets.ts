@@ -166,6 +166,7 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
     run: ([key, ...args], keys) =>
       scan(
         args,
+        keys,
         () => keys.open(key!, 'zset'),
         // A page goes by member, because a member whose score changes must not be missed.
         (set, ranks) =>

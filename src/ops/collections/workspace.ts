@@ -24,6 +24,8 @@ export type RunSettings = {
   readonly seed: number;
   /** A field's new TTL starts this much later, while the cluster time is in doubt (`src/docs/time.md`). */
   readonly ttlLeadMs?: number | undefined;
+  /** A scan with COUNT gives pages even of a collection that fits in one reply. */
+  readonly obeysCount?: boolean;
 };
 
 /** Makes the next piece of a reply (`long-replies.ts`) from the state that the command has read. It is pure, like the command. */
@@ -61,6 +63,10 @@ export class Workspace {
 
   get ttlStartMs(): number {
     return this.nowMs + (this.#settings.ttlLeadMs ?? 0);
+  }
+
+  get obeysCount(): boolean {
+    return this.#settings.obeysCount === true;
   }
 
   get random(): SeededRandom {

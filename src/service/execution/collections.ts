@@ -17,7 +17,7 @@ import type { SetArgs } from '../../ops/keys.js';
 import type { Operation } from '../../ops/table.js';
 import type { ClusterClock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
-import { type Handles, ScanHandles } from './scan-handles.js';
+import type { Handles } from './scan-handles.js';
 
 export type CommandOperation = Extract<Operation, { readonly op: 'readCollection' | 'changeCollection' }>;
 
@@ -26,7 +26,7 @@ export interface CollectionsOptions {
   readonly clock: Pick<ClusterClock, 'doubtMs'>;
   readonly random: Random;
   readonly placement: () => Availability;
-  readonly scanHandles?: Handles;
+  readonly scanHandles: Handles;
 }
 
 export class Collections {
@@ -34,7 +34,7 @@ export class Collections {
   readonly #options: CollectionsOptions;
 
   constructor(options: CollectionsOptions) {
-    this.scanHandles = options.scanHandles ?? new ScanHandles(options.random);
+    this.scanHandles = options.scanHandles;
     this.#options = options;
   }
 

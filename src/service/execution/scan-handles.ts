@@ -1,40 +1,83 @@
 /**
- * Numbers that stand for the textual cursors of HSCAN, SSCAN and ZSCAN, because Redis clients parse a cursor as a number. A scan
- * whose handle this node does not know starts over. That only repeats elements, which Redis allows.
+ * Numbers that stand for the textual cursors of HSCAN, SSCAN and ZSCAN, because Redis clients parse a cursor as a number. A handle
+ * contains a tag of the node that has issued it, which any other node asks for the cursor. If that node has lost it or does not answer,
+ * the scan starts over. That only repeats elements, which Redis allows.
  */
 import { RecencyMap } from '../../base/recency-map.js';
+import type { PeerLink } from '../../links/peer-link.js';
+import { SHARED_HANDLES_LEVEL } from '../../membership/config/feature-level.js';
 import type { Random } from '../../ports/random.js';
+import { handle as handleRpc, peerRpc } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
+
+export const SCAN_HANDLE = peerRpc('SCAN_HANDLE', 0xab, {
+  level: SHARED_HANDLES_LEVEL,
+  request: s.map({ handle: s.count }),
+  reply: s.map({ cursor: s.optional(s.string) }),
+});
 
 /** For each table: about 30,000 handles. */
 const TABLE_BYTES_MAX = 4 * 1024 * 1024;
 const ENTRY_BYTES = 128;
-/** Lua prints up to 14 digits exactly. */
-const HANDLE_HIGH_BITS = 14;
+/** Together they stay within the 14 digits that Lua prints exactly. */
+const TAGS = 64;
+const RANDOM_HIGH_BITS = 8;
+const HANDLES_PER_TAG = 2 ** (32 + RANDOM_HIGH_BITS);
+const ASK_TIMEOUT_MS = 5000;
 
 export type Handles = Pick<ScanHandles, 'issue' | 'resolve'>;
 
+export interface ScanHandlesOptions {
+  /** This node's. */
+  readonly name: string;
+  readonly random: Random;
+  readonly links: () => Iterable<Pick<PeerLink, 'name' | 'call'>>;
+}
+
 export class ScanHandles {
-  readonly #random: Random;
+  readonly handlers = [handleRpc(SCAN_HANDLE, ({ handle }) => ({ cursor: this.resolve(handle) }))];
+  readonly #options: ScanHandlesOptions;
   readonly #waiting = new Table();
   /** Kept for retries, but separately, so that a fast scan cannot evict the handle of a slow one. */
   readonly #used = new Table();
 
-  constructor(random: Random) {
-    this.#random = random;
+  constructor(options: ScanHandlesOptions) {
+    this.#options = options;
   }
 
-  /** A handle is random, so that one from another node or from before a restart is unknown. It is never 0. */
+  /** A handle is mostly random, so that one from before a restart is unknown. It is never 0. */
   issue(cursor: string): number {
-    const handle = 1 + (this.#random.u32() >>> (32 - HANDLE_HIGH_BITS)) * 2 ** 32 + this.#random.u32();
+    const { name, random } = this.#options;
+    const drawn = (random.u32() >>> (32 - RANDOM_HIGH_BITS)) * 2 ** 32 + random.u32();
+    const handle = 1 + tagOf(name) * HANDLES_PER_TAG + drawn;
     this.#waiting.add(handle, cursor);
     return handle;
   }
 
+  /** Asks the peers that have the handle's tag. It never rejects. */
+  async fetch(handle: number): Promise<string | undefined> {
+    const tag = Math.floor((handle - 1) / HANDLES_PER_TAG);
+    const asked = [...this.#options.links()]
+      .filter(({ name }) => tagOf(name) === tag)
+      .map(
+        async (link) => (await link.call(SCAN_HANDLE, { handle }, ASK_TIMEOUT_MS)).cursor ?? Promise.reject(),
+      );
+    return Promise.any(asked).catch(() => undefined);
+  }
+
+  /** Undefined unless this node has issued the handle, and still has it. */
   resolve(handle: number): string | undefined {
     const cursor = this.#waiting.take(handle) ?? this.#used.take(handle);
     if (cursor !== undefined) this.#used.add(handle, cursor);
     return cursor;
   }
+}
+
+/** Several members can have the same tag. */
+function tagOf(name: string): number {
+  let tag = 0;
+  for (let i = 0; i < name.length; i++) tag = (tag * 31 + name.charCodeAt(i)) % TAGS;
+  return tag;
 }
 
 /** Evicts its oldest cursors, but never the newest. */

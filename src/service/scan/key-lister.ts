@@ -1,4 +1,5 @@
 /** Lists keys for a transaction (`transactions/listings/`), with ordinary scans under its caller's access. */
+
 import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { storedKey, userKey } from '../../base/databases.js';
 import { Glob } from '../../base/glob.js';
@@ -9,6 +10,7 @@ import type { Lister, Listing, ListingQuery } from '../../transactions/listings/
 import type { CallerAccess } from '../access/caller-access.js';
 import type { KeyCounts } from '../cluster/key-counts.js';
 import type { Executor } from '../execution/executor.js';
+import type { ScanHandles } from '../execution/scan-handles.js';
 import { keysOf, type Page, type PageSource, type ScanOptions, scanPages } from './pages.js';
 
 const PAGE_KEYS = 1000;
@@ -29,6 +31,7 @@ interface Found {
 export interface ListerParts extends PageSource {
   readonly executor: Executor;
   readonly keyCounts: Pick<KeyCounts, 'count'>;
+  readonly scanHandles: Pick<ScanHandles, 'fetch'>;
   readonly access: CallerAccess;
 }
 
@@ -44,6 +47,10 @@ export class KeyLister implements Lister {
     if (query.kind === 'size') {
       const { keys } = await this.#parts.keyCounts.count(query.database);
       return { from: 0, to: END, names: [], positions: [], size: keys };
+    }
+    if (query.kind === 'cursor') {
+      const cursor = await this.#parts.scanHandles.fetch(query.from);
+      return { from: query.from, to: query.from + 1, names: [], positions: [], cursor: cursor ?? null };
     }
     const isNarrow = query.kind === 'all' || query.database !== 0 || query.prefix !== '';
     const rest = isNarrow ? await this.#readRest(query, effort, onPage) : undefined;

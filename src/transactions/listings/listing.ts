@@ -10,10 +10,10 @@ export interface KeyFilter {
   readonly type?: string | undefined;
 }
 
-/** For `all` matching keys, for a `part` of them, or only for the `size` of the database. */
+/** For `all` matching keys, for a `part` of them, only for the `size` of the database, or for the `cursor` behind another node's scan handle. */
 export interface ListingQuery extends KeyFilter {
-  readonly kind: 'all' | 'part' | 'size';
-  /** A position of `ring/scan-position.ts`, which the listing must cover. */
+  readonly kind: 'all' | 'part' | 'size' | 'cursor';
+  /** A position of `ring/scan-position.ts`, which the listing must cover, or the handle. */
   readonly from: number;
   /** About how many keys a part should have. */
   readonly count: number;
@@ -31,6 +31,8 @@ export interface Listing extends Span {
   readonly positions: readonly number[];
   /** Only for a query of the size. */
   readonly size?: number;
+  /** Only for a query of a cursor; null if no member knows the handle. */
+  readonly cursor?: string | null;
 }
 
 /** Reads the keys that one caller may see. */

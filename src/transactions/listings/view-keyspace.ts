@@ -90,6 +90,11 @@ export class ViewKeyspace {
     return Math.max(0, size);
   }
 
+  /** Null if no member knows the scan handle, and undefined in a run that has yet to find out. */
+  cursorOf(handle: number): string | null | undefined {
+    return this.#candidates({ ...everyKeyOf(0), kind: 'cursor', from: handle, count: 0 })?.cursor;
+  }
+
   #page(query: ListingQuery): KeyPage {
     const candidates = this.#candidates(query);
     if (candidates === undefined) return { keys: [], next: 0 };
@@ -132,7 +137,9 @@ export class ViewKeyspace {
   #merge(listing: Listing, query: ListingQuery): Candidates {
     const own = new Set<string>();
     const excluded = new Set<string>();
-    for (const [name, state] of query.kind === 'size' ? [] : this.#ownMatches(query)) {
+    for (const [name, state] of query.kind === 'all' || query.kind === 'part'
+      ? this.#ownMatches(query)
+      : []) {
       own.add(name);
       if (!hasType(state, query)) excluded.add(name);
     }

@@ -226,6 +226,7 @@ export class Rig {
         clock: this.clock,
         bytesMax: COLLECTION_BYTES_MAX_DEFAULT,
         random: new SeededRandom(1),
+        scanHandles: {} as never,
         placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),
       }),
       functions: {} as never,

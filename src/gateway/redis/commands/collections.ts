@@ -65,7 +65,8 @@ function commandOf(definition: CollectionCommand): Command {
     keyFlags: KEY_FLAGS[keys?.use ?? definition.access],
     complexity:
       'O(M log N) where M is the number of elements read or changed, and N the size of a collection',
-    needsView: keys !== undefined,
+    needsView: keys !== undefined || isScan(definition),
+    ...(isScan(definition) && { order: 'keys' }),
     begin: (context, args) => (keys === undefined ? runOnKey : runOnKeys)(definition, context, args),
   };
 }
@@ -101,7 +102,7 @@ function runOnKey(definition: CollectionCommand, context: CommandContext, args: 
   );
   if (packed !== undefined) operation = { ...operation, packed };
   if (definition.quotesKey) operation = { ...operation, keyName: args.copy(keyAt) };
-  if (isScan(definition) && !isTextualCursor(copies[0])) scanWithHandles(context, operation);
+  if (isScan(definition) && !isTextualCursor(copies[0])) scanWithHandles(context, args, operation);
   else context.executeOnCollection(operation);
 }
 
