@@ -6,6 +6,7 @@ import type { CommonMaster } from '../../service/routing/common-master.js';
 import type { GatewayHost } from '../host.js';
 import type { Clients } from './clients/clients.js';
 import type { ClusterClients } from './clients/cluster-clients.js';
+import type { PrefixScans } from './prefix-scans.js';
 import type { Scripts } from './scripts/scripts.js';
 import type { LatencyMonitor } from './statistics/latency-monitor.js';
 import type { Statistics } from './statistics/statistics.js';
@@ -21,6 +22,7 @@ export interface RedisHost extends GatewayHost {
   readonly commonMaster: CommonMaster;
   readonly random: Random;
   readonly scripts: Scripts;
+  readonly prefixScans: PrefixScans;
   readonly clients: Clients;
   readonly clusterClients: ClusterClients;
   readonly statistics: Statistics;

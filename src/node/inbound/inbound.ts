@@ -7,6 +7,7 @@ import { InboundConnection } from '../../gateway/inbound-connection.js';
 import type { NativeHost } from '../../gateway/native/requests.js';
 import { Clients } from '../../gateway/redis/clients/clients.js';
 import { ClusterClients } from '../../gateway/redis/clients/cluster-clients.js';
+import { PrefixScans } from '../../gateway/redis/prefix-scans.js';
 import type { Scripts } from '../../gateway/redis/scripts/scripts.js';
 import { LatencyMonitor } from '../../gateway/redis/statistics/latency-monitor.js';
 import { Statistics } from '../../gateway/redis/statistics/statistics.js';
@@ -171,6 +172,7 @@ export class Inbound {
       parseLegacyId: parts.legacy.parseId,
       hasPublicMetrics: options.publicMetrics,
       scripts: this.#options.scripts,
+      prefixScans: new PrefixScans(clock),
       helloServer: options.redisHelloServer,
       sentinelName: options.sentinelName,
       commonMaster: new CommonMaster({

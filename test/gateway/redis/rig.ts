@@ -12,6 +12,7 @@ import { ConnectionLimit } from '../../../src/gateway/connection-limit.js';
 import { Clients } from '../../../src/gateway/redis/clients/clients.js';
 import { RedisSession } from '../../../src/gateway/redis/connection/session.js';
 import type { RedisHost } from '../../../src/gateway/redis/host.js';
+import { PrefixScans } from '../../../src/gateway/redis/prefix-scans.js';
 import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
 import { LatencyMonitor } from '../../../src/gateway/redis/statistics/latency-monitor.js';
 import { Statistics } from '../../../src/gateway/redis/statistics/statistics.js';
@@ -183,6 +184,7 @@ export class Rig {
         this.service.work,
         { peers: () => [], stragglers: new Stragglers(this.clock, new RoundTrips()) },
       ),
+      prefixScans: new PrefixScans(this.clock),
       helloServer: 'quoral',
       sentinelName: 'mymaster',
       clusterClients: {} as never,

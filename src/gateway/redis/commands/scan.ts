@@ -3,13 +3,13 @@
  *
  * SCAN returns whole slots, so a key that exists throughout the scan appears in exactly one reply, regardless of
  * concurrent writes. A very large slot is split by key hash. It is read again for each part, so there are few parts.
- * A numeric cursor cannot hold a key, so SCAN uses key order only for a prefix whose keys fit in one reply.
+ * A numeric cursor cannot hold a key, so SCAN uses key order only for a prefix that it can list at once (`prefix-scans.ts`).
  */
 
 import { latin1 } from '../../../base/bytes.js';
 import { storedKey } from '../../../base/databases.js';
 import { Glob } from '../../../base/glob.js';
-import { KEY_BYTES_MAX } from '../../../base/limits.js';
+import { KEY_BYTES_MAX, WHOLE_SCAN_ELEMENTS_MAX } from '../../../base/limits.js';
 import { spendOnScan } from '../../../base/work-meter.js';
 import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from '../../../ring/scan-position.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
@@ -21,6 +21,7 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
 import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
+import { type Found, newScanId, type Part, scanIdOf } from '../prefix-scans.js';
 import type { Reply } from '../replies.js';
 
 const COUNT_DEFAULT = 10;
@@ -92,6 +93,7 @@ interface ScanRequest {
   /** The scan position to resume from. */
   readonly from: number;
   readonly count: number;
+  readonly hasCount: boolean;
   readonly pattern: Uint8Array | undefined;
   /** In lower case. An unknown type matches no key. */
   readonly type: string | undefined;
@@ -134,7 +136,7 @@ function replyNames(view: TransactionView, names: readonly string[]): Reply {
 function parseScan(args: RequestArguments): ScanRequest | string {
   const from = parseCursor(args.text(1));
   if (from === undefined) return 'ERR invalid cursor';
-  let count = COUNT_DEFAULT;
+  let count: number | undefined;
   let pattern: Uint8Array | undefined;
   let type: string | undefined;
   for (let i = 2; i < args.count; i += 2) {
@@ -149,21 +151,52 @@ function parseScan(args: RequestArguments): ScanRequest | string {
     else if (keyword === 'TYPE') type = args.text(i + 1).toLowerCase();
     else return SYNTAX_ERROR;
   }
-  return { from, count, pattern, type };
+  return { from, count: count ?? COUNT_DEFAULT, hasCount: count !== undefined, pattern, type };
 }
 
 async function scan(context: CommandContext, request: ScanRequest): Promise<Reply> {
   const { from, count, pattern, type } = request;
   const prefix = prefixOf(pattern);
-  const whole = from === 0 && prefix.length > 0 ? await readPrefix(context, prefix, type) : undefined;
-  const part =
-    whole ?? (isPastEnd(from) ? { keys: [], next: 0 } : await readPart(context, from, count, prefix, type));
-  const glob = pattern === undefined ? undefined : new Glob(pattern);
-  const keys =
-    glob === undefined
-      ? part.keys
-      : await context.host.service.work.filter(part.keys, (key) => glob.matches(key));
-  return replyPage(part.next, replyKeys(keys));
+  if (isPastEnd(from)) return replyPage(0, replyKeys([]));
+  const listed = prefix.length > 0 ? await scanPrefix(context, request) : undefined;
+  if (listed !== undefined) return replyPage(listed.next, replyKeys(listed.keys));
+  const { keys, next } = await readPart(context, from, count, prefix, type);
+  return replyPage(next, replyKeys(await matchesIn(context, keys, pattern)));
+}
+
+/** Undefined if the prefix has too many keys to list. */
+async function scanPrefix(context: CommandContext, request: ScanRequest): Promise<Part | undefined> {
+  const { from, count, hasCount, pattern, type } = request;
+  const { host, session, database } = context;
+  const id = from === 0 ? newScanId(host.random) : scanIdOf(from);
+  if (id === undefined) return undefined;
+  const subject = `${database} ${type?.length} ${type} ${latin1(pattern!)}`;
+  const scan = { id, subject, grants: session.store.access.principal.grants };
+  const resumed = from === 0 ? undefined : host.prefixScans.resume(scan, from, count);
+  if (resumed !== undefined) return resumed;
+  const listed = await readPrefix(context, prefixOf(pattern), type);
+  if (listed === undefined) return undefined;
+  const keys = await matchesIn(context, listed, pattern);
+  const isPaged =
+    hasCount && keys.length > WHOLE_SCAN_ELEMENTS_MAX && host.service.redisBehavior.value === '7.4';
+  if (from === 0 && !isPaged) return { keys, next: 0 };
+  const matches = keys.map((key) => ({ key, position: positionOf(context, key) }));
+  return host.prefixScans.begin(scan, matches, from, count);
+}
+
+async function matchesIn(
+  { host }: CommandContext,
+  keys: readonly Uint8Array[],
+  pattern: Uint8Array | undefined,
+): Promise<readonly Uint8Array[]> {
+  if (pattern === undefined) return keys;
+  const glob = new Glob(pattern);
+  return host.service.work.filter(keys, (key) => glob.matches(key));
+}
+
+function positionOf({ host: { hasher }, database }: CommandContext, key: Uint8Array): number {
+  hasher.hash(storedKey(database, key));
+  return keyPosition(hasher.hi, hasher.lo);
 }
 
 function replyPage(next: number, writeKeys: Reply): Reply {
@@ -174,30 +207,19 @@ function replyPage(next: number, writeKeys: Reply): Reply {
   };
 }
 
-interface Part {
-  readonly keys: readonly Uint8Array[];
-  /** Position of the next part; 0 after the last. */
-  readonly next: number;
-}
-
-interface Found {
-  readonly key: Uint8Array;
-  readonly position: number;
-}
-
 /** All keys with the prefix; undefined if they exceed the page limit, or finding them takes a scan of further slots. */
 async function readPrefix(
   context: CommandContext,
   prefix: Uint8Array,
   type?: string,
-): Promise<Part | undefined> {
+): Promise<Uint8Array[] | undefined> {
   const pages: Uint8Array[][] = [];
   for await (const page of keyPages(context, { prefix })) {
     pages.push(keysOf(page, type));
     if (page.nextSlot !== undefined || (page.cursor !== undefined && pages.length === PAGES_MAX))
       return undefined;
   }
-  return { keys: pages.flat(), next: 0 };
+  return pages.flat();
 }
 
 /** Reads whole slots from `from` until it has `count` keys or reaches the page limit. The last slot may be split. */
@@ -208,14 +230,12 @@ async function readPart(
   prefix: Uint8Array,
   type?: string,
 ): Promise<Part> {
-  const { host } = context;
   const found: Found[] = [];
   let pages = 0;
   for await (const page of keyPages(context, { from: slotAt(from), prefix, limit: count })) {
     pages++;
     for (const key of keysOf(page, type)) {
-      host.hasher.hash(storedKey(context.database, key));
-      const position = keyPosition(host.hasher.hi, host.hasher.lo);
+      const position = positionOf(context, key);
       if (position >= from) found.push({ key, position });
     }
     if (page.nextSlot === undefined) break;
