@@ -4,9 +4,11 @@
  *
  * A collection is decoded only on demand, and a series of edits is encoded once, at the end.
  */
+
 import { assert, definite, requireKvError } from '../base/errors.js';
 import { VALUE_BYTES_MAX } from '../base/limits.js';
 import { spend } from '../base/work-meter.js';
+import { CONSUMERS_SECTION, withoutActiveTimes } from './active-times.js';
 import { EMPTY_SECTION, Entries, type Section } from './entries.js';
 import {
   directoryBytes,
@@ -30,6 +32,7 @@ import {
   type CollectionType,
   collectionTypeOf,
   HASH_CODE,
+  STREAM_CODE,
   shapesOf,
   TIMED_HASH_CODE,
   VALUE_TYPES,
@@ -109,6 +112,12 @@ export class Collection {
     );
   }
 
+  /** Whether it is a stream, with its contents, that has a consumer. It reads no page. */
+  get hasConsumers(): boolean {
+    if (this.#code !== STREAM_CODE || this.length === 1) return false;
+    return (this.isPaged ? this.#tree().tops : this.sections)[CONSUMERS_SECTION]!.count > 0;
+  }
+
   /** Those of a flat collection. */
   get sections(): readonly Section[] {
     if (this.#sections === undefined) {
@@ -159,15 +168,25 @@ export class Collection {
   }
 
   /**
-   * The value as it may leave the cluster. A timed hash becomes flat and loses its hidden fields. Any other value stays.
+   * The value as it may leave the cluster. A timed hash becomes flat and loses its hidden fields, and a stream its consumers' active
+   * times. Any other value stays.
    * @throws like {@link encode}
    */
   exported(withTtls: boolean): Collection {
+    if (this.hasConsumers)
+      return (this.isPaged ? this.#flattenWithin(VALUE_BYTES_MAX) : this).#withoutActiveTimes();
     const state = this.fieldState;
     if (state === undefined) return this;
     const flat = this.isPaged ? this.#flattenWithin(VALUE_BYTES_MAX) : this;
     const visible = state.hiddenCount === 0 ? flat : flat.#purged(state);
     return withTtls && state.nextMs > 0 ? visible : visible.recoded(HASH_CODE);
+  }
+
+  #withoutActiveTimes(): Collection {
+    const consumers = new Entries(EMPTY_SECTION, 2);
+    const strings = withoutActiveTimes(this.open(CONSUMERS_SECTION).slice());
+    for (let at = 0; at < strings.length; at += 2) consumers.put(strings.slice(at, at + 2));
+    return Collection.flat(this.#code, this.sections.with(CONSUMERS_SECTION, consumers.seal()));
   }
 
   /** The same contents, with pages read from `source`. */

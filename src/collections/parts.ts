@@ -1,5 +1,7 @@
 /** A collection of any size is transferred in parts. Each is `u8 type · u8 section · strings`: consecutive entries of one section. */
+
 import { spend, spendOnScan } from '../base/work-meter.js';
+import { CONSUMERS_SECTION, withoutActiveTimes } from './active-times.js';
 import type { Collection } from './collection.js';
 import { HASH_SECTION, timedValue } from './hash/layout.js';
 import { HashEditor } from './hash-editor.js';
@@ -90,6 +92,7 @@ export function readPart(
     strings = new HashEditor(collection)
       .rowsOf(strings)
       .flatMap(([field, value, deadlineMs]) => [field, hasTtls ? timedValue(value, deadlineMs) : value]);
+  if (type === 'stream' && section === CONSUMERS_SECTION) strings = withoutActiveTimes(strings);
   return { part: encodePart(type, section, strings, hasTtls), count };
 }
 

@@ -18,6 +18,7 @@ export const WIDTHS: Readonly<Record<CollectionType, readonly Width[]>> = {
 };
 
 export const HASH_CODE = 1;
+export const STREAM_CODE = 5;
 /** A hash in which some field has a TTL. Its type is `hash` too. */
 export const TIMED_HASH_CODE = 6;
 const TIMED_HASH_WIDTHS: readonly Width[] = [2, 2, 1, 1];

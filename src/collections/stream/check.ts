@@ -49,7 +49,8 @@ export class StreamCheck {
       for (const { name, consumerCount } of decodeAll(strings, decodeGroup))
         this.#expect(SECTION.consumers, name, consumerCount);
     } else if (section === SECTION.consumers) {
-      for (const { group, name, pendingCount } of decodeAll(strings, decodeConsumer)) {
+      for (const { group, name, activeMs, pendingCount } of decodeAll(strings, decodeConsumer)) {
+        if (activeMs !== undefined) throw malformed('a stream has an invalid consumer');
         this.#expect(section, group, -1);
         this.#expect(SECTION.pending, prefixOf(group) + name, pendingCount);
       }

@@ -70,10 +70,12 @@ export class GroupEditor {
     return decodeAll(this.#consumers.slice(...ranksOf(this.#consumers, this.#prefix)), decodeConsumer);
   }
 
-  /** Creates the consumer if necessary. @returns whether it is new. */
-  touchConsumer(name: string, seenMs: number): boolean {
+  /** Sets the times of a {@link Consumer}, and creates it if necessary. @returns whether it is new. */
+  touchConsumer(name: string, seenMs: number, activeMs?: number): boolean {
     const pendingCount = this.consumer(name)?.pendingCount ?? 0;
-    const isNew = this.#consumers.put(encodeConsumer({ group: this.name, name, seenMs, pendingCount }));
+    const isNew = this.#consumers.put(
+      encodeConsumer({ group: this.name, name, seenMs, activeMs, pendingCount }),
+    );
     if (isNew) this.#update({ consumerCount: this.#state.consumerCount + 1 });
     return isNew;
   }

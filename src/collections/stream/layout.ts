@@ -1,13 +1,22 @@
 /** The sections of a stream, and the encoding of an entry in each (`../FORMAT.md`). Decoders throw a KvError for malformed bytes. */
+
 import { latin1Bytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { spend } from '../../base/work-meter.js';
+import { CONSUMER_BYTES, CONSUMERS_SECTION } from '../active-times.js';
 import { decodeNumber, encodeNumber, NUMBER_BYTES } from '../number-key.js';
 import type { Entry } from '../section-editor.js';
 import { bytesOf, lengthAt, malformed, varintBytes, writeStrings } from '../strings.js';
 import { ID_BYTES, type StreamId } from './id.js';
 
-export const SECTION = { entries: 0, state: 1, groups: 2, consumers: 3, pending: 4, owned: 5 } as const;
+export const SECTION = {
+  entries: 0,
+  state: 1,
+  groups: 2,
+  consumers: CONSUMERS_SECTION,
+  pending: 4,
+  owned: 5,
+} as const;
 
 export interface StreamEntry {
   readonly id: StreamId;
@@ -37,7 +46,10 @@ export interface Group extends GroupPosition {
 export interface Consumer {
   readonly group: string;
   readonly name: string;
+  /** Its last attempt to read or claim. */
   readonly seenMs: number;
+  /** The last attempt that got an entry, or 0 if none has. Undefined if that is `seenMs`. It never leaves the cluster. */
+  readonly activeMs?: number | undefined;
   readonly pendingCount: number;
 }
 
@@ -109,19 +121,22 @@ export function decodeGroup(name: string, value: string): Group {
   };
 }
 
-export function encodeConsumer({ group, name, seenMs, pendingCount }: Consumer): Entry {
-  return [prefixOf(group) + checkName(name), encodeNumber(seenMs) + encodeNumber(pendingCount)];
+export function encodeConsumer({ group, name, seenMs, activeMs, pendingCount }: Consumer): Entry {
+  const active = activeMs === undefined ? '' : encodeNumber(activeMs);
+  return [prefixOf(group) + checkName(name), encodeNumber(seenMs) + encodeNumber(pendingCount) + active];
 }
 
 export function decodeConsumer(key: string, value: string): Consumer {
   spend(DECODE_STEPS);
   const [group, name] = splitPrefix(key);
-  requireValid(value.length === 2 * NUMBER_BYTES, 'consumer');
+  const hasActive = value.length === CONSUMER_BYTES + NUMBER_BYTES;
+  requireValid(value.length === CONSUMER_BYTES || hasActive, 'consumer');
   return {
     group,
     name: checkName(name),
     seenMs: numberAt(value, 0),
     pendingCount: numberAt(value, NUMBER_BYTES),
+    ...(hasActive && { activeMs: numberAt(value, CONSUMER_BYTES) }),
   };
 }
 

@@ -1,10 +1,10 @@
 /**
- * A GET of a value of any type. Most records go to the client as they are, but that of a paged collection has only its root, and
- * that of a timed hash may still have expired fields.
+ * A GET of a value of any type. Most records go to the client as they are, but that of a paged collection has only its root,
+ * that of a timed hash may still have expired fields, and that of a stream the active times of its consumers.
  */
 import { copyBytes, wholeOf } from '../../base/bytes.js';
 import { requireKvError } from '../../base/errors.js';
-import { TIMED_HASH_CODE } from '../../collections/types.js';
+import { STREAM_CODE, TIMED_HASH_CODE } from '../../collections/types.js';
 import type { Entry } from '../../ops/keys.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Responder } from '../../service/session.js';
@@ -43,7 +43,7 @@ export function getAnyType(
   const first: Responder = {
     terms: responder.terms,
     onRead(_token, bytes, start, length) {
-      if (length > 0 && (holdsRoot(bytes, start) || holdsTimedHash(bytes, start)))
+      if (length > 0 && (holdsRoot(bytes, start) || needsExport(bytes, start)))
         Promise.resolve().then(readWhole).catch(store.faults.onFault);
       else responder.onRead(token, bytes, start, length);
     },
@@ -54,8 +54,9 @@ export function getAnyType(
   store.get(key, r, timeoutMs, first, token);
 }
 
-function holdsTimedHash(bytes: Uint8Array, start: number): boolean {
-  return holdsCollection(bytes, start) && bytes[valueStart(bytes, start)] === TIMED_HASH_CODE;
+function needsExport(bytes: Uint8Array, start: number): boolean {
+  const code = holdsCollection(bytes, start) && bytes[valueStart(bytes, start)];
+  return code === TIMED_HASH_CODE || code === STREAM_CODE;
 }
 
 /** Clients receive no CRC, so the record needs no valid one. */

@@ -160,6 +160,7 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         expiry: expiryField(body, nowMs),
         ...(body.ttlLeadMs !== undefined && { ttlLeadMs: requireInteger(body, 'ttlLeadMs', 0) }),
         ...(body.obeysCount === true && { obeysCount: true }),
+        ...(body.hasConsumerTimes === true && { hasConsumerTimes: true }),
         ...packedField(body),
       };
     },

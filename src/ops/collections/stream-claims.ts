@@ -1,4 +1,5 @@
 /** XCLAIM and XAUTOCLAIM, which give pending entries to another consumer. Both drop those that have left the stream. */
+
 import type { GroupEditor } from '../../collections/stream/group-editor.js';
 import { ID_MIN, type StreamId } from '../../collections/stream/id.js';
 import type { Pending } from '../../collections/stream/layout.js';
@@ -16,6 +17,7 @@ import {
   requireGroup,
   STREAM_COMMAND,
 } from './stream-arguments.js';
+import { recordPoll } from './stream-consumers.js';
 import type { Workspace } from './workspace.js';
 
 interface ClaimOptions {
@@ -72,7 +74,7 @@ function claim(args: readonly string[], keys: Workspace): Reply {
       replies.push(options.isIdOnly ? idReply(id) : entryReply(entry));
     }
   }
-  store(group, [...claimed.values()], deleted, keys, args[0]!);
+  store(group, [...claimed.values()], deleted, keys, args);
   return replies;
 }
 
@@ -93,7 +95,7 @@ function autoClaim(args: readonly string[], keys: Workspace): Reply {
     else if (idleMs(keys, pending.deliveredMs) >= options.idleMsMin)
       claimed.push(afterClaim(pending, options));
   }
-  store(group, claimed, deleted, keys, args[0]!);
+  store(group, claimed, deleted, keys, args);
   const replies = claimed.map(({ id }) => (options.isIdOnly ? idReply(id) : entryReply(stream.get(id)!)));
   return [idReply(candidates[at]?.id ?? ID_MIN), replies, deleted.map(idReply)];
 }
@@ -116,10 +118,11 @@ function store(
   claimed: readonly Pending[],
   deleted: readonly StreamId[],
   keys: Workspace,
-  key: string,
+  [key, , consumer]: readonly string[],
 ): void {
-  if (claimed.length > 0 && group.touchConsumer(claimed[0]!.consumer, keys.nowMs))
-    keys.notify(key, 'xgroup-createconsumer');
+  const isNew =
+    claimed.length > 0 ? group.touchConsumer(consumer!, keys.nowMs) : recordPoll(keys, group, consumer!);
+  if (isNew) keys.notify(key!, 'xgroup-createconsumer');
   group.putPending(claimed);
   group.deletePending(deleted);
 }

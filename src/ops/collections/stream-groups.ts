@@ -1,4 +1,5 @@
 /** The subcommands of XGROUP. */
+
 import { errorFor } from '../../base/errors.js';
 import type { StreamEditor } from '../../collections/stream/editor.js';
 import type { GroupEditor } from '../../collections/stream/group-editor.js';
@@ -12,6 +13,7 @@ import {
   STREAM_COMMAND,
   subcommandSyntaxError,
 } from './stream-arguments.js';
+import { createConsumer } from './stream-consumers.js';
 import type { Workspace } from './workspace.js';
 
 const XGROUP = { ...STREAM_COMMAND, access: 'blind', quotesKey: true } as const;
@@ -69,7 +71,7 @@ export const STREAM_GROUP_COMMANDS = inGroup('stream', [
     run([key, name, consumer], keys) {
       const group = existingGroup(keys, key!, name!);
       if (group.consumer(consumer!) !== undefined) return 0;
-      group.touchConsumer(consumer!, keys.nowMs);
+      createConsumer(keys, group, consumer!);
       return 1;
     },
   },

@@ -1,4 +1,5 @@
 /** The subcommands of XINFO. */
+
 import type { StreamEditor } from '../../collections/stream/editor.js';
 import type { GroupEditor } from '../../collections/stream/group-editor.js';
 import { badArgument, integer, keyword } from './arguments.js';
@@ -12,6 +13,7 @@ import {
   STREAM_COMMAND,
   subcommandSyntaxError,
 } from './stream-arguments.js';
+import { activeMsOf } from './stream-consumers.js';
 import { Progress } from './stream-progress.js';
 import type { Workspace } from './workspace.js';
 
@@ -61,9 +63,12 @@ export const STREAM_INFO_COMMANDS = inGroup('stream', [
     run([key, groupName], keys) {
       const consumers = existingStream(keys, key!).group(groupName!)?.consumers();
       if (consumers === undefined) throw noSuchGroup(key!, groupName!);
-      return consumers.map(({ name, pendingCount, seenMs }) =>
-        fieldsReply({ name, pending: pendingCount, idle: idleMs(keys, seenMs) }),
-      );
+      return consumers.map((consumer) => {
+        const { name, pendingCount, seenMs } = consumer;
+        const activeMs = activeMsOf(consumer);
+        const inactive = activeMs === undefined ? -1 : idleMs(keys, activeMs);
+        return fieldsReply({ name, pending: pendingCount, idle: idleMs(keys, seenMs), inactive });
+      });
     },
   },
 ]);
@@ -127,6 +132,7 @@ function fullConsumers(group: GroupEditor, count: number): Reply {
     return fieldsReply({
       name,
       'seen-time': seenMs,
+      'active-time': activeMsOf(consumers[i]!) ?? -1,
       'pel-count': pendingCount,
       pending: pending.map(({ id, deliveredMs, deliveries }) => [idReply(id), deliveredMs, deliveries]),
     });

@@ -1,4 +1,5 @@
-/** XREAD and XREADGROUP. A read that finds nothing writes nothing. */
+/** XREAD and XREADGROUP. A read that finds nothing writes only its consumer's time, and that seldom (`stream-consumers.ts`). */
+
 import type { StreamEditor } from '../../collections/stream/editor.js';
 import type { GroupEditor } from '../../collections/stream/group-editor.js';
 import { formatId, ID_MIN, justAfter, type StreamId } from '../../collections/stream/id.js';
@@ -7,6 +8,7 @@ import { badArgument, integer, keyword, syntaxError } from './arguments.js';
 import { inGroup } from './command.js';
 import { keyedReply, NIL_ARRAY, type Pair, type Reply } from './reply.js';
 import { entryReply, idArgument, idReply, requireGroup, STREAM_COMMAND } from './stream-arguments.js';
+import { recordPoll } from './stream-consumers.js';
 import { Progress } from './stream-progress.js';
 import type { Source, Wait } from './wait.js';
 import type { Workspace } from './workspace.js';
@@ -107,6 +109,14 @@ function waitOf(name: string, args: readonly string[]): Wait | undefined {
     sources: names.map((key, i) =>
       reader === undefined ? entriesAfter(key, ids[i]!) : undelivered(key, reader.group),
     ),
+    poll: reader && {
+      name: `${reader.group.length} ${reader.group} ${reader.consumer}`,
+      record(keys, key) {
+        const group = keys.open(key, 'stream').group(reader.group);
+        if (group !== undefined && recordPoll(keys, group, reader.consumer, 0))
+          keys.notify(key, 'xgroup-createconsumer');
+      },
+    },
     pin: ids.includes('$') ? (keys) => resolveLastIds(name, args, keys) : undefined,
   };
 }
@@ -178,7 +188,7 @@ function readFrom(read: StreamRead, { key, stream, after }: Cursor, keys: Worksp
   }
   const group = stream.group(read.reader.group)!;
   const { consumerCount } = group.state;
-  const delivery = { stream, group, consumer: read.reader.consumer, nowMs: keys.nowMs };
+  const delivery = { stream, group, consumer: read.reader.consumer, keys };
   const reply = after === undefined ? deliverNew(delivery, read) : deliverAgain(delivery, after, read.count);
   if (group.state.consumerCount > consumerCount) keys.notify(key, 'xgroup-createconsumer');
   return reply;
@@ -188,19 +198,20 @@ interface Delivery {
   readonly stream: StreamEditor;
   readonly group: GroupEditor;
   readonly consumer: string;
-  readonly nowMs: number;
+  readonly keys: Workspace;
 }
 
 function deliverNew(
-  { stream, group, consumer, nowMs }: Delivery,
-  { keys, count, needsAck }: StreamRead,
+  { stream, group, consumer, keys }: Delivery,
+  { keys: names, count, needsAck }: StreamRead,
 ): Reply {
+  const { nowMs } = keys;
   const from = stream.countBelow(justAfter(group.state.lastId));
-  if (from === stream.size) return undefined;
-  const to = from + Math.min(count, Math.ceil(DELIVERED_ENTRIES_MAX / keys.length));
+  if (from === stream.size) return void recordPoll(keys, group, consumer);
+  const to = from + Math.min(count, Math.ceil(DELIVERED_ENTRIES_MAX / names.length));
   const entries = stream.range(
     from,
-    count === 1 ? to : Math.min(to, stream.endWithin(from, DELIVERED_BYTES_MAX / keys.length)),
+    count === 1 ? to : Math.min(to, stream.endWithin(from, DELIVERED_BYTES_MAX / names.length)),
   );
   const progress = new Progress(stream);
   group.moveTo(
@@ -214,9 +225,11 @@ function deliverNew(
   return entries.map(entryReply);
 }
 
-function deliverAgain({ stream, group, consumer, nowMs }: Delivery, after: StreamId, count: number): Reply {
+function deliverAgain({ stream, group, consumer, keys }: Delivery, after: StreamId, count: number): Reply {
+  const { nowMs } = keys;
   const pending = group.pending({ from: justAfter(after), count, consumer });
-  if (pending.length > 0 || group.consumer(consumer) === undefined) group.touchConsumer(consumer, nowMs);
+  if (keys.hasConsumerTimes) recordPoll(keys, group, consumer, pending.length > 0 ? 0 : undefined);
+  else if (pending.length > 0 || group.consumer(consumer) === undefined) group.touchConsumer(consumer, nowMs);
   stream.prefetch(pending.map(({ id }) => id));
   const entries = pending.map(({ id }) => stream.get(id));
   const delivered = pending.filter((_, i) => entries[i] !== undefined);

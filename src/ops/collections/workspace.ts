@@ -26,6 +26,8 @@ export type RunSettings = {
   readonly ttlLeadMs?: number | undefined;
   /** A scan with COUNT gives pages even of a collection that fits in one reply. */
   readonly obeysCount?: boolean;
+  /** Every member can read a stream's consumer with an active time. */
+  readonly hasConsumerTimes?: boolean | undefined;
 };
 
 /** Makes the next piece of a reply (`long-replies.ts`) from the state that the command has read. It is pure, like the command. */
@@ -67,6 +69,10 @@ export class Workspace {
 
   get obeysCount(): boolean {
     return this.#settings.obeysCount === true;
+  }
+
+  get hasConsumerTimes(): boolean {
+    return this.#settings.hasConsumerTimes === true;
   }
 
   get random(): SeededRandom {

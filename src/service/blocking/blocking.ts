@@ -1,4 +1,5 @@
 /** The blocking commands of one node (`src/docs/blocking.md`): admits them, counts their memory, and ends them at shutdown. */
+
 import { BLOCKING_COUNTERS, newCounters } from '../../base/counters.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
 import { type Availability, membershipProblem, requireFeature } from '../../membership/availability.js';
@@ -12,6 +13,7 @@ import { type BlockedCaller, BlockedCommand } from './blocked-command.js';
 import { type BlockRequest, Invocations, type SharedInvocation } from './invocations.js';
 import { OwnSteps } from './own-steps.js';
 import { PeerInterests, type PeerInterestsParts } from './peer-interests.js';
+import { RecentPolls } from './recent-polls.js';
 import { Returns, type ReturnsParts } from './returns.js';
 import { lineBytesOf, WaitedKeys, type WaitedKeysParts } from './waited-keys.js';
 import { type Blocked, Waiter, type WaiterParts } from './waiter.js';
@@ -71,6 +73,7 @@ export class Blocking {
       counts,
       keys,
       returns: new Returns({ ...options, steps, counts }),
+      polls: new RecentPolls(clock),
       onPinned: (waiter) => this.#onPinned(waiter),
       onReleased: (waiter) => this.#release(waiter),
     };

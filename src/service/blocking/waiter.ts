@@ -4,12 +4,14 @@
  * Invariant: while a run of that attempt may take effect, the waiter holds its proposal. Only the loss of the client ends the
  * waiter then. Once it has ended, its runs do nothing.
  */
+
 import type { BlockingCounters } from '../../base/counters.js';
 import { definite, isHeldError, KvError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { BlockedCommand, Proposal } from './blocked-command.js';
 import { isTransient } from './failures.js';
 import type { Line, LineMember } from './line.js';
+import type { RecentPolls } from './recent-polls.js';
 import type { Returns } from './returns.js';
 import type { WaitedKeys } from './waited-keys.js';
 
@@ -27,6 +29,7 @@ export interface WaiterParts {
   readonly clock: Clock;
   readonly keys: WaitedKeys;
   readonly returns: Returns;
+  readonly polls: RecentPolls;
   readonly counts: BlockingCounters;
   /** The waiter has pinned its arguments, and is about to join its lines. */
   readonly onPinned: (waiter: Waiter) => void;
@@ -98,6 +101,7 @@ export class Waiter implements Blocked, LineMember {
   }
 
   onFoundEmpty(): void {
+    if (this.#hasWaited) this.#command.recordPolls(this.#parts.polls, (error) => this.#fail(error));
     this.#endIfDue();
   }
 
@@ -238,8 +242,11 @@ export class Waiter implements Blocked, LineMember {
 
   /** However short the timeout, nil means that each key was found empty. */
   #timeoutOutcome(): 'timeout' | KvError | undefined {
-    const hasWaited = this.#lines.length > 0 && !this.#lines.some((line) => line.isNewcomer(this));
-    return hasWaited ? 'timeout' : this.#lastFailure;
+    return this.#hasWaited ? 'timeout' : this.#lastFailure;
+  }
+
+  get #hasWaited(): boolean {
+    return this.#lines.length > 0 && !this.#lines.some((line) => line.isNewcomer(this));
   }
 
   #succeed(reply: Uint8Array): void {

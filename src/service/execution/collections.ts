@@ -6,6 +6,7 @@ import { TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
 import { type Availability, requireFeature } from '../../membership/availability.js';
 import {
   COLLECTIONS_LEVEL,
+  CONSUMER_TIMES_LEVEL,
   FIELD_TTLS_LEVEL,
   PAGES_LEVEL,
   STREAMS_LEVEL,
@@ -74,6 +75,8 @@ export class Collections {
   }): RunSettings {
     if (access !== 'read') this.#requireLevel(group);
     const settings = { bytesMax: this.bytesMax, seed: this.#options.random.u32() };
+    if (group === 'stream' && this.#options.placement().featureLevel >= CONSUMER_TIMES_LEVEL)
+      return { bytesMax: settings.bytesMax, seed: settings.seed, hasConsumerTimes: true };
     if (featureLevel !== FIELD_TTLS_LEVEL || group !== 'hash' || access === 'read') return settings;
     this.requireFieldTtls();
     return { bytesMax: settings.bytesMax, seed: settings.seed, ttlLeadMs: this.#options.clock.doubtMs };

@@ -10,9 +10,11 @@ export function sentBytesOf({ length }: Value): number {
   return length > VALUE_BYTES_MAX ? 0 : length;
 }
 
-/** Whether the stored form must not leave the cluster, because it refers to pages or still has expired fields. */
+/** Whether the stored form must not leave the cluster, because it refers to pages, or may have expired fields or active times. */
 export function needsFlattening(value: Value | undefined): value is Collection {
-  return isCollection(value) && (value.isPaged || (value.fieldState?.hiddenCount ?? 0) > 0);
+  return (
+    isCollection(value) && (value.isPaged || (value.fieldState?.hiddenCount ?? 0) > 0 || value.hasConsumers)
+  );
 }
 
 /**

@@ -36,6 +36,7 @@ export const COLLECTION_PROGRAM = {
       seed: s.count,
       protocol: RESP_VERSION,
       replyBytesMax: s.optional(s.count),
+      hasConsumerTimes: s.flag,
     }),
   }),
   result: s.bytes,

@@ -109,8 +109,10 @@ function runOnKey(definition: CollectionCommand, context: CommandContext, args: 
 function runOnKeys(definition: CollectionCommand, context: CommandContext, args: RequestArguments): void {
   const copies = args.copiesFrom(1);
   if (definition.wait !== undefined && context.block(definition, copies)) return;
-  const { bytesMax, seed } = context.host.service.collections.settingsFor(definition);
-  const settings = { bytesMax, seed, protocol: context.protocol };
+  const settings = {
+    ...context.host.service.collections.settingsFor(definition),
+    protocol: context.protocol,
+  };
   const { keys, run } = collectionTransaction(definition, copies, settings);
   context.transact({
     keys,

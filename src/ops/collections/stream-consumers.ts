@@ -1,0 +1,35 @@
+/** Records when a stream's consumers were last seen, and when they last got an entry. */
+import type { GroupEditor } from '../../collections/stream/group-editor.js';
+import type { Consumer } from '../../collections/stream/layout.js';
+import type { Workspace } from './workspace.js';
+
+/** A consumer that finds nothing is recorded at most this often, because that takes a write. */
+export const POLL_INTERVAL_MS = 5000;
+const NEVER = 0;
+
+/** Undefined if it has never got an entry. */
+export function activeMsOf({ seenMs, activeMs = seenMs }: Consumer): number | undefined {
+  return activeMs === NEVER ? undefined : activeMs;
+}
+
+/** Adds a consumer that has not got an entry yet. */
+export function createConsumer(keys: Workspace, group: GroupEditor, name: string): void {
+  group.touchConsumer(name, keys.nowMs, keys.hasConsumerTimes ? NEVER : undefined);
+}
+
+/**
+ * For an attempt that has got no new entry. It does nothing while older nodes may be members.
+ * @param intervalMs a consumer that was seen more recently stays as it is.
+ * @returns whether the consumer is new.
+ */
+export function recordPoll(
+  keys: Workspace,
+  group: GroupEditor,
+  name: string,
+  intervalMs = POLL_INTERVAL_MS,
+): boolean {
+  if (!keys.hasConsumerTimes) return false;
+  const known = group.consumer(name);
+  if (known !== undefined && keys.nowMs - known.seenMs < intervalMs) return false;
+  return group.touchConsumer(name, keys.nowMs, (known && activeMsOf(known)) ?? NEVER);
+}
