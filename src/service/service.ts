@@ -60,7 +60,7 @@ export class Service {
   /** Whether this node takes requests, check by check. Probes need no session. */
   readonly readiness: () => readonly ReadyCheck[];
   readonly authenticator: Authenticator;
-  readonly blocking: Pick<Blocking, 'counts' | 'isStopping'>;
+  readonly blocking: Pick<Blocking, 'counts' | 'isStopping' | 'countKeys'>;
   readonly collections: Collections;
   readonly feed: CommandFeed;
   readonly functions: Backend['functions'];
@@ -185,6 +185,11 @@ export class Service {
     const { placement } = this.#backend.executor.coordinator;
     const replicas = Math.max(1, placement.owners(0).length);
     return Math.min(w || quorumOf(placement.writeQuorum, replicas), majority(replicas));
+  }
+
+  /** The same for a transaction, whatever W is. */
+  get copiesPerTransaction(): number {
+    return majority(this.#backend.executor.coordinator.placement.owners(0).length);
   }
 
   /** Whether the session's W is at least a majority. */

@@ -91,7 +91,7 @@ export interface Backend extends ClusterBackend {
     'run' | 'readTogether' | 'claims' | 'limits' | 'longQueue' | 'newPrecedence' | 'counters'
   >;
   readonly watches: Pick<Watches, 'open'>;
-  readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping' | 'barriers'>;
+  readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping' | 'countKeys' | 'barriers'>;
   readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
   readonly scanHandles: Pick<ScanHandles, 'fetch'>;

@@ -7,34 +7,36 @@ export const COMMAND_NAMES: ReadonlySet<string> = new Set(
   client|getname client|getredir client|help client|id client|info client|kill client|list
   client|no-evict client|no-touch client|reply client|setinfo client|setname client|tracking
   client|trackinginfo client|unblock cluster cluster|countkeysinslot cluster|getkeysinslot cluster|help
-  cluster|info cluster|keyslot cluster|links cluster|myid cluster|nodes cluster|shards cluster|slots
-  command command|count command|docs command|getkeys command|help command|info command|list config
-  config|get config|help config|resetstat config|rewrite config|set copy dbsize debug decr decrby del
-  delex delifeq discard echo eval eval_ro evalsha evalsha_ro exec exists expire expireat expiretime
-  fcall fcall_ro flushall flushdb function function|delete function|flush function|help function|kill
-  function|list function|load function|stats geoadd geodist geohash geopos georadius georadius_ro
-  georadiusbymember georadiusbymember_ro geosearch geosearchstore get getbit getdel getex getrange
-  getset hdel hello hexists hexpire hexpireat hexpiretime hget hgetall hgetdel hgetex hincrby
-  hincrbyfloat hkeys hlen hmget hmset hpersist hpexpire hpexpireat hpexpiretime hpttl hrandfield hscan
-  hset hsetex hsetnx hstrlen httl hvals incr incrby incrbyfloat info keys latency latency|doctor
-  latency|graph latency|help latency|histogram latency|history latency|latest latency|reset lcs lindex
-  linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset ltrim memory memory|help
-  memory|usage mget module module|help module|list monitor move mset msetnx multi object
-  object|encoding object|freq object|help object|idletime persist pexpire pexpireat pexpiretime pfadd
-  pfcount pfmerge ping psetex psubscribe pttl publish pubsub pubsub|channels pubsub|help pubsub|numpat
-  pubsub|numsub pubsub|shardchannels pubsub|shardnumsub punsubscribe quit quoral quoral|get quoral|help
-  quoral|level quoral|multikey quoral|owners quoral|pipeline quoral|set quoral|status quoral|tracking
-  randomkey readonly readwrite rename renamenx reset role rpop rpoplpush rpush rpushx sadd scan scard
-  script script|exists script|flush script|help script|kill script|load sdiff sdiffstore select
-  sentinel sentinel|get-master-addr-by-name sentinel|help sentinel|master sentinel|masters
-  sentinel|replicas sentinel|sentinels sentinel|slaves set setbit setex setnx setrange shutdown sinter
-  sintercard sinterstore sismember slowlog slowlog|get slowlog|help slowlog|len slowlog|reset smembers
-  smismember smove sort sort_ro spop spublish srandmember srem sscan ssubscribe strlen subscribe substr
-  sunion sunionstore sunsubscribe swapdb time touch ttl type unlink unsubscribe unwatch wait watch xack
-  xadd xautoclaim xclaim xdel xgroup xgroup|create xgroup|createconsumer xgroup|delconsumer
-  xgroup|destroy xgroup|help xgroup|setid xinfo xinfo|consumers xinfo|groups xinfo|help xinfo|stream
-  xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim zadd zcard zcount zdiff zdiffstore
-  zincrby zinter zintercard zinterstore zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange
-  zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank zremrangebyscore
-  zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore`.split(/\s+/),
+  cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid cluster|nodes
+  cluster|shards cluster|slots command command|count command|docs command|getkeys command|help
+  command|info command|list config config|get config|help config|resetstat config|rewrite config|set
+  copy dbsize debug decr decrby del delex delifeq discard echo eval eval_ro evalsha evalsha_ro exec
+  exists expire expireat expiretime fcall fcall_ro flushall flushdb function function|delete
+  function|flush function|help function|kill function|list function|load function|stats geoadd geodist
+  geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
+  get getbit getdel getex getrange getset hdel hello hexists hexpire hexpireat hexpiretime hget hgetall
+  hgetdel hgetex hincrby hincrbyfloat hkeys hlen hmget hmset hpersist hpexpire hpexpireat hpexpiretime
+  hpttl hrandfield hscan hset hsetex hsetnx hstrlen httl hvals incr incrby incrbyfloat info keys
+  latency latency|doctor latency|graph latency|help latency|histogram latency|history latency|latest
+  latency|reset lcs lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset ltrim
+  memory memory|help memory|usage mget module module|help module|list monitor move mset msetnx multi
+  object object|encoding object|freq object|help object|idletime persist pexpire pexpireat pexpiretime
+  pfadd pfcount pfmerge ping psetex psubscribe pttl publish pubsub pubsub|channels pubsub|help
+  pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub punsubscribe quit quoral
+  quoral|get quoral|help quoral|level quoral|multikey quoral|owners quoral|pipeline quoral|set
+  quoral|status quoral|tracking randomkey readonly readwrite rename renamenx reset role rpop rpoplpush
+  rpush rpushx sadd scan scard script script|exists script|flush script|help script|kill script|load
+  sdiff sdiffstore select sentinel sentinel|get-master-addr-by-name sentinel|help sentinel|master
+  sentinel|masters sentinel|replicas sentinel|sentinels sentinel|slaves set setbit setex setnx setrange
+  shutdown sinter sintercard sinterstore sismember slowlog slowlog|get slowlog|help slowlog|len
+  slowlog|reset smembers smismember smove sort sort_ro spop spublish srandmember srem sscan ssubscribe
+  strlen subscribe substr sunion sunionstore sunsubscribe swapdb time touch ttl type unlink unsubscribe
+  unwatch wait watch xack xadd xautoclaim xclaim xdel xgroup xgroup|create xgroup|createconsumer
+  xgroup|delconsumer xgroup|destroy xgroup|help xgroup|setid xinfo xinfo|consumers xinfo|groups
+  xinfo|help xinfo|stream xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim zadd zcard
+  zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount zmpop zmscore zpopmax zpopmin
+  zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank
+  zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore`.split(
+    /\s+/,
+  ),
 );

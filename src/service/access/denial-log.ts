@@ -15,6 +15,10 @@ export interface Denial {
 export interface DenialEntry extends Denial {
   /** How many equal denials the entry stands for. */
   readonly count: number;
+  /** Counts the entries since the start. */
+  readonly id: number;
+  /** When the first of them happened, in monotonic ms. */
+  readonly firstAtMs: number;
   /** When the last of them happened, in monotonic ms. */
   readonly atMs: number;
 }
@@ -31,6 +35,7 @@ export class DenialLog {
   readonly #log: Log;
   /** Newest first. */
   #entries: DenialEntry[] = [];
+  #nextId = 0;
   #second = 0;
   #linesInSecond = 0;
 
@@ -51,7 +56,8 @@ export class DenialLog {
     );
     const earlier = index < 0 ? undefined : this.#entries.splice(index, 1)[0];
     const count = (earlier?.count ?? 0) + 1;
-    if (this.#entries.unshift({ ...denial, count, atMs }) > ENTRIES_MAX) this.#entries.pop();
+    const { id, firstAtMs } = earlier ?? { id: this.#nextId++, firstAtMs: atMs };
+    if (this.#entries.unshift({ ...denial, id, count, firstAtMs, atMs }) > ENTRIES_MAX) this.#entries.pop();
     // Repeats are logged at 10, 100, 1000 and so on, so that a flood shows in the log without filling it.
     if (!Number.isInteger(Math.log10(count))) return;
     const { reason, user, address: from, object } = denial;

@@ -83,6 +83,17 @@ export class Blocking {
     return this.#onDrained !== undefined;
   }
 
+  /** The distinct keys that commands wait for, and those among them that a command needs to exist. */
+  countKeys(): { all: number; needed: number } {
+    const [all, needed] = [new Set<string>(), new Set<string>()];
+    for (const waiter of this.#waiters.keys())
+      for (const key of waiter.storedKeys) {
+        all.add(key);
+        if (waiter.needsKeys) needed.add(key);
+      }
+    return { all: all.size, needed: needed.size };
+  }
+
   /** See `ServiceSession.block`. */
   open(caller: BlockedCaller, request: BlockRequest): Blocked | undefined {
     const shared = this.#invocations.parse(request);

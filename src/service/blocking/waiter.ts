@@ -82,6 +82,11 @@ export class Waiter implements Blocked, LineMember {
     return this.#command.wait.count;
   }
 
+  /** In Latin-1. */
+  get storedKeys(): string[] {
+    return this.#command.wait.sources.map(({ key }) => this.#command.storedName(key));
+  }
+
   get needsKeys(): boolean {
     return this.#command.wait.needsKeys === true;
   }

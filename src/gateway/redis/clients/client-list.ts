@@ -1,6 +1,6 @@
 /**
  * Formats connections for CLIENT LIST and filters them for CLIENT KILL. The fields and their order are those of Redis
- * 7.2. Fields that do not apply to Quoral have Redis's neutral value.
+ * 7.4. Fields that do not apply to Quoral have Redis's neutral value.
  */
 import type { Client } from './client.js';
 
@@ -34,6 +34,7 @@ export function clientLine(
     ['psub', subscriptions?.countOf('pattern') ?? 0],
     ['ssub', subscriptions?.countOf('shard') ?? 0],
     ['multi', transaction.isOpen ? transaction.count : -1],
+    ['watch', transaction.watchedCount],
     ['qbuf', pendingBytes],
     ['qbuf-free', 0],
     ['argv-mem', 0],

@@ -91,6 +91,14 @@ export class Transaction<Context = never> {
     return this.#extraArguments;
   }
 
+  get watchedCount(): number {
+    return this.#watched.size;
+  }
+
+  get watchedKeys(): Iterable<string> {
+    return this.#watched.keys();
+  }
+
   /** The same with the watched keys. */
   get heldBytes(): number {
     return this.bytes + this.#watchedBytes;

@@ -248,7 +248,8 @@ async function dryRun(context: CommandContext, args: RequestArguments): Promise<
   if (!takesArguments(command, args.count - AFTER_NAME)) throw new ReplyError(wrongArguments(name));
   const denied = findDenied(new Grants(user), command, args, 0, AFTER_NAME);
   if (denied === undefined) return OK;
-  const refusal = (what: string) => replyOf(latin1Bytes(`This user has no permissions to ${what}`));
+  const refusal = (what: string) =>
+    replyOf(latin1Bytes(`User ${args.text(2)} has no permissions to ${what}`));
   if (denied.what === 'command') return refusal(`run the '${denied.permission.name}' command`);
   const noun = command.topics === undefined ? 'key' : 'channel';
   return refusal(
@@ -287,6 +288,7 @@ function denialLog(context: CommandContext, args: RequestArguments): void {
   }
   const count = args.count === 2 ? LOG_ENTRIES_DEFAULT : integerAt(args, 2);
   if (count === undefined) return context.fail(NOT_AN_INTEGER);
+  const wallOf = (monotonicMs: number) => Math.round(clock.wallMs() - clock.monotonicMs() + monotonicMs);
   const entries = denials.entries.slice(0, Math.max(0, count)).map((entry) => ({
     count: entry.count,
     reason: entry.reason,
@@ -298,6 +300,9 @@ function denialLog(context: CommandContext, args: RequestArguments): void {
       number: Math.round(clock.monotonicMs() - entry.atMs) / 1000,
     }),
     'client-info': `addr=${entry.address} user=${entry.user}`,
+    'entry-id': entry.id,
+    'timestamp-created': wallOf(entry.firstAtMs),
+    'timestamp-last-updated': wallOf(entry.atMs),
   }));
   context.reply(replyOf(entries));
 }

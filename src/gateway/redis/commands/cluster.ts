@@ -25,6 +25,7 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
       refused('shards', 2, '7.0.0'),
       refused('links', 2, '7.0.0'),
       refused('myid', 2, '3.0.0'),
+      refused('myshardid', 2, '7.2.0'),
       refused('keyslot', 3, '3.0.0'),
       refused('countkeysinslot', 3, '3.0.0'),
       refused('getkeysinslot', 4, '3.0.0'),

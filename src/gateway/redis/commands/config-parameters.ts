@@ -74,6 +74,7 @@ export const PARAMETERS: readonly Parameter[] = [
       configure: ({ service }, value) => service.redisBehavior.set(textOf(value) as RedisBehavior),
     },
   },
+  fixed('locale-collate', () => 'C'),
   fixed('cluster-enabled', () => 'no'),
   number('slowlog-log-slower-than', -1, 'slowLogSlowerThanUs'),
   number('slowlog-max-len', 0, 'slowLogEntriesMax'),

@@ -128,11 +128,19 @@ export function identityFields(host: RedisHost, mode: 'standalone' | 'sentinel',
 }
 
 function clientFields({ host, status }: InfoInput): Field[] {
+  const clients = host.clients.all();
+  const watchers = clients.filter(({ transaction }) => transaction.watchedCount > 0);
+  const blocking = host.service.blocking.countKeys();
   return [
     ['connected_clients', host.clients.count],
     ['maxclients', host.connectionLimit.max],
-    ['blocked_clients', host.clients.all().filter(({ waiting }) => waiting !== undefined).length],
+    ['blocked_clients', clients.filter(({ waiting }) => waiting !== undefined).length],
     ['tracking_clients', host.service.tracking.clients],
+    ['pubsub_clients', clients.filter(({ subscriptions }) => subscriptions?.isActive === true).length],
+    ['watching_clients', watchers.length],
+    ['total_watched_keys', new Set(watchers.flatMap(({ transaction }) => [...transaction.watchedKeys])).size],
+    ['total_blocking_keys', blocking.all],
+    ['total_blocking_keys_on_nokey', blocking.needed],
     ...flatten('connections', status.connections),
   ];
 }
@@ -208,6 +216,7 @@ function statsFields({ host, monitor, status }: InfoInput): Field[] {
   const { sentBytes } = clients;
   const nowMs = clock.monotonicMs();
   const requests = status.requests ?? {};
+  const denials = host.service.authenticator.denials.counts;
   return [
     ['total_connections_received', clients.received],
     ['total_commands_processed', commandsProcessed],
@@ -230,6 +239,10 @@ function statsFields({ host, monitor, status }: InfoInput): Field[] {
     ['tracking_total_prefixes', host.service.tracking.broadcasts.size],
     ['pubsubshard_channels', host.service.pubsub.localCounts('shard').topics],
     ['total_error_replies', statistics.errorReplies],
+    ['acl_access_denied_auth', denials.auth],
+    ['acl_access_denied_cmd', denials.command],
+    ['acl_access_denied_key', denials.key],
+    ['acl_access_denied_channel', denials.channel],
     ...flatten('requests', requests),
     ...flatten('transactions', monitor.meters.transactions()),
   ];
