@@ -18,13 +18,14 @@ import {
 } from './libraries/library.js';
 import { REDIS, versionFields } from './libraries/redis.js';
 import { REDIS_WHILE_LOADING } from './libraries/registration.js';
-import { BASE, GLOBALS_GUARD, MATH, STRING } from './libraries/standard.js';
+import { BASE, GLOBALS_GUARD, MATH, OS, STRING } from './libraries/standard.js';
 import { STRUCT } from './libraries/struct.js';
 
 const LIBRARIES: Readonly<Record<string, Library>> = {
   _G: BASE,
   string: STRING,
   math: MATH,
+  os: OS,
   redis: REDIS,
   bit: BIT,
   cmsgpack: CMSGPACK,

@@ -3,6 +3,7 @@
 import { KvError } from '../base/errors.js';
 import type { RedisBehavior } from '../base/redis-version.js';
 import type { Availability } from '../membership/availability.js';
+import { majority } from '../membership/config/cluster-config.js';
 import type { WorkLimits } from '../scheduling/work-budget.js';
 import { type PlainError, plainError } from '../transactions/long/messages.js';
 import type { Authenticator } from './access/authenticator.js';
@@ -18,6 +19,7 @@ export interface NodeSettings {
   readonly requestBytesMax: number;
   readonly workLimits: WorkLimits;
   readonly doubtMs: number;
+  readonly copiesPerTransaction: number;
   readonly redisBehavior: RedisBehavior;
 }
 
@@ -67,6 +69,7 @@ export function programNodeOf(parts: NodeParts): ProgramNode {
       requestBytesMax: coordinator.memory.ledger.requestBytesMax,
       workLimits: coordinator.work.limits,
       doubtMs: clock.doubtMs,
+      copiesPerTransaction: majority(coordinator.placement.owners(0).length),
       redisBehavior: redisBehavior.value,
     }),
     answer(call) {

@@ -88,3 +88,13 @@ const randomseed: HostFunction = (lua, run) => {
 };
 
 export const MATH: Library = { random, randomseed };
+
+/** A step takes a few nanoseconds. A clock that counts them advances as a loop runs, and gives every run of a script the same times. */
+const SECONDS_PER_STEP = 1e-8;
+
+export const OS: Library = {
+  clock(lua) {
+    lua.pushNumber(lua.machine.steps * SECONDS_PER_STEP);
+    return 1;
+  },
+};

@@ -83,8 +83,6 @@ function flagsOf({ access, grows, isFast, keys, wait }: CollectionCommand): Comm
   const flags: CommandFlag[] = [access === 'read' ? 'readonly' : 'write'];
   const hasMovableKeys = keys?.countAt !== undefined || keys?.followsStreams;
   if (grows === true) flags.push('denyoom');
-  // Redis 7.0 keeps only its older blocking pops, whose keys have fixed positions, out of scripts.
-  if (wait !== undefined && !hasMovableKeys) flags.push('noscript');
   if (wait !== undefined) flags.push('blocking');
   if (isFast === true) flags.push('fast');
   if (hasMovableKeys) flags.push('movablekeys');

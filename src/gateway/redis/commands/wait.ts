@@ -8,7 +8,8 @@ export const WAIT: Command = {
   name: 'wait',
   syntax: 'numreplicas:integer timeout:integer',
   categories: ['connection'],
-  flags: ['noscript'],
+  flags: [],
+  runsInScripts: true,
   group: 'generic',
   summary: 'Returns how many replicas besides the first are certain to hold an acknowledged write.',
   since: '3.0.0',
@@ -18,7 +19,10 @@ export const WAIT: Command = {
     const timeoutMs = wideIntegerAt(args, 2);
     if (timeoutMs === undefined) return context.fail('ERR timeout is not an integer or out of range');
     if (timeoutMs < 0n) return context.fail('ERR timeout is negative');
-    const copies = context.host.service.copiesPerWrite(context.session.store);
+    const { service } = context.host;
+    const copies = context.view
+      ? service.copiesPerTransaction
+      : service.copiesPerWrite(context.session.store);
     context.reply((reply) => reply.integer(copies - 1));
   },
   // Other commands without keys still run after an indeterminate write, but this one would vouch for it.

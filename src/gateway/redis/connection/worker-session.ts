@@ -90,6 +90,7 @@ function sessionOf(service: WorkerService, engine: LuaEngine, protocol: 2 | 3): 
       service: {
         featureLevel: settings.placement.featureLevel,
         redisBehavior: { value: settings.redisBehavior },
+        copiesPerTransaction: settings.copiesPerTransaction,
         collections,
         pubsub,
         work: { limits: settings.workLimits },

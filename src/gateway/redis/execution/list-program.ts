@@ -15,14 +15,14 @@ import { type Counted, RunStatistics } from './run-statistics.js';
 import { longList, longScript } from './worker-programs.js';
 
 /** The names that earlier releases give to {@link LIST_PROGRAM}. */
-export const EARLIER_LIST_NAMES = ['redis'];
+export const EARLIER_LIST_NAMES = ['redis', 'redis-2'];
 
 /**
  * A release that adds a command, an option or a Lua function gives it a new name. An older receiver then returns the program to its
  * sender, instead of failing in the middle of a script or MULTI and committing the other writes.
  */
 export const LIST_PROGRAM = {
-  name: 'redis-2',
+  name: 'redis-3',
   input: s.map({
     commands: s.array(
       s.map({

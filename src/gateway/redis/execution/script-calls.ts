@@ -2,7 +2,6 @@
 
 import { KvError } from '../../../base/errors.js';
 import { currentMeter, spendOnCopy } from '../../../base/work-meter.js';
-import { waitArgumentOf } from '../../../collections/wait-argument.js';
 import { COMMAND_STEPS, SCRIPT_MEMORY_BYTES_MAX, ScriptLimitError } from '../../../scripting/limits.js';
 import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
@@ -53,11 +52,6 @@ export class ScriptCalls {
     }
     const text = this.#refusalOf(view, command, args);
     if (text !== undefined) return { type: 'error', text };
-    if (command.name.startsWith('xread') && waitArgumentOf(command.name, args.copiesFrom(1)) !== undefined)
-      return {
-        type: 'error',
-        text: `ERR ${args.text(0)} command is not allowed with BLOCK option from scripts`,
-      };
     const work = currentMeter()!;
     const before = work.steps;
     let value = runOnCollection(this.#session, view, command, args, protocol);
