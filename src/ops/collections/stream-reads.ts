@@ -80,7 +80,7 @@ function parseStreamRead(name: string, args: readonly string[]): StreamRead {
   const keyCount = (args.length - at - 1) / 2;
   if (!Number.isInteger(keyCount))
     throw badArgument(
-      "Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
+      `Unbalanced '${name}' list of streams: for each stream key an ID or '${name === 'xread' ? '$' : '>'}' must be specified.`,
     );
   if (name !== 'xread' && reader === undefined) throw badArgument('Missing GROUP option for XREADGROUP');
   const [keys, ids] = [args.slice(at + 1, -keyCount), args.slice(-keyCount)];
@@ -159,10 +159,10 @@ function cursorsOf({ keys: names, ids, reader }: StreamRead, keys: Workspace): C
   return names.map((key, i) => {
     const [stream, id] = [keys.open(key, 'stream'), ids[i]!];
     if (reader !== undefined) requireGroup(keys, key, reader.group, IN_XREADGROUP);
-    if (reader !== undefined && id === '$')
+    if (reader !== undefined && (id === '$' || id === '+'))
       throw badArgument(
-        'The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying ' +
-          'a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.',
+        `The ${id} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying ` +
+          `a proper ID, or use the > ID to get new messages. The ${id} ID would just return an empty result set.`,
       );
     if (reader === undefined && id === '>')
       throw badArgument(

@@ -1,4 +1,4 @@
-/** The `redis` table, with the messages of Redis 7.0. */
+/** The `redis` table, with the messages of Redis 7.4. */
 
 import { writeLatin1 } from '../../base/bytes.js';
 import type { RedisVersion } from '../../base/redis-version.js';
@@ -124,7 +124,7 @@ const setresp: HostFunction = (lua, run) => {
 const log: HostFunction = (lua) => {
   if (lua.top < 2) fail(lua, 'redis.log() requires two arguments or more.');
   if (!lua.isNumeric(1)) fail(lua, 'First argument must be a number (log level).');
-  if (!isUpTo(lua.number(1), LOG_LEVELS.LOG_WARNING)) fail(lua, 'Invalid debug level.');
+  if (!isUpTo(lua.number(1), LOG_LEVELS.LOG_WARNING)) fail(lua, 'Invalid log level.');
   return 0;
 };
 

@@ -36,6 +36,8 @@ const RULES_CHANGED =
   'NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. ' +
   'This command is no longer allowed for the following reason: no permission to';
 const ACCESS_CHANNELS = 'access one of the channels used as arguments';
+export const KEY_DENIAL = 'No permissions to access a key';
+export const CHANNEL_DENIAL = 'No permissions to access a channel';
 const CHANNEL_BYTES_LOGGED = 128;
 const NOT_ALL_KEYS = 'NOPERM this user has no permissions to read and write all keys';
 
@@ -106,7 +108,7 @@ function keyAccessOf({ keyAccess, keys }: KnownCommand, args: RequestArguments, 
 }
 
 /**
- * The error reply, in the words of Redis 7.0, if the caller may not run the request. The denial is recorded.
+ * The error reply, in the words of Redis, if the caller may not run the request. The denial is recorded.
  * @param wasQueued the request was permitted when MULTI queued it.
  */
 export function refusalOf(
@@ -122,6 +124,11 @@ export function refusalOf(
   return denied === undefined ? undefined : refuse(access, command, args, database, denied, wasQueued);
 }
 
+/** In Latin-1, like every reply text. */
+export function commandDenial({ principal }: CallerAccess, { name }: Permission): string {
+  return `User ${latin1(Buffer.from(principal.name))} has no permissions to run the '${name}' command`;
+}
+
 function refuse(
   access: CallerAccess,
   command: KnownCommand,
@@ -134,7 +141,7 @@ function refuse(
     const { permission } = denied;
     access.commandProblem(permission);
     if (wasQueued) return `${RULES_CHANGED} execute the command or subcommand`;
-    return `NOPERM this user has no permissions to run the '${permission.name}' command`;
+    return `NOPERM ${commandDenial(access, permission)}`;
   }
   if (denied.what === 'all-keys') {
     access.recordDenial('key', '*');
@@ -142,14 +149,12 @@ function refuse(
   }
   if (denied.what === 'channel') {
     access.recordDenial('channel', latin1(args.view(denied.index).subarray(0, CHANNEL_BYTES_LOGGED)));
-    return wasQueued
-      ? `${RULES_CHANGED} ${ACCESS_CHANNELS}`
-      : `NOPERM this user has no permissions to ${ACCESS_CHANNELS}`;
+    return wasQueued ? `${RULES_CHANGED} ${ACCESS_CHANNELS}` : `NOPERM ${CHANNEL_DENIAL}`;
   }
   const key = args.view(denied.index);
   const invalid = ignoresKey(command, key.length) ? undefined : keyLengthProblem(key.length);
   const { code, message } = invalid ?? access.denyKey(denied.why, denied.access, storedKey(database, key));
   if (code !== 'PERMISSION_DENIED' || denied.why === 'database') return errorText(code, message, true);
   if (wasQueued) return `${RULES_CHANGED} touch the specified keys`;
-  return 'NOPERM this user has no permissions to access one of the keys used as arguments';
+  return `NOPERM ${KEY_DENIAL}`;
 }

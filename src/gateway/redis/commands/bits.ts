@@ -73,7 +73,7 @@ function offsetAt(args: RequestArguments, limit: number): number | undefined {
 
 function bitCount(context: CommandContext, args: RequestArguments): void {
   const range = rangeOf(args);
-  if (typeof range === 'string') return context.failIfExists(range, (reply) => reply.integer(0));
+  if (typeof range === 'string') return context.fail(range);
   context.execute({ op: 'countBits', ...range }, (reply, { count }) => reply.integer(count));
 }
 
@@ -84,11 +84,7 @@ function rangeOf(args: RequestArguments): BitRange | string {
   const [first, last] = [integerAt(args, 2), integerAt(args, 3)];
   if (first === undefined || last === undefined) return NOT_AN_INTEGER;
   const unit = args.count === 4 ? 'BYTE' : keywordAt(args, 4);
-  // Redis detects an empty range before it validates the unit.
-  const isEmpty = first < 0 && last < 0 && first > last;
-  return unit === 'BYTE' || unit === 'BIT' || isEmpty
-    ? { first, last, inBits: unit === 'BIT' }
-    : SYNTAX_ERROR;
+  return unit === 'BYTE' || unit === 'BIT' ? { first, last, inBits: unit === 'BIT' } : SYNTAX_ERROR;
 }
 
 function bitPosition(context: CommandContext, args: RequestArguments): void {
@@ -96,8 +92,7 @@ function bitPosition(context: CommandContext, args: RequestArguments): void {
   if (bit === undefined) return context.fail(NOT_AN_INTEGER);
   if (bit !== 0 && bit !== 1) return context.fail('ERR The bit argument must be 1 or 0.');
   const range = searchRangeOf(args);
-  if (typeof range === 'string')
-    return context.failIfExists(range, (reply) => reply.integer(bit === 1 ? -1 : 0));
+  if (typeof range === 'string') return context.fail(range);
   context.execute({ op: 'findBit', bit, ...range, isOpenEnded: args.count < 5 }, (reply, { offset }) =>
     reply.integer(offset),
   );

@@ -1,4 +1,4 @@
-/** `redis.call` for one request: decides whether a script may run a command, with Redis 7.0's errors, and runs it on a view. */
+/** `redis.call` for one request: decides whether a script may run a command, with Redis's errors, and runs it on a view. */
 
 import { KvError } from '../../../base/errors.js';
 import { currentMeter, spendOnCopy } from '../../../base/work-meter.js';
@@ -6,7 +6,13 @@ import { COMMAND_STEPS, SCRIPT_MEMORY_BYTES_MAX, ScriptLimitError } from '../../
 import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { findDenied, refusalOf } from '../catalog/authorization.js';
+import {
+  CHANNEL_DENIAL,
+  commandDenial,
+  findDenied,
+  KEY_DENIAL,
+  refusalOf,
+} from '../catalog/authorization.js';
 import { takesArguments } from '../catalog/command.js';
 import { unknownInScript } from '../catalog/unknown-commands.js';
 import { errorTextOf } from '../errors.js';
@@ -19,11 +25,7 @@ const WRONG_ARGUMENTS = 'ERR Wrong number of args calling Redis command from scr
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
 const NEEDS_KEYS = `${NOT_ALLOWED}, because it is not a command on keys; send it outside the script`;
 const READ_ONLY = 'ERR Write commands are not allowed from read-only scripts.';
-const COMMAND_DENIED = "ERR The user executing the script can't run this command or subcommand";
-const KEY_DENIED =
-  "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments";
-const CHANNEL_DENIED =
-  "ERR The user executing the script can't publish to the channel mentioned in the command";
+const DENIED = 'ERR ACL failure in script:';
 
 /** The part of a command's steps, beyond the engine's fixed price for a call, that counts against the script's own limit. */
 const COMMAND_SHARE = 1 / 2;
@@ -82,8 +84,8 @@ export class ScriptCalls {
         this.#hasLoggedDenial = true;
         refusalOf(access, command, args, view.database);
       }
-      if (denied === 'command') return COMMAND_DENIED;
-      return command.topics === undefined ? KEY_DENIED : CHANNEL_DENIED;
+      if (denied === 'command') return `${DENIED} ${commandDenial(access, command.permission)}`;
+      return `${DENIED} ${command.topics === undefined ? KEY_DENIAL : CHANNEL_DENIAL}`;
     }
     if (this.#isReadOnly && (flags.includes('write') || command.order === 'publish')) return READ_ONLY;
     if (group === 'quoral') return NOT_ALLOWED;
