@@ -192,6 +192,7 @@ test('dates as databases write them', async (t) => {
     ['2030-03-03T24:00:00Z', Date.UTC(2030, 2, 4)],
     ['2032-02-29', Date.UTC(2032, 1, 29)],
     [`${ten}.0`, ten],
+    ['9999-12-31', 2 ** 42],
     ['NULL', null],
     ['\\N', null],
     ['1970-01-02', undefined],
@@ -209,7 +210,7 @@ test('impossible and ambiguous dates are rejected', async (t) => {
     ['2030-03-04T24:01Z', /time does not exist/],
     ['2030-03-04 10:00:00', /with a time zone/],
     ['03/04/2030', /such as 2030-01-31T10:00:00Z/],
-    ['9999-12-31', /up to 2109-05-15/],
+    ['1900000000000000', /up to 9999-12-31/],
   ] as const) {
     const { stored, notes } = await imported(`key,value,expiresAt\na,x,\nb,y,${date}\n`);
     t.strictSame(stored, { a: 'x' }, date);

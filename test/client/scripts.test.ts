@@ -85,8 +85,14 @@ t.test("the user's rules cover the command, the database, and declared and undec
   t.equal(await rig.outcome(user.eval(INCREMENT, { keys: ['other'] })), 'PERMISSION_DENIED');
   t.equal(await rig.outcome(user.eval('return 1', { readOnly: true })), 'PERMISSION_DENIED');
   t.equal(await rig.outcome(elsewhere.eval('return 1')), 'PERMISSION_DENIED');
-  t.matchStrict(await outcome(rig.cluster, user.eval("return redis.call('INCR', 'other')")), /can't access/);
-  t.matchStrict(await outcome(rig.cluster, user.eval("return redis.call('DEL', 'own')")), /can't run/);
+  t.matchStrict(
+    await outcome(rig.cluster, user.eval("return redis.call('INCR', 'other')")),
+    /No permissions to access a key/,
+  );
+  t.matchStrict(
+    await outcome(rig.cluster, user.eval("return redis.call('DEL', 'own')")),
+    /no permissions to run/,
+  );
 });
 
 t.test('an invalid declared key matters only if the script uses it', async (t) => {

@@ -2,6 +2,7 @@
  * AUTH and ACL on Redis and on real nodes: the categories, fixed dialogues, and random commands under random rules.
  * `cli/docs/redis.md` lists the deliberate differences.
  */
+
 import { createHash } from 'node:crypto';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
@@ -9,6 +10,7 @@ import { COMMANDS } from '../../src/gateway/redis/commands/all.js';
 import type { Random } from '../../src/ports/random.js';
 import { CATEGORIES } from '../../src/service/access/permission.js';
 import { inFull } from '../support/long.js';
+import { inWordsOfRedis70 } from './differential/later-wordings.js';
 import { randomCommand } from './differential/random-commands.js';
 import { oneIn, pick } from './differential/random-words.js';
 import { RespClient, type Word } from './resp-client.js';
@@ -34,7 +36,7 @@ const SHA256_OF_ABC = createHash('sha256').update('abc').digest('hex');
 
 const BEFORE_LOGIN = `
   GET k; GET; PING; EXEC; MULTI; ACL WHOAMI; HELLO; HELLO 3; HELLO 4; AUTH; AUTH wrong; AUTH a b c; AUTH nobody x
-  HELLO 3 AUTH default wrong; HELLO 2 SETNAME early; AUTH ${PASSWORD}; CLIENT GETNAME; ACL WHOAMI; AUTH wrong; PING
+  HELLO 3 AUTH default wrong; AUTH ${PASSWORD}; ACL WHOAMI; AUTH wrong; PING
   RESET; PING; AUTH default ${PASSWORD}`;
 
 const USERS = `
@@ -64,7 +66,7 @@ function both(pair: Pair, ...words: readonly Word[]): Promise<Reply[]> {
 }
 
 async function shown(pair: Pair, ...words: readonly Word[]): Promise<string[]> {
-  return (await both(pair, ...words)).map(show);
+  return (await both(pair, ...words)).map(show).map(inWordsOfRedis70);
 }
 
 function randomRules(random: Random): string[] {

@@ -93,10 +93,12 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
   await t.test('COMMAND INFO and GETKEYS', async (t) => {
     const pair = await open(t, 3);
     const [theirs, ours] = await Promise.all([pair.redis, pair.quoral].map(commandInfo));
-    // WITHSCORE came after Redis 7.0.
+    // WITHSCORE came after Redis 7.0, and so did blocking pops in scripts.
     t.strictSame(
       ours,
-      theirs!.map((info) => info.replace(/^(\W*z(?:rev)?rank\W* :)3/, '$1-3')),
+      theirs!.map((info) =>
+        info.replace(/^(\W*z(?:rev)?rank\W* :)3/, '$1-3').replace('+noscript, +blocking', '+blocking'),
+      ),
     );
     const lines = [
       ...EXAMPLE_CASES,

@@ -153,7 +153,7 @@ t.test("a program has its user's rights, and the sender logs its denials", async
   t.equal(await call("'INCR', 'app:other'"), ':1');
   t.strictSame([programs.length, refusals], [1, []]);
   for (const words of ["'INCR', 'secret'", "'DEL', 'app:k'", "'PUBLISH', 'secret', 'm'"])
-    t.matchStrict(await call(words), /^-ERR The user executing the script can't/);
+    t.matchStrict(await call(words), /^-ERR ACL failure in script: /);
   t.equal((await rig.admin.run('ACL', 'LOG')).match(/"reason"/g)?.length, 3);
   t.equal(await onHost.run('ACL', 'LOG'), '[]');
 });

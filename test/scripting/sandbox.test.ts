@@ -14,7 +14,7 @@ t.test('these are all the globals', async (t) => {
       `local names = {} for name in pairs(_G) do names[#names + 1] = name end table.sort(names) return table.concat(names, ' ')`,
     ),
     '<ARGV KEYS _G _VERSION assert bit cjson cmsgpack collectgarbage coroutine error gcinfo getmetatable ipairs loadstring math ' +
-      'next pairs pcall rawequal rawget rawset redis select setmetatable string struct table tonumber tostring type unpack xpcall>',
+      'next os pairs pcall rawequal rawget rawset redis select setmetatable string struct table tonumber tostring type unpack xpcall>',
   );
 });
 

@@ -93,6 +93,7 @@ const EXCHANGES: Readonly<Record<string, readonly Exchange[]>> = {
       { restored: ['a'], skipped: ['b'] },
       'settings',
     ],
+    [{ step: 'behavior', run: 'r', behavior: '7.4' }, {}, 'behavior'],
     [{ step: 'finish', run: 'r' }, {}, 'finish'],
   ],
   PARTS_RPC: [

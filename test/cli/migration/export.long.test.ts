@@ -83,7 +83,8 @@ await test(
         ])
       )
         .flatMap(wordsOf)
-        .filter((_, i, words) => !/^(radix|seen-time|active-time)/.test(words[i - 1] ?? ''));
+        .filter((_, i, words) => !/^(radix|seen-time|active-time)/.test(words[i - 1] ?? ''))
+        .filter((word) => word !== 'active-time');
     t.strictSame(await streamOf(target), await streamOf(node.address));
     t.equal((await dump(target)).expiries.size, 4);
     for (const args of [['--verify', '--ttl-tolerance', '60'], []])

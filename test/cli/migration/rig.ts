@@ -182,7 +182,11 @@ async function dumpKeys(
 }
 
 function normalized(type: string, words: string[]): unknown[] {
-  if (type === 'stream') return words.filter((_, i) => !words[i - 1]?.startsWith('radix-tree-'));
+  // Redis 7.0 has no active time.
+  if (type === 'stream')
+    return words.filter(
+      (word, i) => word !== 'active-time' && !/^(radix-tree-|active-time)/.test(words[i - 1] ?? ''),
+    );
   if (type === 'set') return words.sort();
   if (type === 'hash')
     return words.flatMap((word, i) => (i % 2 === 0 ? JSON.stringify([word, words[i + 1]]) : [])).sort();

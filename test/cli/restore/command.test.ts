@@ -43,7 +43,7 @@ t.test('the clocks advance before the first write, and users come last', async (
   t.matchStrict(text, /^restored 2 keys and 1 user in /);
   t.strictSame(
     steps.map(({ step }) => step).filter((step) => step !== 'progress'),
-    ['inspect', 'probe', 'clock', 'begin', 'write', 'write', 'users', 'finish'],
+    ['inspect', 'probe', 'clock', 'begin', 'write', 'write', 'users', 'inspect', 'finish'],
   );
   t.equal((await restore(['--no-users'])).named('users'), undefined);
 });

@@ -60,7 +60,7 @@ export function restore(
     client,
     clock: cluster.clock,
     signal: new AbortController().signal,
-    header: { id: 'first', takenAtMs: 1_700_000_000_000 },
+    header: { id: 'first', takenAtMs: 1_700_000_000_000, redisBehavior: '7.4' },
     prefix: new Uint8Array(0),
     run: `run${runs++}`,
     overwrite: false,

@@ -115,3 +115,22 @@ t.test('each needs the permissions of the command that changes it', async (t) =>
     await t.rejects(restore(rig.cluster, kv, [SAVED]), { code: 'PERMISSION_DENIED' }, rules);
   }
 });
+
+t.test(
+  "a whole restore gives the cluster the behaviour of its backup, and an older backup's is 7.0",
+  async (t) => {
+    const cluster = await Cluster.formed({ nodes: ['a'] });
+    const kv = await clientOf(cluster);
+    const { cut } = await cluster.until(kv.beginBackup());
+    const older = { id: 'b'.repeat(32), takenAtMs: 1 };
+    for (const [options, expected] of [
+      [{ header: older, prefix: toBytes('p') }, '7.4'],
+      [{ header: older, omitted: ['settings'] }, '7.4'],
+      [{ header: older }, '7.0'],
+      [{ header: { ...older, redisBehavior: cut.redisBehavior } }, '7.4'],
+    ] as const) {
+      await restore(cluster, kv, [], options);
+      t.equal(cluster.machine('a').node!.host!.service.redisBehavior.value, expected);
+    }
+  },
+);

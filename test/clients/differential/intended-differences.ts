@@ -52,7 +52,7 @@ export const NEVER_SENT: readonly NeverSent[] = [
   },
   {
     name: 'an expiry after the year 2109',
-    reason: 'Expiries have 42 bits of milliseconds; Redis takes up to 63.',
+    reason: 'Expiries have 42 bits of milliseconds; a node caps them there, and Redis takes up to 63.',
     matches: (words) => hasLateExpiry(expiryOptions(words)),
   },
   {
@@ -80,6 +80,14 @@ export const NEVER_SENT: readonly NeverSent[] = [
       name === 'bitfield' &&
       words.includes('sat') &&
       words.some((word) => /^-\d{1,19}$/.test(word) && BigInt(word) < -(2n ** 62n)),
+  },
+  {
+    name: 'BITCOUNT and BITPOS with an invalid range',
+    reason:
+      'A node checks the range before the key, as Redis 7.4 does. `gateway/redis/recorded/redis-7.4.tsv` has those errors.',
+    matches: ([name, , ...words]) =>
+      (name === 'bitcount' && (words.length === 1 || !isBitRange(words))) ||
+      (name === 'bitpos' && !isBitRange(words.slice(1))),
   },
   {
     name: 'INCRBYFLOAT by a fraction',
@@ -251,6 +259,12 @@ function expiryOptions([name, , ...words]: readonly string[]): readonly string[]
   if (name === 'getex') return words;
   const option = TIME_OPTIONS.get(name!);
   return option === undefined || words.length === 0 ? [] : [option, words[0]!];
+}
+
+function isBitRange([first = '0', last = '0', unit = 'bit', ...rest]: readonly string[]): boolean {
+  const isInteger = (word: string) =>
+    /^(0|-?[1-9]\d*)$/.test(word) && BigInt.asIntN(64, BigInt(word)) === BigInt(word);
+  return isInteger(first) && isInteger(last) && /^(bit|byte)$/.test(unit) && rest.length === 0;
 }
 
 function isBetween(text: string, from: bigint, to: bigint): boolean {

@@ -38,7 +38,7 @@ const RETURNED = lines(String.raw`
   redis.call('scan', 0, 'count', 0)
   {redis.call('select', 9), redis.call('randomkey'), redis.call('incr', 'k'), redis.call('randomkey'), redis.call('dbsize'), redis.call('del', 'k'), redis.call('keys', '*')}
   redis.call('ping')
-  redis.call('echo', 0.1)
+  redis.call('echo', 0.5)
   redis.call('select', 0)
   #redis.call('time')
   type(redis.call('get', 's:none'))

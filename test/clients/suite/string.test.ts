@@ -218,14 +218,16 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    name: 'an expiry after the year 2109 is refused',
+    name: 'an expiry after the year 2109 is capped',
     onlyHere: 'times have 42 bits of milliseconds',
     steps: [
       ['SET k v PXAT 4398046511104', '+OK'],
       ['PEXPIRETIME k', ':4398046511104'],
-      ['SET k v PXAT 4398046511105', NO_TIME],
-      ['SET k v EXAT 4398046512', NO_TIME],
-      ['SET k v EX 4398046512', NO_TIME],
+      ['SET k v EX 3153600000', '+OK'],
+      ['PEXPIRETIME k', ':4398046511104'],
+      ['EXPIRE k 100', ':1'],
+      ['EXPIREAT k 253402300799', ':1'],
+      ['PEXPIRETIME k', ':4398046511104'],
     ],
   },
   {

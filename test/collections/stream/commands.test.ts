@@ -82,7 +82,11 @@ t.test('an entry is claimed once it has been idle, and a slow clock sees no nega
     [1050, 'xclaim s g d 50 1 1', '1-0 f v'],
     [1100, 'xautoclaim s g c 50 - justid', '0-0 1-0'],
     [1107, 'xpending s g idle 7 - + 9', '1-0 c :7 :2'],
-    [1107, 'xinfo|consumers s g', 'name c pending :1 idle :7 name d pending :0 idle :57'],
+    [
+      1107,
+      'xinfo|consumers s g',
+      'name c pending :1 idle :7 inactive :7 name d pending :0 idle :57 inactive :57',
+    ],
   ] as const;
   for (const [nowMs, line, reply] of cases) {
     runner.nowMs = nowMs;
@@ -166,7 +170,10 @@ t.test('XINFO loads the pages of all consumers together', async (t) => {
   const { runner, run } = start(2000, 'v', 2048);
   for (let i = 0; i < 50; i++) run(`xreadgroup group g c${i} count 40 streams s >`);
   runner.flush();
-  t.matchStrict(run('xinfo|stream s full'), /name c49 seen-time :1000 pel-count :40 pending 1961-0 /);
+  t.matchStrict(
+    run('xinfo|stream s full'),
+    /name c49 seen-time :1000 active-time :1000 pel-count :40 pending 1961-0 /,
+  );
   t.ok(runner.shelfOf('s').voidRuns < 15);
 });
 

@@ -7,7 +7,7 @@ import { answerOf } from '../http/rig.js';
 import { PASSWORD, SecuredRig } from './secured-rig.js';
 
 const NO_LOGIN = '-NOAUTH Authentication required.';
-const NO_KEY = '-NOPERM this user has no permissions to access one of the keys used as arguments';
+const NO_KEY = '-NOPERM No permissions to access a key';
 
 const rig = await SecuredRig.formed(['a', 'b', 'c']);
 const { admin, cluster } = rig;
@@ -90,7 +90,9 @@ t.test('a comparison needs read access', async (t) => {
   const client = await rig.user('guesser', '%W~* +@all');
   for (const line of ['SET w 1 ifeq 1', 'SET w 1 EX 9 IFNE 1', 'DELEX w IFNE 1', 'DELIFEQ w 1']) {
     t.strictSame(await client.lines(line, 'MULTI', line, 'DISCARD'), [NO_KEY, '+OK', NO_KEY, '+OK'], line);
-    t.matchStrict(await client.lines(`EVAL return(redis.pcall(unpack(ARGV))) 0 ${line}`), [/can't access/]);
+    t.matchStrict(await client.lines(`EVAL return(redis.pcall(unpack(ARGV))) 0 ${line}`), [
+      /No permissions to access a key/,
+    ]);
     t.matchStrict(await admin.lines(`ACL DRYRUN guesser ${line}`), [/no permissions/]);
   }
   t.strictSame(await client.lines('SET w ifeq', 'DELEX w'), ['+OK', ':1']);

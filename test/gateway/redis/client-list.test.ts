@@ -14,7 +14,7 @@ t.test('a line has the fields of Redis 7.2 in its order', async (t) => {
   rig.clock.advance(2000);
   const info =
     'id=1 addr=10.0.0.7:999 laddr=127.0.0.1:7400 fd=-1 name=bob age=5 idle=0 flags=e db=0 sub=0 psub=0 ssub=0 ' +
-    'multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r ' +
+    'multi=-1 watch=0 qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r ' +
     'cmd=client|info user=default redir=-1 resp=2 lib-name=lib lib-ver=1.2\n';
   t.equal(await client.line('CLIENT INFO'), `$${info.length}\r\n${info}\r\n`);
   await client.line('HELLO 3');

@@ -192,7 +192,7 @@ longTest('costs that the size of a collection does not bound', async (t) => {
 
 t.test('access rules', async (t) => {
   const rig = await SecuredRig.formed();
-  const DENIED = /^-NOPERM .* keys/;
+  const DENIED = /^-NOPERM .* a key/;
 
   await t.test('write access is enough exactly for the writes that return no element', async (t) => {
     const writer = await rig.user('writer', '%W~* +@all');
@@ -224,7 +224,7 @@ t.test('access rules', async (t) => {
     );
     t.matchStrict(
       await writer.run('EVAL', "return redis.pcall('zadd', 'z', 'incr', 0, 'b')", '0'),
-      /^-(NOPERM|ERR The user)/,
+      /^-(NOPERM|ERR ACL failure)/,
     );
   });
 

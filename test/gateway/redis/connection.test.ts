@@ -41,8 +41,7 @@ t.test(
     for (const [line, reply] of cases) {
       t.equal(await client.line('RESET'), '+RESET\r\n');
       t.equal(await client.line(`HELLO ${line}`), reply, line);
-      const name = line.includes('SETNAME') ? '$1\r\nx\r\n' : '$-1\r\n';
-      t.equal(await client.line('CLIENT GETNAME'), name, line);
+      t.equal(await client.line('CLIENT GETNAME'), '$-1\r\n', line);
     }
   },
 );

@@ -83,7 +83,7 @@ t.test(
   async (t) => {
     const [client, before] = [await rig.user('reader', READ_ONLY), await state()];
     for (const line of [...WRITES, ...ADMINISTRATIVE]) {
-      const refusal = `-NOPERM this user has no permissions to run the '${nameOf(line)}' command`;
+      const refusal = `-NOPERM User reader has no permissions to run the '${nameOf(line)}' command`;
       t.strictSame(
         await rig.pipeline(client, line, 'MULTI', line, 'EXEC'),
         [refusal, '+OK', refusal, '-EXECABORT Transaction discarded because of previous errors.'],
@@ -96,7 +96,7 @@ t.test(
 
 t.test('a user with every command but only read access to keys cannot write', async (t) => {
   const [client, before] = [await rig.user('viewer', '%R~* +@all'), await state()];
-  for (const line of WRITES) t.matchStrict(await client.lines(line), [/^-NOPERM .* keys/], line);
+  for (const line of WRITES) t.matchStrict(await client.lines(line), [/^-NOPERM .* (a key|all keys)/], line);
   t.strictSame(await state(), before);
 });
 

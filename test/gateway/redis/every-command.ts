@@ -22,7 +22,7 @@ export const HARMLESS = examples(`
   client no-touch on, client help, latency help, slowlog help, config help
   acl cat, acl whoami, acl genpass, acl help
   command, command count, command info get, command docs get, command list, command getkeys get k, command help
-  cluster info, cluster nodes, cluster slots, cluster shards, cluster links, cluster myid, cluster keyslot k
+  cluster info, cluster nodes, cluster slots, cluster shards, cluster links, cluster myid, cluster myshardid, cluster keyslot k
   cluster countkeysinslot 0, cluster getkeysinslot 0 1, cluster help
   eval return 0, evalsha x 0, eval_ro return 0, evalsha_ro x 0
   script load return, script exists x, script flush, script kill, script help

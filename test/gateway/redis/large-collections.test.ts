@@ -37,15 +37,14 @@ t.test('a numeric cursor continues in plain commands, transactions and scripts',
     [1, '"3"'],
     'a forwarded script returns to its node',
   );
-  t.equal(await nextField('HSCAN h ? COUNT 1'), 'g');
+  t.equal(await nextField('HSCAN h ? COUNT 1', other), 'g', 'another node asks for the cursor');
   t.equal(await client.run('HSCAN', 'h', cursor, 'MATCH', 'none'), '["0", []]');
-  t.equal(await nextField('HSCAN h ? COUNT 1', other), 'b', 'another node starts over');
   t.equal(await other.run('HSCAN', 'h', '@', 'COUNT', '1'), '["@Yw", ["b", "2"]]');
   t.equal(await client.run('HSCAN', 'h', '@Yw', 'COUNT', '1'), '["@ZA", ["c", "3"]]');
 });
 
 t.test('handles are bounded, can be used again, and outlast a faster scan', async (t) => {
-  const handles = new ScanHandles(new SeededRandom(1));
+  const handles = new ScanHandles({ name: 'a', random: new SeededRandom(1), links: () => [] });
   const long = 'x'.repeat(MIB);
   const [slow, used] = [handles.issue('slow'), handles.issue('used')];
   t.strictSame([handles.resolve(used), handles.resolve(used)], ['used', 'used']);
@@ -68,6 +67,7 @@ t.test('a limit that needs pages waits for their feature level', async (t) => {
       clock: { doubtMs: 0 },
       bytesMax: configured * MIB,
       random: new SeededRandom(1),
+      scanHandles: {} as never,
       placement,
     });
     t.equal(collections.bytesMax, expected * MIB);

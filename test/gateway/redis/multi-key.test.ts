@@ -7,7 +7,7 @@ import { IS_LONG, inLong } from '../../support/long.js';
 import { RespClient } from '../../support/resp-client.js';
 import { SecuredRig } from './secured-rig.js';
 
-const NO_PERMISSION = '-NOPERM this user has no permissions to access one of the keys used as arguments';
+const NO_PERMISSION = '-NOPERM No permissions to access a key';
 
 async function start(options: ClusterOptions = {}) {
   const cluster = await Cluster.formed(options);

@@ -4,7 +4,7 @@ import { TOPICS_MAX } from '../../../src/service/pubsub/pubsub.js';
 import { takePayloads } from './pubsub-rig.js';
 import { SecuredRig } from './secured-rig.js';
 
-const DENIED = '-NOPERM this user has no permissions to access one of the channels used as arguments';
+const DENIED = '-NOPERM No permissions to access a channel';
 
 const rig = await SecuredRig.formed(['a', 'b']);
 const { cluster, admin } = rig;
@@ -20,7 +20,7 @@ t.test('a user without channel rules has no channels', async (t) => {
   );
   t.matchStrict(
     await client.run('EVAL', "return redis.call('publish', 'c', 'm')", '0'),
-    /can't publish to the channel mentioned in the command/,
+    /No permissions to access a channel/,
   );
   t.matchStrict(
     await admin.run('ACL', 'LOG', '1'),
@@ -44,7 +44,7 @@ t.test('a channel must match a rule, and a pattern must equal one', async (t) =>
   );
   t.strictSame(await admin.lines('ACL DRYRUN app PUBLISH app:1 x', 'ACL DRYRUN app SUBSCRIBE app:1 x'), [
     '+OK',
-    '"This user has no permissions to access the \'x\' channel"',
+    '"User app has no permissions to access the \'x\' channel"',
   ]);
   for (const each of [client, other]) each.close();
 });

@@ -96,7 +96,7 @@ const TABLES: Readonly<Record<string, readonly Case[]>> = {
     ['BITCOUNT b 1', '-ERR syntax error'],
     ['BITCOUNT b 0 1 x', '-ERR syntax error'],
     ['BITCOUNT b a 1', NO_INTEGER],
-    ['BITCOUNT none a 1', ':0'],
+    ['BITCOUNT none a 1', '-ERR value is not an integer or out of range'],
   ],
   'integers among the bits': [
     ['BITFIELD f INCRBY i5 100 1 GET u4 0', '[:1, :0]'],

@@ -222,6 +222,7 @@ export class Rig {
     const executor = new Executor(this.clock, hasher, this.#coordinator());
     return new Service({
       settings: { get: () => '' } as never,
+      scanHandles: {} as never,
       redisBehavior: { value: '7.4' } as never,
       executor,
       collections: new Collections({
@@ -279,6 +280,7 @@ export class Rig {
       watches: {} as never,
       blocking: {
         counts: newCounters(BLOCKING_COUNTERS),
+        countKeys: () => ({ all: 0, needed: 0 }),
         open: () => undefined,
         isStopping: false,
         barriers: { isEmpty: true } as never,

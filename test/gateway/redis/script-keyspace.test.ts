@@ -127,7 +127,10 @@ for (const isLong of inLong([false, true], [false]))
         await user.run('EVAL', `${HELPERS} call('set', 'w', 1) return {keys('*'), scan()}`, '0'),
         '["p:1 p:2", "p:1 p:2"]',
       );
-      t.matchStrict(await user.run('EVAL', "redis.call('randomkey')", '0'), /can't run this command/);
+      t.matchStrict(
+        await user.run('EVAL', "redis.call('randomkey')", '0'),
+        /no permissions to run the 'randomkey'/,
+      );
       t.matchStrict(await user.run('EVAL', 'return', '1', ''), /^-NOPERM/);
     });
 

@@ -175,9 +175,15 @@ t.test("a script has its caller's permissions, and a denial is logged once", asy
   await user.run('EVAL', denied, '0');
   t.matchStrict(await a.run('ACL', 'LOG'), /^\[\["count", :1, "reason", "key", [^[]*\]\]$/);
   t.equal(await call("'get', 'shared'"), '"s"');
-  t.matchStrict(await call("'set', 'shared', 1"), /^-ERR The user executing the script can't access/);
-  t.matchStrict(await call("'append', 'app:1', 1"), /^-ERR The user executing the script can't run/);
-  t.matchStrict(await user.run('EVAL', 'return 1', '2', 'app:1', 'shared'), /^-NOPERM .* keys/);
+  t.matchStrict(
+    await call("'set', 'shared', 1"),
+    /^-ERR ACL failure in script: No permissions to access a key/,
+  );
+  t.matchStrict(
+    await call("'append', 'app:1', 1"),
+    /^-ERR ACL failure in script: User app has no permissions to run/,
+  );
+  t.matchStrict(await user.run('EVAL', 'return 1', '2', 'app:1', 'shared'), /^-NOPERM .* a key/);
   t.equal(await user.run('EVAL_RO', 'return 1', '1', 'shared', 'other'), ':1');
   const reader = await rig.user('reader', '~* +@read');
   t.matchStrict(await reader.run('EVAL_RO', 'return 1', '0'), /^-NOPERM .* 'eval_ro'/);

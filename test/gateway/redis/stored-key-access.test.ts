@@ -23,7 +23,10 @@ t.test('in database 0, a pattern matches the user key of a stored key', async (t
 
 t.test('in another database, the same bytes are a user key', async (t) => {
   const client = await rig.user('shop', '%R~shop:* +@all');
-  t.matchStrict(await client.run('EVAL', `redis.call('SELECT', 2) ${GET}`, '0', KEY), /can't access/);
+  t.matchStrict(
+    await client.run('EVAL', `redis.call('SELECT', 2) ${GET}`, '0', KEY),
+    /No permissions to access a key/,
+  );
   await client.lines('MULTI', 'SELECT 2');
   await client.run('GET', KEY);
   t.matchStrict(await client.run('EXEC'), /NOPERM/);

@@ -48,7 +48,7 @@ const TABLES: Readonly<Record<string, readonly (readonly [command: string, reply
     ['BITCOUNT k 1', '+QUEUED'],
     [
       'EXEC',
-      `[+OK, ${NO_ARGUMENTS('mset')}, ["foobar", "foobar"], :2, :1, :26, -ERR syntax error, :1, :0, :0, :0]`,
+      `[+OK, ${NO_ARGUMENTS('mset')}, ["foobar", "foobar"], :2, :1, :26, -ERR syntax error, :1, :0, :0, -ERR syntax error]`,
     ],
     ['EXISTS k', ':0'],
   ],

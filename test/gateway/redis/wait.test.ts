@@ -16,10 +16,10 @@ t.test('the count follows the write quorum, up to a majority', async (t) => {
     t.strictSame(await client.lines(`QUORAL LEVEL 0 ${w}`, 'SET k v', 'WAIT 2 0'), ['+OK', '+OK', count]);
 });
 
-t.test('it runs in MULTI, but not in a script', async (t) => {
+t.test('it runs in MULTI and in a script', async (t) => {
   t.equal((await client.lines('MULTI', 'SET k v', 'WAIT 1 0', 'EXEC')).at(-1), '[+OK, :1]');
   t.equal((await client.lines('MULTI', 'SET k v', 'WAIT 1 0', 'SET j v', 'EXEC')).at(-1), '[+OK, :1, +OK]');
-  t.matchStrict(await client.run('EVAL', "return redis.call('wait', 1, 0)", '0'), /^-ERR .*not allowed/);
+  t.equal(await client.run('EVAL', "return redis.call('wait', 1, 0)", '0'), ':1');
 });
 
 t.test('it fails behind a write whose outcome is unknown', async (t) => {

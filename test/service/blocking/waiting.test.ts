@@ -80,7 +80,7 @@ const CASES: [title: string, before: string, waiters: string, writes: string, re
     GROUP,
     `${READ_GROUP}, xread block 0 streams p $`,
     'set p x',
-    'BAD_REQUEST, waiting',
+    'WRONG_TYPE, waiting',
   ],
 ];
 

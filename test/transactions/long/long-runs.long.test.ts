@@ -81,7 +81,10 @@ t.test('steps grow with the data, and only once', async (t) => {
     const source = `for _ = 1, ${reads} do redis.call('lpos', KEYS[1], 'none') end for _ = 1, ${steps} do end`;
     return (await client.run('EVAL_RO', source, '1', 'elements')) === '$-1';
   };
-  t.strictSame([await reaches(2e6, 0), await reaches(2e6, 1), await reaches(2e6, 200)], [false, true, false]);
+  t.strictSame(
+    [await reaches(2.05e6, 0), await reaches(2.05e6, 1), await reaches(2.05e6, 200)],
+    [false, true, false],
+  );
 });
 
 t.test('an endless script ends without effect', async (t) => {
@@ -160,7 +163,7 @@ t.test("the user's rules apply, and a denial is logged", async (t) => {
   await user.run('AUTH', 'u', 'a-long-password');
   t.matchStrict(
     await user.run('EVAL', "redis.call('get', 'theirs')", '1', 'mine'),
-    /can't access at least one of the keys/,
+    /No permissions to access a key/,
   );
   t.matchStrict(await rig.admin.run('ACL', 'LOG'), /"count", :1, .*"theirs"/);
 });

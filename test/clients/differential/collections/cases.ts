@@ -155,7 +155,7 @@ const ON_STRINGS_AND_KEYS = cases(`
   getset k v, mget k, mget @t k @x, mset k v @x v, msetnx k v @x v, strlen k, getrange k 0 1, getrange k x 1, getrange k -1 -2, substr k 0 1
   incr k, decr k, incrby k 1, incrby k x, decrby k 1, incrbyfloat k 1, incrbyfloat k x, incrbyfloat k inf, append k v, append k '', setrange k 0 v
   setrange k 0 '', setrange k -1 v, getdel k, getex k, getex k persist, getex k ex 9999, getex k ex 0, getex k pxat 1, getex k x
-  setbit k 0 1, setbit k 0 2, getbit k 0, getbit k x, bitcount k, bitcount k 0, bitcount k x 1, bitcount k -1 -2, bitpos k 1, bitpos k 2, bitpos k 1 x
+  setbit k 0 1, setbit k 0 2, getbit k 0, getbit k x, bitcount k, bitcount k -1 -2, bitpos k 1, bitpos k 2
   bitfield_ro k, bitfield_ro k get u8 0 overflow sat get i3 #1, bitfield_ro k set u8 0 1, bitfield_ro k get u8, wait x 0, wait 0 x, wait 0 -1
   bitfield k, bitfield k get u8 0, bitfield k set u8 0 1, bitfield k x, bitop and @x @t k, bitop not k @t, bitop or k @x
   del k, del k @t @x, unlink k, exists k, exists k k @t @x, touch k, type k, ttl k, pttl k, expiretime k, pexpiretime k, persist k

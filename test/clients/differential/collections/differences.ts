@@ -10,12 +10,15 @@
  * - A score cannot be a hexadecimal fraction, such as `0x1.8p1`.
  * - OBJECT ENCODING follows from the contents, while Redis never converts a value back to a compact encoding.
  * - Trimming a stream with `~` leaves another length, unless it removes all entries or none.
- * - XREAD and XREADGROUP ignore BLOCK in a script, where Redis 7.0 refuses it.
+ * - Blocking commands return at once in a script, where Redis 7.0 refuses most of them.
+ * - A read or claim that finds nothing creates its consumer. `pair.ts` therefore creates it beforehand.
  * - The options of later versions, which `gateway/redis/later-options.test.ts` covers: WITHSCORE, NOVALUES, and XREAD with `+`.
  * - XREADGROUP does not mistake the highest id for `>`, and XADD does not blame an exhausted `ms-*` on the size of the entry.
  */
+
 import { doubleText } from '../../../../src/wire/resp/double-text.js';
 import { type Reply, show } from '../../resp-reply.js';
+import { inWordsOfRedis70 } from '../later-wordings.js';
 
 interface Difference {
   readonly reason: string;
@@ -66,6 +69,16 @@ const DIFFERENCES: readonly Difference[] = [
     normalize: (reply) => (reply.kind === 'integer' && Number(reply.text) > 0 ? kindOf(reply) : reply),
   },
   {
+    reason: 'Errors have the words of Redis 7.4.',
+    commands: /^xread/,
+    normalize: (reply) => (reply.kind === 'error' ? { ...reply, text: inWordsOfRedis70(reply.text) } : reply),
+  },
+  {
+    reason: 'Redis 7.0 has only one time for a consumer.',
+    commands: /^(xinfo|afterwards:) /,
+    normalize: withoutActiveTimes,
+  },
+  {
     reason: 'Quoral has no radix tree, and the times in a stream are compared in hours.',
     commands: /^(xinfo|afterwards:) /,
     normalize: coarseInfo,
@@ -86,6 +99,12 @@ const DIFFERENCES: readonly Difference[] = [
   },
 ];
 
+/** Redis 7.0 refuses these in a script. `gateway/redis/recorded/redis-7.4.tsv` has them. */
+export function isRefusedInScripts(words: readonly string[]): boolean {
+  const line = words.join(' ').toLowerCase();
+  return /^(b[lr]pop|blmove|brpoplpush|bzpopm|xread.* block )/.test(line);
+}
+
 /** The reply to a command, without what may differ. */
 export function normalized(words: readonly string[], reply: Reply, isRedis: boolean): Reply {
   const line = words.slice(0, 3).join(' ').toLowerCase();
@@ -103,6 +122,15 @@ function mapLeaves(reply: Reply, convert: (leaf: Reply) => Reply): Reply {
 
 function mapItems(reply: Reply, convert: (item: Reply, i: number, items: readonly Reply[]) => Reply): Reply {
   return 'items' in reply ? { ...reply, items: reply.items.map(convert) } : reply;
+}
+
+function withoutActiveTimes(reply: Reply): Reply {
+  if (!('items' in reply)) return reply;
+  const isName = (item?: Reply) => item !== undefined && /^"(inactive|active-time)"$/.test(show(item));
+  const kept = reply.items.filter((item, i, items) => !isName(item) && !isName(items[i - 1]));
+  const rest = { ...reply, items: kept.map(withoutActiveTimes) };
+  // In a script, another field also changes the order of the table.
+  return reply.kind === 'map' ? sorted(rest, 2) : rest;
 }
 
 function coarseInfo(reply: Reply): Reply {
@@ -126,7 +154,7 @@ function kindOf({ kind }: Reply): Reply {
 
 function shortestScore(reply: Reply): Reply {
   const shorten = (text: string): string =>
-    /^-0$|^-?\d[\d.]{15,}(e[+-]\d+)?$/.test(text) ? doubleText(Number(text) + 0) : text;
+    /^-0$|^-?\d[\d.]{15,}$|^-?\d[\d.]*e[+-]\d+$/.test(text) ? doubleText(Number(text) + 0) : text;
   if (reply.kind === 'double') return { ...reply, text: shorten(reply.text) };
   if (reply.kind !== 'bulk') return reply;
   return { ...reply, bytes: Buffer.from(shorten(reply.bytes.toString('latin1')), 'latin1') };

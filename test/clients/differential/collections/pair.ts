@@ -3,7 +3,7 @@ import type { Test } from 'tap';
 import { encodeCommand, type RespClient } from '../../resp-client.js';
 import { type Reply, show } from '../../resp-reply.js';
 import { openAs, type Protocol } from '../../suite/tables.js';
-import { normalized } from './differences.js';
+import { isRefusedInScripts, normalized } from './differences.js';
 
 /** In Latin-1. */
 export type Words = readonly string[];
@@ -39,7 +39,10 @@ export class Pair {
   }
 
   /** A script gets its keys from ARGV unless they are given, and so makes the node find them. */
-  stepsOf(commands: readonly Words[], mode: Mode, keys: Words = []): Step[] {
+  stepsOf(given: readonly Words[], mode: Mode, keys: Words = []): Step[] {
+    const commands = given
+      .filter((words) => mode !== 'script' || !isRefusedInScripts(words))
+      .flatMap((words) => [...consumerCreations(words), words]);
     if (mode === 'script') {
       const script = `redis.setresp(${this.protocol}) return redis.pcall(unpack(ARGV))`;
       return commands.map((words) => ({
@@ -68,6 +71,16 @@ export class Pair {
 /** `''` is the empty word. */
 export function wordsOf(line: string): string[] {
   return line.split(' ').map((word) => (word === "''" ? '' : word));
+}
+
+/** Redis 7.0 creates a consumer only once it gets an entry. */
+function consumerCreations(words: Words): Words[] {
+  const lower = words.map((word) => word.toLowerCase());
+  if (/^x(auto)?claim$/.test(lower[0]!)) return [['xgroup', 'createconsumer', ...words.slice(1, 4)]];
+  const [group, streams] = [lower.lastIndexOf('group'), lower.indexOf('streams')];
+  if (lower[0] !== 'xreadgroup' || group < 0 || streams < 0) return [];
+  const keys = words.slice(streams + 1, streams + 1 + (words.length - streams - 1) / 2);
+  return keys.map((key) => ['xgroup', 'createconsumer', key, ...words.slice(group + 1, group + 3)]);
 }
 
 function encodeWords(words: Words): Buffer {

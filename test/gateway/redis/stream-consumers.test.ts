@@ -1,0 +1,119 @@
+/** The times of consumers in XINFO, and the end of a blocked XREADGROUP. */
+import t from 'tap';
+import { Collection } from '../../../src/collections/collection.js';
+import { parseCollection } from '../../../src/collections/parse.js';
+import { decodePart } from '../../../src/collections/parts.js';
+import { unpackRecords } from '../../../src/wire/backup-records.js';
+import { BACKUP } from '../../../src/wire/message-type.js';
+import { clientOf } from '../../cli/restore/rig.js';
+import { show } from '../../clients/resp-reply.js';
+import { Cluster } from '../../support/cluster.js';
+import { RespClient } from '../../support/resp-client.js';
+
+/** In seconds. */
+async function timesOf(client: RespClient) {
+  const rows = (await client.run('XINFO', 'CONSUMERS', 's', 'g')).matchAll(
+    /"name", "(\w+)", "pending", :\d+, "idle", :(\d+), "inactive", :(-?\d+)/g,
+  );
+  const seconds = (ms: string) => (ms === '-1' ? -1 : Math.floor(Number(ms) / 1000));
+  return Object.fromEntries(
+    [...rows].map(([, name, idle, inactive]) => [name, [seconds(idle!), seconds(inactive!)]]),
+  );
+}
+
+t.test('a consumer that polls is not idle, and most polls write nothing', async (t) => {
+  for (const block of ['', 'BLOCK 10 ']) {
+    const cluster = await Cluster.formed();
+    const client = await RespClient.connect(cluster, 'a');
+    const read = (name: string) => `XREADGROUP GROUP g ${name} COUNT 1 ${block}STREAMS s >`;
+    await client.lines(
+      'XGROUP CREATE s g $ MKSTREAM',
+      'XADD s * a 1',
+      'XADD s * a 2',
+      read('live'),
+      read('dead'),
+    );
+    const startMs = cluster.clock.monotonicMs();
+    const versions = new Set<string>();
+    for (let i = 0; i < 21; i++) {
+      await cluster.run(1000);
+      await client.lines(read('live'), read('unfed'));
+      versions.add(String(cluster.storedBytes('a', 's')));
+    }
+    const { live, dead, unfed } = await timesOf(client);
+    const passed = Math.floor((cluster.clock.monotonicMs() - startMs) / 1000);
+    t.ok(
+      [...dead, live[1]].every((seconds) => Math.abs(seconds - passed) <= 1),
+      `${block}since the delivery`,
+    );
+    t.equal(unfed[1], -1);
+    t.ok(live[0] <= 5 && unfed[0] <= 5, 'idle for at most five seconds');
+    t.ok(versions.size <= 10, `${versions.size} versions`);
+    await client.lines('XADD s * a 3', read('unfed'));
+    t.strictSame((await timesOf(client)).unfed, [0, 0]);
+  }
+});
+
+t.test('a poll writes nothing while an older node is a member', async (t) => {
+  const cluster = await Cluster.formed({ optionsOf: (name) => (name === 'c' ? { featureLevelMax: 9 } : {}) });
+  const client = await RespClient.connect(cluster, 'a');
+  await client.lines('XGROUP CREATE s g $ MKSTREAM', 'XGROUP CREATECONSUMER s g old');
+  await client.lines('XREADGROUP GROUP g new STREAMS s >', 'XREADGROUP GROUP g new BLOCK 10 STREAMS s >');
+  t.strictSame(await timesOf(client), { old: [0, 0] });
+});
+
+t.test('a stream leaves the cluster in the form that earlier releases accept', async (t) => {
+  for (const entries of [0, 40, 600]) {
+    const cluster = await Cluster.formed({ nodes: ['a'] });
+    const [client, kv] = [await RespClient.connect(cluster, 'a'), await clientOf(cluster)];
+    await client.lines('XGROUP CREATE s g $ MKSTREAM', 'XREADGROUP GROUP g c STREAMS s >');
+    await cluster.until(
+      client.pipeline(Array.from({ length: entries }, () => ['XADD', 's', '*', 'f', 'x'.repeat(2000)])),
+    );
+    const check = (value: unknown, where: string) =>
+      t.equal(
+        parseCollection((value as Collection).encode())
+          .open(3)
+          .slice()[1]!.length,
+        16,
+        `${where}, ${entries}`,
+      );
+    check(((await cluster.until(kv.getAny('s'))) as { collection: unknown }).collection, 'get');
+    const call = async (body: Record<string, unknown>) =>
+      ((await cluster.until(cluster.client('a').call(BACKUP, body))) as { body: Record<string, unknown> })
+        .body;
+    const { backup } = await call({ op: 'begin', anyType: true, parts: true });
+    let found = 0;
+    for (let cursor: unknown; cursor !== null; ) {
+      const page = await call({ op: 'page', backup, cursor });
+      for (const { value } of unpackRecords(page.records as Uint8Array)) {
+        if (value instanceof Collection) check(value, 'backup');
+        else if (value[1] === 3) t.equal(decodePart(value).strings[1]!.length, 16, 'part');
+        else continue;
+        found++;
+      }
+      cursor = page.cursor;
+    }
+    t.equal(found, 1);
+  }
+});
+
+t.test('a blocked XREADGROUP ends with the error that a new one would get', async (t) => {
+  const cluster = await Cluster.formed();
+  const [reader, other] = [await RespClient.connect(cluster, 'a'), await RespClient.connect(cluster, 'b')];
+  const noGroup = "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option";
+  for (const [change, error] of [
+    ['DEL s', noGroup],
+    ['XGROUP DESTROY s g', noGroup],
+    ['PEXPIRE s 100', noGroup],
+    ['SET s text', '-WRONGTYPE Operation against a key holding the wrong kind of value'],
+  ] as const) {
+    await other.run('XGROUP', 'CREATE', 's', 'g', '$', 'MKSTREAM');
+    const reply = reader.ask(...'XREADGROUP GROUP g c BLOCK 0 STREAMS s >'.split(' '));
+    await cluster.run(100);
+    const info = await (await RespClient.connect(cluster, 'a')).run('INFO', 'clients');
+    t.matchStrict(info, /total_blocking_keys:1.*total_blocking_keys_on_nokey:1/);
+    await other.lines(change);
+    t.equal(show((await cluster.until(reply))!), error, change);
+  }
+});
