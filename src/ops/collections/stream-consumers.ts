@@ -4,7 +4,7 @@ import type { Consumer } from '../../collections/stream/layout.js';
 import type { Workspace } from './workspace.js';
 
 /** A consumer that finds nothing is recorded at most this often, because that takes a write. */
-export const POLL_INTERVAL_MS = 5000;
+const POLL_INTERVAL_MS = 5000;
 const NEVER = 0;
 
 /** Undefined if it has never got an entry. */

@@ -109,16 +109,15 @@ function waitOf(name: string, args: readonly string[]): Wait | undefined {
     sources: names.map((key, i) =>
       reader === undefined ? entriesAfter(key, ids[i]!) : undelivered(key, reader.group),
     ),
-    poll: reader && {
-      name: `${reader.group.length} ${reader.group} ${reader.consumer}`,
-      record(keys, key) {
-        const group = keys.open(key, 'stream').group(reader.group);
-        if (group !== undefined && recordPoll(keys, group, reader.consumer, 0))
-          keys.notify(key, 'xgroup-createconsumer');
-      },
-    },
+    poll: reader && ((keys) => pollAll(names, reader, keys)),
     pin: ids.includes('$') ? (keys) => resolveLastIds(name, args, keys) : undefined,
   };
+}
+
+function pollAll(names: readonly string[], reader: NonNullable<StreamRead['reader']>, keys: Workspace): void {
+  for (const key of names)
+    if (recordPoll(keys, requireGroup(keys, key, reader.group), reader.consumer))
+      keys.notify(key, 'xgroup-createconsumer');
 }
 
 /** One entry serves any number of readers. */

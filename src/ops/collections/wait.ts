@@ -17,8 +17,8 @@ export interface Wait {
   readonly destination?: string;
   /** Present if an argument refers to the state at the command's arrival. Returns arguments that do not. */
   readonly pin?: ((keys: Workspace) => readonly string[]) | undefined;
-  /** Present if the command leaves a trace in its keys even if it finds nothing. */
-  readonly poll?: Poll | undefined;
+  /** Present if the command leaves a trace in its keys even if it finds nothing. @throws KvError */
+  readonly poll?: ((keys: Workspace) => void) | undefined;
   /** Present if only the reply holds what the command takes. Call it before the run. */
   readonly undo?: (keys: Workspace) => Undo | undefined;
 }
@@ -34,13 +34,6 @@ export interface Source {
    * @throws KvError, which ends a wait unless it is `WRONG_TYPE` and the wait lacks `needsKeys`.
    */
   supply(keys: Workspace): number;
-}
-
-export interface Poll {
-  /** Equal for the commands that leave the same trace in a key. */
-  readonly name: string;
-  /** @throws KvError */
-  record(keys: Workspace, key: string): void;
 }
 
 export interface Undo {

@@ -2,7 +2,7 @@
 
 import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { storedKey } from '../../base/databases.js';
-import { KvError } from '../../base/errors.js';
+import type { KvError } from '../../base/errors.js';
 import { typeOf } from '../../collections/collection.js';
 import type { CollectionCommand } from '../../ops/collections/command.js';
 import type { CommandArgs } from '../../ops/collections/operations.js';
@@ -18,7 +18,6 @@ import type { Grants } from '../access/grants.js';
 import type { KeyAccess } from '../access/key-access.js';
 import { permissionOfCommand } from '../access/permission.js';
 import { writeBack } from '../execution/write-back.js';
-import type { RecentPolls } from './recent-polls.js';
 import type { WaiterGate } from './waiter-gate.js';
 
 export type ReplyFormat = Pick<CommandArgs, 'protocol' | 'replyBytesMax'>;
@@ -128,22 +127,29 @@ export class BlockedCommand {
     this.#invocation = { ...this.#invocation, args, wait: command.wait!(args)! };
   }
 
-  /** Call it once the command has found nothing. It does not wait for the writes, and a later poll makes up for one that fails. */
-  recordPolls(recent: RecentPolls, onFault: (error: unknown) => void): void {
+  /** Call it once the command has found nothing. Most polls only read, and a later one makes up for one that fails. @throws KvError */
+  async recordPoll(): Promise<void> {
     const { command, wait, settings } = this.#invocation;
     const { poll } = wait;
     if (poll === undefined || settings.hasConsumerTimes !== true) return;
-    for (const { key } of wait.sources) {
-      if (!recent.claim(`${this.storedName(key)}\u0100${poll.name}`)) continue;
-      const run = (view: TransactionView): void => {
-        const keys = new Workspace(() => view.read(latin1Bytes(key)), settings, view.nowMs, view.listsEvents);
-        poll.record(keys, key);
-        writeBack(view, { keys, changes: keys.changes(), commandName: command.name });
-      };
-      this.#caller.transact({ keys: [latin1Bytes(key)], isForWaiter: true, run }).catch((error: unknown) => {
-        if (!(error instanceof KvError)) onFault(error);
-      });
-    }
+    const request = (isReadOnly: boolean): TransactionRequest<boolean> => ({
+      keys: wait.sources.map(({ key }) => latin1Bytes(key)),
+      isReadOnly,
+      isForWaiter: true,
+      run(view) {
+        const keys = new Workspace(
+          (key) => view.read(latin1Bytes(key)),
+          settings,
+          view.nowMs,
+          view.listsEvents,
+        );
+        poll(keys);
+        const changes = keys.changes();
+        if (!isReadOnly) writeBack(view, { keys, changes, commandName: command.name });
+        return changes.length > 0;
+      },
+    });
+    if (resultOf(await this.#caller.transact(request(true)))) await this.#caller.transact(request(false));
   }
 
   /**

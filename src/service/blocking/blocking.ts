@@ -13,7 +13,6 @@ import { type BlockedCaller, BlockedCommand } from './blocked-command.js';
 import { type BlockRequest, Invocations, type SharedInvocation } from './invocations.js';
 import { OwnSteps } from './own-steps.js';
 import { PeerInterests, type PeerInterestsParts } from './peer-interests.js';
-import { RecentPolls } from './recent-polls.js';
 import { Returns, type ReturnsParts } from './returns.js';
 import { lineBytesOf, WaitedKeys, type WaitedKeysParts } from './waited-keys.js';
 import { type Blocked, Waiter, type WaiterParts } from './waiter.js';
@@ -73,7 +72,6 @@ export class Blocking {
       counts,
       keys,
       returns: new Returns({ ...options, steps, counts }),
-      polls: new RecentPolls(clock),
       onPinned: (waiter) => this.#onPinned(waiter),
       onReleased: (waiter) => this.#release(waiter),
     };

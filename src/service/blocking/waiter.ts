@@ -11,7 +11,6 @@ import type { Clock, Timer } from '../../ports/clock.js';
 import type { BlockedCommand, Proposal } from './blocked-command.js';
 import { isTransient } from './failures.js';
 import type { Line, LineMember } from './line.js';
-import type { RecentPolls } from './recent-polls.js';
 import type { Returns } from './returns.js';
 import type { WaitedKeys } from './waited-keys.js';
 
@@ -29,7 +28,6 @@ export interface WaiterParts {
   readonly clock: Clock;
   readonly keys: WaitedKeys;
   readonly returns: Returns;
-  readonly polls: RecentPolls;
   readonly counts: BlockingCounters;
   /** The waiter has pinned its arguments, and is about to join its lines. */
   readonly onPinned: (waiter: Waiter) => void;
@@ -106,7 +104,10 @@ export class Waiter implements Blocked, LineMember {
   }
 
   onFoundEmpty(): void {
-    if (this.#hasWaited) this.#command.recordPolls(this.#parts.polls, (error) => this.#fail(error));
+    if (this.#hasWaited)
+      this.#command.recordPoll().catch((error: unknown) => {
+        if (!(error instanceof KvError)) this.#fail(error);
+      });
     this.#endIfDue();
   }
 

@@ -70,6 +70,7 @@ t.test('a stream leaves the cluster in the form that earlier releases accept', a
     await cluster.until(
       client.pipeline(Array.from({ length: entries }, () => ['XADD', 's', '*', 'f', 'x'.repeat(2000)])),
     );
+    t.strictSame(await client.lines('COPY s copy', 'RENAME copy moved', 'DEL moved'), [':1', '+OK', ':1']);
     const check = (value: unknown, where: string) =>
       t.equal(
         parseCollection((value as Collection).encode())
