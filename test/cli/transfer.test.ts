@@ -73,7 +73,7 @@ test('malformed lines say what is wrong with them', async (t) => {
     ],
     ['{"key":"k","value":"v","expiresAt":"2030-01-01T10:00"}', /^"expiresAt" must be Unix milliseconds/],
     ['{"key":"k","value":"v","expiresAt":1.5}', /^"expiresAt" must be Unix milliseconds/],
-    [`{"key":"k","value":"v","expiresAt":${EXPIRY_MS_MAX + 1}}`, /^"expiresAt" must be Unix milliseconds/],
+    [`{"key":"k","value":"v","expiresAt":${EXPIRY_MS_MAX * 1000}}`, /^"expiresAt" must be Unix milliseconds/],
     [
       JSON.stringify({ key: 'k'.repeat(KEY_BYTES_MAX + 1), value: '' }),
       /^the key has 8,193 bytes, more than 8,192$/,

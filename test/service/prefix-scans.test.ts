@@ -203,7 +203,7 @@ t.test('operations of several pages', async (t) => {
     const replies: [string, string[]][] = [];
     while (replies.at(-1)?.[0] !== '0')
       replies.push(
-        JSON.parse(await redis.run('SCAN', replies.at(-1)?.[0] ?? '0', 'MATCH', pattern, 'COUNT', '1000')),
+        JSON.parse(await redis.run('SCAN', replies.at(-1)?.[0] ?? '0', 'MATCH', pattern, 'COUNT', '2600')),
       );
     return {
       isSplit: replies.length > 1,
