@@ -300,6 +300,6 @@ await consoleTest(t, 'elements of collections', { count: 1, isSecure: true }, as
     t.ok(await ann.button('Add member').isDisabled());
     t.equal(await ann.button('Edit member c').count(), 0);
     await ann.delete('member', 'c');
-    await ann.shows('no permissions to access one of the keys');
+    await ann.shows('No permissions to access a key');
   });
 });

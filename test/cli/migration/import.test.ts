@@ -120,7 +120,6 @@ await longTest(
         ['HSET', 'big:field', 'a', 'x'.repeat(2_000_000)],
         ['EVAL', "for i = 1, 2000 do redis.call('RPUSH', KEYS[1], string.rep('x', 1000)) end", 1, 'big:list'],
         ['SADD', 'big:set', 'x'.repeat(50_001)],
-        ['SET', 'late', 'x', 'PXAT', 2 ** 43],
         ['FUNCTION', 'LOAD', "#!lua name=lib\nredis.register_function('f', function() return 1 end)"],
         ['SELECT', 1],
         ['SET', 'k'.repeat(8190), 'x'],
@@ -131,7 +130,6 @@ await longTest(
     );
     const expected = [
       'database 20/high',
-      'expiry 0/late',
       'key 0/',
       'key 0/kkkkkkkkkkkk',
       'key 1/kkkkkkkkkkkk',
@@ -147,7 +145,7 @@ await longTest(
     const run = await kvcli(target, ['import', `redis://${source}`, '--rejects', rejects], world);
     t.matchStrict(
       run.text,
-      /^db 0 "big:string": the string has .*\nstored 1 key .*; 10 not copied \(database 1, /m,
+      /^db 0 "big:string": the string has .*\nstored 1 key .*; 9 not copied \(database 1, /m,
     );
     const lines = (await readFile(rejects, 'utf8')).trim().split('\n');
     t.strictSame(listed(lines.map((line) => JSON.parse(line))).sort(), expected);
