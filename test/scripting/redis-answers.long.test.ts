@@ -1,8 +1,10 @@
 /** Checks the expected answers against a real Redis, and compares the libraries that are written in TypeScript on random inputs. */
+
 import { encode } from '@msgpack/msgpack';
 import t from 'tap';
 import { latin1Bytes } from '../../src/base/bytes.js';
 import type { ScriptValue } from '../../src/scripting/script.js';
+import { inWordsOfRedis70 } from '../clients/differential/later-wordings.js';
 import { RespClient } from '../clients/resp-client.js';
 import type { Reply } from '../clients/resp-reply.js';
 import { startRedis } from '../clients/servers.js';
@@ -133,7 +135,7 @@ await testWith(t, ['redis-server'], 'Redis gives the same answers', async (t) =>
     show(scriptValueOf(await redis.command('EVAL', latin1Bytes(script), '0', ...argv)));
 
   for (const [script, expected] of Object.values(REDIS_ANSWERS).flat())
-    t.equal(await ask(script), expected, script);
+    t.equal(await ask(script), inWordsOfRedis70(expected), script);
 
   for (const [script, arbitrary] of PROPERTIES) {
     const differences = [];
