@@ -1,7 +1,10 @@
 /** Wherever a write or an fsync fails, the log loses only an unsynced suffix, and reports no damage. See `fault-run.ts`. */
 import t from 'tap';
+import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { SystemClock } from '../../../src/os/system-clock.js';
 import { inFull, inLong } from '../../support/long.js';
 import { FUZZ_SEED } from '../../support/seeds.js';
+import { VirtualFiles } from '../../support/virtual-directory.js';
 import { FaultRun } from './fault-run.js';
 
 const { SEED, SEEDS: COUNT } = process.env;
@@ -19,4 +22,15 @@ t.test('failed writes, failed fsyncs, kills and power losses cost only an unsync
   }
   t.strictSame(problems, []);
   if (SEEDS >= 20) for (const [name, count] of Object.entries(counts)) t.ok(count > 0, `${count} ${name}`);
+});
+
+t.test('a write that a program starts after a power loss does not reach the disk', async (t) => {
+  const disk = new VirtualFiles(new SeededRandom(1));
+  disk.isAlwaysAtOnce = true;
+  const directory = disk.directory(new SystemClock());
+  const file = await directory.open('log');
+  await directory.sync();
+  disk.losePower();
+  file.write(new Uint8Array(8), 0, 8, 0, () => {});
+  t.equal(disk.used, 0);
 });
