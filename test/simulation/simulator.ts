@@ -286,8 +286,11 @@ class Simulation {
     const repaired = isSound ? await repair() : [];
     // Last, because it writes keys that the other checkers do not know.
     const slowCase = drawSlowCase(this.#options, cluster.names);
-    if (slowCase !== undefined)
+    if (slowCase !== undefined) {
       this.#unrecovered.push(...(await cluster.until(findWaits(cluster, slowCase))));
+      // A node keeps the records of its last transactions for a while, to reuse them.
+      if (this.#keys.lockable.length > 0) await cluster.run(QUIET_MS);
+    }
     const leftovers = await this.#stop();
     return this.#check({
       replicas: replicasMax(this.#options),
