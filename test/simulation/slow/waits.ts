@@ -5,13 +5,15 @@ import { randomStream } from '../../support/random-stream.js';
 import { shuffled } from '../fault.js';
 import type { SimulationOptions } from '../options.js';
 import { PAIRS, type PairName, runPairs } from './pairs.js';
-import { SLOWNESS, type SlownessKind } from './slowness.js';
+import { SLOWNESS, type SlownessKind, WRITES_PER_SYNC } from './slowness.js';
 
 export interface SlowCase {
   readonly kind: SlownessKind;
   readonly slow: string;
   /** Default: {@link SLOW_MS}. */
   readonly slowMs?: number;
+  /** Whether a replica replies only after its fsync. */
+  readonly syncsAlways?: boolean;
   /** The two nodes that get the requests. */
   readonly through: readonly string[];
   readonly pairs: readonly PairName[];
@@ -32,7 +34,10 @@ const DELAY_MS_MAX = 2;
 /** @returns a sentence for each pair whose requests failed or waited. */
 export async function findWaits(cluster: Cluster, slowCase: SlowCase): Promise<string[]> {
   const { kind, slow, through, pairs, rivals = [], slowMs = SLOW_MS } = slowCase;
-  const timing = { settleMs: HEALTHY_MS + DETECTION_MS, measureMs: MEASURE_MS };
+  const timing = {
+    settleMs: HEALTHY_MS + Math.max(DETECTION_MS, lastVoteMs(slowCase)),
+    measureMs: MEASURE_MS,
+  };
   const slowed = pause(cluster.clock, HEALTHY_MS).then(() => SLOWNESS[kind](cluster, slow, slowMs));
   const competing = rivals.map((pair) => runPairs(cluster, { ...timing, pair, nodes: [slow] }));
   const measured = await Promise.all(
@@ -48,6 +53,14 @@ export async function findWaits(cluster: Cluster, slowCase: SlowCase): Promise<s
   });
 }
 
+/**
+ * A proposal from before the detection can be accepted by one healthy replica and denied by the other. Only the slow replica's vote
+ * decides it, and its key's queue waits. That vote follows the batch that the disk is writing and the proposal's own batch.
+ */
+function lastVoteMs({ kind, syncsAlways = false, slowMs = SLOW_MS }: SlowCase): number {
+  return kind === 'disk' && syncsAlways ? 2 * (1 + WRITES_PER_SYNC) * slowMs : 0;
+}
+
 /** The case that ends a run; undefined if its links are slow anyway, or if its keys cannot spare a replica. */
 export function drawSlowCase(options: SimulationOptions, names: readonly string[]): SlowCase | undefined {
   const { seed, replicas, latencyMs, delayMs } = options;
@@ -57,5 +70,11 @@ export function drawSlowCase(options: SimulationOptions, names: readonly string[
   const [slow, ...others] = shuffled(names, random);
   const [kind] = shuffled(Object.keys(SLOWNESS) as SlownessKind[], random);
   const pairs = shuffled(Object.keys(PAIRS) as PairName[], random).filter((pair) => !pair.includes('paged'));
-  return { kind: kind!, slow: slow!, through: others.slice(0, 2), pairs: pairs.slice(0, 1) };
+  return {
+    kind: kind!,
+    slow: slow!,
+    through: others.slice(0, 2),
+    pairs: pairs.slice(0, 1),
+    syncsAlways: options.fsync === 'always',
+  };
 }
