@@ -135,6 +135,20 @@ const ALERTS: readonly Alert[] = [
     action: '"kvcli status" shows which peer it is waiting for.',
   },
   {
+    name: 'QuoralWritesSetAside',
+    expression: 'quoral_minority_writes_file == 1',
+    severity: 'warning',
+    summary: `A resync of ${NODE} moved acknowledged writes from the store to minority-writes.jsonl.`,
+    action: 'Once the resync has ended, review that file, load it with "kvcli import", and delete it.',
+  },
+  {
+    name: 'QuoralWritesDiscarded',
+    expression: 'increase(quoral_minority_writes_total{outcome="discarded"}[1h]) > 0',
+    severity: 'warning',
+    summary: `A resync of ${NODE} discarded acknowledged writes, because the node has no data directory.`,
+    action: 'Write those keys again. To prevent this, write with a majority, or give the node a data directory.',
+  },
+  {
     name: 'QuoralReplicasDiverged',
     expression: 'quoral_convergence_lag_seconds > 600',
     duration: '10m',

@@ -3,16 +3,15 @@
  * encoding them losslessly in JSON.
  */
 
-import { escapeControls } from '../../src/base/terminal-text.js';
+import { escapeControls, UNSAFE } from '../../src/base/terminal-text.js';
 import { fromBase64, textOf, utf8Of } from '../../src/base/text-bytes.js';
 import { UsageError } from '../usage-error.js';
 
+export { showJson } from '../../src/base/terminal-text.js';
 export { fromBase64, jsonBytes, textOf, utf8Of } from '../../src/base/text-bytes.js';
 
 export type ByteEncoding = 'text' | 'hex' | 'base64';
 
-// Control characters can manipulate the terminal, and bidirectional overrides can disguise text.
-const UNSAFE = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069\\]/gu;
 const NAMED_ESCAPES = new Map([
   ['\n', '\\n'],
   ['\r', '\\r'],
@@ -62,12 +61,6 @@ export function decodeArgument(argument: string, encoding: ByteEncoding, what: s
 /** Formats bytes on one line. The `text` encoding escapes unsafe characters, so that different bytes look different. */
 export function showBytes(bytes: Uint8Array, encoding: ByteEncoding): string {
   return encoding === 'text' ? escapeBytes(bytes) : bufferOf(bytes).toString(encoding);
-}
-
-/** JSON on one line, with every character escaped that is unsafe on a terminal. */
-export function showJson(value: unknown): string {
-  const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return JSON.stringify(value).replace(UNSAFE, (found) => (found === '\\' ? found : escaped(found)));
 }
 
 /** Whether the bytes can be written to a terminal unescaped. */

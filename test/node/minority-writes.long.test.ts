@@ -1,16 +1,18 @@
 /** What a resync does with the writes that a cut-off member acknowledged alone. */
 import t from 'tap';
-import { formatRecord, parseRecord } from '../../cli/transfer/record-line.js';
+import { formatRecord } from '../../cli/transfer/record-line.js';
 import { storedKey } from '../../src/base/databases.js';
 import { readStatus } from '../../src/base/node-status.js';
 import { warningsOf } from '../../src/monitoring/status-warnings.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
 import { writeSet } from '../../src/wire/client-messages.js';
+import { HttpRig } from '../gateway/http/rig.js';
 import { Cluster } from '../support/cluster.js';
 import type { Answer } from '../support/frame-client.js';
 
 const ALONE = { quorum: 1 };
+const CONTROLS = 'mine\u007f\u009b\u2028\u202e';
 const hasher = await loadKeyHasher();
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text, 'latin1'));
 
@@ -46,6 +48,10 @@ async function rig() {
       warningsOf(await status())
         .map(({ text }) => text)
         .join('\n'),
+    async metrics() {
+      const { text } = await new HttpRig(cluster).askNode('c', 'GET /metrics');
+      return text.match(/(?<=^quoral_minority_writes_).*/gm)?.slice() ?? [];
+    },
     async cutOff() {
       await cluster.run(500);
       for (const name of 'ab') cluster.cut(name, 'c');
@@ -73,7 +79,7 @@ async function rig() {
 }
 
 t.test('a minority write is kept, or saved before it is dropped', async (t) => {
-  const { cluster, done, cutOff, collect, resync, read, file, logged, status, warnings } = await rig();
+  const { cluster, done, cutOff, collect, resync, read, file, logged, status, warnings, metrics } = await rig();
   const c = cluster.client('c');
   const [changed, deleted, recent] = [keyOf('changed'), keyOf('deleted'), keyOf('recent')];
   const binary = { key: bytes(keyOf('\xff', 3)), value: bytes('\xfe\n'), db: 3, expiresAtMs: 3e12 };
@@ -83,7 +89,7 @@ t.test('a minority write is kept, or saved before it is dropped', async (t) => {
   await done(
     c.set(changed, 'mine', ALONE),
     c.delete(deleted, ALONE),
-    c.set(NEW, 'mine', ALONE),
+    c.set(NEW, CONTROLS, ALONE),
     c.set(keyOf('expired'), 'mine', { ...ALONE, ttlMs: 1000 }),
     c.delete(keyOf('absent'), ALONE),
     c.ask((outbox, id) => writeSet(outbox, id, storedKey(binary.db, binary.key), binary.value, fields)),
@@ -94,7 +100,7 @@ t.test('a minority write is kept, or saved before it is dropped', async (t) => {
   file.failure = 'ENOSPC';
   cluster.heal();
   await logged(`cannot save minority writes to ${file.path}: ENOSPC`);
-  t.strictSame(cluster.storedValues(NEW, ['c']), ['mine'], 'a failed save drops nothing');
+  t.strictSame(cluster.storedValues(NEW, ['c']), [CONTROLS], 'a failed save drops nothing');
   t.equal((await status()).state, 'syncing');
 
   file.failure = undefined;
@@ -106,13 +112,14 @@ t.test('a minority write is kept, or saved before it is dropped', async (t) => {
     'absent',
     'absent',
   ]);
-  const records = file.lines.map((line) => parseRecord(Buffer.from(line)));
   t.strictSame(
-    records.map(formatRecord),
-    [{ key: bytes(NEW), value: bytes('mine'), expiresAtMs: null }, binary].map(formatRecord),
+    file.lines,
+    [{ key: bytes(NEW), value: Buffer.from(CONTROLS), expiresAtMs: null }, binary].map(formatRecord),
+    'the lines are those of an export, with its escapes',
   );
   t.hasStrict((await status()).minorityWrites, { saved: 2, discarded: 0, file: file.path });
   await logged('set aside writes');
+  t.strictSame(await metrics(), ['file 1', 'total{outcome="saved"} 2', 'total{outcome="discarded"} 0']);
 
   await cluster.restart('c');
   await cluster.run(3000);
@@ -120,6 +127,7 @@ t.test('a minority write is kept, or saved before it is dropped', async (t) => {
   file.lines = [];
   await cluster.run(3000);
   t.notMatch(await warnings(), /set aside/, 'and ends with the file');
+  t.equal((await metrics())[0], 'file 0');
 });
 
 t.test('nothing is saved of majority writes, or of writes that reached every replica', async (t) => {

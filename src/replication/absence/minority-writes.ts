@@ -6,6 +6,7 @@ import { databaseField, userKey } from '../../base/databases.js';
 import { definite, messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import { isSystemKey } from '../../base/system-keys.js';
+import { showJson } from '../../base/terminal-text.js';
 import { jsonBytes } from '../../base/text-bytes.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import type { LineFile } from '../../ports/line-file.js';
@@ -146,7 +147,7 @@ export class MinorityWrites {
 /** `kvcli import` reads `db` only beside a `type`. */
 function lineOf(key: Uint8Array, record: Uint8Array): string {
   const { db } = databaseField(key);
-  return JSON.stringify({
+  return showJson({
     ...jsonBytes('key', userKey(key)),
     ...(db !== undefined && { db, type: 'string' }),
     ...jsonBytes('value', recordValue(record, 0, record.length)),

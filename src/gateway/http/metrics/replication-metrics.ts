@@ -91,6 +91,20 @@ export const REPLICATION_METRICS: readonly Metric[] = [
     },
   },
   {
+    name: 'minority_writes_file',
+    type: 'gauge',
+    help: '1 while minority-writes.jsonl exists, with acknowledged writes that a resync has set aside.',
+    read: ({ status }) => Number(status.minorityWrites?.file !== undefined),
+  },
+  {
+    name: 'minority_writes_total',
+    type: 'counter',
+    labels: ['outcome'],
+    help: 'Writes with W below a majority that a resync has removed: saved to that file, or discarded without a data directory.',
+    read: ({ status: { minorityWrites } }) =>
+      samplesBy('outcome', { saved: minorityWrites?.saved ?? 0, discarded: minorityWrites?.discarded ?? 0 }),
+  },
+  {
     name: 'sync_slots_left',
     type: 'gauge',
     help: 'Slots that this node has yet to recover after losing data, or to resync after an absence.',
