@@ -146,7 +146,8 @@ const ALERTS: readonly Alert[] = [
     expression: 'increase(quoral_minority_writes_total{outcome="discarded"}[1h]) > 0',
     severity: 'warning',
     summary: `A resync of ${NODE} discarded acknowledged writes, because the node has no data directory.`,
-    action: 'Write those keys again. To prevent this, write with a majority, or give the node a data directory.',
+    action:
+      'Write those keys again. To prevent this, write with a majority, or give the node a data directory.',
   },
   {
     name: 'QuoralReplicasDiverged',

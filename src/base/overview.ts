@@ -86,6 +86,8 @@ export interface MoveProgress {
   /** The slot replicas that the current move reassigns, and how many of them their new owners still lack. */
   readonly slots: number;
   readonly slotsLeft: number;
+  /** Those of `slotsLeft` that are copied and cut over, and only lack the writes since the copy. Absent in older releases. */
+  readonly slotsCatchingUp?: number;
   /** The slot replicas that later moves will reassign. */
   readonly slotsLater: number;
   /** In the current move. */

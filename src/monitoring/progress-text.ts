@@ -12,7 +12,7 @@ export function movesLine(moves: MoveProgress): string {
 
 /** Like {@link movesLine} without the wait reason, which changes constantly during a healthy rebalance. */
 export function progressLine(moves: MoveProgress): string {
-  const { parts, partsMoved, bytesLeft, bytesPerSecond, etaMs } = moves;
+  const { parts, partsMoved, bytesLeft, bytesPerSecond, etaMs, slotsCatchingUp = 0 } = moves;
   const slots = slotsToCopy(moves);
   const facts = [`${count(partsMoved)} of ${count(parts)} parts moved`];
   if (slots > 0) {
@@ -21,12 +21,16 @@ export function progressLine(moves: MoveProgress): string {
     if (bytesPerSecond > 0) facts.push(`${formatBytes(bytesPerSecond)}/s`);
     if (etaMs !== null) facts.push(`${formatDuration(etaMs)} left`);
   }
+  if (slotsCatchingUp > 0) facts.push(`${plural(slotsCatchingUp, 'slot')} catching up`);
   return facts.join(', ');
 }
 
-/** The slots left to copy, including those of later moves. */
-export function slotsToCopy({ slotsLeft, slotsLater }: MoveProgress): number {
-  return slotsLeft + slotsLater;
+/**
+ * The slots left to copy, including those of later moves. A cutover returns its slots to `slotsLeft` until they have caught up. They are not
+ * copied again, and counting them would set the progress back.
+ */
+export function slotsToCopy({ slotsLeft, slotsCatchingUp = 0, slotsLater }: MoveProgress): number {
+  return slotsLeft - slotsCatchingUp + slotsLater;
 }
 
 /** The progress of a node's recovery, from the `sync` field of its status. */

@@ -1,5 +1,8 @@
 /** `kvcli cluster` against real nodes, on a virtual clock. */
 import t from 'tap';
+import type { MoveProgress } from '../../src/base/overview.js';
+import { moveProgress } from '../../src/membership/changes/move-progress.js';
+import { progressLine, slotsToCopy } from '../../src/monitoring/progress-text.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { interruptible, kvcli } from './virtual-kvcli.js';
@@ -250,4 +253,26 @@ t.test('removing a member that a recovery waits for names both flags too', async
   await cluster.eventually(async () => /b is faulty/.test((await kvcli(cluster, 'a', 'status')).text));
   const { notes } = await kvcli(cluster, 'a', 'cluster', 'remove', '--dead');
   t.matchStrict(notes, [/c lost data .*override with --accept-loss --force/]);
+});
+
+t.test('the progress of removing a dead member does not fall back at the cutover', async (t) => {
+  const cluster = await filled(['a', 'b', 'c', 'd']);
+  const survivors = ['a', 'b', 'c'];
+  for (const pair of ['ab', 'ac', 'bc']) cluster.network.setDelay(pair[0]!, pair[1]!, [10, 10]);
+  cluster.crash('d');
+  await cluster.run(15_000);
+  await kvcli(cluster, 'a', 'cluster', 'remove', '--dead');
+  const seen: MoveProgress[] = [];
+  while ((await members(cluster, 'a')) !== 'a1 b1 c1') {
+    const reports = survivors.map((name) => ({ name, move: cluster.machine(name).node!.status().move }));
+    if (reports.every(({ move }) => move)) seen.push(moveProgress(reports)!);
+    await cluster.run(10);
+  }
+  const left = seen.map(slotsToCopy);
+  t.ok(left[0]! > 0);
+  t.strictSame(
+    left,
+    left.toSorted((a, b) => b - a),
+  );
+  t.matchStrict(seen.map(progressLine).join('\n'), /^16 of 16 parts moved, [\d,]+ slots catching up$/m);
 });

@@ -79,7 +79,8 @@ async function rig() {
 }
 
 t.test('a minority write is kept, or saved before it is dropped', async (t) => {
-  const { cluster, done, cutOff, collect, resync, read, file, logged, status, warnings, metrics } = await rig();
+  const { cluster, done, cutOff, collect, resync, read, file, logged, status, warnings, metrics } =
+    await rig();
   const c = cluster.client('c');
   const [changed, deleted, recent] = [keyOf('changed'), keyOf('deleted'), keyOf('recent')];
   const binary = { key: bytes(keyOf('\xff', 3)), value: bytes('\xfe\n'), db: 3, expiresAtMs: 3e12 };

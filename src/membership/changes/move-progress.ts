@@ -26,6 +26,7 @@ export function moveProgress(reports: readonly MoveReport[]): MoveProgress | und
     partsMoved: Math.max(...moves.map((move) => move.partsMoved ?? 0)),
     slots: sum('slots'),
     slotsLeft: sum('slotsLeft'),
+    slotsCatchingUp: sum('slotsNonVoting'),
     slotsLater: sum('slotsLater'),
     bytesCopied: sum('bytesCopied'),
     bytesLeft,
@@ -45,7 +46,7 @@ function bytesLeftOf(moves: readonly ReportedPart<'move'>[]): number | null {
   let known = { slots: 0, bytes: 0 };
   let unknown = 0;
   for (const move of moves) {
-    const slots = (move.slotsLeft ?? 0) + (move.slotsLater ?? 0);
+    const slots = (move.slotsLeft ?? 0) - (move.slotsNonVoting ?? 0) + (move.slotsLater ?? 0);
     const bytes = move.bytesLeft;
     if (typeof bytes !== 'number') unknown += slots;
     else if (bytes > 0) known = { slots: known.slots + slots, bytes: known.bytes + bytes };
