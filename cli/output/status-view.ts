@@ -8,7 +8,7 @@ import type { ReportedMember, ReportedPart, ReportedStatus } from '../../src/bas
 import { formatCount, formatShare, plural } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/changes/move-progress.js';
 import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
-import { evictionLine, isEvicting } from '../../src/monitoring/eviction-status.js';
+import { cacheLines, evictionLine, isEvicting } from '../../src/monitoring/eviction-status.js';
 import { keysUse, memoryUse } from '../../src/monitoring/memory-status.js';
 import { movesLine, repairLine } from '../../src/monitoring/progress-text.js';
 import { releaseOf } from '../../src/monitoring/release.js';
@@ -174,13 +174,15 @@ function factsOf(view: StatusView): Fact[] {
 
 function evictionFacts(status: ReportedStatus): Fact[] {
   const line = evictionLine(status);
-  return line === undefined ? [] : [['eviction', line]];
+  return line === undefined
+    ? []
+    : [...cacheLines(status).map((each): Fact => ['cache', each]), ['eviction', line]];
 }
 
 function memoryFacts(memory: ReportedPart<'memory'>, verbose: boolean): Fact[] {
   if (numberOf(memory.limitBytes) === 0) return verbose ? [['memory', memoryUse(memory)]] : [];
   const facts: Fact[] = [
-    ['memory', `${memoryUse(memory)}, with a cache of up to ${bytes(memory.cacheLimitBytes)}`],
+    ['memory', `${memoryUse(memory)}, with a read cache of up to ${bytes(memory.cacheLimitBytes)}`],
   ];
   const keys = keysUse(memory);
   return keys === undefined ? facts : [['capacity', keys], ...facts];

@@ -125,6 +125,10 @@ const STATUS = {
   eviction: {
     state: '',
     resource: '',
+    /** All patterns of the cache. `sizes` has those with a size. */
+    patterns: [''],
+    /** The time since this node last evicted a key; null if it has not. The state `evicting` only means that a limit is near. */
+    sinceEvictionMs: NUMBER_OR_NULL,
     sizes: [{ pattern: '', usedBytes: 0, limitBytes: 0, isMeasuring: false }],
     /** `working`, `exhausted` if no key is left to evict, or `none` while eviction is off, paused or failing. */
     outlook: '',

@@ -2,19 +2,41 @@
 import type { ReportedStatus } from '../base/node-status.js';
 import { plural } from '../base/quantity.js';
 import { roomAdvice } from './room-advice.js';
-import { numberOf } from './status-fields.js';
+import { bytes, duration, isNumber, numberOf, text } from './status-fields.js';
 
-export function isEvicting({ eviction }: ReportedStatus): boolean {
-  return (eviction?.state === 'evicting' || eviction?.state === 'behind') && eviction.outlook !== 'exhausted';
+/** A node counts as evicting for this long after an eviction. */
+const RECENT_MS = 10_000;
+
+/** The state alone does not tell: a node stays `evicting` while it is near a limit, even if no write makes it evict. */
+export function isEvicting({ eviction = {} }: ReportedStatus): boolean {
+  const { state, outlook, sinceEvictionMs, evicted } = eviction;
+  if ((state !== 'evicting' && state !== 'behind') || outlook === 'exhausted') return false;
+  // Releases up to 0.6.0 do not report the time.
+  return isNumber(sinceEvictionMs) ? sinceEvictionMs < RECENT_MS : numberOf(evicted) > 0;
 }
 
 /** Undefined without a declared cache. */
 export function evictionLine(status: ReportedStatus): string | undefined {
-  const { state = 'off', resource, evicted, slowsWrites } = status.eviction ?? {};
+  const { state = 'off', resource, evicted, sinceEvictionMs, slowsWrites } = status.eviction ?? {};
   if (state === 'off') return undefined;
-  const limit = resource ? ` at the ${resource} limit` : '';
+  const activity = state === 'evicting' && !isEvicting(status) ? 'idle near' : `${state} at`;
+  const summary = resource ? `${activity} the ${resource} limit` : state;
+  const last = numberOf(sinceEvictionMs) >= RECENT_MS ? `, the last ${duration(sinceEvictionMs)} ago` : '';
   const slowed = slowsWrites === true ? '; limiting the rate of cache writes' : '';
-  return `${state}${limit}, ${plural(numberOf(evicted), 'key')} evicted${slowed}`;
+  return `${summary}, ${plural(numberOf(evicted), 'key')} evicted${last}${slowed}`;
+}
+
+/** A line for each pattern of the cache, with its size and fill. Releases up to 0.6.0 list only the patterns that have a size. */
+export function cacheLines({ eviction }: ReportedStatus): string[] {
+  const { sizes = [], patterns = sizes.map(({ pattern }) => text(pattern)) } = eviction ?? {};
+  return patterns.map((name) => {
+    const size = sizes.find(({ pattern }) => pattern === name);
+    if (size === undefined) return `${name} has no size, and grows until memory or disk is short`;
+    const { usedBytes, limitBytes, isMeasuring } = size;
+    if (isMeasuring === true) return `${name} may use ${bytes(limitBytes)}; measuring its fill`;
+    const percent = Math.round((100 * numberOf(usedBytes)) / Math.max(1, numberOf(limitBytes)));
+    return `${name} uses ${bytes(usedBytes)} of ${bytes(limitBytes)} (${percent} %)`;
+  });
 }
 
 /** A full cache is normal. It needs attention only if eviction cannot hold its size. */

@@ -172,6 +172,42 @@ test('each problem adds one line to the status', async (t) => {
       ['! last anti-entropy exchange with n2: no answer'],
     ],
     [
+      'it has a cache, and has evicted nothing near its limit',
+      healthy('n1', {
+        eviction: {
+          state: 'evicting',
+          resource: 'memory',
+          evicted: 0,
+          patterns: ['0:a:*', '0:b:*', '1:*'],
+          sizes: [
+            { pattern: '0:a:*', usedBytes: 3072, limitBytes: 4096 },
+            { pattern: '0:b:*', usedBytes: 0, limitBytes: 4096, isMeasuring: true },
+          ],
+        },
+      }),
+      [
+        'cache     0:a:* uses 3.0 KiB of 4.0 KiB (75 %)',
+        'cache     0:b:* may use 4.0 KiB; measuring its fill',
+        'cache     1:* has no size, and grows until memory or disk is short',
+        'eviction  idle near the memory limit, 0 keys evicted',
+      ],
+    ],
+    [
+      'an older release evicts',
+      healthy('n1', {
+        eviction: {
+          state: 'evicting',
+          resource: 'size',
+          evicted: 2,
+          sizes: [{ pattern: '1:*', usedBytes: 4096, limitBytes: 4096 }],
+        },
+      }),
+      [
+        'cache     1:* uses 4.0 KiB of 4.0 KiB (100 %)',
+        'eviction  evicting at the size limit, 2 keys evicted',
+      ],
+    ],
+    [
       'it repairs',
       healthy('n1', {
         antiEntropy: { slots: SLOTS, repair: { peer: 'n3', done: 1500, comparisons: 8192 } },

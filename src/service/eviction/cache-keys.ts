@@ -59,6 +59,10 @@ export class CacheKeys {
       .replace(/[^ -~]/g, escaped);
   }
 
+  get names(): string[] {
+    return this.#patterns.map(({ name }) => name);
+  }
+
   /** The feature level from which every member can read the declaration. */
   get level(): number {
     const hasOptions = this.sized.length > 0 || this.#patterns.some(({ isVolatile }) => isVolatile);

@@ -81,6 +81,7 @@ export class Eviction {
   #state: 'idle' | 'evicting' | 'behind' | 'paused' = 'idle';
   #resource: Limit['resource'] | undefined;
   #keptUpAtMs = 0;
+  #evictedAtMs: number | undefined;
   #isRunning = false;
   /** The last run has left no excess, so the next need not wait for a tick. */
   #mayWake = false;
@@ -143,9 +144,12 @@ export class Eviction {
 
   status(): NodeStatus['eviction'] {
     const state = this.#cache === undefined ? 'off' : this.#state;
+    const nowMs = this.#options.clock.monotonicMs();
     return {
       state,
       resource: this.#resource ?? '',
+      patterns: this.#cache?.keys.names ?? [],
+      sinceEvictionMs: this.#evictedAtMs === undefined ? null : Math.round(nowMs - this.#evictedAtMs),
       sizes: this.#sizes.status(),
       ...this.#pacer.status(this.#resource),
       ...this.#counters,
@@ -325,6 +329,7 @@ export class Eviction {
   #count(victim: Victim, outcome: Outcome): void {
     this.#counters[outcome]++;
     if (outcome !== 'evicted') return;
+    this.#evictedAtMs = this.#options.clock.monotonicMs();
     this.#gauges.onEvicted(victim.key.length, victim.bytes);
     this.#options.coordinator.events?.publish([[latin1(victim.key.key()), 'evicted']]);
   }

@@ -1,5 +1,6 @@
 /** How much a cluster evicts, and which keys. */
 import t, { type Test } from 'tap';
+import { evictionLine, isEvicting } from '../../../src/monitoring/eviction-status.js';
 import { CacheCluster, GRACE_MS, MIB, named } from './cache-cluster.js';
 
 const THREE = ['a', 'b', 'c'];
@@ -87,7 +88,14 @@ t.test('near the memory limit, each new key costs one old key, except while a re
   await cache.keepKeys(2000);
   t.strictSame([cache.status().eviction!.state, cache.warnings()], ['evicting', []]);
   await write(15);
+  t.matchStrict(evictionLine(cache.status()), /^evicting at the memory limit, \d+ keys evicted$/);
   await cluster.run(2 * GRACE_MS);
+  t.matchStrict(
+    evictionLine(cache.status()),
+    /^idle near the memory limit, \d+ keys evicted, the last \d+ s ago$/,
+  );
+  t.strictSame([cache.status().eviction!.state, isEvicting(cache.status())], ['evicting', false]);
+  t.strictSame(cache.status().eviction!.patterns, ['0:c:*']);
   within(t, 'evicted for 300 new keys', cache.total('evicted'), 290, 350);
   within(t, 'deletes in vain', cache.total('spared'), 0, 100);
   t.strictSame(await cache.missing(named('c:', 300)), []);
