@@ -1,6 +1,7 @@
 /** `health [--wait]`: checks that every member serves and reaches the others, and that every slot has its replicas. */
 import { checkHealth, healthLine } from '../../src/monitoring/cluster-health.js';
 import { type NodeReport, text } from '../../src/monitoring/status-fields.js';
+import { silentMemberWarnings } from '../../src/monitoring/status-warnings.js';
 import { viewError, writeError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, FAILED, pause, type Session } from '../session.js';
@@ -68,7 +69,7 @@ async function printHealth(
     });
   else {
     await writeLine(output, healthLine(health));
-    for (const { name, problem } of reports) if (problem !== undefined) output.note(`${name}: ${problem}`);
+    for (const warning of silentMemberWarnings(reports)) output.note(warning.text);
     for (const { from, to, problem } of links.slice(0, LINK_NOTES_MAX))
       output.note(`${from} to ${to}: ${problem}`);
   }

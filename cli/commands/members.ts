@@ -1,8 +1,9 @@
 /** `members [--watch]`: prints the members as one node sees them, once or until Ctrl-C. */
 
-import { type ReportedMember, type ReportedStatus, readStatus } from '../../src/base/node-status.js';
-import { byName, text } from '../../src/monitoring/status-fields.js';
-import { renderMembers } from '../output/members-view.js';
+import { type ReportedStatus, readStatus } from '../../src/base/node-status.js';
+import { describeMember } from '../../src/monitoring/member-words.js';
+import { text } from '../../src/monitoring/status-fields.js';
+import { memberConditions, renderMembers } from '../output/members-view.js';
 import { type Output, writeJson, writeLine } from '../output/output.js';
 import { Repaint } from '../output/repaint.js';
 import { styleOf } from '../output/table.js';
@@ -19,9 +20,9 @@ import {
 export async function members(session: Session, watchMs: number | undefined): Promise<ExitCode> {
   const { output, settings } = session;
   if (watchMs !== undefined) return new MembersWatch(session, watchMs).run();
-  const list = (await statusOfFirstHost(session)).members ?? [];
-  if (settings.json) for (const member of list) await writeJson(output, member);
-  else await output.write(renderMembers(list, styleOf(output)));
+  const status = await statusOfFirstHost(session);
+  if (settings.json) for (const member of status.members ?? []) await writeJson(output, member);
+  else await output.write(renderMembers(status, styleOf(output)));
   return DONE;
 }
 
@@ -103,18 +104,18 @@ class MembersWatch {
 
   async #show(status: ReportedStatus): Promise<void> {
     const { output, clock } = this.#session;
-    const list = status.members ?? [];
-    if (this.#repaint === undefined) return this.#showChanges(status, list);
+    if (this.#repaint === undefined) return this.#showChanges(status);
     const at = new Date(clock.wallMs()).toISOString().slice(11, 19);
     const title = `as seen by ${text(status.name)} at ${at} UTC; press Ctrl-C to exit\n`;
-    await this.#repaint.show(`${output.colour.dim(title)}${renderMembers(list, styleOf(output))}`);
+    await this.#repaint.show(`${output.colour.dim(title)}${renderMembers(status, styleOf(output))}`);
   }
 
-  async #showChanges(status: ReportedStatus, list: readonly ReportedMember[]): Promise<void> {
+  async #showChanges(status: ReportedStatus): Promise<void> {
     const now = new Map<string, MemberState>();
-    for (const member of byName(list)) {
+    for (const [member, condition] of memberConditions(status)) {
       // A node lists itself as "self". It has just responded, so it is alive.
-      const state = member.state === 'self' ? 'alive' : text(member.state);
+      const raw = member.state === 'self' ? 'alive' : text(member.state);
+      const state = this.#session.settings.json ? raw : describeMember(condition).word;
       const name = text(member.name);
       const seen = { state, incarnation: text(member.incarnation) };
       now.set(name, seen);

@@ -1,19 +1,20 @@
 /** Renders the member table of `kvcli members`. */
 
-import type { ReportedMember } from '../../src/base/node-status.js';
+import type { ReportedMember, ReportedStatus } from '../../src/base/node-status.js';
 import { formatShare } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/changes/move-progress.js';
-import { byName, duration, isNumber, text, UNKNOWN } from '../../src/monitoring/status-fields.js';
-import { memberStateCell } from './state-cell.js';
+import { conditionOf } from '../../src/monitoring/member-condition.js';
+import type { MemberCondition } from '../../src/monitoring/member-words.js';
+import { byName, isNumber, text, UNKNOWN } from '../../src/monitoring/status-fields.js';
+import { sinceCell, stateCell } from './state-cell.js';
 import { renderTable, type TableStyle } from './table.js';
 
-export function renderMembers(members: readonly ReportedMember[], style: TableStyle): string {
+export function renderMembers(status: ReportedStatus, style: TableStyle): string {
   const columns = [
     { title: 'NAME' },
     { title: 'ADDRESS' },
     { title: 'STATE' },
     { title: 'SINCE', align: 'right' },
-    { title: 'INC', align: 'right', dropOrder: 5 },
     { title: 'ZONE', dropOrder: 1 },
     { title: 'WEIGHT', align: 'right', dropOrder: 3 },
     { title: 'RTT', align: 'right', dropOrder: 2 },
@@ -21,12 +22,11 @@ export function renderMembers(members: readonly ReportedMember[], style: TableSt
     { title: 'SHARE', align: 'right' },
     { title: 'BECOMES', isOptional: true },
   ] as const;
-  const rows = byName(members).map((member) => [
+  const rows = memberConditions(status).map(([member, condition]) => [
     text(member.name),
     text(member.address),
-    memberStateCell(member, style.colour),
-    duration(member.sinceMs),
-    text(member.incarnation),
+    stateCell(condition, style.colour),
+    sinceCell(condition, member),
     text(member.zone),
     text(member.weight),
     isNumber(member.rttMs) ? `${member.rttMs.toFixed(1)} ms` : UNKNOWN,
@@ -35,6 +35,12 @@ export function renderMembers(members: readonly ReportedMember[], style: TableSt
     describePendingChange(member),
   ]);
   return renderTable(columns, rows, style);
+}
+
+/** The members in name order, as this one status shows them. */
+export function memberConditions(status: ReportedStatus): [ReportedMember, MemberCondition][] {
+  const reports = [{ name: text(status.name), address: text(status.address), status }];
+  return byName(status.members ?? []).map((member) => [member, conditionOf(member, reports)]);
 }
 
 /** How far the member's clock is ahead of the queried node's. */

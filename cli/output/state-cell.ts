@@ -1,16 +1,20 @@
-/** Colours the state of a node or member. */
+/** The table cells for the state of a member. */
 import type { ReportedMember } from '../../src/base/node-status.js';
-import { text } from '../../src/monitoring/status-fields.js';
+import { describeMember, type MemberCondition } from '../../src/monitoring/member-words.js';
+import { duration, UNKNOWN } from '../../src/monitoring/status-fields.js';
 import type { Colour } from './colour.js';
 
-export function stateCell(state: string | undefined, colour: Colour): string {
-  const name = text(state);
-  if (name === 'serving' || name === 'alive' || name === 'self') return colour.green(name);
-  const isTransient = name === 'joining' || name === 'syncing' || name === 'suspect';
-  return isTransient ? colour.yellow(name) : colour.red(name);
+const COLOURS = { ok: 'green', warn: 'yellow', bad: 'red' } as const;
+
+/** Such as `up`, or `down, excused`. */
+export function stateCell(member: MemberCondition, colour: Colour): string {
+  const { word, tone, isExcused } = describeMember(member);
+  return colour[COLOURS[tone]](word) + (isExcused ? `, ${colour.yellow('excused')}` : '');
 }
 
-/** Such as `faulty, excused`. */
-export function memberStateCell({ state, absence }: ReportedMember, colour: Colour): string {
-  return stateCell(state, colour) + (absence === undefined ? '' : `, ${colour.yellow(absence)}`);
+/** The queried node knows only how long a member has been up or down. */
+export function sinceCell(member: MemberCondition, { sinceMs }: ReportedMember): string {
+  const { outage } = member;
+  if (outage !== undefined) return (outage.isLowerBound ? '>' : '') + duration(outage.forMs);
+  return describeMember(member).word === 'up' ? duration(sinceMs) : UNKNOWN;
 }

@@ -9,6 +9,8 @@ import { formatCount, formatShare, plural } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/changes/move-progress.js';
 import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
 import { cacheLines, evictionLine, isEvicting } from '../../src/monitoring/eviction-status.js';
+import { conditionOf, reportedCondition } from '../../src/monitoring/member-condition.js';
+import type { MemberCondition } from '../../src/monitoring/member-words.js';
 import { keysUse, memoryUse } from '../../src/monitoring/memory-status.js';
 import { movesLine, repairLine } from '../../src/monitoring/progress-text.js';
 import { releaseOf } from '../../src/monitoring/release.js';
@@ -28,7 +30,7 @@ import { warningLines } from '../../src/monitoring/status-warnings.js';
 import type { Colour } from './colour.js';
 import { clockCell, shareCell } from './members-view.js';
 import { movesOf } from './moves-view.js';
-import { memberStateCell, stateCell } from './state-cell.js';
+import { sinceCell, stateCell } from './state-cell.js';
 import { renderFacts, renderTable, type TableStyle } from './table.js';
 
 export interface StatusView {
@@ -45,13 +47,17 @@ export function renderStatus(view: StatusView, { colour, width }: TableStyle): s
   const { status, others, verbose } = view;
   const queried = { name: text(status.name), address: text(status.address), status };
   const reports = [queried, ...others];
-  const problems = [...brokenLinkLines(brokenLinks(reports)), ...warningLines(reports)];
-  const warnings = problems.map((line) => `${colour.yellow('!')} ${line}\n`);
-  const title = `${colour.bold(queried.name)} at ${queried.address} is ${stateCell(status.state, colour)}\n`;
+  const warnings = problemLines(reports, queried).map((line) => `${colour.yellow('!')} ${line}\n`);
+  const title = `${colour.bold(queried.name)} at ${queried.address} is ${stateCell(reportedCondition(queried, reports), colour)}\n`;
   const members = status.members ?? [];
   const style = verbose || width === undefined ? { colour } : { colour, width };
   const table = members.length === 0 ? '' : `\n${memberTable(members, reports, style)}`;
   return `${title}${warnings.join('')}${renderFacts(factsOf(view), colour)}${table}`;
+}
+
+/** The same problems with and without `--all`. @param queried null with `--all`. */
+export function problemLines(reports: readonly NodeReport[], queried: NodeReport | null): string[] {
+  return [...brokenLinkLines(brokenLinks(reports)), ...warningLines(reports, queried)];
 }
 
 /** Renders `status --all`: one line of counters per node. */
@@ -70,13 +76,15 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
     { title: 'MEMORY', align: 'right' },
     { title: 'VERSION' },
   ] as const;
-  const rows = byName(nodes).map(({ name, address, status }) => {
-    if (status === undefined) return [name, address, colour.red('no answer'), ...Array(8).fill(UNKNOWN)];
+  const rows = byName(nodes).map((report) => {
+    const { name, address, status } = report;
+    const condition = reportedCondition(report, nodes);
+    if (status === undefined) return [name, address, stateCell(condition, colour), ...Array(8).fill(UNKNOWN)];
     const requests = clientRequestsOf(status);
     return [
       name,
       address,
-      ownStateCell(status, colour),
+      activeStateCell(condition, status, colour),
       duration(status.uptimeMs),
       count(requests.reads),
       count(requests.writes),
@@ -90,7 +98,7 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
   return renderTable(columns, rows, style);
 }
 
-/** STATE, SINCE, INC, CLOCK and SHARE come from the queried node. ITSELF, HINTS and IN SYNC come from each member. */
+/** SINCE, CLOCK and SHARE come from the queried node, HINTS and IN SYNC from each member, and STATE from both. */
 function memberTable(
   members: readonly ReportedMember[],
   reports: readonly NodeReport[],
@@ -102,40 +110,32 @@ function memberTable(
     { title: 'ADDRESS', dropOrder: 1 },
     { title: 'STATE' },
     { title: 'SINCE', align: 'right' },
-    { title: 'INC', align: 'right', dropOrder: 4 },
     { title: 'CLOCK', align: 'right', dropOrder: 3 },
     { title: 'SHARE', align: 'right', dropOrder: 2 },
-    { title: 'ITSELF' },
     { title: 'HINTS', align: 'right' },
     { title: 'IN SYNC', align: 'right' },
     { title: 'BECOMES', isOptional: true },
   ] as const;
-  const rows = byName(members).map((member) => [
-    text(member.name),
-    text(member.address),
-    memberStateCell(member, colour),
-    duration(member.sinceMs),
-    text(member.incarnation),
-    clockCell(member),
-    shareCell(member),
-    ...ownCells(
-      reports.find(({ name }) => name === member.name),
-      colour,
-    ),
-    describePendingChange(member),
-  ]);
+  const rows = byName(members).map((member) => {
+    const condition = conditionOf(member, reports);
+    const status = reports.find(({ name }) => name === member.name)?.status ?? {};
+    return [
+      text(member.name),
+      text(member.address),
+      activeStateCell(condition, status, colour),
+      sinceCell(condition, member),
+      clockCell(member),
+      shareCell(member),
+      count(status.hints?.hints),
+      inSyncCell(status),
+      describePendingChange(member),
+    ];
+  });
   return renderTable(columns, rows, style);
 }
 
-function ownStateCell(status: ReportedStatus, colour: Colour): string {
-  return `${stateCell(status.state, colour)}${isEvicting(status) ? ', evicting' : ''}`;
-}
-
-function ownCells(report: NodeReport | undefined, colour: Colour): string[] {
-  if (report === undefined) return [UNKNOWN, UNKNOWN, UNKNOWN];
-  const { status } = report;
-  if (status === undefined) return [colour.red('no answer'), UNKNOWN, UNKNOWN];
-  return [ownStateCell(status, colour), count(status.hints?.hints), inSyncCell(status)];
+function activeStateCell(member: MemberCondition, status: ReportedStatus, colour: Colour): string {
+  return `${stateCell(member, colour)}${isEvicting(status) ? ', evicting' : ''}`;
 }
 
 /** The fraction of a node's slots that it knows to be in sync with its peers. */
@@ -150,6 +150,7 @@ function inSyncCell(status: ReportedStatus): string {
 const BLOCKER_REASONS: ReadonlyMap<unknown, string> = new Map([
   ['older-version', 'older version'],
   ['held', '--hold-feature-level'],
+  ['unreachable', 'down'],
 ]);
 
 type Fact = readonly [name: string, fact: string];
@@ -221,8 +222,16 @@ function repairFacts({ status, others, nowMs, verbose }: StatusView): Fact[] {
   const tombstones = status.tombstones ?? {};
   if (verbose || text(tombstones.waitsFor) !== UNKNOWN)
     facts.push(['tombstones', tombstonesLine(tombstones)]);
-  if (verbose) facts.push(['health', `${text(status.health)} (1 is best)`]);
+  if (verbose) facts.push(['probes', probesLine(status)]);
   return facts;
+}
+
+/** A node that runs slowly extends its probe timeouts, so that it does not suspect healthy members. */
+function probesLine({ health }: ReportedStatus): string {
+  if (!isNumber(health)) return UNKNOWN;
+  return health > 1
+    ? `${health} times the normal timeout, because this node has been slow`
+    : 'normal timeout';
 }
 
 function slotsLine(

@@ -38,8 +38,9 @@ const NO_LINES = {
   middle: '  ',
 } as const;
 
-export function styleOf({ colour, columns }: Pick<Output, 'colour' | 'columns'>): TableStyle {
-  return { colour, width: columns };
+/** A pipe has no right edge, and a script that reads it needs the same columns every time. */
+export function styleOf({ colour, columns, isTerminal }: Output): TableStyle {
+  return isTerminal ? { colour, width: columns } : { colour };
 }
 
 const GAP = 2;

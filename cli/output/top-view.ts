@@ -1,5 +1,6 @@
 /** Renders `kvcli top`: one line per member, and a total. */
 import { formatCount } from '../../src/base/quantity.js';
+import { reportedCondition } from '../../src/monitoring/member-condition.js';
 import { bytes, count, type NodeReport, UNKNOWN } from '../../src/monitoring/status-fields.js';
 import type { Output } from './output.js';
 import { stateCell } from './state-cell.js';
@@ -32,18 +33,14 @@ const COLUMNS = [
 
 export function renderTop(rows: readonly TopRow[], output: Output): string {
   const { colour } = output;
-  const cells = rows.map(({ report: { name, status }, rates }) => {
-    if (status === undefined) return [name, colour.red('no answer'), ...Array(6).fill(UNKNOWN)];
+  const reports = rows.map(({ report }) => report);
+  const cells = rows.map(({ report, rates }) => {
+    const { name, status } = report;
+    const state = stateCell(reportedCondition(report, reports), colour);
+    if (status === undefined) return [name, state, ...Array(6).fill(UNKNOWN)];
     const { clients } = status.connections ?? {};
     const memory = bytes(status.memory?.rssBytes);
-    return [
-      name,
-      stateCell(status.state, colour),
-      ...rateCells(rates),
-      count(clients),
-      cpuCell(rates),
-      memory,
-    ];
+    return [name, state, ...rateCells(rates), count(clients), cpuCell(rates), memory];
   });
   const known = rows.flatMap(({ rates }) => rates ?? []);
   const sum = (name: keyof MemberRates) => known.reduce((total, rates) => total + rates[name], 0);

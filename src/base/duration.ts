@@ -1,4 +1,5 @@
 /** Parses and formats durations such as `90`, `500ms`, `10s`, `5m`, `1.5h` and `1d`. */
+import { plural } from './quantity.js';
 
 const UNIT_MS = new Map([
   ['ms', 1],
@@ -26,4 +27,16 @@ export function formatDuration(durationMs: number): string {
   if (seconds < 3600) return `${Math.floor(seconds / 60)}m ${seconds % 60}s`;
   if (seconds < 86_400) return `${Math.floor(seconds / 3600)}h ${Math.floor((seconds % 3600) / 60)}m`;
   return `${Math.floor(seconds / 86_400)}d ${Math.floor((seconds % 86_400) / 3600)}h`;
+}
+
+const SPELLED_UNITS = [
+  ['day', 86_400_000],
+  ['hour', 3_600_000],
+  ['minute', 60_000],
+] as const;
+
+/** For a sentence, rounded down to one unit: `1 second`, `90 seconds`, `13 minutes`, `2 days`. */
+export function spellDuration(durationMs: number): string {
+  const [unit, unitMs] = SPELLED_UNITS.find(([, ms]) => durationMs >= 2 * ms) ?? ['second', 1000];
+  return plural(Math.floor(durationMs / unitMs), unit);
 }

@@ -29,6 +29,8 @@ const MEMBER = {
   ...optional({ goal: { weight: 0, zone: '' }, leaving: '', reachable: false, problem: '' }),
   /** `excused` or `resyncing`, while the member has an absence mark. */
   ...optional({ absence: '' }),
+  /** While a member that this node has reached since its start is not live. `isPlanned`: it announced its stop. */
+  ...optional({ outage: { forMs: 0, isPlanned: false } }),
 };
 
 const MOVE = {

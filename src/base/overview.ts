@@ -124,6 +124,15 @@ export type MemberState =
   | 'no answer'
   | 'down';
 
+/** How long a member has been down. */
+export interface Outage {
+  readonly forMs: number;
+  /** The outage began earlier, at a time that the viewing node does not know. */
+  readonly isLowerBound?: boolean;
+  /** The member announced its stop. */
+  readonly isPlanned?: boolean;
+}
+
 /** The optional fields from `version` on are absent if the member did not answer, or if its release lacks them. */
 export interface OverviewMember {
   readonly name: string;
@@ -132,6 +141,8 @@ export interface OverviewMember {
   /** Empty for none. */
   readonly zone: string;
   readonly state: MemberState;
+  /** Present while it is down, if the viewing node knows for how long. */
+  readonly outage?: Outage;
   /** Present from when tombstones are collected without it until it has resynced. */
   readonly absence?: 'excused' | 'resyncing';
   /** Its fraction of all slot replicas. */

@@ -8,6 +8,8 @@ import { waitingLine } from '../base/join-waits.js';
 import type { ReportedMember, ReportedStatus } from '../base/node-status.js';
 import { plural } from '../base/quantity.js';
 import { type BrokenLink, brokenLinkLines, brokenLinks } from './broken-links.js';
+import { reportedCondition } from './member-condition.js';
+import { describeMember, type MemberCondition } from './member-words.js';
 import { isNumber, type NodeReport, numberOf, text } from './status-fields.js';
 
 export interface Health {
@@ -15,8 +17,10 @@ export interface Health {
   readonly serving: number;
   /** How many of the expected members have not joined. */
   readonly missing: number;
-  /** The members that are not serving. */
+  /** The members that are not serving, with their states as in JSON. */
   readonly states: readonly { readonly name: string; readonly state: string }[];
+  /** The same members, for people. */
+  readonly conditions: readonly MemberCondition[];
   readonly replication: readonly string[];
   readonly links: readonly BrokenLink[];
   /** A line for each node that waits for others to form or join a cluster. */
@@ -29,9 +33,12 @@ export interface Health {
  */
 export function checkHealth(reports: readonly NodeReport[], expected = 0): Health {
   const missing = Math.max(0, expected - reports.length);
-  const states = reports
-    .filter(({ status }) => !isServing(status))
-    .map(({ name, status }) => ({ name, state: status === undefined ? 'no answer' : text(status.state) }));
+  const others = reports.filter(({ status }) => !isServing(status));
+  const conditions = others.map((report) => reportedCondition(report, reports));
+  const states = others.map(({ name, status }) => ({
+    name,
+    state: status === undefined ? 'no answer' : text(status.state),
+  }));
   const replication = replicationProblems(
     reports.flatMap(({ status }) => (status === undefined ? [] : [status])),
   );
@@ -41,14 +48,23 @@ export function checkHealth(reports: readonly NodeReport[], expected = 0): Healt
     return line === undefined ? [] : `${name} is ${line}`;
   });
   const isHealthy = missing === 0 && links.length === 0 && states.length === 0 && replication.length === 0;
-  return { isHealthy, serving: reports.length - states.length, missing, states, replication, links, waiting };
+  return {
+    isHealthy,
+    serving: reports.length - states.length,
+    missing,
+    states,
+    conditions,
+    replication,
+    links,
+    waiting,
+  };
 }
 
-/** Such as `4 of 5 members serving; n3: no answer`. */
-export function healthLine({ serving, missing, states, replication, links, waiting }: Health): string {
+/** Such as `4 of 5 members serving; n3: down for 13 minutes`. */
+export function healthLine({ serving, missing, conditions, replication, links, waiting }: Health): string {
   return [
-    `${serving} of ${plural(serving + states.length, 'member')} serving`,
-    ...states.map(({ name, state }) => `${name}: ${state}`),
+    `${serving} of ${plural(serving + conditions.length, 'member')} serving`,
+    ...conditions.map((member) => `${member.name}: ${describeMember(member).phrase}`),
     ...(missing > 0 ? [`${plural(missing, 'member')} not yet joined`] : []),
     ...waiting,
     ...brokenLinkLines(links),

@@ -15,6 +15,7 @@ import { brokenLinks } from './broken-links.js';
 import { checkHealth, healthLine } from './cluster-health.js';
 import type { ClusterTraffic } from './cluster-traffic.js';
 import { type Tolerance, toleranceOf, type Voter } from './failure-tolerance.js';
+import { outageOf } from './member-condition.js';
 import { reportedFields } from './overview-member.js';
 import { byName, isNumber, type NodeReport, numberOf } from './status-fields.js';
 import { warningLines } from './status-warnings.js';
@@ -54,17 +55,26 @@ export function overviewOf({
 }: OverviewInput): OverviewCore {
   const reports = input.reports.map(withoutUnreachable);
   const tolerance = toleranceOf(config, slots, votersOf(config, reports));
-  const warnings = warningsOfAll(own, reports);
+  // This node comes first, so that its view of a member decides. The other statuses are older.
+  const ordered = [
+    ...reports.filter(({ name }) => name === node),
+    ...byName(reports).filter(({ name }) => name !== node),
+  ];
+  const warnings = warningLines(ordered);
+  const views = new Map(own.status?.members?.map((view) => [view.name, view]));
   const members = config.members.map((member, index): OverviewMember => {
     const { name, address, http, status } = reports[index]!;
     const change = describePendingChange(member);
     const load = status === undefined ? undefined : traffic.loadOf(name);
+    const state = stateOf(reports[index]!);
+    const outage = state === 'down' ? outageOf(views.get(name) ?? {}) : undefined;
     return {
       name,
       address,
       ...(http !== '' && { http }),
       zone: member.zone,
-      state: stateOf(reports[index]!),
+      state,
+      ...(outage && { outage }),
       ...absenceField(member),
       share: slots.share(index),
       ...(change !== '' && { change }),
@@ -77,7 +87,7 @@ export function overviewOf({
   return {
     node,
     atMs,
-    verdict: verdictOf(reports, config.epoch, tolerance, warnings),
+    verdict: verdictOf(ordered, config.epoch, tolerance, warnings),
     warnings: warnings.map((text) => ({ text })),
     tolerates: toleratedByAll(config, slots, reports, tolerance),
     slotsUnavailable: tolerance.slotsUnavailable,
@@ -127,25 +137,6 @@ function withoutUnreachable(report: MemberReport): MemberReport {
   return { ...rest, problem: 'its peer link is down' };
 }
 
-/**
- * A member that is down for this node gets one warning. The others' views of it are left out, because their statuses
- * differ in age and would repeat it as unreachable, suspect and faulty.
- */
-function warningsOfAll(own: NodeReport, reports: readonly MemberReport[]): string[] {
-  const down = new Set<unknown>(reports.filter(({ isLive }) => !isLive).map(({ name }) => name));
-  const others = reports
-    .filter(({ name }) => name !== own.name)
-    .map((report) => {
-      const { status } = report;
-      if (status === undefined || down.size === 0) return report;
-      return {
-        ...report,
-        status: { ...status, members: (status.members ?? []).filter(({ name }) => !down.has(name)) },
-      };
-    });
-  return warningLines([own, ...others]);
-}
-
 function stateOf({ status, isLive, isSuspect }: MemberReport): MemberState {
   if (status === undefined) return isLive ? 'no answer' : 'down';
   return status.state === 'serving' && isSuspect ? 'suspect' : (status.state as MemberState);
@@ -163,7 +154,7 @@ function verdictOf(
       ? { ...report, status: { ...report.status, epoch } }
       : report,
   );
-  const health = checkHealth(byName(current));
+  const health = checkHealth(current);
   const text = healthLine(health);
   if (slotsUnavailable > 0) return { level: 'unavailable', text };
   if (slotsFull > 0)

@@ -2,7 +2,7 @@
 
 import { waitingLine } from '../base/join-waits.js';
 import { reasonIn } from '../base/network-errors.js';
-import type { ReportedMember, ReportedStatus } from '../base/node-status.js';
+import type { ReportedStatus } from '../base/node-status.js';
 import { formatBytes, plural } from '../base/quantity.js';
 import { securityWarnings } from '../base/security-status.js';
 import { STORED_ACCEPTORS_LEVEL } from '../membership/config/feature-level.js';
@@ -10,6 +10,8 @@ import { DOWN_STATES } from './broken-links.js';
 import { targetReplicas } from './cluster-health.js';
 import { doubtWarnings } from './doubt-warnings.js';
 import { evictionWarnings } from './eviction-status.js';
+import { conditionOf, reportedCondition } from './member-condition.js';
+import { type MemberCondition, memberSentence } from './member-words.js';
 import { memoryWarnings } from './memory-status.js';
 import { minorityWarnings } from './minority-warnings.js';
 import { recoveryLine } from './progress-text.js';
@@ -29,26 +31,29 @@ const HEALTH_WARNING = 3;
 /** The offset from the cluster time at which a member's clock needs attention. */
 const CLOCK_OFFSET_WARNING_MS = 1000;
 
-export function warningsOf(status: ReportedStatus): Warning[] {
-  return [...ownWarnings(status).map((text) => ({ text })), ...clusterWarnings(status)];
+/** @param reports those of the other members, if they were asked. They tell a member that is down from one that is unreachable. */
+export function warningsOf(status: ReportedStatus, reports: readonly NodeReport[] = []): Warning[] {
+  return [...ownWarnings(status).map((text) => ({ text })), ...clusterWarnings(status, reports)];
 }
 
 /**
- * One line per distinct warning: first those of the first report, then those that only other nodes report, prefixed
- * with their names. A node that did not respond also gets a line.
+ * One line per distinct warning: those of the queried node, one for each member that did not respond, and then those that only other nodes
+ * report, prefixed with their names.
+ * @param queried null to prefix the warnings of every node.
  */
-export function warningLines(reports: readonly NodeReport[]): string[] {
-  const [queried, ...others] = reports;
-  const own = warningsOf(queried?.status ?? {});
-  const reported = new Set(own.map(({ subject }) => subject));
-  const lines = own.map((warning) => warning.text);
+export function warningLines(
+  reports: readonly NodeReport[],
+  queried: NodeReport | null = reports[0] ?? null,
+): string[] {
+  const own = warningsOf(queried?.status ?? {}, reports);
+  const silent = silentMemberWarnings(reports).filter(
+    ({ subject }) => !own.some((one) => one.subject === subject),
+  );
+  const first = [...own, ...silent];
+  const reported = new Set(first.map(({ subject }) => subject));
   const linesOf = new Map<string, { text: string; names: string[] }>();
-  for (const { name, status, problem } of byName(others)) {
-    // Do not report a member twice if the queried node already reports it as down.
-    const isReported = own.some((warning) => isAboutOneOf(warning, [name]));
-    if (status === undefined && !isReported)
-      lines.push(`${name} is not responding: ${problem ?? 'unknown reason'}`);
-    for (const warning of warningsOf(status ?? {})) {
+  for (const { name, status } of byName(reports.filter((report) => report !== queried))) {
+    for (const warning of warningsOf(status ?? {}, reports)) {
       if (warning.subject !== undefined && reported.has(warning.subject)) continue;
       const key = warning.subject ?? warning.text;
       const line = linesOf.get(key) ?? { text: warning.text, names: [] };
@@ -56,12 +61,19 @@ export function warningLines(reports: readonly NodeReport[]): string[] {
       linesOf.set(key, line);
     }
   }
-  return [...lines, ...[...linesOf.values()].map(({ text, names }) => `${names.join(', ')}: ${text}`)];
+  const prefixed = [...linesOf.values()].map(({ text, names }) => `${names.join(', ')}: ${text}`);
+  return [...first.map(({ text }) => text), ...prefixed];
 }
 
-/** Whether the warning reports one of these members as down. */
-export function isAboutOneOf({ subject }: Warning, names: readonly string[]): boolean {
-  return names.some((name) => DOWN_STATES.some((state) => subject === `${state} ${name}`));
+/** A warning for each member whose status could not be fetched. */
+export function silentMemberWarnings(reports: readonly NodeReport[]): Warning[] {
+  return byName(reports)
+    .filter(({ status }) => status === undefined)
+    .map((report) => memberWarning(reportedCondition(report, reports), report.problem));
+}
+
+function memberWarning(member: MemberCondition, problem: string | undefined): Warning {
+  return { text: memberSentence(member, problem), subject: `member ${member.name}` };
 }
 
 function diskWarnings(status: ReportedStatus): string[] {
@@ -120,7 +132,7 @@ function ownWarnings(status: ReportedStatus): string[] {
     lines.push(`${plural(corruptRecords, 'corrupt record')} found on disk`);
   lines.push(...slowDiskWarnings(status));
   if (isRunningSlowly(status))
-    lines.push(`running slowly (health ${text(status.health)}, 1 is best); probe timeouts are extended`);
+    lines.push('running slowly, so it takes longer to detect failures: check its CPU, swapping and network');
   const { peer, problem } = status.antiEntropy?.lastRound ?? {};
   if (problem) lines.push(`last anti-entropy exchange with ${text(peer)}: ${problem}`);
   return lines;
@@ -129,11 +141,11 @@ function ownWarnings(status: ReportedStatus): string[] {
 function syncWarning({ members = [], sync }: ReportedStatus): string {
   const isMarked = members.some(({ state, absence }) => state === 'self' && absence !== undefined);
   return isMarked
-    ? `catching up; voting only on the slots that are done: ${recoveryLine(sync)}`
+    ? `resyncing; voting only on the slots that are done: ${recoveryLine(sync)}`
     : `recovering lost data; excluded from quorums until done: ${recoveryLine(sync)}`;
 }
 
-function clusterWarnings(status: ReportedStatus): Warning[] {
+function clusterWarnings(status: ReportedStatus, reports: readonly NodeReport[]): Warning[] {
   const warnings: Warning[] = [];
   if (status.underReplicated === true) {
     const has = count(status.effectiveReplicas);
@@ -144,11 +156,8 @@ function clusterWarnings(status: ReportedStatus): Warning[] {
   }
   warnings.push(...zoneWarnings(status));
   const members = status.members ?? [];
-  for (const state of DOWN_STATES) {
-    for (const member of members.filter((one) => one.state === state)) {
-      warnings.push({ text: memberProblem(state, member), subject: `${state} ${text(member.name)}` });
-    }
-  }
+  for (const member of members.filter(({ state }) => DOWN_STATES.includes(text(state))))
+    warnings.push(memberWarning(conditionOf(member, reports), member.problem && reasonIn(member.problem)));
   // If this node's clock is the wrong one, every member has an offset from it.
   for (const { name, clockOffsetMs } of numberOf(status.clock?.aheadMs) === 0 ? members : []) {
     if (!isNumber(clockOffsetMs) || Math.abs(clockOffsetMs) < CLOCK_OFFSET_WARNING_MS) continue;
@@ -171,10 +180,4 @@ function zoneWarnings(status: ReportedStatus): Warning[] {
     ? 'run members in three zones (weight 0 is enough)'
     : `surviving it needs feature level ${STORED_ACCEPTORS_LEVEL} and members in three zones`;
   return [{ text: `losing ${zones.join(' or ')} would block cluster changes: ${advice}`, subject: 'zones' }];
-}
-
-function memberProblem(state: string, { name, problem, absence }: ReportedMember): string {
-  const reason = problem ? ` (${reasonIn(problem)})` : '';
-  const excused = absence === 'excused' ? '; it is excused, and will resync when it returns' : '';
-  return `${text(name)} is ${state}${reason}${excused}`;
 }

@@ -1,47 +1,25 @@
 /** The columns of the member tables in the views Overview and Members. Unknown values sort below all others. */
-import type { MemberState, OverviewMember, SpaceState } from '../../../src/base/overview.js';
+import type { OverviewMember, SpaceState } from '../../../src/base/overview.js';
 import { formatCountOf } from '../../../src/base/quantity.js';
+import { describeMember, type MemberCondition } from '../../../src/monitoring/member-words.js';
 import { escapeText, formatBytes, formatCount, formatDuration, formatShare } from '../format.js';
 import { Badge } from '../ui/badge.js';
-import type { Tone } from '../ui/icon.js';
 import type { Column } from '../ui/table.js';
 import { formatLatency, formatRate, NO_VALUE } from './figures.js';
 
 type MemberColumn = Column<OverviewMember>;
 
-const STATES: Partial<Record<MemberState, readonly [label: string, tone: Tone]>> = {
-  serving: ['Serving', 'ok'],
-  syncing: ['Recovering', 'warn'],
-  joining: ['Joining', 'warn'],
-  suspect: ['Suspect', 'warn'],
-  'no answer': ['No answer', 'warn'],
-  down: ['Down', 'bad'],
-  'storage-failed': ['Storage failed', 'bad'],
-  removed: ['Removed', 'bad'],
-  disowned: ['Replaced', 'bad'],
-};
-
-/** A newer release may report a state that this one does not know. */
-export function describeState(state: MemberState): readonly [label: string, tone: Tone] {
-  return STATES[state] ?? [escapeText(String(state)), 'warn'];
+export function MemberStateBadge({ member }: { member: MemberCondition }) {
+  const { phrase, tone } = describeMember(member);
+  return <Badge tone={tone}>{escapeText(phrase.charAt(0).toUpperCase() + phrase.slice(1))}</Badge>;
 }
 
-export function MemberStateBadge({
-  state,
-  absence,
-}: {
-  state: MemberState;
-  absence: OverviewMember['absence'];
-}) {
-  if (absence && (state === 'syncing' || state === 'serving')) return <Badge tone="warn">Resyncing</Badge>;
-  const [label, tone] = describeState(state);
-  return <Badge tone={tone}>{absence === 'excused' ? `${label}, excused` : label}</Badge>;
-}
-
-function StateCell({ member: { state, absence, change, evicting } }: { member: OverviewMember }) {
+function StateCell({ member }: { member: OverviewMember }) {
+  const { change, evicting } = member;
   return (
     <span class="row">
-      <MemberStateBadge state={state} absence={absence} />
+      <MemberStateBadge member={member} />
+      {describeMember(member).isExcused && <span class="muted small">excused</span>}
       {evicting && <span class="muted small">evicting</span>}
       {change && <span class="muted small">{escapeText(change)}</span>}
     </span>
@@ -80,7 +58,7 @@ export const COLUMNS = {
   state: {
     header: 'State',
     cell: (member) => <StateCell member={member} />,
-    sortBy: ({ state }) => describeState(state)[0],
+    sortBy: (member) => describeMember(member).word,
   },
   address: textColumn('Address', ({ address }) => address),
   zone: textColumn('Zone', ({ zone }) => zone),

@@ -1,8 +1,9 @@
 /** The Members view: a table of all members, and the links between them. */
 import './members.css';
 import type { Overview } from '../../../../src/base/overview.js';
+import { describeMember } from '../../../../src/monitoring/member-words.js';
 import { plural } from '../../format.js';
-import { COLUMNS, describeState, optional, withoutEmptyColumns } from '../../live/member-columns.js';
+import { COLUMNS, optional, withoutEmptyColumns } from '../../live/member-columns.js';
 import { WithOverview } from '../../live/with-overview.js';
 import { navigate, useRoute } from '../../route.js';
 import { Card } from '../../ui/card.js';
@@ -33,8 +34,9 @@ export function MembersView() {
 function Members({ overview: { members, traffic } }: { overview: Overview }) {
   const filter = useRoute().params.get('filter') ?? '';
   const words = filter.toLowerCase().split(/\s+/);
-  const shown = members.filter(({ name, state, address, zone, version = '' }) => {
-    const text = [name, describeState(state)[0], address, zone, version].join(' ').toLowerCase();
+  const shown = members.filter((member) => {
+    const { name, address, zone, version = '' } = member;
+    const text = [name, describeMember(member).word, address, zone, version].join(' ').toLowerCase();
     return words.every((word) => text.includes(word));
   });
   const all = plural(members.length, 'member');

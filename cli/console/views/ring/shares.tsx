@@ -60,14 +60,14 @@ export function Shares({ overview: { members, cluster }, selected, onSelect }: S
         </div>
         {rows.length > MEMBER_COLOURS && <ShareRange members={members} />}
         <ul class="ring-list share-list" aria-label="Members. Select one to highlight its slots.">
-          {rows.map(({ name, share, slots, paint, state, absence, change }) => (
+          {rows.map(({ name, share, slots, paint, state, absence, outage, change }) => (
             <li key={name}>
               <button type="button" aria-pressed={name === selected} {...pointerOn(name)}>
                 <SwatchSample paint={paint} shape="square" />
                 <span class="ring-name" title={`${name} ${change ?? ''}`}>
                   {name} {change && <span class="muted small">{change}</span>}
                 </span>{' '}
-                {state !== 'serving' && <MemberStateBadge state={state} absence={absence} />}{' '}
+                {state !== 'serving' && <MemberStateBadge member={{ name, state, absence, outage }} />}{' '}
                 {state === 'serving' && !change && <span class="muted small">{plural(slots, 'slot')}</span>}{' '}
                 <span class="share-value">{formatShare(share)}</span>
               </button>

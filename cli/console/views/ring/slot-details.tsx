@@ -32,7 +32,7 @@ export function SlotDetails({ index, slot, hasKey, members }: SlotDetailsProps) 
                   <span class="ring-name" title={name}>
                     {name}
                   </span>
-                  {member && <MemberStateBadge state={member.state} absence={member.absence} />}
+                  {member && <MemberStateBadge member={member} />}
                 </li>
               );
             })}
