@@ -344,7 +344,8 @@ export class KvClient extends MessagingClient {
   /** Fetches the cluster configuration and the live members from any node, and updates the client's routing. */
   async ring(options: OperationOptions = NONE): Promise<RingView> {
     checkNames(options, 'ask');
-    return ringView(await this.#ringWatch.fetch(options));
+    const view = ringView(await this.#ringWatch.fetch(options));
+    return { ...view, members: view.members.map((member) => this.#pool.locate(member)) };
   }
 
   /** Fetches the status of the node with this name or address; by default, of any node. */
@@ -474,7 +475,10 @@ export class KvClient extends MessagingClient {
           rpc: OWNERS_RPC,
           key: keyBytes(key),
           body: {},
-          result: (view) => (view.slot < SLOT_COUNT ? view : undefined),
+          result: (view) =>
+            view.slot < SLOT_COUNT
+              ? { ...view, owners: view.owners.map((owner) => this.#pool.locate(owner)) }
+              : undefined,
         },
         options,
       );

@@ -28,7 +28,8 @@ export function evictionLine(status: ReportedStatus): string | undefined {
 
 /** A line for each pattern of the cache, with its size and fill. Releases up to 0.6.0 list only the patterns that have a size. */
 export function cacheLines({ eviction }: ReportedStatus): string[] {
-  const { sizes = [], patterns = sizes.map(({ pattern }) => text(pattern)) } = eviction ?? {};
+  const sizes = eviction?.sizes ?? [];
+  const patterns = eviction?.patterns ?? sizes.map(({ pattern }) => text(pattern));
   return patterns.map((name) => {
     const size = sizes.find(({ pattern }) => pattern === name);
     if (size === undefined) return `${name} has no size, and grows until memory or disk is short`;

@@ -6,6 +6,7 @@ import type { ReportedStatus } from '../base/node-status.js';
 import { formatBytes, plural } from '../base/quantity.js';
 import { securityWarnings } from '../base/security-status.js';
 import { STORED_ACCEPTORS_LEVEL } from '../membership/config/feature-level.js';
+import { addressWarnings } from './address-warnings.js';
 import { DOWN_STATES } from './broken-links.js';
 import { targetReplicas } from './cluster-health.js';
 import { doubtWarnings } from './doubt-warnings.js';
@@ -118,6 +119,7 @@ function ownWarnings(status: ReportedStatus): string[] {
   if (status.state === 'syncing') lines.push(syncWarning(status));
   lines.push(...diskWarnings(status));
   lines.push(...securityWarnings(status.security));
+  lines.push(...addressWarnings(status.address));
   const nonVoting = numberOf(status.move?.slotsNonVoting);
   if (nonVoting > 0) lines.push(`taking over ${plural(nonVoting, 'slot')}; not voting on them yet`);
   if (status.clock?.problem) lines.push(status.clock.problem);

@@ -44,6 +44,13 @@ export class TcpConnection implements Connection {
     handler.onDrain();
   }
 
+  get local(): Address | undefined {
+    const { localAddress, localPort } = this.socket ?? {};
+    // A listener on `[::]` reports the connections of IPv4 clients with a mapped address.
+    const host = localAddress?.replace(/^::ffff:(?=\d+\.)/, '');
+    return host && `${host.includes(':') ? `[${host}]` : host}:${localPort}`;
+  }
+
   get bufferedBytes(): number {
     return this.socket?.writableLength ?? 0;
   }

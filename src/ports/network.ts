@@ -33,6 +33,8 @@ export interface Refusals {
 export interface Connection extends Refusals {
   /** The remote address, for logs. */
   readonly remote: Address;
+  /** The address of this end, if it is known. Reading it may take a system call. */
+  readonly local?: Address | undefined;
   /** A value that both ends of this TLS session share, and no other session has. Undefined without TLS. */
   readonly channelBinding?: Uint8Array | undefined;
   /**
@@ -104,4 +106,15 @@ export function splitAddress(address: Address): { host: string; port: number } {
   const colon = address.lastIndexOf(':');
   const host = address.slice(0, colon).replace(/^\[(.*)\]$/, '$1');
   return { host, port: Number(address.slice(colon + 1)) };
+}
+
+/** Whether the host is `0.0.0.0` or `[::]`. A node can listen there, but a client that dials it reaches its own machine. */
+export function isWildcard(address: Address): boolean {
+  return /^(?:[0.]+|\[[0:]+\]):\d+$/.test(address);
+}
+
+/** Replaces a wildcard host with the host of `reached`, an address at which a client has reached the same node. */
+export function withReachedHost(address: Address, reached: Address | undefined): Address {
+  if (reached === undefined || !isWildcard(address)) return address;
+  return reached.slice(0, reached.lastIndexOf(':')) + address.slice(address.lastIndexOf(':'));
 }

@@ -9,7 +9,7 @@ import { consoleFilesIn } from '../os/console-folder.js';
 import { listenHttp } from '../os/node-http.js';
 import type { TlsAcceptor } from '../os/tls/acceptor.js';
 import type { Log } from '../ports/log.js';
-import { splitAddress } from '../ports/network.js';
+import { splitAddress, withReachedHost } from '../ports/network.js';
 
 export interface HttpSettings
   extends Pick<ServerOptions, 'listen' | 'advertise' | Extract<OptionKey, `http${string}`>> {
@@ -28,11 +28,7 @@ export interface HttpPort {
 /** The HTTP address to advertise to the other members; empty without HTTP. */
 export function httpAddressOf({ listen, advertise, http, httpAdvertise }: HttpSettings): string {
   if (http === '' || httpAdvertise[0] !== undefined) return http === '' ? '' : httpAdvertise[0]!;
-  const { host, port } = splitAddress(http);
-  if (host !== '0.0.0.0' && host !== '::') return http;
-  // For a wildcard address, advertise the node's own host.
-  const own = advertise === '' ? listen : advertise;
-  return `${own.slice(0, own.lastIndexOf(':'))}:${port}`;
+  return withReachedHost(http, advertise || listen);
 }
 
 /**

@@ -5,6 +5,7 @@ import type { NodeStatus } from '../base/node-status.js';
 import { securityWarnings } from '../base/security-status.js';
 import { SOFTWARE } from '../base/software.js';
 import { addressProblem, type ClusterConfig, nameProblem } from '../membership/config/cluster-config.js';
+import { addressWarnings } from '../monitoring/address-warnings.js';
 import { securityStatus } from '../monitoring/security-status.js';
 import { QuoralNode } from '../node/node.js';
 import type { NodeOptions } from '../node/options.js';
@@ -147,6 +148,7 @@ export async function serve(options: ServeOptions, world = ownProcess(options)):
     node.onListening = (address) => world.onListening?.(address, () => void stop().catch(() => {}));
     await node.start();
     const running = node;
+    for (const warning of addressWarnings(node.address)) log.warn(warning);
     const removal = () => definite(running.isDuplicate ? 'NOT_A_MEMBER' : 'REMOVED', running.removal!);
     if (node.removal !== undefined) throw removal();
     const leave = () => stop().finally(() => failed(removal()));

@@ -105,7 +105,7 @@ function ruleTest(job: string, samples: Record<string, string>, alerts: readonly
   return {
     interval: '1m',
     input_series: Object.entries({ ...HEALTHY, ...samples }).map(([name, values]) => ({
-      series: `${name}{job="${job}",instance="n1"}`,
+      series: name.replace(/(?:\{(.*)\})?$/, (_, own = '') => `{job="${job}",instance="n1",${own}}`),
       values,
     })),
     promql_expr_test: [firing('60m', alerts)],

@@ -8,7 +8,7 @@
  */
 import { definite, type KvError } from '../../base/errors.js';
 import type { ClusterConfig, Member } from '../../membership/config/cluster-config.js';
-import type { Address } from '../../ports/network.js';
+import { type Address, isWildcard, withReachedHost } from '../../ports/network.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { buildRing, type Ring } from '../../ring/ring.js';
 import { slotOf } from '../../ring/slot.js';
@@ -208,6 +208,26 @@ export class NodePool {
     return this.#members[index] ?? this.#nodeAt(nameOrAddress);
   }
 
+  /**
+   * Replaces a wildcard host in a member's addresses with the host at which this client has reached it. The node cannot do that, because it
+   * does not know the name or the port mapping that the client has used.
+   */
+  locate<T extends { readonly name: string; readonly address: Address; readonly http?: Address | undefined }>(
+    member: T,
+  ): T {
+    const { name, address, http } = member;
+    if (!isWildcard(address)) return member;
+    const reached = [...this.#nodes.values()].find(
+      (node) => node.name === name && !isWildcard(node.address),
+    )?.address;
+    if (reached === undefined) return member;
+    return {
+      ...member,
+      address: reached,
+      ...(http !== undefined && { http: withReachedHost(http, reached) }),
+    };
+  }
+
   /** Rejects a node that belongs to a different cluster. */
   checkWelcome(node: ClientNode, welcome: Welcome): KvError | undefined {
     const ours = this.#config?.clusterId;
@@ -253,7 +273,7 @@ export class NodePool {
     this.#ring = buildRing(config.members, config.replicas, this.#hasher);
     this.#owners = [];
     this.#config = config;
-    this.#members = config.members.map((member) => this.#nodeOfMember(member));
+    this.#members = config.members.map((member) => this.#nodeOfMember(this.locate(member)));
     const members = new Set(this.#members);
     const standby = this.#seeds.map((address) => this.#nodeAt(address)).filter((node) => !members.has(node));
     this.#all = [...members, ...standby];

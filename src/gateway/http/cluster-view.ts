@@ -1,10 +1,17 @@
 /** The cluster as one node sees it: the configuration, and each member's liveness and share of the slots. */
+import type { HttpRequest } from '../../ports/http.js';
+import type { Address } from '../../ports/network.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { Monitor } from '../../service/cluster/monitor.js';
 import type { Body } from '../../wire/body.js';
+import { asReached } from '../own-address.js';
+import { hostNameOf } from './cross-site.js';
 
-/** @throws KvError `NOT_A_MEMBER`. */
-export async function clusterView(monitor: Monitor): Promise<Body> {
+/**
+ * @param reached see {@link reachedAddress}. A view that several clients share has none.
+ * @throws KvError `NOT_A_MEMBER`.
+ */
+export async function clusterView(monitor: Monitor, reached?: Address): Promise<Body> {
   // Those two fields are for other nodes.
   const { run: _run, running: _running, ...ring } = await monitor.ring();
   const status = monitor.status();
@@ -13,11 +20,17 @@ export async function clusterView(monitor: Monitor): Promise<Body> {
   const members = ring.members.map((member) => {
     const share = shares.get(member.name) ?? 0;
     return {
-      ...member,
+      ...asReached(member, ring.self, reached),
       live: ring.live.includes(member.name),
       slots: Math.round(share * SLOT_COUNT * replicas),
       share,
     };
   });
   return { ...ring, members };
+}
+
+/** The address that the client has used. Unlike the socket, the `Host` header also knows it behind a port mapping. */
+export function reachedAddress({ headers: { host }, isTls }: HttpRequest): Address | undefined {
+  if (typeof host !== 'string') return undefined;
+  return /:\d+$/.test(host) ? host : `${hostNameOf(host)}:${isTls === true ? 443 : 80}`;
 }

@@ -1,5 +1,5 @@
 /** Opens the optional port on which a node is only a sentinel. It shares the main port's TLS, logins and connection limit. */
-import { type Listener, type Network, splitAddress } from '../../ports/network.js';
+import { isWildcard, type Listener, type Network, splitAddress } from '../../ports/network.js';
 import type { NodeOptions } from '../options.js';
 import type { Inbound } from './inbound.js';
 
@@ -24,7 +24,8 @@ export function advertisedSentinel(
   boundPort: number,
 ): string {
   if (sentinelAdvertise !== '') return sentinelAdvertise;
-  const isShared = ['0.0.0.0', '::', splitAddress(listen).host].includes(splitAddress(sentinelListen).host);
+  const isShared =
+    isWildcard(sentinelListen) || splitAddress(sentinelListen).host === splitAddress(listen).host;
   const address = isShared ? advertise || listen : sentinelListen;
   return `${address.slice(0, address.lastIndexOf(':'))}:${boundPort}`;
 }

@@ -5,7 +5,7 @@
 import { definite } from '../../base/errors.js';
 import { type OneShotPorts, requestOnce } from '../../links/request-once.js';
 import { type ClusterConfig, memberNamed, parseConfig } from '../../membership/config/cluster-config.js';
-import type { Address } from '../../ports/network.js';
+import { type Address, isWildcard } from '../../ports/network.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
 import { type Body, stringField } from '../../wire/body.js';
@@ -80,7 +80,7 @@ export async function checkStoredMembership(
 
 /** @throws KvError `BAD_REQUEST` for a wildcard address, which each peer would resolve to its own machine. */
 export function requireReachable(address: Address): void {
-  if (!/^(0\.0\.0\.0|\[::\]):/.test(address)) return;
+  if (!isWildcard(address)) return;
   const message = `other members cannot reach this node at ${address}`;
   throw definite('BAD_REQUEST', `${message}: set a reachable address with --advertise HOST:PORT`);
 }

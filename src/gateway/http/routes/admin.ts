@@ -7,7 +7,8 @@ import type { HttpResponse } from '../../../ports/http.js';
 import { LOG_LEVELS } from '../../../ports/log.js';
 import { within } from '../../../ports/pause.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
-import { clusterView } from '../cluster-view.js';
+import { asReached } from '../../own-address.js';
+import { clusterView, reachedAddress } from '../cluster-view.js';
 import type { HttpContext } from '../context.js';
 import { DB, flag, KEY_BASE64, type Parameter, TIMEOUT } from '../parameter.js';
 import { jsonResponse } from '../responses.js';
@@ -78,7 +79,8 @@ export const ADMIN_ROUTES: readonly Route[] = [
       'Returns the cluster configuration with the liveness and share of each member, like `kvcli --json ring`.',
     parameters: [],
     responses: { 200: 'The cluster as this node sees it.' },
-    run: async (context) => jsonResponse(await clusterView(context.monitor())),
+    run: async (context) =>
+      jsonResponse(await clusterView(context.monitor(), reachedAddress(context.request))),
   },
   {
     method: 'GET',
@@ -97,7 +99,10 @@ export const ADMIN_ROUTES: readonly Route[] = [
     responses: { 200: 'Slot, hash and replicas.' },
     run: async (context) => {
       const key = context.key();
-      return jsonResponse({ ...jsonBytes('key', key), ...(await context.store().owners(key)) });
+      const view = await context.store().owners(key);
+      const reached = reachedAddress(context.request);
+      const owners = view.owners.map((owner) => asReached(owner, context.host.name, reached));
+      return jsonResponse({ ...jsonBytes('key', key), ...view, owners });
     },
   },
   {

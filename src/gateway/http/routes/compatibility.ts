@@ -7,7 +7,10 @@ import { definite } from '../../../base/errors.js';
 import { textOf } from '../../../base/text-bytes.js';
 import { addressProblem, WEIGHT_MAX } from '../../../membership/config/cluster-config.js';
 import type { HttpResponse } from '../../../ports/http.js';
+import { withReachedHost } from '../../../ports/network.js';
 import type { Body } from '../../../wire/body.js';
+import { asReached } from '../../own-address.js';
+import { reachedAddress } from '../cluster-view.js';
 import type { HttpContext } from '../context.js';
 import { hostNameOf } from '../cross-site.js';
 import { parseObject } from '../json-object.js';
@@ -58,9 +61,12 @@ async function addServer(context: HttpContext): Promise<HttpResponse> {
   if (addressProblem(address) !== undefined || Object.keys(others).length > 0)
     throw definite('BAD_REQUEST', 'the body must be JSON such as {"url":"http://10.0.0.4:8400","weight":2}');
   const { members } = await context.monitor().ring();
-  const member = memberAt(members, address, host.address());
+  const reached = reachedAddress(context.request);
+  const own = withReachedHost(host.address(), reached);
+  const reachedMembers = members.map((each) => asReached(each, host.name, reached));
+  const member = memberAt(members, address, host.address()) ?? memberAt(reachedMembers, address, own);
   if (member === undefined) {
-    const advice = `start a node there with "kvd --join ${host.address()}", or use an address from /v1/cluster`;
+    const advice = `start a node there with "kvd --join ${own}", or use an address from /v1/cluster`;
     throw definite('JOIN_REFUSED', `no member of this cluster is at ${address}: ${advice}`);
   }
   const { name } = member;

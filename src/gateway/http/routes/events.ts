@@ -1,7 +1,7 @@
 /** `/v1/cluster/events`: streams membership and liveness changes as server-sent events. */
 
 import type { HttpResponse } from '../../../ports/http.js';
-import { clusterView } from '../cluster-view.js';
+import { clusterView, reachedAddress } from '../cluster-view.js';
 import type { HttpContext } from '../context.js';
 import { eventOf, eventStream } from '../event-stream.js';
 import { EVENTS_TYPE } from '../negotiation.js';
@@ -31,6 +31,8 @@ function listen(context: HttpContext): HttpResponse {
     const isChanged = now !== lastSent;
     if (!isChanged && ++idlePolls < KEEPALIVE_POLLS) return undefined;
     [lastSent, idlePolls] = [now, 0];
-    return isChanged ? eventOf('cluster', await clusterView(monitor)) : Buffer.from(':\n\n');
+    return isChanged
+      ? eventOf('cluster', await clusterView(monitor, reachedAddress(context.request)))
+      : Buffer.from(':\n\n');
   });
 }

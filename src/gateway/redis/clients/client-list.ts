@@ -2,6 +2,7 @@
  * Formats connections for CLIENT LIST and filters them for CLIENT KILL. The fields and their order are those of Redis
  * 7.4. Fields that do not apply to Quoral have Redis's neutral value.
  */
+import { isWildcard } from '../../../ports/network.js';
 import type { Client } from './client.js';
 
 export interface ClientContext {
@@ -23,7 +24,7 @@ export function clientLine(
   const fields: readonly [name: string, value: string | number][] = [
     ['id', hidesIds === true ? 0 : client.id],
     ['addr', client.connection.remote],
-    ['laddr', client.sentinelAddress ?? localAddress],
+    ['laddr', localAddressOf(client, localAddress)],
     ['fd', -1],
     ['name', client.name],
     ['age', wholeSeconds(nowMs - client.connectedMs)],
@@ -128,9 +129,14 @@ export function matchesFilter(
   if (filter.id !== undefined && filter.id !== client.id) return false;
   if (filter.type !== undefined && filter.type !== typeOfClient(client)) return false;
   if (filter.address !== undefined && filter.address !== client.connection.remote) return false;
-  if (filter.localAddress !== undefined && filter.localAddress !== (client.sentinelAddress ?? localAddress))
+  if (filter.localAddress !== undefined && filter.localAddress !== localAddressOf(client, localAddress))
     return false;
   if (filter.user !== undefined && filter.user !== client.store.access.principal.name) return false;
   const { ageMinSeconds } = filter;
   return ageMinSeconds === undefined || wholeSeconds(nowMs - client.connectedMs) >= ageMinSeconds;
+}
+
+function localAddressOf({ sentinelAddress, connection }: Client, mainAddress: string): string {
+  const advertised = sentinelAddress ?? mainAddress;
+  return isWildcard(advertised) ? (connection.local ?? advertised) : advertised;
 }

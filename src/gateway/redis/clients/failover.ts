@@ -8,6 +8,7 @@
 import { NO_REACH } from '../../../membership/reach.js';
 import { splitAddress } from '../../../ports/network.js';
 import type { ClientRouting, RoutedNode } from '../../../service/routing/client-routing.js';
+import { asReached } from '../../own-address.js';
 import type { Client } from './client.js';
 
 /** node-redis reacts only to the first event, and most other clients only to the second. */
@@ -54,7 +55,7 @@ export class Failover {
 
   announce(from: RoutedNode, to: RoutedNode, nowMs: number): void {
     const { clients, serviceName } = this.#options;
-    send(clients(), DOWN, `master ${serviceName} ${hostAndPort(from)}`);
+    this.#send(clients(), DOWN, (seen) => `master ${serviceName} ${hostAndPort(seen(from))}`);
     this.#sendSwitch(from, to);
     this.#failures.set(from.name, { sinceMs: nowMs, notices: 1, informed: new WeakSet() });
   }
@@ -92,18 +93,35 @@ export class Failover {
         client.subscriptions?.listensTo(DOWN),
     );
     for (const client of late) informed.add(client);
-    send(late, DOWN, `slave ${node.address} ${hostAndPort(node)} @ ${serviceName} ${hostAndPort(target)}`);
+    this.#send(
+      late,
+      DOWN,
+      (seen) => `slave ${node.address} ${hostAndPort(node)} @ ${serviceName} ${hostAndPort(seen(target))}`,
+    );
   }
 
   #sendSwitch(from: RoutedNode, to: RoutedNode): void {
     const { clients, serviceName } = this.#options;
-    send(clients(), SWITCH, `${serviceName} ${hostAndPort(from)} ${hostAndPort(to)}`);
+    this.#send(
+      clients(),
+      SWITCH,
+      (seen) => `${serviceName} ${hostAndPort(seen(from))} ${hostAndPort(seen(to))}`,
+    );
   }
-}
 
-function send(clients: readonly Client[], channel: string, text: string): void {
-  const message = { kind: 'channel', channel, payload: Buffer.from(text) } as const;
-  for (const { subscriptions } of clients) subscriptions?.onSentinelEvent(message);
+  /** @param textOf gets a function that gives a node the address by which the client knows it. */
+  #send(
+    clients: readonly Client[],
+    channel: string,
+    textOf: (seen: (node: RoutedNode) => RoutedNode) => string,
+  ): void {
+    const self = this.#options.routing.nodes[0]!.name;
+    for (const { subscriptions, connection } of clients) {
+      if (subscriptions === undefined) continue;
+      const payload = Buffer.from(textOf((node) => asReached(node, self, connection.local)));
+      subscriptions.onSentinelEvent({ kind: 'channel', channel, payload });
+    }
+  }
 }
 
 function hostAndPort({ address }: RoutedNode): string {

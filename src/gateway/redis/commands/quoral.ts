@@ -6,6 +6,7 @@ import { WRITE } from '../../../service/access/key-access.js';
 import type { Body } from '../../../wire/body.js';
 import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { asReached } from '../../own-address.js';
 import { integerAt, keywordAt } from '../arguments.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
@@ -168,7 +169,15 @@ function setWith(context: CommandContext, args: RequestArguments): void {
 }
 
 function owners(context: CommandContext, args: RequestArguments): void {
-  context.replyWith(context.session.store.owners(args.copy(2), context.callContext()).then(replyMap));
+  const { session, host } = context;
+  const { local } = session.connection;
+  context.replyWith(
+    session.store
+      .owners(args.copy(2), context.callContext())
+      .then((view) =>
+        replyMap({ ...view, owners: view.owners.map((owner) => asReached(owner, host.name, local)) }),
+      ),
+  );
 }
 
 function replyMap(body: Body): Reply {

@@ -6,6 +6,7 @@ import { NO_REACH } from '../../../membership/reach.js';
 import { splitAddress } from '../../../ports/network.js';
 import type { RoutedNode } from '../../../service/routing/client-routing.js';
 import { type ReplyValue, typedReply } from '../../../wire/resp/reply-value.js';
+import { asReached } from '../../own-address.js';
 import { needsCommonMaster } from '../clients/failover.js';
 import type { Command, CommandContext } from '../execution/command-context.js';
 import { containerCommand, helpCommand, type Subcommand } from './container.js';
@@ -28,9 +29,11 @@ export function topologyOf({ host, session }: CommandContext): Topology | undefi
   const { sentinelName: serviceName, commonMaster } = host;
   const { routing } = host.service;
   routing.update();
-  const master = needsCommonMaster(session) ? commonMaster.ask() : routing.target;
-  if (master === undefined) return undefined;
-  const { nodes } = routing;
+  const target = needsCommonMaster(session) ? commonMaster.ask() : routing.target;
+  if (target === undefined) return undefined;
+  const { local } = session.connection;
+  const master = asReached(target, host.name, local);
+  const nodes = routing.nodes.map((node) => asReached(node, host.name, local));
   const peers = nodes.slice(1);
   if (session.sentinelAddress === undefined)
     return {

@@ -1,0 +1,67 @@
+/** A node that listens on all interfaces without `--advertise`, with clients on loopback. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import t from 'tap';
+import { type LogEntry, startNode } from '../../cli/embed.js';
+import { readStatus } from '../../src/base/node-status.js';
+import { warningsOf } from '../../src/monitoring/status-warnings.js';
+import { splitAddress } from '../../src/ports/network.js';
+import { clientOf } from '../support/embedded.js';
+
+/** Sends inline commands, and returns all replies. */
+async function redis(host: string, port: number, ...commands: string[]): Promise<string> {
+  const socket = connect(port, host);
+  let replies = '';
+  socket.on('data', (bytes) => (replies += bytes));
+  socket.write([...commands, 'QUIT', ''].join('\r\n'));
+  await once(socket, 'close');
+  return replies;
+}
+
+for (const wildcard of ['0.0.0.0', '[::]'])
+  t.test(`a node on ${wildcard} warns, and gives each client the host that it connected to`, async (t) => {
+    const log: LogEntry[] = [];
+    const any = `${wildcard}:0`;
+    const node = await startNode({
+      name: 'a',
+      listen: any,
+      http: any,
+      sentinelListen: any,
+      onLog: (entry) => log.push(entry),
+    });
+    t.teardown(() => node.close());
+    const [port, http, sentinel] = [node.address, node.httpAddress!, node.sentinelAddress!].map(
+      (address) => splitAddress(address).port,
+    ) as [number, number, number];
+    const host = '127.0.0.1';
+    const own = { name: 'a', address: `${host}:${port}`, http: `${host}:${http}` };
+
+    const client = await clientOf(t, { url: own.address });
+    t.equal((await client.ring()).members[0]!.address, own.address);
+    t.hasStrict((await client.owners('k')).owners, [own]);
+
+    const warning = /^advertising .* --advertise HOST:PORT/;
+    t.equal(log.filter(({ level, msg }) => level === 'warn' && warning.test(msg)).length, 1);
+    t.ok(warningsOf(readStatus(await client.status('a'))).some(({ text }) => warning.test(text)));
+
+    const name = /name\r\n\$\d+\r\n(.*)\r\n/.exec(await redis(host, port, 'SENTINEL MASTERS'))![1];
+    const shared = ['SENTINEL MASTERS', `SENTINEL GET-MASTER-ADDR-BY-NAME ${name}`, 'CLIENT INFO'];
+    const requests = [
+      ...[...shared, 'QUORAL OWNERS k'].map((command) => [port, command] as const),
+      ...[...shared, 'INFO sentinel'].map((command) => [sentinel, command] as const),
+    ];
+    for (const [at, command] of requests) {
+      const reply = await redis(host, at, command);
+      t.matchStrict(reply, /127\.0\.0\.1/, command);
+      t.notMatch(reply, /0\.0\.0\.0|\[::\]|^::\r|^::ffff/m, command);
+    }
+
+    const json = async (path: string) => (await fetch(`http://${own.http}/v1/${path}`)).json();
+    t.hasStrict(await json('cluster'), { members: [own] });
+    t.hasStrict(await json('owners/k'), { owners: [own] });
+    t.hasStrict(
+      await json('status'),
+      { address: `${wildcard}:${port}` },
+      'the status shows what peers are told',
+    );
+  });
