@@ -73,6 +73,7 @@ export interface CliClient
     | 'revoke'
     | 'pinTo'
     | 'top'
+    | 'events'
   > {
   /** The default timeout of an operation. */
   readonly timeoutMs: number;

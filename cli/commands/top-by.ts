@@ -1,16 +1,13 @@
 /** `top --by`: shows where the cluster's load goes. Refreshes on a terminal; otherwise prints once. */
-import { definite, KvError } from '../../src/base/errors.js';
 import type { TopReport, TopView } from '../../src/base/load-report.js';
 import { renderLoad } from '../output/load-view.js';
 import { writeJson } from '../output/output.js';
 import { Repaint } from '../output/repaint.js';
-import { DONE, type ExitCode, pause, readOptions, type Session } from '../session.js';
-import { isUnreachable, queryFirstHost, shortProblem } from './nodes.js';
+import { DONE, type ExitCode, pause, type Session } from '../session.js';
+import { isUnreachable, queryReport, shortProblem } from './nodes.js';
 
 /** Waits are a snapshot, so they are polled this often until there is one. */
 const POLL_MS = 100;
-/** Leaves the node time to give up on a member. */
-const TIMEOUT_MS_DEFAULT = 5000;
 
 export interface TopByOptions {
   readonly by: TopView;
@@ -53,14 +50,7 @@ async function observe(session: Session, options: TopByOptions): Promise<TopRepo
 }
 
 function fetchReport(session: Session, { by, window: windowMs, limit }: TopByOptions): Promise<TopReport> {
-  const options = { timeoutMs: TIMEOUT_MS_DEFAULT, ...readOptions(session.settings, session.signal) };
-  return queryFirstHost(session, (client, host) =>
-    client.top(host, { by, windowMs, limit }, options).catch((error: unknown) => {
-      if (!(error instanceof KvError && error.code === 'UNKNOWN_TYPE')) throw error;
-      throw definite(
-        'UNKNOWN_TYPE',
-        `${host} runs a release without top --by; choose an upgraded node with -h`,
-      );
-    }),
+  return queryReport(session, 'top --by', (client, host, options) =>
+    client.top(host, { by, windowMs, limit }, options),
   );
 }

@@ -13,15 +13,14 @@ export interface DevEvent {
 
 /** The log messages whose level does not tell whether to show them. */
 export const MESSAGES = {
-  down: ['member is faulty'],
   // A node that restarts quickly is never suspected, so only its new connections reveal it.
-  up: ['member is alive', 'peer connected'],
+  up: ['peer connected'],
   /** Each ends a problem that was shown. */
   resolved: [
     'there is room for new data again',
     'storage reopened',
     'recovery complete',
-    'resync complete: this node votes again',
+    'this node has resynced',
   ],
   /** The audit record of the user's own command. */
   audit: ['administrative action'],
@@ -55,8 +54,9 @@ export class EventFilter {
       this.#absent.add(node);
       return undefined;
     }
+    if (line.event === 'quorum') return isUp ? { node, text: line.text } : undefined;
     // An absent node is cut off, and would report all the others as down.
-    if (isOneOf(MESSAGES.down, line) || isOneOf(MESSAGES.up, line))
+    if (line.event === 'down' || line.event === 'up' || isOneOf(MESSAGES.up, line))
       return isUp && !this.#absent.has(node) ? this.#memberEvent(line) : undefined;
     return this.#isShown(node, line) ? { node, text: line.text } : undefined;
   }
@@ -64,9 +64,9 @@ export class EventFilter {
   #memberEvent(line: LogLine): DevEvent | undefined {
     const node = line.subject;
     if (node === undefined) return undefined;
-    if (isOneOf(MESSAGES.up, line)) return this.#absent.delete(node) ? { node, text: 'is back' } : undefined;
-    // The text has the member's incarnation, which tells a late report of the last failure from a new failure.
-    if (!this.#isFirst(line.text) || this.#absent.has(node)) return undefined;
+    if (line.event !== 'down') return this.#absent.delete(node) ? { node, text: 'is back' } : undefined;
+    // The member's incarnation tells a late report of the last failure from a new failure.
+    if (!this.#isFirst(`${node} down ${line.incarnation}`) || this.#absent.has(node)) return undefined;
     this.#absent.add(node);
     return { node, text: 'is not responding' };
   }

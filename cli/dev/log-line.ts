@@ -1,13 +1,17 @@
 /** Formats the JSON log lines of nodes as short, readable text. */
 
 /** Fields that the line's prefix already shows, or that are noise in an interactive session. */
-const OMITTED_FIELDS = new Set(['level', 'time', 'pid', 'hostname', 'node', 'msg']);
+const OMITTED_FIELDS = new Set(['level', 'time', 'pid', 'hostname', 'node', 'msg', 'event']);
 
 export interface LogLine {
   readonly text: string;
   /** Absent if the output is not a log entry, such as a stack trace. */
   readonly level?: string;
   readonly message?: string;
+  /** The kind of event that the entry reports, if any. */
+  readonly event?: unknown;
+  /** The subject's incarnation. */
+  readonly incarnation?: unknown;
   /** The other node that the entry is about. */
   readonly subject?: string;
 }
@@ -22,7 +26,14 @@ export function readLogLine(line: string): LogLine {
   const message = String(fields.msg ?? '');
   const subject = fields.member ?? fields.peer;
   const text = `${level.toUpperCase()} ${message}${rest.join('')}`;
-  return { text, level, message, ...(typeof subject === 'string' && { subject }) };
+  const { event, incarnation } = fields;
+  return {
+    text,
+    level,
+    message,
+    ...(event !== undefined && { event, incarnation }),
+    ...(typeof subject === 'string' && { subject }),
+  };
 }
 
 function parse(line: string): Record<string, unknown> | undefined {

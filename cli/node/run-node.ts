@@ -53,8 +53,8 @@ export async function runNode(
   await writeLine(output, `kvd: ${node.name} serves on ${node.address}`);
   end.isServing = true;
   try {
-    const reason = await Promise.race([end.requested, node.stopped.then(() => 'ended' as const)]);
-    if (reason === 'stop') await node.stop();
+    const cause = await Promise.race([end.requested, node.stopped.then(() => undefined)]);
+    if (cause !== undefined) await node.stop(cause);
     return EXIT_DONE;
   } catch (error) {
     output.note(`kvd: ${node.name} stopped: ${describe(error)}`);
@@ -92,13 +92,14 @@ function printJoinHint(
 
 /** A request to stop, caused by a signal or by the parent's exit. */
 class StopRequest {
-  readonly requested: Promise<'stop'>;
+  /** Resolves with the cause. */
+  readonly requested: Promise<string>;
   /** Until the node is serving there is nothing to shut down gracefully, so a stop request exits immediately. */
   isServing = false;
   readonly #clock: Clock;
   readonly #process: NodeProcess;
   readonly #stopListening: () => void;
-  #request: (reason: 'stop') => void = () => {};
+  #request: (cause: string) => void = () => {};
   #deadline: Timer | undefined;
 
   constructor({ clock, process }: { clock: Clock; process: NodeProcess }) {
@@ -112,7 +113,7 @@ class StopRequest {
       source: process,
       signals: isChild ? ['SIGTERM'] : ['SIGINT', 'SIGTERM'],
       clock,
-      onStop: (signal) => this.#onStop(exitCodeOf(signal)),
+      onStop: (signal) => this.#onStop(`it received ${signal}`, exitCodeOf(signal)),
       onForce: (signal) => process.exit(exitCodeOf(signal)),
     });
     // The terminal sends Ctrl-C to both parent and child, and the parent coordinates the shutdown. Without a listener,
@@ -128,15 +129,15 @@ class StopRequest {
     if (this.#deadline !== undefined) this.#clock.clearTimer(this.#deadline);
   }
 
-  #onStop(exitCode: number): void {
-    if (this.isServing) this.#request('stop');
+  #onStop(cause: string, exitCode: number): void {
+    if (this.isServing) this.#request(cause);
     else this.#process.exit(exitCode);
   }
 
   /** Sets a deadline, because no parent is left to kill a node whose shutdown hangs. */
   #onParentGone(): void {
     this.#deadline = this.#clock.setTimer(ORPHAN_STOP_MS, () => this.#process.exit(EXIT_FAILED));
-    this.#onStop(EXIT_FAILED);
+    this.#onStop('its parent process has exited', EXIT_FAILED);
   }
 }
 

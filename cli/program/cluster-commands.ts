@@ -1,5 +1,6 @@
 /** Defines the operator commands: `status`, `members`, `repair` and others. */
 
+import { EVENTS_DEFAULT, EVENTS_MAX } from '../../src/base/cluster-event.js';
 import {
   TOP_ROWS_DEFAULT,
   TOP_ROWS_MAX,
@@ -13,6 +14,7 @@ import { SPACE_ROWS_DEFAULT, SPACE_ROWS_MAX } from '../../src/wire/requests/spac
 import { argument, type Command, integerParser, Option } from '../command-line.js';
 import { owners, ring } from '../commands/cluster.js';
 import { du } from '../commands/du.js';
+import { type EventsOptions, events } from '../commands/events.js';
 import { health } from '../commands/health.js';
 import { logLevel } from '../commands/log-level.js';
 import { members } from '../commands/members.js';
@@ -102,6 +104,16 @@ export function addClusterCommands(program: Command, action: ActionMaker): void 
         return top(session, options.every);
       }),
     );
+  program
+    .command('events')
+    .description('show what happened: starts, stops, crashes, outages, repairs and changes')
+    .option(
+      '--since <time>',
+      'only the events of this last period, such as 30m or 7d',
+      argument((text: string) => parseDurationMs(text, 's', 'The period')),
+    )
+    .option('--limit <n>', `the number of events (default: ${EVENTS_DEFAULT})`, integerParser(1, EVENTS_MAX))
+    .action(action<EventsOptions>('reads', (session, _, options) => events(session, options)));
   program
     .command('ring')
     .description("show the cluster configuration and each member's share")

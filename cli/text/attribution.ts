@@ -48,6 +48,6 @@ export function emptyText(report: TopReport): string {
   return report.isSampled ? `No ${report.by} stands out` : `No ${report.by}s in this window`;
 }
 
-export function missingTexts({ missing }: TopReport): string[] {
+export function missingTexts({ missing }: Pick<TopReport, 'missing'>): string[] {
   return missing.map(({ name, problem }) => plainText(`${name} is not included: ${problem}`));
 }

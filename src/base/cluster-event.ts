@@ -1,6 +1,29 @@
 /** The events of a cluster's history, as `kvcli events`, `/v1/events` and the console show them. */
 import type { MissingMember } from './load-report.js';
 
+/** A log line whose field `event` has one of these values also enters the node's history. */
+export const EVENT_KINDS = [
+  'start',
+  'stop',
+  'crash',
+  'down',
+  'up',
+  'quorum',
+  'excusal',
+  'resync',
+  'recovery',
+  'repair',
+  'join',
+  'removal',
+  'config',
+  'upgrade',
+  'shortage',
+  'storage',
+  'admin',
+  'error',
+] as const;
+export type EventKind = (typeof EVENT_KINDS)[number];
+
 export const SEVERITIES = ['info', 'warn', 'error'] as const;
 export type Severity = (typeof SEVERITIES)[number];
 
@@ -10,7 +33,7 @@ export const EVENTS_MAX = 1000;
 export interface ClusterEvent {
   /** In milliseconds since 1970, by the clock of the first member in `seenBy`. */
   readonly at: number;
-  /** Such as `start`, `crash` or `down`. Later releases may add kinds. */
+  /** One of {@link EVENT_KINDS}. Later releases may add kinds. */
   readonly kind: string;
   readonly severity: Severity;
   /** The member that the event is about; absent if it is about the whole cluster. */

@@ -1,4 +1,5 @@
 /** The client's public API. Its methods only build requests; `dispatcher.ts` routes, retries and completes them. */
+import type { EventsReport } from '../base/cluster-event.js';
 import './async-dispose.js';
 import type { BytesLike } from '../base/bytes.js';
 import { definite, KvError } from '../base/errors.js';
@@ -14,7 +15,7 @@ import { SLOT_COUNT } from '../ring/slot.js';
 import type { Version } from '../version/version.js';
 import type { Body } from '../wire/body.js';
 import { Flusher } from '../wire/outbox.js';
-import { LOG_LEVEL_RPC, OWNERS_RPC, STATUS_RPC, TOP_RPC } from '../wire/requests/admin.js';
+import { EVENTS_RPC, LOG_LEVEL_RPC, OWNERS_RPC, STATUS_RPC, TOP_RPC } from '../wire/requests/admin.js';
 import type { RequestOf } from '../wire/requests/client-rpc.js';
 import { SCAN_RPC } from '../wire/requests/list.js';
 import { SPACE_RPC, SPACE_TIMEOUT_MS, type SpaceReport, type SpaceRequest } from '../wire/requests/space.js';
@@ -411,6 +412,20 @@ export class KvClient extends MessagingClient {
     return this.#run(() => {
       checkNames(options, 'ask');
       const request = this.#bodyRequest({ rpc: TOP_RPC, body }, options);
+      request.pinned = this.#nodeOf(node);
+      return request;
+    });
+  }
+
+  /** The report of `kvcli events`, gathered by this node. Not for applications: it may change between releases. */
+  events(
+    node: string,
+    body: RequestOf<typeof EVENTS_RPC>,
+    options: OperationOptions = NONE,
+  ): Promise<EventsReport> {
+    return this.#run(() => {
+      checkNames(options, 'ask');
+      const request = this.#bodyRequest({ rpc: EVENTS_RPC, body }, options);
       request.pinned = this.#nodeOf(node);
       return request;
     });

@@ -144,7 +144,7 @@ export class ClusterState {
     // A newer configuration may have been adopted during the write.
     if (config.epoch <= this.epoch) return false;
     this.#config = config;
-    this.#log.info('cluster configuration', {
+    this.#log.debug('cluster configuration', {
       epoch: config.epoch,
       members: config.members.map((m) => m.name),
     });

@@ -9,6 +9,7 @@ import { Backups } from '../service/backup/backups.js';
 import { advanceClocks } from '../service/backup/clock-advance.js';
 import { Blocking } from '../service/blocking/blocking.js';
 import { Admin } from '../service/cluster/admin.js';
+import { ClusterEvents } from '../service/cluster/cluster-events.js';
 import { ClusterReads } from '../service/cluster/cluster-reads.js';
 import { KeyCounts } from '../service/cluster/key-counts.js';
 import { type Meters, Monitor } from '../service/cluster/monitor.js';
@@ -107,14 +108,14 @@ export function composeService(context: ServiceContext) {
     limits: options.watchLimits,
   });
   const load = new ClientLoad(name, clock);
+  const gathering = { name, work: coordinator.work, peers: () => parts.peers.links() };
   const clusterLoad = new ClusterLoad({
-    name,
+    ...gathering,
     clock,
-    work: coordinator.work,
     history: load.history,
     waits: transactions.waitGraph,
-    peers: () => parts.peers.links(),
   });
+  const clusterEvents = new ClusterEvents({ ...gathering, history: ports.eventHistory });
   const monitor = new Monitor({
     name,
     clock,
@@ -175,6 +176,7 @@ export function composeService(context: ServiceContext) {
     scanHandles,
     load,
     clusterLoad,
+    clusterEvents,
     pubsub: background.pubsub,
     feed: background.feed,
     settings,
@@ -201,6 +203,7 @@ export function composeService(context: ServiceContext) {
   return {
     service,
     clusterLoad,
+    clusterEvents,
     monitor,
     watches,
     blocking,

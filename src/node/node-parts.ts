@@ -6,6 +6,7 @@ import type { LinkContext } from '../links/link-context.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { Agreement } from '../membership/agreement.js';
 import type { CheckedClock } from '../membership/time/checked-clock.js';
+import type { EventHistory } from '../monitoring/events/event-history.js';
 import type { CommitCounters } from '../ports/commit-counters.js';
 import type { Credentials } from '../ports/credentials.js';
 import type { Crypto } from '../ports/crypto.js';
@@ -15,6 +16,7 @@ import type { LuaBinary } from '../ports/lua-binary.js';
 import type { Network } from '../ports/network.js';
 import type { PositionNote } from '../ports/position-note.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
+import type { TextFile } from '../ports/text-file.js';
 import type { TlsStatus } from '../ports/tls.js';
 import type { ProcessMemory, Usage } from '../ports/usage.js';
 import type { Worker } from '../ports/worker.js';
@@ -40,6 +42,8 @@ export interface NodePorts extends ClusterPorts {
   readonly disk?: Disk | undefined;
   /** Receives the minority writes that a resync drops. Absent for a node without a data directory. */
   readonly minorityFile?: LineFile | undefined;
+  /** Keeps the event history across restarts. Absent for a node without a data directory. */
+  readonly eventFile?: TextFile | undefined;
   readonly crypto: Crypto;
   readonly luaBinary: LuaBinary;
   readonly worker: Worker;
@@ -57,7 +61,11 @@ export interface NodePorts extends ClusterPorts {
 }
 
 /** The ports as a node passes them to its parts. */
-export type RunningPorts = NodePorts & { readonly clock: CheckedClock; readonly flusher: Flusher };
+export type RunningPorts = NodePorts & {
+  readonly clock: CheckedClock;
+  readonly flusher: Flusher;
+  readonly eventHistory: EventHistory;
+};
 
 /** The parts of a started node. */
 export interface NodeParts extends ClusterParts, PageCopyParts {

@@ -4,6 +4,7 @@ import type { RedisHost } from '../gateway/redis/host.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { clockAdvanceHandler } from '../service/backup/clock-advance.js';
 import type { Blocking } from '../service/blocking/blocking.js';
+import type { ClusterEvents } from '../service/cluster/cluster-events.js';
 import type { ClusterReads } from '../service/cluster/cluster-reads.js';
 import type { KeyCounts } from '../service/cluster/key-counts.js';
 import type { ReplicaScan } from '../service/cluster/replica-scan.js';
@@ -36,6 +37,7 @@ export interface PeerRpcTargets
     >,
     BackgroundTasks {
   readonly blocking: Blocking;
+  readonly clusterEvents: ClusterEvents;
   readonly clusterLoad: ClusterLoad;
   readonly counts: KeyCounts;
   readonly reads: ClusterReads;
@@ -59,6 +61,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.antiEntropyHandlers,
     targets.backupViews,
     targets.blocking,
+    targets.clusterEvents,
     targets.clusterLoad,
     targets.collector,
     targets.counts,
@@ -74,6 +77,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.legacy,
     targets.levelUpgrade,
     targets.moving,
+    targets.outageEvents,
     targets.pageTasks.leases,
     targets.pageTasks.server,
     targets.pubsub,

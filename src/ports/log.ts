@@ -1,4 +1,5 @@
 /** Structured logging as a port. One line per change of state; nothing per request at the default level. */
+import type { EventKind } from '../base/cluster-event.js';
 
 /** From most to least verbose. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
@@ -17,4 +18,7 @@ export interface Log {
   error(message: string, fields?: LogFields): void;
 }
 
-export type LogFields = Readonly<Record<string, unknown>>;
+export interface LogFields extends Readonly<Record<string, unknown>> {
+  /** The line is also an event in the node's history, as every error is. Its message must then reveal no key or value. */
+  readonly event?: EventKind | undefined;
+}

@@ -5,8 +5,9 @@ import type { NodeStatus } from '../base/node-status.js';
 import { securityWarnings } from '../base/security-status.js';
 import { SOFTWARE } from '../base/software.js';
 import { addressProblem, type ClusterConfig, nameProblem } from '../membership/config/cluster-config.js';
+import { EVENTS_FILE } from '../monitoring/events/event-history.js';
 import { securityStatus } from '../monitoring/security-status.js';
-import { QuoralNode } from '../node/node.js';
+import { QuoralNode, SHUTDOWN_CAUSE } from '../node/node.js';
 import type { NodeOptions } from '../node/options.js';
 import type { ServerOptions } from '../options/table.js';
 import { bootId } from '../os/boot-id.js';
@@ -25,6 +26,7 @@ import { SystemClock } from '../os/system-clock.js';
 import { systemCrypto } from '../os/system-crypto.js';
 import { systemRandom } from '../os/system-random.js';
 import { TcpNetwork, type TcpNetworkOptions } from '../os/tcp-network.js';
+import { systemTextFile } from '../os/text-file.js';
 import type { TlsFiles } from '../os/tls-files.js';
 import { WorkerThread } from '../os/worker-thread.js';
 import type { Clock } from '../ports/clock.js';
@@ -55,8 +57,8 @@ export interface RunningServer {
   readonly config?: ClusterConfig | undefined;
   /** Resolves when the node has stopped. Rejects with `REMOVED` if it is no longer a member, or `NOT_A_MEMBER` if it is a duplicate, or with the error of a failed shutdown. */
   readonly stopped: Promise<void>;
-  /** Shuts the node down gracefully. */
-  stop(): Promise<void>;
+  /** Shuts the node down gracefully. @param cause for the log, such as "it received SIGTERM". */
+  stop(cause?: string): Promise<void>;
 }
 
 export interface InspectableServer extends RunningServer {
@@ -113,27 +115,27 @@ export async function serve(options: ServeOptions, world = ownProcess(options)):
     throw error;
   });
   const httpAddress = httpAddressOf({ ...options, http: http?.address ?? '' });
-  const shutDown = async (): Promise<void> => {
+  const shutDown = async (cause: string | undefined): Promise<void> => {
     credentials.close();
     tls?.close();
     http?.beginStop();
     try {
-      await node?.stop();
+      await node?.stop(cause);
     } finally {
       await http?.close();
     }
   };
   let stopping: Promise<void> | undefined;
   // Every caller waits for the one shutdown. A second `node.stop()` would return before the data is flushed.
-  const stop = () => (stopping ??= shutDown());
+  const stop = (cause?: string) => (stopping ??= shutDown(cause));
   let [ended, failed] = [(): void => {}, (_error: Error): void => {}];
   const stopped = new Promise<void>((resolve, reject) => {
     [ended, failed] = [resolve, reject];
   });
   // A caller may wait only for `stop`, which reports the same failure.
   stopped.catch(() => {});
-  const stopAndEnd = () =>
-    stop().then(ended, (error: Error) => {
+  const stopAndEnd = (cause?: string) =>
+    stop(cause).then(ended, (error: Error) => {
       failed(error);
       throw error;
     });
@@ -142,17 +144,21 @@ export async function serve(options: ServeOptions, world = ownProcess(options)):
     node = await makeNode(options, world, credentials, tls, httpAddress);
     for (const warning of securityWarnings(securityStatus(node.options, credentials))) log.warn(warning);
     node.onStopRequested = () =>
-      void stopAndEnd().catch((e) => log.error('error during shutdown', { error: messageOf(e) }));
+      void stopAndEnd(SHUTDOWN_CAUSE).catch((e) =>
+        log.error('error during shutdown', { error: messageOf(e) }),
+      );
     node.onStorageOpen = () => world.onStorageOpen?.();
     node.onListening = (address) => world.onListening?.(address, () => void stop().catch(() => {}));
     await node.start();
     const running = node;
     const removal = () => definite(running.isDuplicate ? 'NOT_A_MEMBER' : 'REMOVED', running.removal!);
     if (node.removal !== undefined) throw removal();
-    const leave = () => stop().finally(() => failed(removal()));
+    const leave = () => stop('it is no longer a member').finally(() => failed(removal()));
     node.onRemoved = () => clock.setTimer(REMOVED_MS, () => void leave().catch(() => {}));
   } catch (error) {
-    await stop().catch((e) => log.warn('error during shutdown', { error: messageOf(e) }));
+    await stop(`it could not start: ${messageOf(error)}`).catch((e) =>
+      log.warn('error during shutdown', { error: messageOf(e) }),
+    );
     throw error;
   }
   const { address, sentinelAddress, config } = node;
@@ -225,6 +231,7 @@ async function makeNode(
       engine,
       disk,
       minorityFile: disk && new SystemLineFile(options.data, MINORITY_WRITES_FILE),
+      eventFile: disk && systemTextFile(options.data, EVENTS_FILE),
       log,
       hasher: await loadKeyHasher(),
       crypto: systemCrypto,

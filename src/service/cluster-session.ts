@@ -1,5 +1,6 @@
 /** The part of a caller's session that inspects and administers the cluster. Every method checks the caller's access first. */
 
+import type { EventsReport, EventsRequest } from '../base/cluster-event.js';
 import { assert } from '../base/errors.js';
 import type { TopReport } from '../base/load-report.js';
 import { FROM_REDIS } from '../base/origin.js';
@@ -14,6 +15,7 @@ import type { BackupSteps } from './backup/backups.js';
 import { RestoreSteps } from './backup/restore-steps.js';
 import { checkedAdministration, checkedBackups } from './checked-administration.js';
 import type { Administration } from './cluster/admin.js';
+import type { ClusterEvents } from './cluster/cluster-events.js';
 import type { Monitor } from './cluster/monitor.js';
 import type { ClusterLoad } from './load/cluster-load.js';
 import type { SlowEntry, SlowLog } from './load/slow-log.js';
@@ -26,6 +28,7 @@ export interface ClusterBackend extends TransferBackend {
   readonly administration: Administration;
   readonly backups: BackupSteps;
   readonly clusterLoad: ClusterLoad;
+  readonly clusterEvents: Pick<ClusterEvents, 'report'>;
   readonly slowLog: SlowLog;
 }
 
@@ -65,6 +68,12 @@ export class ClusterSession {
   async top(request: TopRequest): Promise<TopReport> {
     this.require(permissionOfTop(request.by));
     return topReport(this.#backend.clusterLoad, this.access, request);
+  }
+
+  /** Like the slow log, the events name users and their addresses. @throws KvError if access is denied. */
+  async events(request: EventsRequest): Promise<EventsReport> {
+    this.require(permissions.SLOW_LOG);
+    return this.#backend.clusterEvents.report(request);
   }
 
   /** The slow commands, newest first, except those on keys that the caller may not read. @throws KvError if access is denied. */

@@ -2,6 +2,7 @@
  * Whether this node has room for more data (`src/docs/storage.md`). The monitors of the disk and of memory report here.
  * The node advertises the result in its heartbeats, so that coordinators refuse a write before any replica stores it.
  */
+import { formatDuration } from '../base/duration.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import {
@@ -68,6 +69,7 @@ export class Space {
   readonly #node: string;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #log: Log;
+  readonly #refusingSinceMs = { disk: 0, memory: 0 };
 
   constructor(node: string, clock: Pick<Clock, 'monotonicMs'>, log: Log) {
     this.#node = node;
@@ -105,12 +107,20 @@ export class Space {
     levels[resource] = level;
     if (hadRoom === (level === 'enough')) return;
     const message = noSpaceMessage(this.#node, resource, undefined, this.eviction.outlook);
-    if (hadRoom) this.#log.warn(`refusing new data: ${message}`, { resource });
-    else this.#log.info('there is room for new data again', { resource });
+    const nowMs = this.#clock.monotonicMs();
+    if (hadRoom) this.#log.warn(`refusing new data: ${message}`, { event: 'shortage', resource });
+    else {
+      const lasted = formatDuration(nowMs - this.#refusingSinceMs[resource]);
+      this.#log.info(`there is room for new data again: the ${resource} was full for ${lasted}`, {
+        event: 'shortage',
+        resource,
+      });
+    }
+    this.#refusingSinceMs[resource] = nowMs;
     const before = this.shortage;
     this.shortage = levels.disk !== 'enough' ? 'disk' : levels.memory !== 'enough' ? 'memory' : undefined;
     if (this.shortage === before) return;
-    this.#shortSinceMs = this.#clock.monotonicMs();
+    this.#shortSinceMs = nowMs;
     this.eviction = this.#notice();
     this.onChange();
   }

@@ -42,6 +42,7 @@ export const BLOCK = 0x36;
 export const UNBLOCK = 0x37;
 export const SPACE = 0x38;
 export const TOP = 0x39;
+export const EVENTS = 0x3a;
 
 /** Whether this is a client request that nodes do not also send to each other. */
 export function isClientOnly(type: number): boolean {
@@ -161,6 +162,7 @@ const NAMES: Record<number, string> = {
   [RING]: 'RING',
   [OWNERS]: 'OWNERS',
   [TOP]: 'TOP',
+  [EVENTS]: 'EVENTS',
   [REPAIR]: 'REPAIR',
   [RESTORE]: 'RESTORE',
   [LOG_LEVEL]: 'LOG_LEVEL',

@@ -258,7 +258,7 @@ test('a node that dies is reported once, with its restart command', async (t) =>
   const { exitCode, children, output, process } = await devUp({ data: './my data' });
   children[0]!.end({ signal: 'SIGKILL' });
   await turns();
-  children[1]!.log('{"level":"warn","msg":"member is faulty","member":"n1"}');
+  children[1]!.log('{"level":"warn","msg":"a member is down","event":"down","member":"n1"}');
   t.strictSame(output.notes, [
     'n1 │ (pid 1000) was killed by SIGKILL',
     `restart it with:\n  node /opt/kvd.js --name n1 --listen 127.0.0.1:7400 --data '${resolve('my data/n1')}' --join 127.0.0.1:7401 --http 127.0.0.1:8400`,
@@ -442,7 +442,7 @@ test('log lines: warnings always, routine lines only with --verbose', async (t) 
     '{"level":"warn","time":"2026-01-01T00:00:00.000Z","node":"n1","msg":"unreachable","peer":"n2"}';
   // While they start, that is no alarm.
   const faulty =
-    '{"level":"warn","time":"2026-01-01T00:00:00.000Z","node":"n1","msg":"member is faulty","member":"n2"}';
+    '{"level":"warn","time":"2026-01-01T00:00:00.000Z","node":"n1","msg":"a member is down","event":"down","member":"n2"}';
   const logging = (child: FakeChild) => {
     if (child.name === 'n1') for (const line of [info, warn, faulty, 'Error: crash']) child.log(line);
     child.serve();

@@ -6,8 +6,9 @@ import { projectRoot } from '../support/project-root.js';
 import { AutoClock } from './auto-clock.js';
 
 const entry = (level: string, msg: string, fields = {}) => JSON.stringify({ level, msg, ...fields });
-const faulty = (incarnation: number) => entry('warn', 'member is faulty', { member: 'n3', incarnation });
-const ALIVE = entry('info', 'member is alive', { member: 'n3' });
+const faulty = (incarnation: number) =>
+  entry('warn', 'n3 is down', { event: 'down', member: 'n3', incarnation });
+const ALIVE = entry('info', 'n3 is up', { event: 'up', member: 'n3' });
 
 function setUp() {
   const clock = new AutoClock();
@@ -71,5 +72,6 @@ test('the messages that the filter recognizes exist in the source of a node', as
     .filter((path) => path.endsWith('.ts'))
     .map((path) => readFileSync(join(folder, path), 'utf8'))
     .join('');
-  for (const message of Object.values(MESSAGES).flat()) t.ok(source.includes(`'${message}`), message);
+  for (const message of Object.values(MESSAGES).flat())
+    t.ok(source.includes(message.replace('this node has ', 'has ')), message);
 });

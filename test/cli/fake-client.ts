@@ -14,6 +14,7 @@ import type {
   ScanEntry,
   TypedValue,
 } from '../../cli/client.js';
+import type { EventsReport } from '../../src/base/cluster-event.js';
 import { definite, type KvError, wrongType } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import type { TopReport } from '../../src/base/load-report.js';
@@ -274,6 +275,10 @@ export class FakeClient implements CliClient {
 
   /** The last one repeats. */
   topReports: TopReport[] = [];
+
+  async events(): Promise<EventsReport> {
+    return { events: [], hasMore: false, missing: [] };
+  }
 
   async top(): Promise<TopReport> {
     return this.topReports.length > 1 ? this.topReports.shift()! : this.topReports[0]!;

@@ -22,7 +22,7 @@ const CLIENT_ONLY = {
   'is a transaction itself': ['transaction', 'eval', 'evalBuffer', 'script'],
   'would outlast a discarded run': ['publish', 'subscribe', 'watch', 'lock', 'lease', 'election', 'close'],
   administration: ['ring', 'status', 'owners', 'repair', 'logLevel', 'changeCluster', 'planChange'],
-  'reports for kvcli': ['top', 'space', 'storeLimits', 'getHeader'],
+  'reports for kvcli': ['top', 'events', 'space', 'storeLimits', 'getHeader'],
   'transfers for kvcli': ['restoreStep', 'beginBackup', 'readParts', 'writeParts', 'compareAndExpire'],
   'imports for kvcli': ['writeRevocably', 'setBounded', 'revoke'],
   internal: ['learn', 'pinTo', 'runRequest', 'stopRenewals'],

@@ -23,7 +23,7 @@ const LINES = [...HARMLESS, ...WRITES]
 
 /** The routes that serve no data. A new route must be listed here, or be refused. */
 const ABOUT_THE_NODE =
-  /^\w+ \/($|livez|healthz|readyz|metrics|purge|console|AddServer|redis\/ping|v1\/(status|cluster|overview|owners|slots|repair|slowlog|monitor|hotkeys|top|log-level|openapi|whoami))/;
+  /^\w+ \/($|livez|healthz|readyz|metrics|purge|console|AddServer|redis\/ping|v1\/(status|cluster|overview|owners|slots|repair|events|slowlog|monitor|hotkeys|top|log-level|openapi|whoami))/;
 
 const rig = await HttpRig.formed();
 const { cluster } = rig;

@@ -58,7 +58,7 @@ async function formed({ options, ...more }: ClusterOptions = {}) {
       return [...new Set(answers.map((answer) => (answer.kind === 'value' ? answer.value : answer.kind)))];
     },
     serving: (name: string) => cluster.eventually(async () => (await status(name)).state === 'serving'),
-    resynced: (times = 1) => cluster.eventually(() => count('resync complete') >= times, 120_000),
+    resynced: (times = 1) => cluster.eventually(() => count('this node has resynced') >= times, 120_000),
     async waitsForC(t: Test, slotsLeft = SLOT_COUNT) {
       await cluster.run(RECOVERY_MS);
       t.matchStrict((await status('b')).sync, { slotsLeft, problem: /c is unavailable/ });

@@ -49,7 +49,7 @@ async function filled({ options, ...more }: ClusterOptions = {}) {
       return answers.map((answer) => (answer.kind === 'value' ? answer.value : answer.kind));
     },
     start: (...names: string[]) => cluster.until(Promise.all(names.map((name) => cluster.start(name)))),
-    resynced: (times = 1) => cluster.eventually(() => count('resync complete') >= times, 120_000),
+    resynced: (times = 1) => cluster.eventually(() => count('this node has resynced') >= times, 120_000),
     serving: (name: string) =>
       cluster.eventually(async () => (await status(name)).state === 'serving', 120_000),
   };

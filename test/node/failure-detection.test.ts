@@ -42,11 +42,13 @@ t.test('the status shows the state of each member, and the log every change', as
     { name: 'b' },
     { name: 'c', state: 'alive', incarnation: 2 },
   ]);
-  const told = cluster.log.filter((line) => line.startsWith('a ') && line.includes('"member":"c"'));
+  const told = cluster.log.filter(
+    (line) => line.startsWith('a debug member is') && line.includes('"member":"c"'),
+  );
   t.matchStrict(told.map((line) => line.split(' {')[0]).slice(-3), [
-    'a info member is suspect',
-    'a warn member is faulty',
-    'a info member is alive',
+    'a debug member is suspect',
+    'a debug member is faulty',
+    'a debug member is alive',
   ]);
 });
 

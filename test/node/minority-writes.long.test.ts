@@ -62,7 +62,7 @@ async function rig() {
     },
     async resync() {
       cluster.heal();
-      await logged('resync complete');
+      await logged('this node has resynced');
     },
     async read(...keys: string[]) {
       const client = cluster.client('a');

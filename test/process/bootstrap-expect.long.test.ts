@@ -74,9 +74,9 @@ t.test(
     for (const [i, port] of ports.entries())
       await cluster.add({ name: `n${i + 1}`, address: `${HOST}:${port}`, join: list, options });
     await cluster.restart('n1', 'n2');
-    const formed = /"epoch":1,"members":\["n1","n2"\]/;
+    const formed = /"the cluster was formed by n1, n2"/;
     for (const { name, program } of cluster.nodes) {
-      await until(`${name} logs its configuration`, () => program.stderr.includes('cluster configuration'));
+      await until(`${name} logs its configuration`, () => program.stderr.includes('was formed'));
       t.matchStrict(program.stderr, formed, name);
     }
   },

@@ -105,7 +105,7 @@ t.test('--log-level reaches the nodes, and shows their logs', async (t) => {
     [...devArgs(await makePlace(t)), '--nodes', '1', '--log-level', 'info'],
     { env: { QUORAL_LOG_LEVEL: 'error' } },
   );
-  await dev.says(/^n1 │ INFO cluster configuration/m);
+  await dev.says(/^n1 │ INFO the cluster was formed by n1/m);
   await stopWith(t, dev, [dev.pid]);
 });
 

@@ -42,6 +42,8 @@ export class VirtualMachine {
   readonly memory = new VirtualMemory();
   /** Read at each start. */
   minorityFile: VirtualLineFile | undefined = new VirtualLineFile('/data/minority-writes.jsonl');
+  /** The text of the event history. While `failure` is set, it cannot be saved. */
+  readonly eventFile: { text: string; failure?: string | undefined } = { text: '' };
   /** Commit counters by run. They outlive the process, but not a reboot. */
   readonly counters = new Map<string, number>();
   /** Like the counters, it lasts until a reboot. */
@@ -73,13 +75,20 @@ export class VirtualMachine {
     const { random, log, hasher } = this.#environment;
     this.clock = this.#newClock();
     const options = { ...this.options, ...overrides };
-    const node = new QuoralNode(options, {
+    const node: QuoralNode = new QuoralNode(options, {
       clock: this.clock,
       random: new SeededRandom(random.u32()),
       network: this.#network(),
       engine: this.disk.engine(this.clock),
       disk: this.disk.space?.(),
       minorityFile: this.minorityFile,
+      eventFile: {
+        read: async () => this.eventFile.text,
+        replace: async (text) => {
+          if (this.eventFile.failure !== undefined) throw new Error(this.eventFile.failure);
+          if (this.node === node) this.eventFile.text = text;
+        },
+      },
       log,
       hasher,
       memory: this.memory,

@@ -49,6 +49,16 @@ const EXCHANGES: Readonly<Record<string, readonly Exchange[]>> = {
     [{}, { slot: 1, hash: 'ab', owners: [{ name: 'a', address: 'h:1', http: 'h:2', live: true }] }],
   ],
   REPAIR_RPC: [[{ slot: 1 }, { slots: 1, peers: ['b'], missing: ['c'], ...amounts, problems: ['p'] }]],
+  EVENTS_RPC: [
+    [
+      { since: 1, limit: 5 },
+      {
+        events: [{ at: 2, kind: 'down', severity: 'warn', member: 'b', text: 't', seenBy: ['a'] }],
+        hasMore: false,
+        missing: [{ name: 'b', problem: 'p' }],
+      },
+    ],
+  ],
   TOP_RPC: [
     [
       { by: 'transaction', windowMs: 1000, limit: 5 },

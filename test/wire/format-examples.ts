@@ -11,6 +11,7 @@ import {
   MOVE_PROGRESS,
 } from '../../src/membership/rpcs.js';
 import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.js';
+import { STOPPING } from '../../src/node/background/outage-events.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import {
   packGroups,
@@ -53,6 +54,7 @@ import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.js';
 import type { Slot } from '../../src/ring/slot.js';
 import { ADVANCE_CLOCK } from '../../src/service/backup/clock-advance.js';
 import { SERVE_WAITERS, WAITED_KEYS } from '../../src/service/blocking/rpcs.js';
+import { EVENT_HISTORY } from '../../src/service/cluster/cluster-events.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
 import { MONITOR_INTEREST, MONITOR_LINES } from '../../src/service/command-feed/rpcs.js';
 import { AWAIT_LAPSE, CONFIRM_LAPSES, EXPIRED_KEYS, LAPSES } from '../../src/service/events/rpcs.js';
@@ -307,6 +309,8 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   FLUSH_KEYS: map(FLUSH_KEYS.type, { epoch: 3, time: 4096, keys: [Buffer.of(1)] }),
   LOAD_TABLE: map(LOAD_TABLE.type, { by: 'key', windowMs: 1000 }),
   LOAD_WAITS: map(LOAD_WAITS.type, { keys: [] }),
+  EVENT_HISTORY: map(EVENT_HISTORY.type, {}),
+  STOPPING: map(STOPPING.type, { cause: 'x' }),
   CONTEND: map(CONTEND.type, { step: 'release', id: '9' }),
   FORWARD: map(FORWARD.type, { call: '7', program: Buffer.of(1), keys: [], watched: [], timeoutMs: 50 }),
   OFFER: map(OFFER.type, { call: '7', id: Buffer.alloc(20), round: 1, result: Buffer.of(1) }),
@@ -342,6 +346,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     PUBLISH.request.write({ messages: [{ kind: 'channel', channel: 'news', payload: text('hi') }] }),
   ),
   TOP: map(type.TOP, { by: 'key' }),
+  EVENTS: map(type.EVENTS, { limit: 5 }),
   SPACE: map(type.SPACE, { db: 1, limit: 5 }),
   LOG_LEVEL: map(type.LOG_LEVEL, { level: 'debug' }),
   'RESULT (to LOG_LEVEL)': map(type.RESULT, { level: 'debug' }),

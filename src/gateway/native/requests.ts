@@ -21,6 +21,7 @@ import {
   typeName,
 } from '../../wire/message-type.js';
 import {
+  EVENTS_RPC,
   type LIMITS_RPC,
   LOG_LEVEL_RPC,
   OWNERS_RPC,
@@ -113,6 +114,7 @@ export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
   serve(OWNERS_RPC, (_request, { store, frame }) => store.owners(copyBytes(frame.key()))),
   serve(RING_RPC, ring),
   serve(STATUS_RPC, status),
+  serve(EVENTS_RPC, (request, { store }) => store.events(request)),
   serve(TOP_RPC, (request, { store }) => store.top(request)),
   serve(REPAIR_RPC, ({ slot, acceptLoss }, { store }) => store.admin().repair(slot, acceptLoss)),
   serve(LOG_LEVEL_RPC, ({ level }, { store }) => store.admin().logLevel(level)),

@@ -68,7 +68,11 @@ export class AutoRemoval implements BackgroundTask {
     const { admission, log, afterMs } = this.#options;
     try {
       await admission.onChange({ change: 'remove', name });
-      log.warn('removing a member that has been dead for too long', { member: name, afterMs });
+      log.warn(`removing ${name}: it has been down for longer than --auto-remove-after`, {
+        event: 'removal',
+        member: name,
+        afterMs,
+      });
     } catch (error) {
       log.warn('cannot remove a member that has been dead for too long', {
         member: name,

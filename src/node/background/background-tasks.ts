@@ -40,9 +40,11 @@ import { AddressUpdate } from './address-update.js';
 import { antiEntropyOf } from './anti-entropy.js';
 import { AutoRemoval } from './auto-removal.js';
 import type { BackgroundTask } from './background-task.js';
+import { ConfigEvents } from './config-events.js';
 import { FailureDetection } from './failure-detection.js';
 import { hintedHandoff } from './hinted-handoff.js';
 import { MemberSearch } from './member-search.js';
+import { OutageEvents } from './outage-events.js';
 import { type PageTasks, pageTasksOf } from './page-tasks.js';
 import { RollbackDetection } from './rollback-detection.js';
 import { SlotMoves } from './slot-moves.js';
@@ -53,6 +55,7 @@ import { WatchLinks } from './watch-links.js';
 export interface BackgroundTasks {
   readonly detection: FailureDetection;
   readonly lagDetection: LagDetection;
+  readonly outageEvents: OutageEvents;
   readonly antiEntropy: AntiEntropy;
   readonly antiEntropyHandlers: AntiEntropyHandlers;
   readonly recovery: ReplicaRecovery;
@@ -144,6 +147,7 @@ export function createBackgroundTasks(
     peer: (member) => peers.get(member),
   });
   const detection = new FailureDetection(parts, ports, name);
+  const outageEvents = new OutageEvents({ ...parts, log, detection });
   const lagDetection = new LagDetection({ clock, self: parts.self, peers: () => peers.links() });
   const { excusal, memberReturn, minorityWrites } = absenceTasks(parts, ports, options, {
     antiEntropy,
@@ -179,6 +183,7 @@ export function createBackgroundTasks(
   return {
     detection,
     lagDetection,
+    outageEvents,
     antiEntropy,
     antiEntropyHandlers: handlers,
     recovery,
@@ -202,6 +207,8 @@ export function createBackgroundTasks(
     tasks: [
       detection,
       lagDetection,
+      outageEvents,
+      new ConfigEvents({ ...parts, name, log }),
       parts.memory,
       indexTask,
       ...(versions === undefined ? [] : [new VersionLoader({ ...parts, versions, engine, hasher, log })]),

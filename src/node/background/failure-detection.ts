@@ -1,6 +1,6 @@
 /**
  * Runs the SWIM failure detector over the peer links, and stores its incarnation. Marks the links of suspected members,
- * logs state changes, and provides the member states for the status.
+ * and provides the member states for the status and for `outage-events.ts`.
  */
 
 import { DETECTION_COUNTERS, newCounters } from '../../base/counters.js';
@@ -119,9 +119,7 @@ export class FailureDetection implements BackgroundTask {
     const link = this.#peers.get(name);
     if (link !== undefined) link.isSuspect = this.#isSuspect(name);
     if (state === 'suspect') this.counters.suspicions++;
-    if (state === 'faulty') this.#log.warn('member is faulty', { member: name, incarnation });
-    else if (state === 'suspect') this.#log.info('member is suspect', { member: name, incarnation, by });
-    else this.#log.info('member is alive', { member: name, incarnation });
+    this.#log.debug(`member is ${state}`, { member: name, incarnation, ...(state === 'suspect' && { by }) });
   }
 
   #onImplausible({ name, incarnation }: Claim, from: string): void {

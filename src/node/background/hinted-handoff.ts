@@ -1,5 +1,4 @@
 /** The background task for hinted handoff: delivers this node's hints, and receives those of its peers. */
-import { isExcused } from '../../membership/config/absence.js';
 import { HintCredit } from '../../replication/hints/hint-credit.js';
 import { HintDrainer } from '../../replication/hints/hint-drainer.js';
 import { HintReceiver } from '../../replication/hints/hint-receiver.js';
@@ -44,8 +43,7 @@ export function hintedHandoff(parts: NodeParts, ports: NodePorts): HintedHandoff
     start: () => drainer.start(),
     onTick: (nowMs) => drainer.onTick(nowMs),
     onLinkDown: (link) => drainer.onLinkDown(link.member.identity),
-    onClusterChange: () =>
-      hints.setMembers(state.config?.members.filter(({ absence }) => !isExcused(absence)) ?? []),
+    onClusterChange: () => hints.setMembers(state.config?.members ?? []),
     stop: () => drainer.stop(),
   };
 }

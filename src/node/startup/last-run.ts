@@ -130,6 +130,12 @@ export function notePosition(
   positionNote?.write(encodeBody({ identity, run, step }));
 }
 
+/** How the previous run ended. A new store counts as shut down. */
+export function endOfLastRun({ engine, bootId }: RunPorts): 'shutdown' | 'kill' | 'reboot' {
+  const last = lastRun(engine);
+  return last === undefined ? 'shutdown' : last.bootId === bootId ? 'kill' : 'reboot';
+}
+
 /** The last write of a graceful shutdown. */
 export function endRun(committer: GroupCommitter): void {
   committer.delete(RUN_KEY);

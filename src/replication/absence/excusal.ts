@@ -109,7 +109,7 @@ export class Excusal {
       const chosen = await agreement.change((config) => excuse(config, member, hasher));
       if (!isExcused(memberNamed(chosen, member.name)?.absence)) return;
       this.#absentMs.delete(member.identity);
-      log.warn('excused an absent member: tombstones are collected without it', {
+      log.info('excused an absent member to free this backlog', {
         member: member.name,
         ...backlog,
       });

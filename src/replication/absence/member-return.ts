@@ -66,7 +66,7 @@ export class MemberReturn {
 
   /** Withholds the vote on the slots that are behind. Call it before the placement takes effect. */
   enter(placement: Placement): void {
-    const { state, votes, promises, accepted, log, clock } = this.#options;
+    const { state, votes, promises, accepted, clock } = this.#options;
     const absence = state.me?.absence;
     // After a restart, any slot may have been resynced just before.
     const wereBehind = this.#hasEntered ? votes.behind.slots() : ALL_SLOTS;
@@ -78,8 +78,6 @@ export class MemberReturn {
       if (isBehindIn(absence, slot) && isReplicaOf(placement, slot)) votes.behind.add(slot);
     promises.onVotingStarted(new Set(wereBehind.filter((slot) => !votes.behind.has(slot))), accepted.time);
     if (votes.behind.count > behindBefore) this.#excusedMs = clock.monotonicMs();
-    if (behindBefore === 0 && votes.behind.count > 0)
-      log.warn('this node was excused in its absence: excluded from quorums until it has resynced');
   }
 
   onTick(nowMs: number): void {
@@ -184,14 +182,13 @@ export class MemberReturn {
 
   /** The mark stays while a restart must know of non-voting keys, and while a suspended move could pick up this node's old copies. */
   async #finish(absence: Absence): Promise<void> {
-    const { agreement, state, promises, coordinator, trees, committer, log } = this.#options;
+    const { agreement, state, promises, coordinator, trees, committer } = this.#options;
     const hasOldCopy = (slot: Slot): boolean =>
       !keepsSlot(coordinator.placement, slot) && (!trees.isBuilt(slot) || trees.recordsIn(slot) > 0);
     if (promises.slotsWithNonVotingKeys.size > 0 || ALL_SLOTS.some(hasOldCopy)) return;
     await committer.synced();
     await agreement.change((config) => clearAbsence(config, state.identity.name, absence));
     this.#partsPerStep = 1;
-    if (state.me?.absence === undefined) log.info('resync complete: this node votes again');
   }
 
   #onProblem(problem: string): void {

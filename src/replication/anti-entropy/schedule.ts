@@ -268,6 +268,7 @@ export class AntiEntropy {
     if (problem !== undefined) log.debug('anti-entropy exchange ended early', { peer: peer.name, problem });
     if (keysFetched + keysSent > 0) {
       log.info('anti-entropy repaired differences', {
+        event: 'repair',
         peer: peer.name,
         slots: slotsDiffering,
         keysFetched,

@@ -82,7 +82,10 @@ export class HintDrainer {
     const name = hints.nameOf(target);
     if (name === undefined) {
       if (epoch() === 0) return; // The member list is not known yet.
-      log.info('dropping hints for a former or excused member', { identity, hints: target.hints });
+      const member = hints.lastNameOf(target) ?? 'a former member';
+      log.info(`dropping the hints for ${member}: it was excused, replaced or removed`, {
+        hints: target.hints,
+      });
       this.#sessions.get(identity)?.end();
       this.#liveSinceMs.delete(identity);
       return this.#track(hints.store.dropTarget(target, () => this.#isStopped, this.#pace));
@@ -113,7 +116,12 @@ export class HintDrainer {
     const run = session.run().finally(() => {
       this.#sessions.delete(target.identity);
       const sent = target.replayed - before;
-      if (sent > 0) log.info('hints sent', { peer: name, sent, left: target.hints });
+      if (sent > 0)
+        log.info(`this node sent ${name} writes that it had missed`, {
+          event: 'repair',
+          sent,
+          left: target.hints,
+        });
       const isRefused = session.refused > sent;
       if (sent > 0 && !isRefused) return;
       const nowMs = clock.monotonicMs();

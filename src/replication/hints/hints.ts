@@ -8,6 +8,7 @@
  */
 
 import type { NodeStatus } from '../../base/node-status.js';
+import { isExcused } from '../../membership/config/absence.js';
 import type { Member } from '../../membership/config/cluster-config.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Slot } from '../../ring/slot.js';
@@ -18,6 +19,7 @@ export class Hints {
   readonly store: HintStore;
   /** Member identities by name. */
   #identities = new Map<string, string>();
+  /** By identity, also of excused and former members while they have hints. */
   readonly #names = new Map<string, string>();
   /** Whether hints are being delivered to a target. Set by the drainer. */
   isDraining: (target: HintTarget) => boolean = () => false;
@@ -26,15 +28,23 @@ export class Hints {
     this.store = store;
   }
 
-  /** Hints for former members remain until the drainer drops them. */
+  /** Hints for former and excused members remain until the drainer drops them. */
   setMembers(members: readonly Member[]): void {
-    this.#identities = new Map(members.map(({ name, identity }) => [name, identity]));
-    this.#names.clear();
+    const present = members.filter(({ absence }) => !isExcused(absence));
+    this.#identities = new Map(present.map(({ name, identity }) => [name, identity]));
+    for (const identity of this.#names.keys())
+      if (this.store.find(identity) === undefined) this.#names.delete(identity);
     for (const { name, identity } of members) this.#names.set(identity, name);
   }
 
-  /** The target's member name; undefined if it is not a member. */
+  /** The target's member name; undefined if it is excused, or not a member. */
   nameOf(target: HintTarget): string | undefined {
+    const name = this.lastNameOf(target);
+    return name !== undefined && this.#identities.get(name) === target.identity ? name : undefined;
+  }
+
+  /** Undefined only if the member left before this node started. */
+  lastNameOf(target: HintTarget): string | undefined {
     return this.#names.get(target.identity);
   }
 
@@ -65,7 +75,7 @@ export class Hints {
   /** For the node status: counts per target, and totals. */
   status(): NodeStatus['hints'] {
     const targets = [...this.store.targets()].map((target) => ({
-      target: this.nameOf(target) ?? target.identity,
+      target: this.lastNameOf(target) ?? target.identity,
       hints: target.hints,
       memoryBytes: target.hashes.bytes,
       draining: this.isDraining(target),

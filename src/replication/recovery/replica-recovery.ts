@@ -12,7 +12,9 @@
  *    response does.
  * 4. Store the slots that have enough reports as recovered, and vote on them again.
  */
+
 import { isFarther, nearestFirst } from '../../base/distance.js';
+import { formatDuration } from '../../base/duration.js';
 import { messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { NodeStatus } from '../../base/node-status.js';
@@ -263,7 +265,7 @@ export class ReplicaRecovery {
     this.#total = this.#options.unsynced.count;
     if (this.#total === 0) return;
     const message = `this node may have lost ${LOSSES[loss]}: excluded from quorums until it has recovered`;
-    log.warn(message, { slots: this.#total });
+    log.warn(message, { event: 'recovery', slots: this.#total });
   }
 
   async #recoveryRound(): Promise<void> {
@@ -353,7 +355,11 @@ export class ReplicaRecovery {
     if (unsynced.count >= before) return;
     this.#lastProblem = '';
     if (unsynced.count > 0) return;
-    log.info('recovery complete: this node votes again', { slots: this.#total });
+    const took = formatDuration(this.#options.clock.monotonicMs() - this.#startedMs);
+    log.info(`recovery complete: this node votes again, after ${took}`, {
+      event: 'recovery',
+      slots: this.#total,
+    });
   }
 
   #onError(error: unknown): void {

@@ -1,31 +1,27 @@
 /** Gathers the members' load tables and waits. Callers that ask the same question at the same time share the work. */
-import { messageOf } from '../../base/errors.js';
+
 import type { Dimension, MissingMember } from '../../base/load-report.js';
 import { sharedCall } from '../../base/shared-call.js';
 import { spend } from '../../base/work-meter.js';
-import type { PeerLink } from '../../links/peer-link.js';
+import { askMembers, type Members } from '../../links/ask-members.js';
 import type { Clock } from '../../ports/clock.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import { mostWaited, type WaitGraph } from '../../transactions/contention/wait-graph.js';
-import { handle, type PeerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
+import { handle, type ReplyOf } from '../../wire/peer-rpc.js';
 import type { Infer } from '../../wire/schema.js';
 import { type LoadHistory, type NodeLoad, REPORT_BYTES_MAX, ROW_STEPS } from './load-history.js';
 import { LoadTable } from './load-table.js';
 import { type HOLDER, LOAD_TABLE, LOAD_WAITS } from './rpcs.js';
 
-/** A member that does not respond within this time is reported as missing. */
-const CALL_MS = 1500;
 const SOURCE_BYTES_READ = 400;
 const SOURCE_CHARACTERS_MAX = 100;
 const decoder = new TextDecoder();
 
-export interface ClusterLoadOptions {
-  readonly name: string;
+export interface ClusterLoadOptions extends Members {
   readonly clock: Clock;
   readonly work: WorkBudget;
   readonly history: LoadHistory;
   readonly waits: WaitGraph;
-  readonly peers: () => Iterable<PeerLink>;
 }
 
 export interface GatheredLoad extends NodeLoad {
@@ -64,7 +60,12 @@ export class ClusterLoad {
   /** @param windowMs whole seconds, which bounds the number of concurrent gatherings. */
   load(by: Dimension, windowMs: number): Promise<GatheredLoad> {
     return sharedCall(this.#loads, `${by} ${windowMs}`, async () => {
-      const { replies, missing } = await this.#ask(LOAD_TABLE, { by, windowMs }, this.ownLoad(by, windowMs));
+      const { replies, missing } = await askMembers(
+        this.#options,
+        LOAD_TABLE,
+        { by, windowMs },
+        this.ownLoad(by, windowMs),
+      );
       const loads = [...replies.values()];
       const table = new LoadTable();
       await this.#options.work.forEach(loads, ({ rows }) => {
@@ -91,11 +92,17 @@ export class ClusterLoad {
 
   /** The first round finds the keys that requests wait for, and the second their holders, which may have millions of others. */
   async #gatherHolders(): Promise<GatheredHolders> {
-    const first = await this.#ask(LOAD_WAITS, { keys: [] }, this.#ownWaits([]));
+    const first = await askMembers(this.#options, LOAD_WAITS, { keys: [] }, this.#ownWaits([]));
     const waited = mostWaited([...first.replies.values()].flatMap((reply) => reply.waited));
     if (waited.length === 0) return { holders: [], waited, missing: first.missing };
     const keys = waited.map(([key]) => key);
-    const { replies, missing } = await this.#ask(LOAD_WAITS, { keys }, this.#ownWaits(keys), first.missing);
+    const { replies, missing } = await askMembers(
+      this.#options,
+      LOAD_WAITS,
+      { keys },
+      this.#ownWaits(keys),
+      first.missing,
+    );
     const holders = [...replies].flatMap(([node, reply]) =>
       reply.holders.map((holder) => ({ ...holder, node })),
     );
@@ -110,26 +117,6 @@ export class ClusterLoad {
       waited: [],
       holders: holders.map((holder) => ({ ...holder, source: this.#previewOf(holder.script) })),
     };
-  }
-
-  /** @param skipped members that are known to be missing. */
-  async #ask<Q, R>(rpc: PeerRpc<Q, R>, request: Q, own: Promise<R>, skipped: readonly MissingMember[] = []) {
-    const replies = new Map<string, R>();
-    const missing = [...skipped];
-    const calls = Array.from(this.#options.peers(), async (peer) => {
-      const { name } = peer;
-      if (skipped.some((member) => member.name === name)) return;
-      if (!peer.isLive) missing.push({ name, problem: 'it cannot be reached' });
-      else if (!peer.supports(rpc)) missing.push({ name, problem: 'it runs an older release' });
-      else
-        await peer.call(rpc, request, CALL_MS).then(
-          (reply) => replies.set(name, reply),
-          (error: unknown) => missing.push({ name, problem: messageOf(error) }),
-        );
-    });
-    replies.set(this.#options.name, await own);
-    await Promise.all(calls);
-    return { replies, missing };
   }
 
   #previewOf(script = ''): string | undefined {

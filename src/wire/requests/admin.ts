@@ -2,9 +2,10 @@
  * The requests that inspect or change a node or its cluster. The service validates the opaque fields, after it has checked the
  * caller's access, because they also arrive over HTTP.
  */
+import { SEVERITIES } from '../../base/cluster-event.js';
 import { ROUND_TRIP_MS_MAX } from '../../base/limits.js';
 import { TOP_VIEWS, type TopReport, WINDOW_MS_MAX } from '../../base/load-report.js';
-import { CHANGE_CLUSTER, LOG_LEVEL, OWNERS, REPAIR, RING, STATUS, TOP } from '../message-type.js';
+import { CHANGE_CLUSTER, EVENTS, LOG_LEVEL, OWNERS, REPAIR, RING, STATUS, TOP } from '../message-type.js';
 import * as s from '../schema.js';
 import { names } from './fields.js';
 
@@ -12,6 +13,25 @@ export const STATUS_RPC = {
   type: STATUS,
   request: s.fallback(s.map({ overview: s.lenient(s.opaqueMap) }), {}),
   reply: s.opaqueMap,
+};
+
+export const EVENTS_RPC = {
+  type: EVENTS,
+  request: s.map({ since: s.optional(s.count), limit: s.optional(s.integer(1)) }),
+  reply: s.map({
+    events: s.array(
+      s.map({
+        at: s.count,
+        kind: s.string,
+        severity: s.oneOf(...SEVERITIES),
+        member: s.optional(s.string),
+        text: s.string,
+        seenBy: s.array(s.string),
+      }),
+    ),
+    hasMore: s.boolean,
+    missing: s.array(s.map({ name: s.string, problem: s.string })),
+  }),
 };
 
 export const TOP_RPC = {

@@ -105,6 +105,7 @@ export const EXAMPLES: readonly Example[] = [
     answer: /"epoch":\d+/,
   },
   { line: 'GET /v1/top?by=command&window=30s', status: 200, answer: /^{"by":"command","windowMs":30000,/ },
+  { line: 'GET /v1/events?since=1&limit=1', status: 200, answer: /^{"events":\[{"at":/ },
   { line: 'GET /v1/slowlog?limit=1', status: 200, answer: /^{"entries":\[/ },
   {
     line: 'GET /v1/hotkeys?limit=3',

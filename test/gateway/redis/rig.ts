@@ -288,6 +288,7 @@ export class Rig {
       log: this.log,
       load: new ClientLoad('n1', this.clock),
       clusterLoad: {} as never,
+      clusterEvents: {} as never,
       authenticator: new Authenticator({
         executor,
         crypto: { ...systemCrypto, scrypt: async (password) => password },

@@ -149,7 +149,7 @@ t.test('an excused member does not bring back the keys that were evicted without
   t.strictSame(await evict('a'), { evicted: 12 });
   await collected(KEYS, ['a', 'b']);
   await cluster.until(cluster.start('c'));
-  await cluster.eventually(() => cluster.log.some((line) => line.includes('resync complete')));
+  await cluster.eventually(() => cluster.log.some((line) => line.includes('this node has resynced')));
   t.strictSame(stored(), { '': 36 });
 });
 

@@ -40,7 +40,7 @@ export const implausibleIncarnation: Scenario = {
       await cluster.run(1000);
       await cluster.eventually(async () => Object.keys(await world.unreachable()).length === 0, 3000);
       const accused = cluster.log.filter(
-        (line) => /warn member is faulty/.test(line) && !line.includes('"c"'),
+        (line) => line.includes('member is faulty') && !line.includes('"c"'),
       );
       world.equal(accused, [], 'healthy members that were called faulty, and every member is seen again');
     }

@@ -8,6 +8,7 @@ import { BATCH_ROUTE } from './batch.js';
 import { CHANGES_ROUTE } from './cluster-changes.js';
 import { COMPATIBILITY_ROUTES } from './compatibility.js';
 import { CONSOLE_ROUTES } from './console.js';
+import { EVENT_HISTORY_ROUTE } from './event-history.js';
 import { EVENTS_ROUTE } from './events.js';
 import { HEALTH_ROUTES } from './health.js';
 import { KV_ROUTES } from './kv.js';
@@ -49,6 +50,7 @@ export const ROUTES: readonly Route[] = [
   EVENTS_ROUTE,
   MONITOR_ROUTE,
   ...OVERVIEW_ROUTES,
+  EVENT_HISTORY_ROUTE,
   SLOW_LOG_ROUTE,
   ...TOP_ROUTES,
   OPENAPI_ROUTE,

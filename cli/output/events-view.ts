@@ -1,0 +1,29 @@
+/** Renders `kvcli events`: one line for each event, which is never cut, so that `grep` finds every cause. */
+import type { ClusterEvent, EventsReport } from '../../src/base/cluster-event.js';
+import { missingTexts, plainText } from '../text/attribution.js';
+import type { Output } from './output.js';
+
+export function renderEvents(report: EventsReport, { colour }: Output): string {
+  const { events, hasMore } = report;
+  const paint = { info: (text: string) => text, warn: colour.yellow, error: colour.red };
+  const kindWidth = Math.max(0, ...events.map(({ kind }) => kind.length));
+  const lines = events.map((event) => {
+    const kind = paint[event.severity](plainText(event.kind).padEnd(kindWidth));
+    return `${timeText(event.at)}  ${kind}  ${plainText(event.text + witnessText(event))}`;
+  });
+  if (hasMore) lines.unshift('There are earlier events; raise --limit to see them.');
+  if (events.length === 0) lines.push('No events.');
+  return [...lines, ...missingTexts(report).map((text) => colour.yellow(`! ${text}`))]
+    .map((line) => `${line}\n`)
+    .join('');
+}
+
+/** In UTC, as the logs are. */
+function timeText(atMs: number): string {
+  return new Date(atMs).toISOString().replace(/\.\d+Z$/, 'Z');
+}
+
+/** Only an outage is a matter of opinion. */
+function witnessText({ kind, seenBy }: ClusterEvent): string {
+  return kind === 'down' ? ` (seen by ${seenBy.toSorted().join(', ')})` : '';
+}

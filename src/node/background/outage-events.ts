@@ -1,0 +1,134 @@
+/**
+ * Logs outages as events: a member's planned stop, its failure and its return, and the loss of this node's quorums. A stopping node
+ * tells its peers, so that they do not report a failure. The notice changes only their words, never their behavior.
+ */
+import { formatDuration } from '../../base/duration.js';
+import type { PeerLink } from '../../links/peer-link.js';
+import { majority } from '../../membership/config/cluster-config.js';
+import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
+import type { Log } from '../../ports/log.js';
+import { hasAllQuorums } from '../../service/cluster/own-reach.js';
+import { handle, peerRpc } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
+import type { NodeParts } from '../node-parts.js';
+import type { BackgroundTask } from './background-task.js';
+import type { FailureDetection } from './failure-detection.js';
+
+const CAUSE_LENGTH_MAX = 200;
+/** A node that has just started is expected to lack its quorums for this long. */
+const START_MS = 10_000;
+
+export const STOPPING = peerRpc('STOPPING', 0xc1, {
+  feature: 'events',
+  request: s.map({ cause: s.where(s.string, ({ length }) => length <= CAUSE_LENGTH_MAX) }),
+  reply: s.map({}),
+});
+
+export interface OutageEventsOptions extends Pick<NodeParts, 'clock' | 'coordinator' | 'peers'> {
+  readonly log: Log;
+  readonly detection: Pick<FailureDetection, 'view'>;
+}
+
+/** What this node knows of a member that it has reached in this run. Times are monotonic. */
+interface Contact {
+  liveAtMs: number;
+  /** The member has announced its stop, and has not connected since. */
+  isStopping?: boolean;
+  /** What this node has logged. It calls a member down only while it reaches a majority, because it may be cut off itself. */
+  absence?: 'stopped' | 'down' | 'unreachable' | undefined;
+}
+
+export class OutageEvents implements BackgroundTask {
+  readonly handlers = [
+    handle(STOPPING, ({ cause }, link: PeerLink) => {
+      this.#onStopping(link, cause);
+      return {};
+    }),
+  ];
+  readonly #options: OutageEventsOptions;
+  /** By name, because a new address or identity replaces the link. */
+  readonly #contacts = new Map<string, Contact>();
+  #quorumDueMs = Infinity;
+  #quorumLostAtMs: number | undefined;
+
+  constructor(options: OutageEventsOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#quorumDueMs = this.#options.clock.monotonicMs() + START_MS;
+  }
+
+  onTick(nowMs: number): void {
+    const links = [...this.#options.peers.links()];
+    const unreachable = links.filter(({ isLive }) => !isLive);
+    const hasMajority = links.length + 1 - unreachable.length >= majority(links.length + 1);
+    for (const link of links) this.#checkMember(link, hasMajority, nowMs);
+    this.#checkQuorums(unreachable, nowMs);
+  }
+
+  onLinkUp({ name }: PeerLink): void {
+    const contact = this.#contacts.get(name);
+    if (contact !== undefined) contact.isStopping = false;
+  }
+
+  onClusterChange(): void {
+    for (const name of this.#contacts.keys())
+      if (this.#options.peers.get(name) === undefined) this.#contacts.delete(name);
+  }
+
+  /** Does not wait for replies. A peer that misses the notice reports this node as down. */
+  announceStop(cause: string): void {
+    for (const link of this.#options.peers.links())
+      if (link.isUp && link.supports(STOPPING))
+        link
+          .call(STOPPING, { cause: cause.slice(0, CAUSE_LENGTH_MAX) }, HEARTBEAT_INTERVAL_MS)
+          .catch(() => {});
+  }
+
+  #onStopping({ name }: PeerLink, cause: string): void {
+    const { clock, log } = this.#options;
+    this.#contacts.set(name, { liveAtMs: clock.monotonicMs(), isStopping: true, absence: 'stopped' });
+    log.info(`${name} is stopping: ${cause}`, { event: 'stop', member: name });
+  }
+
+  #checkMember(link: PeerLink, hasMajority: boolean, nowMs: number): void {
+    const { detection, log } = this.#options;
+    const { name: member } = link;
+    const { state, incarnation } = detection.view(member) ?? {};
+    const contact = this.#contacts.get(member);
+    if (link.isHeard && state === 'alive' && contact?.isStopping !== true) {
+      if (contact?.absence !== undefined) {
+        const text = `${member} is up: it was ${contact.absence} for ${formatDuration(nowMs - contact.liveAtMs)}`;
+        log.info(text, { event: contact.absence === 'unreachable' ? undefined : 'up', member });
+      }
+      this.#contacts.set(member, { liveAtMs: nowMs });
+    } else if (state === 'faulty' && contact !== undefined && contact.absence === undefined) {
+      contact.absence = hasMajority ? 'down' : 'unreachable';
+      const cause = link.problem || 'it does not respond';
+      const remark = link.supports(STOPPING) ? ', and it announced no stop' : '';
+      if (hasMajority)
+        log.audit(`${member} is down: ${cause}${remark}`, { event: 'down', member, incarnation });
+      else log.audit(`${member} is unreachable: ${cause}`, { member });
+    }
+  }
+
+  #checkQuorums(unreachable: readonly PeerLink[], nowMs: number): void {
+    const { coordinator, log } = this.#options;
+    if (coordinator.placement.epoch === 0) return;
+    const lostAtMs = this.#quorumLostAtMs;
+    if (hasAllQuorums(coordinator.placement)) {
+      this.#quorumDueMs = nowMs;
+      this.#quorumLostAtMs = undefined;
+      if (lostAtMs !== undefined)
+        log.info(`this node has its quorums again: requests failed for ${formatDuration(nowMs - lostAtMs)}`, {
+          event: 'quorum',
+        });
+    } else if (lostAtMs === undefined && nowMs >= this.#quorumDueMs) {
+      this.#quorumLostAtMs = nowMs;
+      const names = unreachable.map(({ name }) => name).join(', ');
+      const cause = names === '' ? 'too few replicas can vote' : `it cannot use ${names}`;
+      log.audit(`this node lacks a quorum for some or all keys: ${cause}`, { event: 'quorum' });
+    }
+  }
+}

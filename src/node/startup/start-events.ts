@@ -1,0 +1,38 @@
+/** Logs a node's start as an event, and before it how the last run ended, if that was not a completed shutdown. */
+import { formatDuration } from '../../base/duration.js';
+import { SOFTWARE } from '../../base/software.js';
+import type { RecordedEvent } from '../../monitoring/events/event-history.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Log } from '../../ports/log.js';
+import { CLOCK_KEY, IDENTITY_KEY } from '../../storage/keyspace.js';
+import { timeToWallMs } from '../../version/version.js';
+import { readBound } from '../metadata.js';
+import { endOfLastRun, type RunPorts } from './last-run.js';
+
+const ENDS = {
+  kill: 'this node crashed: its last process died or was killed, without a reboot',
+  reboot: 'this node crashed: its machine lost power or rebooted, or its data moved to another one',
+  unfinished:
+    'this node did not finish its last shutdown: it was killed meanwhile, or its storage had failed',
+};
+
+/** Call it before the run writes to the engine. */
+export function logStart(
+  ports: RunPorts & { readonly clock: Clock; readonly log: Log },
+  name: string,
+  earlier: readonly RecordedEvent[],
+): void {
+  const { engine, clock, log } = ports;
+  const end = endOfLastRun(ports);
+  const last = earlier.findLast(
+    ({ kind, member }) => member === name && (kind === 'start' || kind === 'stop'),
+  );
+  if (end !== 'shutdown') log.audit(ENDS[last?.kind === 'stop' ? 'unfinished' : end], { event: 'crash' });
+  // A running node keeps this bound a few seconds ahead of its clock, and a shutdown stores the exact time.
+  const bound = readBound(engine.getSync(CLOCK_KEY));
+  const absentMs = bound === 0 ? 0 : clock.wallMs() - timeToWallMs(bound);
+  const absence = end === 'shutdown' ? 'stopped for' : 'down for at least';
+  const since = absentMs > 0 ? `, and was ${absence} ${formatDuration(absentMs)}` : '';
+  const data = engine.getSync(IDENTITY_KEY) === undefined ? ', on an empty data directory' : since;
+  log.info(`this node started: it runs ${SOFTWARE}${data}`, { event: 'start' });
+}

@@ -1,0 +1,58 @@
+/** Gathers the members' event histories. It needs no quorum. Callers that ask at the same time share the work. */
+import type { ClusterEvent, EventsReport, EventsRequest } from '../../base/cluster-event.js';
+import { spend } from '../../base/work-meter.js';
+import { askMembers, type Members } from '../../links/ask-members.js';
+import { type EventHistory, HISTORY_MAX, RECORDED_EVENT } from '../../monitoring/events/event-history.js';
+import { mergeEvents, selectEvents } from '../../monitoring/events/merge-events.js';
+import type { WorkBudget } from '../../scheduling/work-budget.js';
+import { handle, peerRpc } from '../../wire/peer-rpc.js';
+import * as s from '../../wire/schema.js';
+
+export const EVENT_HISTORY = peerRpc('EVENT_HISTORY', 0xc0, {
+  feature: 'events',
+  request: s.map({}),
+  reply: s.map({ events: s.array(RECORDED_EVENT, HISTORY_MAX) }),
+});
+
+/** The work of merging one event. */
+const EVENT_STEPS = 10;
+
+export interface ClusterEventsOptions extends Members {
+  readonly history: Pick<EventHistory, 'events'>;
+  readonly work: WorkBudget;
+}
+
+type Gathered = Pick<EventsReport, 'missing'> & { readonly all: readonly ClusterEvent[] };
+
+export class ClusterEvents {
+  readonly handlers = [handle(EVENT_HISTORY, () => this.#own())];
+  readonly #options: ClusterEventsOptions;
+  #gathering: Promise<Gathered> | undefined;
+
+  constructor(options: ClusterEventsOptions) {
+    this.#options = options;
+  }
+
+  async report(request: EventsRequest): Promise<EventsReport> {
+    this.#gathering ??= this.#gather().finally(() => {
+      this.#gathering = undefined;
+    });
+    const { all, missing } = await this.#gathering;
+    return { ...selectEvents(all, request), missing };
+  }
+
+  /** Takes whole histories, because a later record of an event is recognized only beside the earlier ones. */
+  async #gather(): Promise<Gathered> {
+    const { replies, missing } = await askMembers(this.#options, EVENT_HISTORY, {}, this.#own());
+    const histories = new Map([...replies].map(([name, { events }]) => [name, events]));
+    const all = await this.#options.work.run(() => {
+      for (const { length } of histories.values()) spend(length * EVENT_STEPS);
+      return mergeEvents(histories);
+    });
+    return { all, missing };
+  }
+
+  #own() {
+    return { events: [...this.#options.history.events] };
+  }
+}
