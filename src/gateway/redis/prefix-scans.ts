@@ -72,9 +72,8 @@ export class PrefixScans {
     return this.#clock.monotonicMs() < listing.untilMs ? this.#page(listing, from, count) : undefined;
   }
 
-  /** @param matches all of them, listed since the scan began. */
-  begin(scan: PrefixScan, matches: Found[], from: number, count: number): Part {
-    matches.sort((a, b) => a.position - b.position);
+  /** @param matches all of them, listed since the scan began, in the order of their positions. */
+  begin(scan: PrefixScan, matches: readonly Found[], from: number, count: number): Part {
     const nowMs = this.#clock.monotonicMs();
     const listing = {
       scan,

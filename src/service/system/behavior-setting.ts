@@ -10,10 +10,6 @@ export interface BehaviorParts {
   readonly agreement: { change(change: (config: ClusterConfig) => ClusterConfig): Promise<unknown> };
 }
 
-export function behaviorOf(config: ClusterConfig | undefined): RedisBehavior {
-  return config?.redisBehavior ?? '7.0';
-}
-
 export class BehaviorSetting {
   readonly #parts: BehaviorParts;
 
@@ -22,7 +18,7 @@ export class BehaviorSetting {
   }
 
   get value(): RedisBehavior {
-    return behaviorOf(this.#parts.state.config);
+    return this.#parts.state.config?.redisBehavior ?? '7.0';
   }
 
   /** @throws KvError, which may be indeterminate. */

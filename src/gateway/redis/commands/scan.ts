@@ -10,7 +10,7 @@ import { latin1 } from '../../../base/bytes.js';
 import { storedKey } from '../../../base/databases.js';
 import { Glob } from '../../../base/glob.js';
 import { KEY_BYTES_MAX, WHOLE_SCAN_ELEMENTS_MAX } from '../../../base/limits.js';
-import { spendOnScan } from '../../../base/work-meter.js';
+import { spend, spendOnScan } from '../../../base/work-meter.js';
 import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from '../../../ring/scan-position.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
 import { ResultMemory } from '../../../scheduling/result-memory.js';
@@ -40,6 +40,8 @@ const PAGES_MAX = 8;
 /** The maximum total size of the keys in one KEYS reply. */
 const KEYS_BYTES_MAX = 64 * 1024 * 1024;
 const KEY_OVERHEAD_BYTES = 64;
+/** The work of sorting, for each key. */
+const SORT_STEPS = 30;
 
 const NO_PREFIX = new Uint8Array(0);
 
@@ -180,8 +182,17 @@ async function scanPrefix(context: CommandContext, request: ScanRequest): Promis
   const isPaged =
     hasCount && keys.length > WHOLE_SCAN_ELEMENTS_MAX && host.service.redisBehavior.value === '7.4';
   if (from === 0 && !isPaged) return { keys, next: 0 };
-  const matches = keys.map((key) => ({ key, position: positionOf(context, key) }));
-  return host.prefixScans.begin(scan, matches, from, count);
+  return host.prefixScans.begin(scan, await inScanOrder(context, keys), from, count);
+}
+
+async function inScanOrder(context: CommandContext, keys: readonly Uint8Array[]): Promise<Found[]> {
+  const { work } = context.host.service;
+  const found: Found[] = [];
+  await work.forEachOfMany(keys, (key) => found.push({ key, position: positionOf(context, key) }));
+  return work.run(() => {
+    spend(found.length * SORT_STEPS);
+    return found.sort((a, b) => a.position - b.position);
+  });
 }
 
 async function matchesIn(
