@@ -5,6 +5,7 @@
 
 import { formatDuration } from '../../src/base/duration.js';
 import { describePendingChanges } from '../../src/membership/changes/move-progress.js';
+import { conditionOf } from '../../src/monitoring/member-condition.js';
 import { movesLine, progressLine, slotsToCopy } from '../../src/monitoring/progress-text.js';
 import { byName, type NodeReport, numberOf, text } from '../../src/monitoring/status-fields.js';
 import type { ChangePlan, ClusterChange, ImaginedJoin } from '../client.js';
@@ -110,8 +111,12 @@ export async function moves(session: Session, { wait }: WaitFlags): Promise<Exit
 export async function deadMembers(session: Session): Promise<string[]> {
   const members = (await statusOfFirstHost(session)).members ?? [];
   const dead = members.filter(({ state }) => state === 'faulty').map(({ name }) => text(name));
-  if (dead.length === 0) throw new UsageError('no member is dead', { advice: 'see "kvcli members"' });
-  return dead;
+  if (dead.length > 0) return dead;
+  const down = members.find((member) => conditionOf(member, []).state === 'down');
+  const advice =
+    down &&
+    `${text(down.name)} is down, but the other members have not confirmed its failure: try again shortly`;
+  throw new UsageError('no member is dead', { advice: advice ?? 'see "kvcli members"' });
 }
 
 /** Shows progress until the cluster has reached at least `epoch` and no rebalance is in progress. */

@@ -36,7 +36,8 @@ function stateOf(view: ReportedMember, report: NodeReport | undefined): string {
   if (report?.status === undefined) {
     if (isLinkDown) return 'down';
     if (report !== undefined) return 'no answer';
-    return isDoubted ? 'suspect' : 'serving';
+    if (isDoubted) return 'suspect';
+    return view.state === 'alive' || view.state === 'self' ? 'serving' : text(view.state);
   }
   const own = text(report.status.state);
   if (isLinkDown && (own === 'serving' || own === 'syncing')) return 'unreachable';

@@ -155,6 +155,7 @@ function memberStatus({ parts, background }: StatusInput, member: Member, index:
     return { ...known, state: 'self', incarnation, sinceMs: null, ...unmeasured };
   }
   const { rttMs, clockReading } = link;
+  const outage = background.outageEvents.outageOf(link);
   const isKnown = rttMs >= 0;
   const offsetMs = clockReading && Math.round(estimateOf(clockReading) - parts.clock.plausibleMs());
   return {
@@ -166,5 +167,6 @@ function memberStatus({ parts, background }: StatusInput, member: Member, index:
     clockOffsetMs: isKnown ? (offsetMs ?? null) : null,
     problem: link.problem,
     reachable: link.isLive,
+    ...(outage && { outage }),
   };
 }

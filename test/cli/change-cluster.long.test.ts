@@ -22,6 +22,12 @@ const members = async (cluster: Cluster, at: string): Promise<string> => {
   return (members as { name: string; weight: number }[]).map((m) => `${m.name}${m.weight}`).join(' ');
 };
 
+/** The members whose failure node `a` has confirmed. */
+async function faulty(cluster: Cluster): Promise<string> {
+  const views = (await kvcli(cluster, 'a', 'members', '--json')).json();
+  return views.flatMap(({ name, state }) => (state === 'faulty' ? [name] : [])).join(' ');
+}
+
 t.test('plan shows what would move and changes nothing', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
   const { exitCode, text } = await kvcli(cluster, 'a', 'cluster', 'plan', 'leave', 'b');
@@ -232,7 +238,7 @@ t.test('removing two lost members of three names both flags at once, and they su
   const cluster = await filled(['a', 'b', 'c']);
   const run = (line: string) => kvcli(cluster, 'a', ...line.split(' '));
   for (const name of ['b', 'c']) cluster.crash(name);
-  await cluster.eventually(async () => /b is faulty.*c is faulty/s.test((await run('status')).text));
+  await cluster.eventually(async () => (await faulty(cluster)) === 'b c');
   const refusals: [flags: string, note: RegExp][] = [
     ['', /QUORUM_UNAVAILABLE: .*may lose.*only 1 member would.*override with --accept-loss --force \[/],
     [' --force', /override with --accept-loss \[/],
@@ -250,7 +256,7 @@ t.test('removing a member that a recovery waits for names both flags too', async
   cluster.network.setDelay('b', 'c', [300, 300]);
   await cluster.until(cluster.start('c'));
   cluster.crash('b');
-  await cluster.eventually(async () => /b is faulty/.test((await kvcli(cluster, 'a', 'status')).text));
+  await cluster.eventually(async () => (await faulty(cluster)) === 'b');
   const { notes } = await kvcli(cluster, 'a', 'cluster', 'remove', '--dead');
   t.matchStrict(notes, [/c lost data .*override with --accept-loss --force/]);
 });
@@ -260,6 +266,9 @@ t.test('the progress of removing a dead member does not fall back at the cutover
   const survivors = ['a', 'b', 'c'];
   for (const pair of ['ab', 'ac', 'bc']) cluster.network.setDelay(pair[0]!, pair[1]!, [10, 10]);
   cluster.crash('d');
+  await cluster.run(100);
+  const early = await kvcli(cluster, 'a', 'cluster', 'remove', '--dead');
+  t.matchStrict(early.notes.join(), /d is down, but .* not confirmed its failure/);
   await cluster.run(15_000);
   await kvcli(cluster, 'a', 'cluster', 'remove', '--dead');
   const seen: MoveProgress[] = [];

@@ -78,20 +78,20 @@ test('status shows the queried node and a summary of each other member', async (
   t.equal(exitCode, 0);
   t.equal(
     output.text,
-    `n1 at 127.0.0.1:7400 is serving
+    `n1 at 127.0.0.1:7400 is up
 ! 2 corrupt records found on disk
 ! under-replicated: keys have 3 of 5 replicas; add nodes
-! n10 is unreachable (timeout)
+! n10 is down (timeout): start it or reconnect it, or run "kvcli cluster remove n10" if it is lost for good
 ! n2: not in a cluster yet; contacting the --join addresses: see the log for their replies
 ! n2: 2 corrupt records found on disk
 cluster   c0ffee, epoch 4, 3 members
 replicas  3; a majority to read, 2 to write
 up        2h 1m, version 0.1.0
 
-NAME  ADDRESS         STATE        SINCE   SHARE  ITSELF     HINTS  IN SYNC
-n1    127.0.0.1:7400  self             -  33.3 %  serving        -        -
-n2    127.0.0.1:7401  alive            -  33.3 %  joining        -        -
-n10   127.0.0.1:7402  unreachable      -  33.3 %  no answer      -        -
+NAME  ADDRESS         STATE    SINCE  CLOCK   SHARE  HINTS  IN SYNC
+n1    127.0.0.1:7400  up           -      -  33.3 %      -        -
+n2    127.0.0.1:7401  joining      -      -  33.3 %      -        -
+n10   127.0.0.1:7402  down         -      -  33.3 %      -        -
 `,
   );
   const json = (await kvcli(['status', '--json'], { client: cluster() })).output.json;
@@ -137,14 +137,14 @@ test('status --all asks every member, and fails when one does not answer', async
   t.equal(exitCode, 2);
   t.equal(
     output.text,
-    `NAME  ADDRESS         STATE         UP  READS  WRITES  FAILURES    MEMORY  VERSION
-n1    127.0.0.1:7400  serving    2h 1m  1,000     200         6  84.1 MiB  0.1.0
-n2    127.0.0.1:7401  joining    2h 1m      -       -         -  84.1 MiB  0.1.0
-n10   127.0.0.1:7402  no answer      -      -       -         -         -  -
+    `NAME  ADDRESS         STATE       UP  READS  WRITES  REPAIRS  FAILURES  CLIENTS    MEMORY  VERSION
+n1    127.0.0.1:7400  up       2h 1m  1,000     200        3         6        2  84.1 MiB  0.1.0
+n2    127.0.0.1:7401  joining  2h 1m      -       -        -         -        2  84.1 MiB  0.1.0
+n10   127.0.0.1:7402  down         -      -       -        -         -        -         -  -
 `,
   );
   t.strictSame(output.notes, [
-    'n10: cannot connect to 127.0.0.1:7402: connection refused',
+    'n10 is down (cannot connect to 127.0.0.1:7402: connection refused): start it or reconnect it, or run "kvcli cluster remove n10" if it is lost for good',
     'n1, n2: 2 corrupt records found on disk',
     'n1, n2: under-replicated: keys have 3 of 5 replicas; add nodes',
     'n2: not in a cluster yet; contacting the --join addresses: see the log for their replies',

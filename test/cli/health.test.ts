@@ -36,7 +36,7 @@ function setStatus(client: FakeClient, n: number, change: ReportedStatus): void 
 test('health lists the members that are not serving', async (t) => {
   const cases: [states: (string | undefined)[], args: string[], exitCode: number, text: string][] = [
     [['serving', 'serving', 'serving'], [], 0, '3 of 3 members serving\n'],
-    [['serving', 'syncing', undefined], [], 2, '1 of 3 members serving; n2: syncing; n3: no answer\n'],
+    [['serving', 'syncing', undefined], [], 2, '1 of 3 members serving; n2: recovering; n3: unresponsive\n'],
     [['serving'], ['--members', '3'], 2, '1 of 1 member serving; 2 members not yet joined\n'],
     [['joining'], ['--wait', '5s'], 2, '0 of 1 member serving; n1: joining\n'],
   ];
@@ -46,7 +46,11 @@ test('health lists the members that are not serving', async (t) => {
   }
   const { output } = await kvcli(['health', '--json'], { client: cluster(['serving', undefined]) });
   const silent = await kvcli(['health'], { client: cluster(['serving', undefined]) });
-  t.matchStrict(silent.output.notes, [/^n2: .*refused/], 'the cause is on standard error');
+  t.matchStrict(
+    silent.output.notes,
+    [/^n2 is unresponsive .*refused.*: check its load/],
+    'the cause is on standard error',
+  );
   t.strictSame(output.json, [
     { healthy: false, members: 2, serving: 1, others: [{ name: 'n2', state: 'no answer' }] },
   ]);
@@ -117,11 +121,11 @@ test('top: rates of each member and of all, redirected once', async (t) => {
   t.equal(exitCode, 0);
   t.equal(
     output.text,
-    `NAME  STATE      READS/S  WRITES/S  FAILURES/S  CLIENTS    CPU  MEMORY
-n1    serving      1,000        10           0        -   50 %       -
-n2    serving      2,000        10           0        -   50 %       -
-n3    no answer        -         -           -        -      -       -
-all                3,000        20           0           100 %
+    `NAME  STATE         READS/S  WRITES/S  FAILURES/S  CLIENTS    CPU  MEMORY
+n1    up              1,000        10           0        -   50 %       -
+n2    up              2,000        10           0        -   50 %       -
+n3    unresponsive        -         -           -        -      -       -
+all                   3,000        20           0           100 %
 `,
   );
 });

@@ -69,15 +69,15 @@ t.test('repair of one slot; a second one is refused; a peer that is down is name
 longTest('status shows a dead node and its hints until it returns', async (t) => {
   const cluster = await Cluster.formed();
   const before = await kvcli(cluster, 'a', 'status');
-  t.matchStrict(before.text, /^a at a:7400 is serving\ncluster /, before.text);
+  t.matchStrict(before.text, /^a at a:7400 is up\ncluster /, before.text);
   cluster.crash('c');
   await cluster.run(10_000);
   await writeAll(cluster, keysOf(30));
   const { exitCode, text } = await kvcli(cluster, 'a', 'status');
   t.equal(exitCode, 0);
-  t.matchStrict(text, /\n! c is faulty/);
+  t.matchStrict(text, /\n! c has been down for .*\d+ seconds .*: start it/);
   t.matchStrict(text, /\nhints +30 for c\n/);
-  t.matchStrict(text, /\nc .* faulty .* no answer /);
+  t.matchStrict(text, /\nc +c:7400 +down +>?\d/);
   const all = await kvcli(cluster, 'a', 'status', '--all');
   t.equal(all.exitCode, 2);
   await cluster.restart('c');

@@ -94,12 +94,12 @@ test('members --watch: a line for each change, until Ctrl-C', async (t) => {
   ]);
   t.equal(exitCode, 0);
   t.strictSame(output.text.split('\n').filter(Boolean), [
-    '2030-01-01T00:00:00.000Z  n1 is alive, reported by n1',
-    '2030-01-01T00:00:00.000Z  n2 is alive, reported by n1',
-    '2030-01-01T00:00:00.000Z  n3 is alive, reported by n1',
-    '2030-01-01T00:00:02.000Z  n3 is suspect (was alive), reported by n1',
-    '2030-01-01T00:00:03.000Z  n3 is faulty (was suspect), reported by n1',
-    '2030-01-01T00:00:05.000Z  n3 is alive (was faulty), reported by n1',
+    '2030-01-01T00:00:00.000Z  n1 is up, reported by n1',
+    '2030-01-01T00:00:00.000Z  n2 is up, reported by n1',
+    '2030-01-01T00:00:00.000Z  n3 is up, reported by n1',
+    '2030-01-01T00:00:02.000Z  n3 is unresponsive (was up), reported by n1',
+    '2030-01-01T00:00:03.000Z  n3 is down (was unresponsive), reported by n1',
+    '2030-01-01T00:00:05.000Z  n3 is up (was down), reported by n1',
   ]);
 });
 
@@ -125,9 +125,9 @@ test('members --watch switches to another node when its node stops responding', 
   t.strictSame(
     lines.slice(3).map((line) => line.slice(26)),
     [
-      'n1 is faulty (was alive), reported by n2',
-      'n1 is alive (was faulty), reported by n3',
-      'n1 is faulty (was alive), reported by n2',
+      'n1 is down (was up), reported by n2',
+      'n1 is up (was down), reported by n3',
+      'n1 is down (was up), reported by n2',
     ],
   );
   t.matchStrict(output.notes, [

@@ -69,17 +69,39 @@ t.test('a member is shown as excused and then as resyncing, and a join waits for
   await cluster.until(cluster.start('d'));
   await cluster.run(3000);
   t.equal((await status()).backlog, undefined);
-  t.matchStrict(await output('members'), /\na .* faulty, excused /);
+  t.matchStrict(await output('members'), /\na .* down, excused /);
   t.matchStrict(await output('cluster', 'moves'), /waiting for a, which is not responding/);
 
   for (const name of 'bc') cluster.network.setDelay(name, 'a', [60, 60]);
   await cluster.until(cluster.start('a'));
   await shownAs('resyncing');
-  t.matchStrict(await output('status'), /! a: catching up.*resyncing after a long absence/);
+  t.matchStrict(await output('status'), /! a: resyncing;.*resyncing after a long absence/);
   const interrupt = new AbortController();
   cluster.clock.setTimer(1000, () => interrupt.abort());
   const args = ['-h', 'b:7400', 'cluster', 'moves', '--wait'];
   const { notes } = await interruptible(cluster, interrupt.signal, ...args);
   t.matchStrict(notes[0], /data cannot move until a has resynced/);
   t.equal((await status()).move?.waitsFor, '', 'b no longer drives the rebalance');
+});
+
+t.test('every command has the same word for a crashed member, and another for a stopped one', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd', 'e'] });
+  await cluster.run(2000);
+  cluster.crash('d');
+  await cluster.until(cluster.machine('e').node!.stop());
+  await cluster.run(125_000);
+  const run = (...words: string[]) => kvcli(cluster, 'a', ...words);
+  for (const words of [['status'], ['status', '--all'], ['members'], ['top']])
+    t.matchStrict((await run(...words)).text, /\nd .* down .*\ne .* stopped /, words.join(' '));
+  const { text, notes } = await run('health');
+  t.equal(text, '3 of 5 members serving; d: down for 2 minutes; e: stopped for 2 minutes\n');
+  t.matchStrict(notes, [
+    /^d has been down for 2 minutes .*remove d/,
+    /^e has been stopped for 2 minutes .*: start it,/,
+  ]);
+  t.matchStrict(
+    (await run('redis', 'INFO', 'replication')).text,
+    /name=e,.*outage_for_ms=\d+,outage_is_planned=1/,
+  );
+  t.hasStrict((await run('members', '--json')).json()[3], { name: 'd', state: 'faulty' });
 });

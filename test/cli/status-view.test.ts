@@ -72,17 +72,17 @@ const others = [report(healthy('n2')), report(healthy('n3'))];
 test('a healthy cluster has a short status', async (t) => {
   t.equal(
     shown(healthy(), others),
-    `n1 at 10.0.0.1:7400 is serving
+    `n1 at 10.0.0.1:7400 is up
 cluster   c0ffee, epoch 3, 3 members
 replicas  3; 2 to read, 2 to write
 up        1m 0s, version quoral/0.1.0
 slots     4,096 on this node, all in sync
 compared  with n2 4.0 s ago, 4,096 slots: no differences
 
-NAME  ADDRESS        STATE   SINCE  INC  CLOCK   SHARE  ITSELF   HINTS  IN SYNC
-n1    10.0.0.1:7400  self        -    1      -  33.3 %  serving      0  100.0 %
-n2    10.0.0.2:7400  alive  1m 30s    1   0 ms  33.3 %  serving      0  100.0 %
-n3    10.0.0.3:7400  alive  1m 30s    1   0 ms  33.3 %  serving      0  100.0 %
+NAME  ADDRESS        STATE   SINCE  CLOCK   SHARE  HINTS  IN SYNC
+n1    10.0.0.1:7400  up          -      -  33.3 %      0  100.0 %
+n2    10.0.0.2:7400  up     1m 30s   0 ms  33.3 %      0  100.0 %
+n3    10.0.0.3:7400  up     1m 30s   0 ms  33.3 %      0  100.0 %
 `,
   );
 });
@@ -103,10 +103,10 @@ test('each problem adds one line to the status', async (t) => {
   ];
   const cases: [name: string, status: ReportedStatus, lines: readonly string[]][] = [
     [
-      'a member is dead',
+      'the link to a running member is down',
       healthy('n1', { members: dead, hints }),
       [
-        '! n3 is faulty (connection refused)',
+        '! n3 is unreachable (connection refused): it is running, so repair the link to it',
         'slots     4,096 on this node, all in sync with live replicas',
         'hints     7 for n3',
       ],
@@ -119,9 +119,7 @@ test('each problem adds one line to the status', async (t) => {
     [
       'members hold the feature level back',
       healthy('n1', { featureLevel: { current: 1, supported: 2, heldBackBy } }),
-      [
-        'features  level 1 of 2; held back by n1 (--hold-feature-level), n2 (older version), n3 (unreachable)',
-      ],
+      ['features  level 1 of 2; held back by n1 (--hold-feature-level), n2 (older version), n3 (down)'],
     ],
     [
       'one of two zones holds most configuration acceptors',
@@ -152,7 +150,7 @@ test('each problem adds one line to the status', async (t) => {
         sync: { slotsLeft: 1024, slots: 4096, etaMs: 12_000, problem: 'n2 has lost its data too' },
       }),
       [
-        'n1 at 10.0.0.1:7400 is syncing',
+        'n1 at 10.0.0.1:7400 is recovering',
         '! recovering lost data; excluded from quorums until done: 3,072 of 4,096 slots done, about 12 s left; n2 has lost its data too',
       ],
     ],
@@ -238,7 +236,7 @@ test('each problem adds one line to the status', async (t) => {
       }),
       [
         '! 1 corrupt record found on disk',
-        '! running slowly (health 4, 1 is best); probe timeouts are extended',
+        '! running slowly, so it takes longer to detect failures: check its CPU, swapping and network',
         '! the clock of n2 is 2h 0m behind',
       ],
     ],
@@ -270,14 +268,19 @@ test('other members report their own state, and warnings are not repeated', asyn
   const text = shown(healthy('n1', { members }), [report(n2), n3]);
   t.strictSame(
     text.split('\n').filter((line) => line.startsWith('!')),
-    ['! n3 is faulty (refused)', '! n2: 3 corrupt records found on disk'],
+    [
+      '! n3 has been down for at least 90 seconds (refused): start it or reconnect it, or run "kvcli cluster remove n3" if it is lost for good',
+      '! n2: 3 corrupt records found on disk',
+    ],
   );
-  t.matchStrict(text, /\nn2 .* serving +4 +99\.9 %\n/, 'rounded down: 100 % means all');
-  t.matchStrict(text, /\nn3 .* faulty .* no answer +- +-\n/);
+  t.matchStrict(text, /\nn2 .* up .* 4 +99\.9 %\n/, 'rounded down: 100 % means all');
+  t.matchStrict(text, /\nn3 .* down +>1m 30s .* - +-\n/);
   const unsuspected = [report(healthy()), report(healthy('n2')), n3];
-  t.strictSame(warningLines(unsuspected), ['n3 is not responding: connection refused']);
+  t.strictSame(warningLines(unsuspected), [
+    'n3 is unresponsive (connection refused): check its load, and the network to it',
+  ]);
   const noticed = [report(healthy()), report(n2), report({ ...n2, name: 'n4' })];
-  t.strictSame(warningLines(noticed).slice(-1), ['n2, n4: n3 is faulty (timeout)']);
+  t.matchStrict(warningLines(noticed).at(-1), /^n2, n4: n3 has been down for .* \(timeout\)/);
 });
 
 test('--verbose shows every fact', async (t) => {
@@ -285,7 +288,7 @@ test('--verbose shows every fact', async (t) => {
   for (const line of [
     'hints        none',
     'tombstones   0 kept; 3 collected, 1 keys expired',
-    'health       1 (1 is best)',
+    'probes       normal timeout',
   ])
     t.ok(text.split('\n').includes(line), `${line}\n${text}`);
 });

@@ -46,9 +46,9 @@ export function largeOverview(real: Overview): Overview {
     ...real,
     verdict: {
       level: 'unavailable',
-      text: ['94 of 100 members serving', ...DOWN.map((name) => `${name}: no answer`)].join('; '),
+      text: ['94 of 100 members serving', ...DOWN.map((name) => `${name}: down`)].join('; '),
     },
-    warnings: DOWN.map((name) => ({ text: `${name} is faulty (connection refused)` })),
+    warnings: DOWN.map((name) => ({ text: `${name} is down (connection refused)` })),
     tolerates: 0,
     slotsUnavailable: 37,
     moves: { moves: null, wishes: ['n99 is leaving'] },

@@ -47,7 +47,7 @@ await consoleTest(t, 'the overview and the members', {}, async (t, rig) => {
       .waitFor();
     t.comment(`shown as down after ${Math.round(performance.now() - startMs)} ms`);
     await verdict(page, 'Degraded');
-    await page.getByText(/^n3 is (unreachable|suspect|faulty)/).waitFor();
+    await page.getByText(/^n3 has been down for (at least )?\d+ seconds? .*: start it/).waitFor();
     await page.getByText('one more failure can make keys unavailable').waitFor();
     await page
       .getByRole('log')
@@ -57,7 +57,7 @@ await consoleTest(t, 'the overview and the members', {}, async (t, rig) => {
     await rig.screenshot(page, 'overview-down');
     await nodes.cluster.restart('n3');
     await tableOf(page)
-      .getByRole('row', { name: /^n3 Serving/ })
+      .getByRole('row', { name: /^n3 Up/ })
       .waitFor();
     await healthy.waitFor();
     t.strictSame(await namesIn(page), ['n1', 'n2', 'n3']);
@@ -108,7 +108,7 @@ await consoleTest(t, 'the overview and the members', {}, async (t, rig) => {
     await page.getByText('without 1 member on an older release').waitFor();
     await rig.screenshot(page, 'overview-100');
     await page.getByRole('button', { name: 'Show all 6 warnings' }).click();
-    await page.getByText('n96 is faulty').waitFor();
+    await page.getByText('n96 is down').waitFor();
     await rig.check(t, page, 'the overview of 100');
 
     await page.getByRole('link', { name: 'All details' }).click();

@@ -83,7 +83,7 @@ await consoleTest(t, 'the Ring view', {}, async (t, rig) => {
         Math.floor(((mark![axis] + mark!.width / 2 - map![axis]) * 64) / map!.width);
       t.equal(cell('y') * 64 + cell('x'), slot);
     }
-    await detailsOf(page).getByText('Serving').nth(2).waitFor();
+    await detailsOf(page).getByText('Up', { exact: true }).nth(2).waitFor();
     await rig.screenshot(page, 'ring-key');
     await page.getByLabel('Find a key').fill('x'.repeat(9000));
     await page.getByText('A key must be 1 to 8192 bytes long').waitFor();

@@ -40,7 +40,7 @@ longTest('health fails at every member until a cut has healed', async (t) => {
   }
   cluster.crash('c');
   await cluster.run(5000);
-  t.strictSame(await healthAt(cluster, 'a'), [2, '2 of 3 members serving; c: no answer']);
+  t.strictSame(await healthAt(cluster, 'a'), [2, '2 of 3 members serving; c: down for 5 seconds']);
 });
 
 t.test('a member with working links reports a cut between two others', async (t) => {

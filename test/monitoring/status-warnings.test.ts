@@ -2,7 +2,9 @@
 import t from 'tap';
 import type { ReportedMember, ReportedStatus } from '../../src/base/node-status.js';
 import { checkHealth } from '../../src/monitoring/cluster-health.js';
-import { warningsOf } from '../../src/monitoring/status-warnings.js';
+import { conditionOf } from '../../src/monitoring/member-condition.js';
+import { describeMember } from '../../src/monitoring/member-words.js';
+import { warningLines, warningsOf } from '../../src/monitoring/status-warnings.js';
 
 function isCalledSlow(...peers: string[]): boolean {
   const members = ['self', ...peers].map((state, i) => ({ name: `n${i}`, state }));
@@ -44,9 +46,9 @@ t.test('a full node is advised to delete keys or add a node only if that helps',
     ],
     [{}, { memory, backlog: { ...backlog, members: ['b', 'c'], full: ['b'] } }, [], /restart or remove c,/],
     [{ leaving: 'dead' }, { memory, backlog }, [], /wait for the rebalance/],
-    [{ absence: 'excused' }, { memory }, ['delete keys'], /c is faulty; it is excused/],
+    [{ absence: 'excused' }, { memory }, ['delete keys'], /c is down; it is excused/],
     [{}, { memory, ...older }, [], /5 tombstones .* below feature level 9/],
-    [{}, { backlog }, [], /^c is faulty$/],
+    [{}, { backlog }, [], /^c is down: start it.*$/],
   ];
   for (const [peer, more, advice, line] of cases) {
     const lines = linesOf(withPeer(peer, more));
@@ -57,9 +59,52 @@ t.test('a full node is advised to delete keys or add a node only if that helps',
 
 t.test('a resync is no loss of data, but the cluster is not healthy until it ends', async (t) => {
   const status = withPeer({ state: 'self', absence: 'resyncing' }, { state: 'serving' });
-  t.matchStrict(linesOf({ ...status, state: 'syncing' }), /^catching up/);
+  t.matchStrict(linesOf({ ...status, state: 'syncing' }), /^resyncing;/);
   t.hasStrict(checkHealth([{ name: 'c', address: '', status }]), {
     isHealthy: false,
     replication: ['c has yet to resync'],
   });
+});
+
+t.test('each state of a member has one word', async (t) => {
+  const outage = { forMs: 13.9 * 60_000, isPlanned: false };
+  const cutOff = { state: 'faulty', reachable: false, outage };
+  const cases: [view: ReportedMember, own: string | undefined, phrase: string][] = [
+    [{ state: 'alive' }, 'serving', 'up'],
+    [{ state: 'self' }, 'syncing', 'recovering'],
+    [{ state: 'alive', absence: 'excused' }, 'serving', 'resyncing'],
+    [{ state: 'alive' }, 'disowned', 'replaced'],
+    [{ state: 'alive' }, 'of-a-newer-release', 'of-a-newer-release'],
+    [{ state: 'alive' }, undefined, 'unresponsive'],
+    [{ state: 'suspect', reachable: true }, 'serving', 'unresponsive'],
+    [cutOff, 'serving', 'unreachable'],
+    [cutOff, undefined, 'down for 13 minutes'],
+    [{ ...cutOff, state: 'suspect', absence: 'excused' }, undefined, 'down for 13 minutes'],
+    [{ ...cutOff, outage: { forMs: 3 * 3_600_000, isPlanned: true } }, undefined, 'stopped for 3 hours'],
+    // Without `outage`, `sinceMs` is the age of the failure detector's verdict, which for `unreachable` is still "alive".
+    [{ state: 'faulty', sinceMs: 90_000 }, undefined, 'down for at least 90 seconds'],
+    [{ state: 'unreachable', sinceMs: 90_000 }, undefined, 'down'],
+  ];
+  for (const [view, state, phrase] of cases) {
+    const report = { name: 'c', address: '', ...(state && { status: { state } }) };
+    t.equal(describeMember(conditionOf({ name: 'c', ...view }, [report])).phrase, phrase);
+  }
+  t.matchStrict(linesOf(withPeer({ leaving: 'dead' }, {})), /^c is down: wait for its removal/);
+});
+
+t.test('status names the same problems with and without --all', async (t) => {
+  const sick = {
+    storage: { slowSyncMs: 2000, corruptRecords: 1 },
+    health: 4,
+    disk: { state: 'low' },
+    underReplicated: true,
+  };
+  const reports = [{}, sick, undefined].map((status, i) => ({
+    name: `n${i}`,
+    address: '',
+    ...(status && { status }),
+  }));
+  t.strictSame(warningLines(reports), warningLines(reports, null));
+  t.equal(warningLines(reports).length, 6);
+  t.matchStrict(warningLines(reports).join('\n'), /^n1: slow disk/m);
 });

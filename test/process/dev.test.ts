@@ -34,7 +34,7 @@ if (IS_LONG)
       `as printed, in another folder: ${typed.stderr}`,
     );
     t.equal((await kvcli(['dev', 'add', '--wait'])).code, 0);
-    t.matchStrict((await kvcli(['members'])).stdout.toString(), new RegExp(`^${added} .* alive `, 'm'));
+    t.matchStrict((await kvcli(['members'])).stdout.toString(), new RegExp(`^${added} .* up `, 'm'));
     const removed = await kvcli(['dev', 'remove', '--wait']);
     t.matchStrict(removed.stdout.toString(), new RegExp(`^${added} +leaves (.|\\n)*\\ndone in `, 'm'));
     t.strictSame(outcome(await kvcli(['set', 'foo', 'bar'])), [0, '', ''], 'set is silent');

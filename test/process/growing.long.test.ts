@@ -68,8 +68,8 @@ t.test('nodes join, leave and die under load', async (t) => {
   const dead = JOINING[0]!;
   const { address } = cluster.node(dead);
   await cluster.kill(dead);
-  const line = new RegExp(`^${dead} .* faulty `, 'm');
-  await until(`${dead} is taken for dead`, async () => line.test(await kvcli('members')));
+  const line = new RegExp(`^."name":"${dead}".*"state":"faulty"`, 'm');
+  await until(`${dead} is taken for dead`, async () => line.test(await kvcli('members', '--json')));
   await kvcli('cluster', 'remove', '--dead', '--wait');
   const unexplained = writers.flatMap((each, i) => each.unexplained(before[i]!, address));
   times('one dies and is removed');

@@ -21,12 +21,12 @@ async function redis(host: string, port: number, ...commands: string[]): Promise
 for (const wildcard of ['0.0.0.0', '[::]'])
   t.test(`a node on ${wildcard} warns, and gives each client the host that it connected to`, async (t) => {
     const log: LogEntry[] = [];
-    const any = `${wildcard}:0`;
+    const listen = `${wildcard}:0`;
     const node = await startNode({
       name: 'a',
-      listen: any,
-      http: any,
-      sentinelListen: any,
+      listen,
+      http: listen,
+      sentinelListen: listen,
       onLog: (entry) => log.push(entry),
     });
     t.teardown(() => node.close());

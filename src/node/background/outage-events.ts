@@ -3,6 +3,7 @@
  * tells its peers, so that they do not report a failure. The notice changes only their words, never their behavior.
  */
 import { formatDuration } from '../../base/duration.js';
+import type { MemberStatus } from '../../base/node-status.js';
 import type { PeerLink } from '../../links/peer-link.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
@@ -75,6 +76,14 @@ export class OutageEvents implements BackgroundTask {
   onClusterChange(): void {
     for (const name of this.#contacts.keys())
       if (this.#options.peers.get(name) === undefined) this.#contacts.delete(name);
+  }
+
+  /** For the status. Undefined if the member is live, or if this node has not reached it in this run. */
+  outageOf({ name, isLive }: PeerLink): MemberStatus['outage'] {
+    const contact = this.#contacts.get(name);
+    if (isLive || contact === undefined) return undefined;
+    const forMs = Math.round(this.#options.clock.monotonicMs() - contact.liveAtMs);
+    return { forMs, isPlanned: contact.isStopping === true };
   }
 
   /** Does not wait for replies. A peer that misses the notice reports this node as down. */

@@ -61,10 +61,13 @@ for (const fault of ['crash', 'pause'] as const) {
     t.strictSame(new Set(events.slice(1).map(({ atMs }, i) => atMs - events[i]!.atMs)), new Set([1000]));
     const down = events.at(-1)!;
     t.strictSame(statesOf(down), ['serving', 'serving', 'down']);
-    t.strictSame(down.verdict, { level: 'degraded', text: '2 of 3 members serving; c: no answer' });
+    t.matchStrict(down.verdict, {
+      level: 'degraded',
+      text: /^2 of 3 members serving; c: down for (at least )?\d+ seconds?$/,
+    });
     t.matchStrict(down, {
       tolerates: 0,
-      warnings: { length: 1, 0: { text: /^c is (unreachable|suspect|faulty)/ } },
+      warnings: { length: 1, 0: { text: /^c (is|has been) down/ } },
     });
     t.equal(down.members[2]!.version, undefined);
     await cluster.run(15_000);

@@ -342,11 +342,16 @@ function joined(prefix: string, name: string): string {
 }
 
 /** Formats a map on one line, as in `name=n1,state=alive`. */
-function formatInline(value: unknown): string {
+/** A nested object, such as a member's `outage`, gives its name to its fields. */
+function formatInline(value: unknown, prefix = ''): string {
   if (typeof value !== 'object' || value === null) return formatValue(scalar(value));
   const fields = Object.entries(value).filter(([, field]) => field !== undefined);
   return fields
-    .map(([key, field]) => `${snakeCase(key)}=${formatValue(scalar(field)).replace(/,/g, ';')}`)
+    .map(([key, field]) =>
+      typeof field === 'object' && field !== null && !Array.isArray(field)
+        ? formatInline(field, `${prefix}${snakeCase(key)}_`)
+        : `${prefix}${snakeCase(key)}=${formatValue(scalar(field)).replace(/,/g, ';')}`,
+    )
     .join(',');
 }
 
