@@ -88,10 +88,10 @@ cluster   c0ffee, epoch 4, 3 members
 replicas  3; a majority to read, 2 to write
 up        2h 1m, version 0.1.0
 
-NAME  ADDRESS         STATE    SINCE  CLOCK   SHARE  HINTS  IN SYNC
-n1    127.0.0.1:7400  up           -      -  33.3 %      -        -
-n2    127.0.0.1:7401  joining      -      -  33.3 %      -        -
-n10   127.0.0.1:7402  down         -      -  33.3 %      -        -
+NAME  ADDRESS         STATE    SINCE    CLOCK   SHARE  HINTS  IN SYNC
+n1    127.0.0.1:7400  up           -        -  33.3 %      -        -
+n2    127.0.0.1:7401  joining      -    -3 ms  33.3 %      -        -
+n10   127.0.0.1:7402  down         -  +250 ms  33.3 %      -        -
 `,
   );
   const json = (await kvcli(['status', '--json'], { client: cluster() })).output.json;

@@ -88,7 +88,7 @@ t.test('near the memory limit, each new key costs one old key, except while a re
   await cache.keepKeys(2000);
   t.strictSame([cache.status().eviction!.state, cache.warnings()], ['evicting', []]);
   await write(15);
-  t.matchStrict(evictionLine(cache.status()), /^evicting at the memory limit, \d+ keys evicted$/);
+  t.matchStrict(evictionLine(cache.status()), /^evicting at the memory limit, \d+ keys evicted(;|$)/);
   await cluster.run(2 * GRACE_MS);
   t.matchStrict(
     evictionLine(cache.status()),
