@@ -16,6 +16,7 @@ import { type Meters, Monitor } from '../service/cluster/monitor.js';
 import { ownReach } from '../service/cluster/own-reach.js';
 import { readinessOf } from '../service/cluster/readiness.js';
 import { Repairs } from '../service/cluster/repairs.js';
+import { ReplicaReadiness } from '../service/cluster/replica-readiness.js';
 import { ReplicaScan } from '../service/cluster/replica-scan.js';
 import { eventSinkOf } from '../service/events/event-sink.js';
 import { NOTIFY_SETTING } from '../service/events/flags.js';
@@ -154,6 +155,12 @@ export function composeService(context: ServiceContext) {
     links: () => parts.peers.links(),
   });
   transactions.waiters = blocking.barriers;
+  const routing = routingOf(context);
+  const replicaReadiness = new ReplicaReadiness({
+    parts,
+    isCutOff: () => routing.isCutOff,
+    verdictOn: (member) => background.detection.view(member),
+  });
   const service = new Service({
     executor,
     forwarding,
@@ -181,8 +188,9 @@ export function composeService(context: ServiceContext) {
     feed: background.feed,
     settings,
     redisBehavior: new BehaviorSetting(parts),
-    routing: routingOf(context),
+    routing,
     readiness: () => readinessOf(parts, credentials.passwords.length > 0),
+    replicaReadiness: () => replicaReadiness.checks(),
     advanceClocks: (time) => advanceClocks(parts, time),
     recentVersionTime: () => background.collector.horizon.recentVersionTime(),
   });
@@ -199,6 +207,7 @@ export function composeService(context: ServiceContext) {
     blocking.onTick(nowMs);
     service.authenticator.onTick();
     recordSync.onTick(nowMs);
+    replicaReadiness.onTick(nowMs);
   };
   return {
     service,

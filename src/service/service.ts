@@ -38,6 +38,7 @@ import type { Tracking } from './tracking/tracking.js';
 
 export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pages' | 'programNode'> {
   readonly readiness: () => readonly ReadyCheck[];
+  readonly replicaReadiness: () => readonly ReadyCheck[];
   readonly load: ClientLoad;
   readonly tracking: Tracking;
   readonly pubsub: PubSub;
@@ -59,6 +60,8 @@ export class Service {
   readonly load: ClientLoad;
   /** Whether this node takes requests, check by check. Probes need no session. */
   readonly readiness: () => readonly ReadyCheck[];
+  /** Whether it also counts as a replica. */
+  readonly replicaReadiness: () => readonly ReadyCheck[];
   readonly authenticator: Authenticator;
   readonly blocking: Pick<Blocking, 'counts' | 'isStopping' | 'countKeys'>;
   readonly collections: Collections;
@@ -97,6 +100,7 @@ export class Service {
     this.settings = options.settings;
     this.redisBehavior = options.redisBehavior;
     this.readiness = options.readiness;
+    this.replicaReadiness = options.replicaReadiness;
     const { executor } = options;
     this.work = executor.coordinator.work;
     this.reads = executor.reads;

@@ -17,7 +17,7 @@ import { type RecoveryReports, requestReports } from '../recovery/recovery-repor
 import type { Parts } from '../replica/local-parts.js';
 
 export interface ResyncOptions
-  extends Parts<'clock' | 'log' | 'committer' | 'gcWatermarks' | 'unsynced' | 'space'> {
+  extends Parts<'clock' | 'log' | 'committer' | 'gcWatermarks' | 'unsynced' | 'space' | 'votes'> {
   readonly coordinator: Pick<Coordinator, 'placement'>;
   readonly antiEntropy: Pick<AntiEntropy, 'exchange'>;
   readonly peers: () => Iterable<RemotePeer>;
@@ -117,6 +117,7 @@ export class Resync {
     // A copy ends at the first refused record, before it has dropped the ones that take the room.
     if (space.refusesCopies) await exchange(true);
     const result = await exchange(false);
+    this.#options.votes.onCopied(result.unreadable);
     for (const slot of result.completed) {
       assert(this.#left.has(slot), 'a resync completes only the slots that it has requested, and each once');
       const collected = reports.deadUpTo.get(slot) ?? 0;

@@ -328,6 +328,7 @@ export class ReplicaRecovery {
     this.#slots.prepareToCopy(slots);
     const ownPromises = this.#options.promises.slotsWithOutstanding();
     const result = await this.#options.pull(link, slots, deadUpTo);
+    this.#options.votes.onCopied(result.unreadable);
     const { completed } = result;
     // Another loss during the copy may have taken the copied records with it.
     if (losses !== this.#losses) return 0;

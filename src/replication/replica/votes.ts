@@ -26,6 +26,8 @@ export class Votes {
   readonly incoming = new NonVotingSlots();
   /** Maintained by `absence/member-return.ts`. */
   readonly behind = new NonVotingSlots();
+  /** The slots whose recovery or resync has met an unreadable record. */
+  readonly #damaged = new Set<Slot>();
   #isConfirmed = false;
   readonly #committer: Pick<GroupCommitter, 'isFailed'>;
   readonly #promises: KeyPromises;
@@ -69,6 +71,19 @@ export class Votes {
 
   get syncingCount(): number {
     return this.unsynced.count + this.behind.slots().filter((slot) => !this.unsynced.has(slot)).length;
+  }
+
+  /** Whether a slot is lost or behind that no unreadable record holds up. A damaged one may wait for an operator. */
+  get isSyncingUndamagedSlots(): boolean {
+    return [this.unsynced, this.behind].some(
+      (slots) => slots.count > 0 && slots.slots().some((slot) => !this.#damaged.has(slot)),
+    );
+  }
+
+  /** A recovery or resync has tried to copy slots, and has found unreadable records in these. */
+  onCopied(unreadable: Readonly<Record<'here' | 'onPeer', Iterable<Slot>>>): void {
+    for (const slot of this.#damaged) if (!this.isSyncing(slot)) this.#damaged.delete(slot);
+    for (const slot of [...unreadable.here, ...unreadable.onPeer]) this.#damaged.add(slot);
   }
 
   /** The slots with any key on which the replica cannot vote now. */

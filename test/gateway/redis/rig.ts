@@ -297,6 +297,7 @@ export class Rig {
         isOptional: false,
       }),
       readiness: () => [],
+      replicaReadiness: () => [],
       advanceClocks: async () => [],
       clusterReads: {
         scan: (request) => this.scan(request),

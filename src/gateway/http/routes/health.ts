@@ -1,4 +1,4 @@
-/** Health probes: `/livez` for process supervisors, and `/readyz` for load balancers. */
+/** Health probes: `/livez` for process supervisors, and `/readyz` for load balancers and orchestrators. */
 import type { HttpResponse } from '../../../ports/http.js';
 import type { ReadyCheck } from '../../../service/cluster/readiness.js';
 import type { HttpContext, HttpNode } from '../context.js';
@@ -8,6 +8,10 @@ import type { Route } from '../route.js';
 
 const VERBOSE = flag('verbose', 'list every check, including those that pass');
 const QUORUM = flag('quorum', 'also fail while the node is cut off from its cluster, or is being removed');
+const REPLICA = flag(
+  'replica',
+  'like `quorum`, and also fail while the node recovers or resyncs, or a live member does not reach it',
+);
 
 const TEXT = ['text/plain'];
 
@@ -30,11 +34,11 @@ export const HEALTH_ROUTES: readonly Route[] = [
     method: 'GET',
     path: '/readyz',
     summary:
-      'Readiness probe. Succeeds while this node accepts client requests. Its peers count only with `quorum`.',
-    parameters: [VERBOSE, QUORUM],
+      'Readiness probe. Succeeds while this node accepts client requests. Its peers count only with `quorum` or `replica`.',
+    parameters: [VERBOSE, QUORUM, REPLICA],
     responses: {
       200: 'The node is ready.',
-      503: 'The node is starting, joining or stopping, or its storage or clock is unusable.',
+      503: 'The node is starting, joining or stopping, or its storage or clock is unusable, or a requested check fails.',
     },
     produces: TEXT,
     hasOwnErrors: true,
@@ -45,7 +49,10 @@ export const HEALTH_ROUTES: readonly Route[] = [
 ];
 
 function ready(context: HttpContext): HttpResponse {
-  const checks = [...checksOf(context.node), ...(context.param(QUORUM) ? [quorumCheck(context.node)] : [])];
+  const { node } = context;
+  const checks = [...checksOf(node)];
+  if (context.param(QUORUM) || context.param(REPLICA)) checks.push(quorumCheck(node));
+  if (context.param(REPLICA)) checks.push(...(node.host?.service.replicaReadiness() ?? []));
   const isReady = checks.every(({ problem }) => problem === undefined);
   const lines = context.param(VERBOSE) ? checks : checks.filter(({ problem }) => problem !== undefined);
   const text = lines.map(({ name, problem }) => `${name}: ${problem ?? 'ok'}\n`).join('');
