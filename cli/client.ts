@@ -52,13 +52,12 @@ export interface ScanEntry extends TypedValue {
   readonly expiresAtMs: number | null;
 }
 
-export type RingMember = Pick<Member, 'name' | 'address' | 'weight' | 'zone' | 'goal' | 'leaving'>;
+export type RingMember = Pick<
+  Member,
+  'name' | 'address' | 'weight' | 'zone' | 'goal' | 'leaving' | 'absence'
+>;
 
-export interface RingInfo
-  extends Pick<
-    RingView,
-    'clusterId' | 'epoch' | 'replicas' | 'replicasGoal' | 'readQuorum' | 'writeQuorum' | 'live' | 'self'
-  > {
+export interface RingInfo extends Omit<RingView, 'members'> {
   readonly members: readonly RingMember[];
 }
 

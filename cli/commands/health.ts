@@ -1,9 +1,16 @@
-/** `health [--wait]`: checks that every member serves and reaches the others, and that every slot has its replicas. */
+/**
+ * `health [--wait]`: checks that every member serves and reaches the others, and that every slot has its replicas.
+ * `--can-stop` checks instead that the cluster can do without one member.
+ */
+import { SlotOwners } from '../../src/membership/config/slot-owners.js';
 import { checkHealth, healthLine } from '../../src/monitoring/cluster-health.js';
 import { type NodeReport, text } from '../../src/monitoring/status-fields.js';
+import { stopProblem } from '../../src/monitoring/stop-safety.js';
+import { loadKeyHasher } from '../../src/ring/hash.js';
 import { viewError, writeError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, FAILED, pause, type Session } from '../session.js';
+import { UsageError } from '../usage-error.js';
 import { isUnreachable, membersOf, reportsOf, statusOfFirstHost } from './nodes.js';
 
 export interface HealthOptions {
@@ -11,48 +18,80 @@ export interface HealthOptions {
   readonly waitMs: number | undefined;
   /** The minimum number of members. Without it, a cluster that is still forming would pass the check. */
   readonly members: number;
+  /** The name of a member that is about to be stopped. */
+  readonly canStop?: string | undefined;
 }
+
+/** The answer to `--can-stop`. */
+interface StopVerdict {
+  readonly name: string;
+  readonly safe: boolean;
+  readonly problem?: string;
+}
+
+/** A report for every known member, or the error if no node responds. */
+type Findings = { readonly reports: NodeReport[]; readonly stop?: StopVerdict } | { readonly error: unknown };
 
 const POLL_MS = 250;
 /** A partition of a large cluster breaks thousands of links. */
 const LINK_NOTES_MAX = 10;
 
-/** Exits 0 if the cluster is healthy, and 2 if it is not or no node responds. */
+/** Exits 0 if the check passes, and 2 if it does not or no node responds. */
 export async function health(session: Session, options: HealthOptions): Promise<ExitCode> {
   const { clock, signal } = session;
   const untilMs = clock.monotonicMs() + (options.waitMs ?? 0);
   for (;;) {
-    const reports = await fetchReports(session);
-    const isHealthy = Array.isArray(reports) && checkHealth(reports, options.members).isHealthy;
-    if (isHealthy || signal.aborted || clock.monotonicMs() >= untilMs)
-      return printHealth(session, reports, options);
+    const found = await examine(session, options);
+    const hasPassed =
+      'reports' in found && (found.stop?.safe ?? checkHealth(found.reports, options.members).isHealthy);
+    if (hasPassed || signal.aborted || clock.monotonicMs() >= untilMs) {
+      await printHealth(session, found, options);
+      return hasPassed ? DONE : FAILED;
+    }
     await pause(clock, POLL_MS, signal);
   }
 }
 
-/** A report for every known member, or the error if no node responds. */
-async function fetchReports(session: Session): Promise<NodeReport[] | { readonly error: unknown }> {
+async function examine(session: Session, { canStop: name, members }: HealthOptions): Promise<Findings> {
   try {
     const status = await statusOfFirstHost(session);
     const queried = { name: text(status.name), address: text(status.address), status };
     const others = membersOf(status).filter(({ name }) => name !== queried.name);
-    return [queried, ...(await reportsOf(session, others))];
+    const reports = [queried, ...(await reportsOf(session, others))];
+    if (name === undefined) return { reports };
+    const hasFormed = membersOf(status).length >= members;
+    const problem = hasFormed ? await problemWithout(session, name, reports) : 'not all members have joined';
+    return { reports, stop: { name, safe: problem === undefined, ...(problem && { problem }) } };
   } catch (error) {
     if (!isUnreachable(error)) throw error;
     return { error };
   }
 }
 
+/** @throws UsageError if no member has this name. */
+async function problemWithout(
+  session: Session,
+  name: string,
+  reports: readonly NodeReport[],
+): Promise<string | undefined> {
+  const ring = await (await session.client()).ring();
+  const names = ring.members.map((member) => member.name);
+  if (!names.includes(name))
+    throw new UsageError(`no member is named ${JSON.stringify(name)}; the members are ${names.join(', ')}`);
+  const config = { ...ring, members: ring.members.map((member) => ({ identity: '', ...member })) };
+  return stopProblem(name, config, new SlotOwners(config, await loadKeyHasher()), reports);
+}
+
 async function printHealth(
   { output, settings, hosts }: Session,
-  reports: Awaited<ReturnType<typeof fetchReports>>,
+  found: Findings,
   options: HealthOptions,
-): Promise<ExitCode> {
-  if (!Array.isArray(reports)) {
+): Promise<void> {
+  if ('error' in found) {
     const format = { program: 'kvcli', effect: 'reads', json: settings.json } as const;
-    writeError(output, viewError(reports.error, 'reads', hosts), format);
-    return FAILED;
+    return writeError(output, viewError(found.error, 'reads', hosts), format);
   }
+  const { reports, stop } = found;
   const health = checkHealth(reports, options.members);
   const { isHealthy, serving, states, replication, links } = health;
   const waitingFor = reports.flatMap(({ status }) => status?.waitingFor ?? []);
@@ -65,12 +104,14 @@ async function printHealth(
       ...(replication.length > 0 && { replication }),
       ...(links.length > 0 && { links }),
       ...(waitingFor.length > 0 && { waitingFor }),
+      ...(stop && { stop }),
     });
   else {
     await writeLine(output, healthLine(health));
+    if (stop?.safe === true) await writeLine(output, `${stop.name} may be stopped now`);
+    else if (stop !== undefined) await writeLine(output, `do not stop ${stop.name} now: ${stop.problem}`);
     for (const { name, problem } of reports) if (problem !== undefined) output.note(`${name}: ${problem}`);
     for (const { from, to, problem } of links.slice(0, LINK_NOTES_MAX))
       output.note(`${from} to ${to}: ${problem}`);
   }
-  return isHealthy ? DONE : FAILED;
 }

@@ -72,9 +72,12 @@ export function addClusterCommands(program: Command, action: ActionMaker): void 
       timeOption('--wait [time]', 'wait up to this long for the cluster to be healthy (default: 1m)'),
     )
     .option('--members <n>', 'minimum number of members', integerParser(1, MEMBERS_MAX), 1)
+    .option('--can-stop <name>', 'check instead that all keys keep a quorum if this member is stopped now')
     .action(
-      action<{ wait?: number | true; members: number }>('reads', (session, _, { wait, members: least }) =>
-        health(session, { waitMs: wait === true ? WAIT_MS_DEFAULT : wait, members: least }),
+      action<{ wait?: number | true; members: number; canStop?: string }>(
+        'reads',
+        (session, _, { wait, members: least, canStop }) =>
+          health(session, { waitMs: wait === true ? WAIT_MS_DEFAULT : wait, members: least, canStop }),
       ),
     );
   program

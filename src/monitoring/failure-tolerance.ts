@@ -5,7 +5,8 @@ import { type Absence, isBehindIn } from '../membership/config/absence.js';
 import { type ClusterConfig, quorumOf } from '../membership/config/cluster-config.js';
 import type { SlotOwners } from '../membership/config/slot-owners.js';
 import { SLOT_COUNT } from '../ring/slot.js';
-import { isNumber, numberOf } from './status-fields.js';
+import { brokenLinks } from './broken-links.js';
+import { isNumber, type NodeReport, numberOf } from './status-fields.js';
 
 export interface Tolerance {
   readonly tolerates: number;
@@ -53,6 +54,46 @@ export function toleranceOf(
     fewestSpare = Math.min(fewestSpare, spare, spareWithRoom);
   }
   return { tolerates: Math.max(0, fewestSpare), slotsUnavailable, slotsFull };
+}
+
+/** One for each member, in the order of the configuration. */
+type LiveReport = Pick<NodeReport, 'name' | 'status'> & { readonly isLive: boolean };
+
+export function votersOf(
+  { members }: ClusterConfig,
+  reports: readonly LiveReport[],
+  unreached?: ReadonlySet<string>,
+): Voter[] {
+  return reports.map(({ name, isLive, status }, index) => ({
+    isLive: isLive && !unreached?.has(name),
+    absence: members[index]!.absence,
+    status,
+  }));
+}
+
+/**
+ * Any member may coordinate a request, and can use only the replicas that it reaches. The worst view decides.
+ * @param linked the tolerance of a member without broken links.
+ */
+export function worstTolerance(
+  config: ClusterConfig,
+  slots: Owners,
+  reports: readonly LiveReport[],
+  linked = toleranceOf(config, slots, votersOf(config, reports)),
+): Tolerance {
+  const unreached = new Map<string, Set<string>>();
+  for (const { from, to } of brokenLinks(reports))
+    unreached.set(from, (unreached.get(from) ?? new Set<string>()).add(to));
+  let { tolerates, slotsUnavailable, slotsFull } = linked;
+  for (const names of unreached.values()) {
+    // A partition gives every member a view of its own, and none can be worse than an unavailable one.
+    if (slotsUnavailable > 0) break;
+    const view = toleranceOf(config, slots, votersOf(config, reports, names));
+    tolerates = Math.min(tolerates, view.tolerates);
+    slotsFull = Math.max(slotsFull, view.slotsFull);
+    slotsUnavailable = view.slotsUnavailable;
+  }
+  return { tolerates, slotsUnavailable, slotsFull };
 }
 
 function votes({ isLive, absence, status }: Voter, member: number, slot: number, slots: Owners): boolean {

@@ -11,10 +11,9 @@ import type { ClusterConfig } from '../membership/config/cluster-config.js';
 import type { SlotOwners } from '../membership/config/slot-owners.js';
 import { SLOT_COUNT } from '../ring/slot.js';
 import { absenceField } from './absence-state.js';
-import { brokenLinks } from './broken-links.js';
 import { checkHealth, healthLine } from './cluster-health.js';
 import type { ClusterTraffic } from './cluster-traffic.js';
-import { type Tolerance, toleranceOf, type Voter } from './failure-tolerance.js';
+import { type Tolerance, toleranceOf, votersOf, worstTolerance } from './failure-tolerance.js';
 import { reportedFields } from './overview-member.js';
 import { byName, isNumber, type NodeReport, numberOf } from './status-fields.js';
 import { warningLines } from './status-warnings.js';
@@ -79,7 +78,7 @@ export function overviewOf({
     atMs,
     verdict: verdictOf(reports, config.epoch, tolerance, warnings),
     warnings: warnings.map((text) => ({ text })),
-    tolerates: toleratedByAll(config, slots, reports, tolerance),
+    tolerates: worstTolerance(config, slots, reports, tolerance).tolerates,
     slotsUnavailable: tolerance.slotsUnavailable,
     moves: {
       moves: moveProgress(moving.map(({ name, status }) => ({ name, move: status?.move }))) ?? null,
@@ -88,36 +87,6 @@ export function overviewOf({
     members: byName(members),
     traffic: traffic.view(reports.filter(({ status }) => status !== undefined).map(({ name }) => name)),
   };
-}
-
-function votersOf(
-  { members }: ClusterConfig,
-  reports: readonly MemberReport[],
-  unreached?: ReadonlySet<string>,
-): Voter[] {
-  return reports.map(({ name, isLive, status }, index) => ({
-    isLive: isLive && !unreached?.has(name),
-    absence: members[index]!.absence,
-    status,
-  }));
-}
-
-/** Any member may coordinate a request, and can use only the replicas that it reaches. The worst view decides. */
-function toleratedByAll(
-  config: ClusterConfig,
-  slots: SlotOwners,
-  reports: readonly MemberReport[],
-  own: Tolerance,
-): number {
-  const unreached = new Map<string, Set<string>>();
-  for (const { from, to } of brokenLinks(reports))
-    unreached.set(from, (unreached.get(from) ?? new Set<string>()).add(to));
-  let { tolerates } = own;
-  for (const names of unreached.values()) {
-    if (tolerates === 0) break;
-    tolerates = Math.min(tolerates, toleranceOf(config, slots, votersOf(config, reports, names)).tolerates);
-  }
-  return tolerates;
 }
 
 /** A member that claims to serve is still down for this node if their link does not work. */

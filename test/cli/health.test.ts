@@ -24,7 +24,7 @@ function cluster(states: readonly (string | undefined)[] = ['serving', 'serving'
     self: 'n1',
   };
   for (const [i, state] of states.entries())
-    if (state !== undefined) setStatus(client, i + 1, { state, members });
+    if (state !== undefined) setStatus(client, i + 1, { state, members, clusterId: 'c0ffee' });
   return client;
 }
 
@@ -50,6 +50,41 @@ test('health lists the members that are not serving', async (t) => {
   t.strictSame(output.json, [
     { healthy: false, members: 2, serving: 1, others: [{ name: 'n2', state: 'no answer' }] },
   ]);
+});
+
+test('health --can-stop says whether every key keeps its quorum without the member', async (t) => {
+  const [up, full] = ['serving', { disk: { state: 'full' } }];
+  const cutFromN3 = {
+    members: [1, 2, 3].map((n) => ({ name: `n${n}`, address: address(n), reachable: n !== 3 })),
+  };
+  const [safe, noQuorum] = ['n2 may be stopped now', 'do not stop n2 now: some keys would have no quorum'];
+  const cases: [states: (string | undefined)[], changeOfN1: ReportedStatus, verdict: string][] = [
+    [[up, up, up], {}, safe],
+    [[up, 'syncing', up], {}, safe],
+    [[up, undefined, up], {}, safe],
+    [[up, up, 'syncing'], {}, noQuorum],
+    [[up, up, undefined], {}, noQuorum],
+    [[up, up, up, up, undefined], {}, noQuorum],
+    [[up, up, up], cutFromN3, noQuorum],
+    [[up, up, up], { clusterId: 'another' }, noQuorum],
+    [[up, up, up], full, 'do not stop n2 now: 4,096 slots would refuse new data'],
+    [[up, up, up], { members: [] }, 'do not stop n2 now: not all members have joined'],
+  ];
+  for (const [states, change, verdict] of cases) {
+    const client = cluster(states);
+    setStatus(client, 1, change);
+    const { exitCode, output } = await kvcli(['health', '--can-stop', 'n2'], { client });
+    t.strictSame([output.text.split('\n')[1], exitCode], [verdict, verdict === safe ? 0 : 2], states.join());
+  }
+  const unknown = await kvcli(['health', '--can-stop', 'n9'], { client: cluster() });
+  t.matchStrict([unknown.exitCode, unknown.output.notes[0]], [2, /no member is named "n9"/]);
+
+  const client = cluster([up, 'syncing', 'syncing']);
+  client.onStatus = () => {
+    if (client.clock.monotonicMs() >= 3000) setStatus(client, 3, { state: up });
+  };
+  const { exitCode, output } = await kvcli(['health', '--can-stop', 'n2', '--wait', '--json'], { client });
+  t.hasStrict([exitCode, output.json], [0, [{ healthy: false, stop: { name: 'n2', safe: true } }]]);
 });
 
 test('health --wait retries until all members serve, even if no node responds at first', async (t) => {
