@@ -1,6 +1,6 @@
 /** The Kubernetes manifests: a StatefulSet whose pod names are the nodes' names, two services and a disruption budget. */
 import { shellWord } from '../text/shell-word.js';
-import { indented, instructions, quoted, wholeSize } from './file-text.js';
+import { indented, instructions, quoted, type Step, wholeSize } from './file-text.js';
 import {
   clientComment,
   clusterEnvironment,
@@ -10,6 +10,7 @@ import {
   healthCommand,
   IMAGE_DATA,
   IMAGE_USER_ID,
+  kvcliCommand,
   PORT,
   STOP_SECONDS,
 } from './node-setup.js';
@@ -19,6 +20,8 @@ export interface KubernetesOptions {
   readonly namespace: string;
   readonly nodes: number;
   readonly image: string;
+  /** The name of the secret with the login to the image's registry. */
+  readonly pullSecret?: string;
   /** Bytes per node. */
   readonly memory: number;
   /** Bytes per node. */
@@ -31,6 +34,13 @@ export interface KubernetesOptions {
 /** Not `/run/secrets`, where Kubernetes mounts service account tokens. */
 const CREDENTIALS = '/etc/quoral';
 
+/** The host cannot serve as the zone: a node keeps the zone of its first start, and its pod may move. */
+const SHARED_HOSTS_WARNING: readonly Step[] = [
+  [
+    'WARNING: with --share-hosts, one host can hold all replicas of a key, and lose them all. Use it only for a trial.',
+  ],
+];
+
 export function kubernetesManifests(options: KubernetesOptions): string {
   const documents = [services(options), statefulSet(options), disruptionBudget(options)];
   const place = 'inside the Kubernetes cluster, where these names resolve,';
@@ -39,13 +49,15 @@ export function kubernetesManifests(options: KubernetesOptions): string {
 }
 
 function header(options: KubernetesOptions): string {
-  const { name, namespace, nodes, tls = false } = options;
-  const kubectl = `kubectl -n ${shellWord(namespace)}`;
+  const { name, nodes, tls = false } = options;
+  const kubectl = kubectlCommand(options);
   const tlsHosts = [podHost(options, '*'), ...clientHosts(options), '127.0.0.1'];
   const health = (pod: string) =>
     `${kubectl} exec ${name}-${pod} -- ${healthCommand(CREDENTIALS, tls, nodes)}`;
   return instructions(
-    ['A Quoral cluster. Save this file as quoral.yaml. "kvcli deploy docker" builds the image.'],
+    ['A Quoral cluster. Save this file as quoral.yaml.'],
+    ...(options.shareHosts ? SHARED_HOSTS_WARNING : []),
+    ...imageSteps(options),
     [
       'Create the credentials, once, and keep the directory safe:',
       ...createCredentials('secrets', tls ? tlsHosts : undefined),
@@ -65,6 +77,54 @@ function header(options: KubernetesOptions): string {
       `done && ${health('0')})`,
     ],
   );
+}
+
+function imageSteps(options: KubernetesOptions): Step[] {
+  const { image, pullSecret } = options;
+  // As in Docker, the first part of a name is a registry only if it looks like a host.
+  const registry = /^(localhost|[^/]*[.:][^/]*)\//.exec(image)?.[1];
+  const source = image.includes('/')
+    ? `Build the image with "kvcli deploy docker", and push it as ${image}.`
+    : `The image ${image} names no registry, so load it onto every host, or print this file with --image REGISTRY/${image}.`;
+  if (pullSecret === undefined) return [[source]];
+  const server = registry === undefined ? '' : ` --docker-server=${registry}`;
+  return [
+    [source],
+    [
+      'Store the login to the registry, unless this secret exists:',
+      `${kubectlCommand(options)} create secret docker-registry ${pullSecret}${server} \\`,
+      '  --docker-username="$REGISTRY_USER" --docker-password="$REGISTRY_PASSWORD"',
+    ],
+  ];
+}
+
+/** This procedure and the next are not at the top of the file, whose commands can be run as one script. */
+function shrinkComment(options: KubernetesOptions): string[] {
+  const { name, tls = false } = options;
+  const kubectl = kubectlCommand(options);
+  return instructions([
+    'Applying a lower number deletes pods at once, with their replicas. First remove each, with N as the highest pod number:',
+    `${kubectl} exec ${name}-0 -- ${kvcliCommand(CREDENTIALS, tls)} cluster leave ${name}-$N --wait &&`,
+    `${kubectl} scale statefulset/${name} --replicas=$N &&`,
+    `${kubectl} delete pvc data-${name}-$N`,
+  ]).split('\n');
+}
+
+function growComment(options: KubernetesOptions): string[] {
+  const { name } = options;
+  const kubectl = kubectlCommand(options);
+  const patch = { spec: { resources: { requests: { storage: wholeSize(options.disk, 'Mi', 'Gi') } } } };
+  return instructions([
+    'Kubernetes refuses to change this template. To grow the volumes to its size, while the pods keep running:',
+    `claims=$(${kubectl} get pvc -o name -l app.kubernetes.io/name=quoral,app.kubernetes.io/instance=${name}) &&`,
+    `${kubectl} patch $claims -p '${JSON.stringify(patch)}' &&`,
+    `${kubectl} delete statefulset/${name} --cascade=orphan &&`,
+    'kubectl apply -f quoral.yaml',
+  ]).split('\n');
+}
+
+function kubectlCommand({ namespace }: KubernetesOptions): string {
+  return `kubectl -n ${shellWord(namespace)}`;
 }
 
 /** The DNS name of a pod. It leaves out the cluster's domain, which the resolver of every pod appends. */
@@ -119,19 +179,22 @@ spec:
 }
 
 function statefulSet(options: KubernetesOptions): string {
-  const { name, nodes, image, storageClass, tls = false } = options;
+  const { name, nodes, image, pullSecret, storageClass, tls = false } = options;
   const memory = wholeSize(options.memory, 'Mi', 'Gi');
-  const probe = (path: string) => `httpGet: { path: ${path}, port: http, scheme: ${tls ? 'HTTPS' : 'HTTP'} }`;
+  const probe = (path: string) =>
+    `httpGet: { path: ${quoted(path)}, port: http, scheme: ${tls ? 'HTTPS' : 'HTTP'} }`;
   const claim = [
     'accessModes: [ReadWriteOnce]',
     ...(storageClass === undefined ? [] : [`storageClassName: ${quoted(storageClass)}`]),
     `resources: { requests: { storage: ${wholeSize(options.disk, 'Mi', 'Gi')} } }`,
   ];
+  const login = pullSecret === undefined ? [] : [`imagePullSecrets: [{ name: ${quoted(pullSecret)} }]`];
   return `apiVersion: apps/v1
 kind: StatefulSet
 ${metadata(options)}
 spec:
   serviceName: ${quoted(name)}
+  ${indented(2, shrinkComment(options))}
   replicas: ${nodes}
   # No pod of a new cluster is ready before the others have started.
   podManagementPolicy: Parallel
@@ -146,7 +209,7 @@ spec:
     spec:
       terminationGracePeriodSeconds: ${STOP_SECONDS}
       automountServiceAccountToken: false
-      enableServiceLinks: false
+      ${indented(6, ['enableServiceLinks: false', ...login])}
       securityContext:
         runAsNonRoot: true
         runAsUser: ${IMAGE_USER_ID}
@@ -166,7 +229,7 @@ spec:
           ports:
             - { name: quoral, containerPort: ${PORT} }
             - { name: http, containerPort: ${HTTP_PORT} }
-          # Neither probe depends on other pods. A node is restarted only after a minute without any response.
+          # These two probes do not depend on other pods. A node is restarted only after a minute without any response.
           startupProbe:
             ${probe('/livez')}
             periodSeconds: 2
@@ -177,8 +240,10 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
+          # A pod is ready once it counts as a replica, so the disruption budget waits for its data and its links.
+          # Releases before 0.7.0 refuse this probe: roll back with the file that their kvcli prints.
           readinessProbe:
-            ${probe('/readyz')}
+            ${probe('/readyz?replica')}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
@@ -203,6 +268,7 @@ spec:
         # Outlasts a crash of the container, so the node finds its commit counter, and need not recover from its peers.
         - name: counters
           emptyDir: { medium: Memory, sizeLimit: 16Mi }
+  ${indented(2, growComment(options))}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

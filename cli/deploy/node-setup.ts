@@ -61,11 +61,16 @@ export function createCredentials(directory: string, tlsHosts: readonly string[]
   return steps.map((step, i) => `${i === 0 ? '' : '  '}${step}${i < steps.length - 1 ? ' &&' : ''}`);
 }
 
-/** The kvcli command that waits until the cluster has formed, with the credentials in `directory`. */
-export function healthCommand(directory: string, tls: boolean, members: number, address?: string): string {
+/** kvcli and the options that log it in with the credentials in `directory`. */
+export function kvcliCommand(directory: string, tls: boolean, address?: string): string {
   const host = address === undefined ? '' : ` -h ${shellWord(address)}`;
   const trust = tls ? ` --tls-ca ${directory}/ca.pem` : '';
-  return `kvcli${host} --password-file ${directory}/password${trust} health --wait 5m --members ${members}`;
+  return `kvcli${host} --password-file ${directory}/password${trust}`;
+}
+
+/** The kvcli command that waits until the cluster has formed. */
+export function healthCommand(directory: string, tls: boolean, members: number, address?: string): string {
+  return `${kvcliCommand(directory, tls, address)} health --wait 5m --members ${members}`;
 }
 
 /**

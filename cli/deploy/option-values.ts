@@ -37,6 +37,8 @@ export const parseNamespace = matching(
 
 export const parseStorageClass = matching(DOMAIN_NAME, 'the name of a storage class, such as fast-ssd');
 
+export const parseSecretName = matching(DOMAIN_NAME, 'the name of a secret, such as registry-login');
+
 export const parseJob = matching(/^[\w./:-]{1,128}$/, 'up to 128 letters, digits, "_", ".", "/", ":" or "-"');
 
 /** systemd refuses a program whose path has quotes, backslashes or control characters, and expands `$`. */

@@ -14,6 +14,7 @@ import {
   parseNamespace,
   parseProgram,
   parseResourceName,
+  parseSecretName,
   parseStorageClass,
   sizeParser,
 } from '../deploy/option-values.js';
@@ -89,6 +90,9 @@ export function addDeployCommand(program: Command, action: ActionMaker): void {
     .addOption(option('--namespace <name>', 'an existing namespace', parseNamespace).default('default'))
     .addOption(nodes())
     .addOption(image())
+    .addOption(
+      option('--pull-secret <name>', "secret with the login to the image's registry", parseSecretName),
+    )
     .addOption(memory().default(GIB, '1GiB'))
     .addOption(
       option('--disk <size>', 'volume size of each node', sizeParser(GIB)).default(10 * GIB, '10GiB'),
@@ -96,7 +100,7 @@ export function addDeployCommand(program: Command, action: ActionMaker): void {
     .addOption(
       option('--storage-class <name>', "class of the volumes (default: the cluster's)", parseStorageClass),
     )
-    .option('--share-hosts', 'allow several pods on one host, for a trial')
+    .option('--share-hosts', 'allow several pods, and so all replicas of a key, on one host; for a trial')
     .addOption(tls())
     .action(action('reads', printFile('quoral.yaml', kubernetesManifests)));
   deploy

@@ -146,7 +146,7 @@ t.test('--tls gives every node a certificate, and the probes follow', async (t) 
   t.matchStrict(unitValues(await printed('systemd', ...HOSTS, '--tls'), 'ExecStart'), [/--tls-cert /]);
   t.hasStrict(statefulSetOf(kubernetes).spec.template.spec.containers[0], {
     livenessProbe: { httpGet: { path: '/livez', scheme: 'HTTPS' } },
-    readinessProbe: { httpGet: { path: '/readyz', scheme: 'HTTPS' } },
+    readinessProbe: { httpGet: { path: '/readyz?replica', scheme: 'HTTPS' } },
   });
 });
 
@@ -170,6 +170,17 @@ t.test('pods start together, find each other before they are ready, and leave on
   const rule = (text: string) => Object.keys(statefulSetOf(text).spec.template.spec.affinity.podAntiAffinity);
   t.matchStrict(rule(file), [/^required/]);
   t.matchStrict(rule(await printed('kubernetes', '--share-hosts')), [/^preferred/]);
+});
+
+t.test('the file says where the image comes from, and warns of shared hosts', async (t) => {
+  const plain = await printed('kubernetes');
+  t.matchStrict(plain, /names no registry/);
+  t.notMatch(plain, /imagePullSecrets|WARNING/);
+  const file = await printed('kubernetes', '--image', 'hub.example:5000/a/quoral', '--pull-secret', 'no');
+  t.hasStrict(statefulSetOf(file).spec.template.spec, { imagePullSecrets: [{ name: 'no' }] });
+  t.matchStrict(setupScript(file), /create secret docker-registry no --docker-server=hub\.example:5000 /);
+  t.matchStrict(await printed('kubernetes', '--share-hosts'), /^# WARNING: .* all replicas of a key/m);
+  t.notMatch(setupScript(plain), /leave|pvc|orphan/, 'the script at the top removes nothing');
 });
 
 t.test('a pod restarts only after a health check has passed', async (t) => {
@@ -207,6 +218,7 @@ t.test('an invalid option prints nothing, and the error says what is expected', 
     [['kubernetes', '--name', 'a'.repeat(53)], /up to 52/],
     [['kubernetes', '--namespace', 'Shop'], /lower-case/],
     [['kubernetes', '--storage-class', 'a b'], /storage class/],
+    [['kubernetes', '--pull-secret', 'a;b'], /name of a secret/],
     [['prometheus', '--job', 'a"b'], /letters, digits/],
     [['systemd'], /--hosts/],
     [['systemd', '--hosts', 'a,b'], /3 to 100 nodes, and these options make 2/],

@@ -13,6 +13,7 @@ export interface Launch {
 export interface Pod {
   readonly affinity: { readonly podAntiAffinity: object };
   readonly containers: readonly {
+    readonly readinessProbe: { httpGet: { path: string }; periodSeconds: number; failureThreshold: number };
     readonly env: readonly {
       name: string;
       value?: string;
@@ -48,6 +49,12 @@ export async function printed(...args: string[]): Promise<string> {
 export function setupScript(file: string): string {
   const header = file.slice(0, file.indexOf('\n\n'));
   return [...header.matchAll(/^# {3}(.*)$/gm)].map(([, line]) => line).join('\n');
+}
+
+/** The commands that follow the comment line with this beginning, as a script. */
+export function commandsAfter(file: string, sentence: string): string {
+  const [, lines] = new RegExp(`^ *# ${sentence}.*\\n((?: *# {3}.*\\n)+)`, 'm').exec(file)!;
+  return lines!.replace(/^ *# {3}/gm, '');
 }
 
 /** The instructions of a Dockerfile. */
