@@ -30,6 +30,9 @@ export type ToolName =
   | 'docker-compose'
   | 'systemd-analyze'
   | 'kubernetes-validate'
+  | 'kube-apiserver'
+  | 'kube-controller-manager'
+  | 'kubectl'
   | 'prometheus-redis-exporter';
 
 export interface ToolRun {

@@ -16,12 +16,15 @@ import { freeBasePort, HOST } from '../process/ports.js';
 import { type Program, run, startProgram } from '../process/program.js';
 import { type Launch, setupScript } from './printed.js';
 
+const KVCLI = [process.execPath, fileURLToPath(new URL('../../cli/kvcli.js', import.meta.url))]
+  .map(shellWord)
+  .join(' ');
 /** The programs that would act on this machine or others do nothing. */
 const SHELL_PRELUDE = `set -e
 docker() { :; }
 kubectl() { :; }
 systemctl() { :; }
-kvcli() { ${shellWord(process.execPath)} ${shellWord(fileURLToPath(new URL('../../cli/kvcli.js', import.meta.url)))} "$@"; }`;
+kvcli() { ${KVCLI} "$@"; }`;
 const HEALTH_LINE = /^.*kvcli (?:-h \S+ )?(.* health .*)$/m;
 const CREDENTIALS = /\/etc\/quoral|\/run\/secrets/g;
 const DATA = /^\/data$|^\/var\/lib\/quoral\/.*/;
@@ -93,6 +96,11 @@ export class DeployedCluster {
     const { code, stdout, stderr } = await run(this.#t, 'kvcli', args, { boundMs: HEALTH_MS_MAX });
     if (code !== 0)
       throw new Error([`${stdout}${stderr}`, ...this.programs.map((each) => each.tail())].join('\n'));
+  }
+
+  /** The shell command that stands for kvcli with these arguments in a node's container. */
+  kvcliLine(index: number, args: string): string {
+    return `${KVCLI} -h ${this.#address(index)} ${this.#localPath(args)}`;
   }
 
   /** Connects to one node with the password, for the time of `use`. */
