@@ -112,7 +112,7 @@ t.test('a node keeps serving under a flood of endless scripts', async (t) => {
   );
   // A mere suspicion can also come from a starved machine.
   const logs = cluster.nodes.map(({ program }) => `${program.stdout}${program.stderr}`).join('\n');
-  const verdicts = [...logs.matchAll(/"time":"([^"]+)".*"n1 is (?:down|unreachable)/g)];
+  const verdicts = [...logs.matchAll(/"time":"([^"]+)".*(?:n1 is down|cannot reach n1)/g)];
   t.strictSame(
     verdicts.map(([, time]) => time!).filter((time) => time > startTime),
     [],

@@ -4,7 +4,7 @@
  */
 import { type EventKind, SEVERITIES } from '../../base/cluster-event.js';
 import { messageOf } from '../../base/errors.js';
-import { escapeControls } from '../../base/terminal-text.js';
+import { showJson } from '../../base/terminal-text.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { TextFile } from '../../ports/text-file.js';
@@ -97,7 +97,7 @@ export class EventHistory {
     this.#isSaved = true;
     this.#nextSaveMs = Math.max(this.#nextSaveMs, this.#clock.monotonicMs() + SAVE_INTERVAL_MS);
     this.#saving = this.#file
-      .replace(this.#events.map((event) => `${escapeControls(JSON.stringify(event))}\n`).join(''))
+      .replace(this.#events.map((event) => `${showJson(event)}\n`).join(''))
       .catch((error: unknown) => {
         this.#isSaved = false;
         this.#log.debug('cannot save the event history yet', { error: messageOf(error) });

@@ -36,7 +36,7 @@ interface Contact {
   /** The member has announced its stop, and has not connected since. */
   isStopping?: boolean;
   /** What this node has logged. It calls a member down only while it reaches a majority, because it may be cut off itself. */
-  absence?: 'stopped' | 'down' | 'unreachable' | undefined;
+  absence?: 'stopped' | 'down' | 'unreached' | undefined;
 }
 
 export class OutageEvents implements BackgroundTask {
@@ -107,18 +107,19 @@ export class OutageEvents implements BackgroundTask {
     const { state, incarnation } = detection.view(member) ?? {};
     const contact = this.#contacts.get(member);
     if (link.isHeard && state === 'alive' && contact?.isStopping !== true) {
-      if (contact?.absence !== undefined) {
-        const text = `${member} is up: it was ${contact.absence} for ${formatDuration(nowMs - contact.liveAtMs)}`;
-        log.info(text, { event: contact.absence === 'unreachable' ? undefined : 'up', member });
-      }
+      const span = formatDuration(nowMs - (contact?.liveAtMs ?? nowMs));
+      if (contact?.absence === 'unreached')
+        log.info(`this node reaches ${member} again, after ${span}`, { member });
+      else if (contact?.absence !== undefined)
+        log.info(`${member} is up: it was ${contact.absence} for ${span}`, { event: 'up', member });
       this.#contacts.set(member, { liveAtMs: nowMs });
     } else if (state === 'faulty' && contact !== undefined && contact.absence === undefined) {
-      contact.absence = hasMajority ? 'down' : 'unreachable';
+      contact.absence = hasMajority ? 'down' : 'unreached';
       const cause = link.problem || 'it does not respond';
       const remark = link.supports(STOPPING) ? ', and it announced no stop' : '';
       if (hasMajority)
         log.audit(`${member} is down: ${cause}${remark}`, { event: 'down', member, incarnation });
-      else log.audit(`${member} is unreachable: ${cause}`, { member });
+      else log.audit(`this node cannot reach ${member}: ${cause}`, { member });
     }
   }
 

@@ -341,8 +341,7 @@ function joined(prefix: string, name: string): string {
   return prefix === '' || prefix === name ? name : `${prefix}_${name}`;
 }
 
-/** Formats a map on one line, as in `name=n1,state=alive`. */
-/** A nested object, such as a member's `outage`, gives its name to its fields. */
+/** Formats a map on one line, as in `name=n1,state=alive`. A nested object, such as a member's `outage`, gives its name to its fields. */
 function formatInline(value: unknown, prefix = ''): string {
   if (typeof value !== 'object' || value === null) return formatValue(scalar(value));
   const fields = Object.entries(value).filter(([, field]) => field !== undefined);
