@@ -68,7 +68,7 @@ t.test('a kill and a power loss are told apart', async (t) => {
     await cluster.restart('c');
     t.strictSame(await news(), [
       'c is down: nobody listens on c:7400, and it announced no stop',
-      `c crashed: ${cause}`,
+      `c found that it had crashed: ${cause}`,
       'c started: it runs V, and was down for at least T',
       'c is up: it was down for T',
     ]);

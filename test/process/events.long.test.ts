@@ -24,7 +24,10 @@ t.test('the events outlast a stop of all nodes, and one node shows them without 
   );
   t.matchStrict(await events('--limit', '1'), /^There are earlier events/);
   await cluster.restart('n3');
-  await shows('n3 crashed');
-  t.matchStrict(cluster.node('n3').logs(), /"level":"warn".*"event":"crash","msg":"this node crashed/);
+  await shows('n3 found that it had crashed');
+  t.matchStrict(
+    cluster.node('n3').logs(),
+    /"level":"warn".*"event":"crash","msg":"this node found that it had crashed/,
+  );
   t.strictSame(JSON.parse(await events('--json', '--since', '1ms')).hasMore, false);
 });

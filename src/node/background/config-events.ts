@@ -90,8 +90,8 @@ export class ConfigEvents implements BackgroundTask {
       this.#log('resync', name, 'began to resync');
     }
     if (absence !== undefined || before.absence === undefined) return;
-    const took = sinceMs === undefined ? '' : `, after ${formatDuration(nowMs - sinceMs)}`;
-    this.#log('resync', name, `has resynced: it votes again${took}`);
+    const took = sinceMs === undefined ? '' : `: that took ${formatDuration(nowMs - sinceMs)}`;
+    this.#log('resync', name, `has resynced${took}`);
   }
 
   #compareCluster(before: ClusterConfig, after: ClusterConfig): void {

@@ -10,10 +10,11 @@ import { readBound } from '../metadata.js';
 import { endOfLastRun, type RunPorts } from './last-run.js';
 
 const ENDS = {
-  kill: 'this node crashed: its last process died or was killed, without a reboot',
-  reboot: 'this node crashed: its machine lost power or rebooted, or its data moved to another one',
+  kill: 'this node found that it had crashed: its last process died or was killed, without a reboot',
+  reboot:
+    'this node found that it had crashed: its machine lost power or rebooted, or its data moved to another one',
   unfinished:
-    'this node did not finish its last shutdown: it was killed meanwhile, or its storage had failed',
+    'this node found that it had not finished its last shutdown: it was killed meanwhile, or its storage had failed',
 };
 
 /** Call it before the run writes to the engine. */
