@@ -212,6 +212,17 @@ export interface Traffic {
   readonly startMs: number;
   readonly stepMs: number;
   readonly series: Readonly<Record<TrafficOperation | 'all', TrafficSeries>>;
+  /** One point per step, as in the series; null if no member reported its usage. Releases up to 0.6.0 report none. */
+  readonly usage?: readonly (UsagePoint | null)[];
+}
+
+/** The members' CPU and memory in one step. A CPU use of 1 is one fully used core. */
+export interface UsagePoint {
+  readonly meanCpu: number;
+  /** The member that used the most CPU. */
+  readonly busiest: { readonly name: string; readonly cpu: number };
+  /** The member closest to its memory limit. If none has a limit, it is the largest one, and `limitBytes` is 0. */
+  readonly fullest: { readonly name: string; readonly usedBytes: number; readonly limitBytes: number };
 }
 
 export type TrafficSeries = { readonly [Field in keyof Load]: readonly Load[Field][] };

@@ -6,14 +6,19 @@ import type { Load, Traffic, TrafficOperation, TrafficSeries } from '../base/ove
 import { conform } from '../base/template.js';
 import { isNumber } from './status-fields.js';
 import { addTo, emptySample, loadOf, type Sample, STEP_MS, STEPS } from './traffic-sample.js';
+import { addUsage, USAGE_SAMPLE, type UsageSample, type UsageSum, usagePointOf } from './usage-sample.js';
 
 /** The series wait at most this many steps for a member's sample. */
 const LAG_STEPS_MAX = 3;
 
-const REPORT = { firstStep: 0, openStep: 0, samples: [{ step: 0 } as { step: number; counts: unknown }] };
+const REPORT = {
+  firstStep: 0,
+  openStep: 0,
+  samples: [{ step: 0, usage: USAGE_SAMPLE } as { step: number; counts: unknown; usage: UsageSample }],
+};
 
 export class ClusterTraffic {
-  readonly #sums = new Map<number, Sample>();
+  readonly #sums = new Map<number, { readonly counts: Sample; readonly usage: UsageSum | undefined }>();
   /** By member: the first step that has not been added, and the load in the step before it. */
   readonly #members = new Map<string, { readonly nextStep: number; readonly load: Load }>();
   #firstStep = Number.POSITIVE_INFINITY;
@@ -47,10 +52,14 @@ export class ClusterTraffic {
     if (!isNumber(firstStep) || !isNumber(openStep) || openStep > this.#nowStep + LAG_STEPS_MAX) return;
     const fromStep = Math.max(this.#members.get(name)?.nextStep ?? 0, this.#oldestStep);
     const last = emptySample();
-    for (const { step, counts } of samples) {
+    for (const { step, counts, usage } of samples) {
       if (step === openStep - 1) addTo(last, counts);
       if (!isNumber(step) || !Number.isInteger(step) || step < fromStep || step >= openStep) continue;
-      this.#sums.set(step, addTo(this.#sums.get(step) ?? emptySample(), counts));
+      const sum = this.#sums.get(step);
+      this.#sums.set(step, {
+        counts: addTo(sum?.counts ?? emptySample(), counts),
+        usage: addUsage(sum?.usage, name, usage),
+      });
       this.#view = undefined;
     }
     this.#members.set(name, { nextStep: Math.max(fromStep, openStep), load: loadOf(last, 'all') });
@@ -75,9 +84,9 @@ export class ClusterTraffic {
 
   #viewOf(start: number, end: number): Traffic {
     const idle = emptySample();
-    const samples = Array.from({ length: end - start }, (_, i) => this.#sums.get(start + i) ?? idle);
+    const sums = Array.from({ length: end - start }, (_, i) => this.#sums.get(start + i));
     const of = (operation: TrafficOperation | 'all'): TrafficSeries => {
-      const loads = samples.map((sample) => loadOf(sample, operation));
+      const loads = sums.map((sum) => loadOf(sum?.counts ?? idle, operation));
       return {
         requestsPerSecond: loads.map((load) => load.requestsPerSecond),
         errorsPerSecond: loads.map((load) => load.errorsPerSecond),
@@ -89,6 +98,7 @@ export class ClusterTraffic {
       startMs: start * STEP_MS,
       stepMs: STEP_MS,
       series: { all: of('all'), get: of('get'), set: of('set'), delete: of('delete'), atomic: of('atomic') },
+      usage: sums.map((sum) => (sum?.usage === undefined ? null : usagePointOf(sum.usage))),
     };
   }
 }

@@ -1,6 +1,6 @@
 /**
- * One node's reads and writes over the last 15 minutes, so that a chart has a past when it is opened. The node's tick closes a
- * step every 10 s, which compares about 400 counters. An idle step takes no memory, and a busy one about 3 kB.
+ * One node's reads, writes, CPU and memory over the last 15 minutes, so that a chart has a past when it is opened. The node's
+ * tick closes a step every 10 s, which compares about 400 counters. A busy step takes about 3 kB.
  *
  * A sample holds the increase within its step, not a total, so a restart cannot make a rate negative.
  */
@@ -17,40 +17,56 @@ import {
   STEP_MS,
   STEPS,
 } from './traffic-sample.js';
+import { roundCpu, type UsageSample } from './usage-sample.js';
 
 /** The totals since the node started. The arrays are indexed by origin. */
 export type RequestTotals = Readonly<
   Record<TrafficOperation, Readonly<Record<'ok' | 'error', Float64Array> & { durations: Histogram }>>
 >;
 
+/** The state of the process at one moment. */
+export interface UsageReading extends Omit<UsageSample, 'cpu'> {
+  readonly monotonicMs: number;
+  /** The CPU time since the process started. */
+  readonly cpuUs: number;
+}
+
 export interface TrafficReport {
   /** The step in which the history begins, and the first one that is not complete. */
   readonly firstStep: number;
   readonly openStep: number;
-  /** Steps without requests are left out. */
-  readonly samples: readonly { readonly step: number; readonly counts: SparseSample }[];
+  /** Releases up to 0.6.0 send no `usage`, and leave out the steps without requests. */
+  readonly samples: readonly {
+    readonly step: number;
+    readonly counts: SparseSample;
+    readonly usage: UsageSample;
+  }[];
 }
 
 export class TrafficHistory {
   readonly #totals: RequestTotals;
-  /** The totals when the open step began. */
+  readonly #readUsage: () => UsageReading;
+  /** The totals and the reading when the open step began. */
   #before = emptySample();
+  #reading: UsageReading;
   #samples: TrafficReport['samples'] = [];
   #firstStep: number;
   #openStep: number;
 
-  constructor(totals: RequestTotals, wallMs: number) {
+  constructor(totals: RequestTotals, readUsage: () => UsageReading, wallMs: number) {
     this.#totals = totals;
+    this.#readUsage = readUsage;
+    this.#reading = readUsage();
     this.#firstStep = this.#openStep = Math.floor(wallMs / STEP_MS);
   }
 
   onTick(wallMs: number): void {
     const step = Math.floor(wallMs / STEP_MS);
     if (step === this.#openStep) return;
-    const closed = { step: this.#openStep, counts: this.#takeIncrease() };
+    const closed = { step: this.#openStep, counts: this.#takeIncrease(), usage: this.#takeUsage() };
     // The upper limit matters if the clock has been set back.
     this.#samples = [...this.#samples, closed].filter(
-      (sample) => sample.counts.length > 0 && sample.step >= step - STEPS && sample.step < step,
+      (sample) => sample.step >= step - STEPS && sample.step < step,
     );
     this.#firstStep = Math.min(this.#firstStep, step);
     this.#openStep = step;
@@ -67,7 +83,7 @@ export class TrafficHistory {
       openStep: this.#openStep + shift,
       samples: this.#samples
         .filter(({ step }) => step + shift >= fromStep)
-        .map(({ step, counts }) => ({ step: step + shift, counts })),
+        .map((sample) => ({ ...sample, step: sample.step + shift })),
     };
   }
 
@@ -85,6 +101,14 @@ export class TrafficHistory {
       if (now[i]! > this.#before[i]!) increase.push(i, now[i]! - this.#before[i]!);
     this.#before = now;
     return increase;
+  }
+
+  #takeUsage(): UsageSample {
+    const before = this.#reading;
+    this.#reading = this.#readUsage();
+    const { monotonicMs, cpuUs, usedBytes, limitBytes } = this.#reading;
+    const elapsedUs = (monotonicMs - before.monotonicMs) * 1000;
+    return { cpu: elapsedUs > 0 ? roundCpu((cpuUs - before.cpuUs) / elapsedUs) : 0, usedBytes, limitBytes };
   }
 }
 

@@ -3,6 +3,7 @@
 import { Histogram } from '../base/histogram.js';
 import { COLLECTION_BYTES_MAX_DEFAULT } from '../base/limits.js';
 import { NO_REACH } from '../membership/reach.js';
+import type { UsageReading } from '../monitoring/traffic-history.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
 import { Authenticator } from '../service/access/authenticator.js';
 import { Backups } from '../service/backup/backups.js';
@@ -123,6 +124,7 @@ export function composeService(context: ServiceContext) {
     parts,
     reads,
     totals: load.totals,
+    usage: () => usageOf(context),
     address: context.address,
     run: parts.history.run,
     antiEntropy: background.antiEntropy,
@@ -254,6 +256,17 @@ function routingOf({ options, ports, parts, address }: ServiceContext): ClientRo
         return { name, address: link.address, zone, reach, isLeaving: leaving !== undefined };
       }),
   });
+}
+
+function usageOf({ parts, ports }: ServiceContext): UsageReading {
+  const { userUs, systemUs, rssBytes } = ports.usage();
+  const { usedBytes, limitBytes } = parts.memory.status();
+  return {
+    monotonicMs: ports.clock.monotonicMs(),
+    cpuUs: userUs + systemUs,
+    usedBytes: limitBytes > 0 ? usedBytes : rssBytes,
+    limitBytes,
+  };
 }
 
 function metersOf({ parts, background }: ServiceContext, counts: KeyCounts, watches: Watches): Meters {

@@ -42,6 +42,11 @@ export function largeOverview(real: Overview): Overview {
     p50Ms: curve(() => 0.4),
     p99Ms: curve((i) => (i > 80 ? 12 : 3) + Math.sin(i)),
   };
+  const usage = curve((i) => i).map((i) => ({
+    meanCpu: 0.4 + 0.04 * Math.sin(i / 7),
+    busiest: { name: 'n64', cpu: i > 80 ? 1.1 : 0.6 },
+    fullest: { name: 'n12', usedBytes: (3 + i / 30) * GIB, limitBytes: 8 * GIB },
+  }));
   return {
     ...real,
     verdict: {
@@ -53,7 +58,7 @@ export function largeOverview(real: Overview): Overview {
     slotsUnavailable: 37,
     moves: { moves: null, wishes: ['n99 is leaving'] },
     members: NAMES.map(memberOf),
-    traffic: { ...real.traffic, series: { ...real.traffic.series, all } },
+    traffic: { ...real.traffic, series: { ...real.traffic.series, all }, usage },
   };
 }
 

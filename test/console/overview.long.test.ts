@@ -15,7 +15,7 @@ const setHidden = (page: Page, isHidden: boolean) =>
   page.evaluate(`Object.defineProperty(document, 'hidden', { value: ${isHidden}, configurable: true });
     document.dispatchEvent(new Event('visibilitychange'))`);
 
-await consoleTest(t, 'the overview and the members', {}, async (t, rig) => {
+await consoleTest(t, 'the overview and the members', { options: ['--max-memory', '1GiB'] }, async (t, rig) => {
   const { nodes } = rig;
   const overview = async () => (await (await nodes.fetch('/v1/overview')).json()) as Overview;
   await nodes.redis('SET', 'a', '1');
@@ -28,6 +28,12 @@ await consoleTest(t, 'the overview and the members', {}, async (t, rig) => {
     await page.getByText('Every key stays available if any one member fails.').waitFor();
     t.strictSame(await namesIn(page), ['n1', 'n2', 'n3']);
     await page.getByRole('img', { name: /^p50 from [\d.]+ m?s to/ }).waitFor();
+    await page
+      .getByRole('img', { name: /^Mean from [\d.]+ % to .*; Busiest from .* to (?!0 )[\d.]+ %$/ })
+      .waitFor();
+    await page
+      .getByRole('img', { name: /^Fullest from [\d.]+ MiB to .*; Limit from 1 GiB to 1 GiB$/ })
+      .waitFor();
     await rig.check(t, page, 'healthy');
     await rig.screenshot(page, 'overview-healthy');
     await page.getByLabel('Operation', { exact: true }).selectOption('delete');
@@ -35,6 +41,7 @@ await consoleTest(t, 'the overview and the members', {}, async (t, rig) => {
     await page.getByLabel('Operation', { exact: true }).selectOption('all');
     await page.getByRole('button', { name: 'Show table' }).click();
     t.matchStrict(await tableOf(page, 'Traffic').innerText(), /\d m?s/);
+    t.matchStrict(await tableOf(page, 'Traffic').innerText(), /\d % \(n\d\)\s+[\d.]+ MiB of 1 GiB \(n\d\)/);
     await page.getByRole('button', { name: 'Show charts' }).click();
   });
 
@@ -106,6 +113,7 @@ await consoleTest(t, 'the overview and the members', {}, async (t, rig) => {
       'a zone is text, with its control characters escaped',
     );
     await page.getByText('without 1 member on an older release').waitFor();
+    await page.getByText('Busiest 110 % (n64)').waitFor();
     await rig.screenshot(page, 'overview-100');
     await page.getByRole('button', { name: 'Show all 6 warnings' }).click();
     await page.getByText('n96 is down').waitFor();

@@ -15,12 +15,18 @@ function member(startStep: number) {
     durations: new Histogram(),
   });
   const totals = { get: counts(), set: counts(), delete: counts(), atomic: counts() };
-  const history = new TrafficHistory(totals, at(startStep));
+  const reading = { monotonicMs: 0, cpuUs: 5e6, usedBytes: 0, limitBytes: 0 };
+  const history = new TrafficHistory(totals, () => ({ ...reading }), at(startStep));
+  /** Lets the time of one step pass, at this CPU use. */
+  const use = (cpu: number, usedBytes: number, limitBytes: number) => {
+    const [monotonicMs, cpuUs] = [reading.monotonicMs + STEP_MS, reading.cpuUs + cpu * STEP_MS * 1000];
+    Object.assign(reading, { monotonicMs, cpuUs, usedBytes, limitBytes });
+  };
   const serve = (operation: TrafficOperation, count: number, ms: number, outcome: 'ok' | 'error' = 'ok') => {
     totals[operation][outcome][1]! += count;
     for (let i = 0; i < count; i++) totals[operation].durations.record(ms);
   };
-  return { history, serve };
+  return { history, serve, use };
 }
 
 /** Ticks the members at this step, and adds their reports. */
@@ -115,4 +121,59 @@ t.test('a missing or malformed report adds nothing', async (t) => {
   traffic.add('b', { firstStep: 1000, openStep: 1001, samples: [{ step: 1000, counts }, 7, { step: 'x' }] });
   t.equal(traffic.loadOf('a'), undefined);
   t.strictSame(traffic.view(['a', 'b']).series.all.requestsPerSecond, [0]);
+});
+
+t.test('each step names the busiest member, and the one closest to its memory limit', async (t) => {
+  const [a, b, traffic] = [member(0), member(0), new ClusterTraffic()];
+  a.use(0.9, 400, 1000);
+  b.use(0.1, 90, 100);
+  gather(traffic, 1, { a, b });
+  gather(traffic, 1, { a, b });
+  a.use(0.2, 950, 1000);
+  b.use(1.5, 90, 100);
+  t.strictSame(gather(traffic, 2, { a, b }).usage, [
+    {
+      meanCpu: 0.5,
+      busiest: { name: 'a', cpu: 0.9 },
+      fullest: { name: 'b', usedBytes: 90, limitBytes: 100 },
+    },
+    {
+      meanCpu: 0.85,
+      busiest: { name: 'b', cpu: 1.5 },
+      fullest: { name: 'a', usedBytes: 950, limitBytes: 1000 },
+    },
+  ]);
+});
+
+t.test('a member without a memory limit is the fullest only if no member has one', async (t) => {
+  const [a, b, traffic] = [member(0), member(0), new ClusterTraffic()];
+  a.use(0, 10, 1000);
+  b.use(0, 5000, 0);
+  gather(traffic, 1, { a, b });
+  a.use(0, 10, 0);
+  b.use(0, 5000, 0);
+  const { usage } = gather(traffic, 2, { a, b });
+  t.strictSame(
+    usage?.map((point) => point?.fullest.name),
+    ['a', 'b'],
+  );
+});
+
+t.test('a sample of 0.6.0, or one with invalid usage, adds only its requests', async (t) => {
+  const [a, traffic] = [member(0), new ClusterTraffic()];
+  a.use(0.4, 1, 2);
+  gather(traffic, 1, { a });
+  traffic.advance(at(3), ['a', 'b']);
+  const samples = [
+    { step: 1000, counts: [0, 10] },
+    { step: 1001, counts: [0, 10], usage: { cpu: -1, usedBytes: 1, limitBytes: 1 } },
+    { step: 1002, counts: [0, 10], usage: { cpu: 1, usedBytes: 'x', limitBytes: 1 } },
+  ];
+  traffic.add('b', { firstStep: 1000, openStep: 1003, samples });
+  const { series, usage } = traffic.view(['b']);
+  t.strictSame(series.all.requestsPerSecond, [1, 1, 1]);
+  t.strictSame(
+    usage?.map((point) => point?.meanCpu),
+    [0.4, undefined, undefined],
+  );
 });

@@ -9,7 +9,7 @@ import { ClusterTraffic } from '../../monitoring/cluster-traffic.js';
 import { linksOf, type MemberReport, type OverviewCore, overviewOf } from '../../monitoring/overview.js';
 import { isNumber, numberOf } from '../../monitoring/status-fields.js';
 import { StatusPoller } from '../../monitoring/status-poller.js';
-import { TrafficHistory } from '../../monitoring/traffic-history.js';
+import { TrafficHistory, type UsageReading } from '../../monitoring/traffic-history.js';
 import type { Clock } from '../../ports/clock.js';
 import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
 import type { Body } from '../../wire/body.js';
@@ -26,6 +26,7 @@ export interface OverviewsOptions {
   readonly parts: ClusterParts;
   readonly reads: ClusterReads;
   readonly totals: ClientLoad['totals'];
+  readonly usage: () => UsageReading;
   /** This node's status. */
   readonly status: () => NodeStatus;
 }
@@ -47,7 +48,7 @@ export class Overviews {
   constructor(options: OverviewsOptions) {
     const { clock, parts, reads } = options;
     this.#options = options;
-    this.#history = new TrafficHistory(options.totals, clock.wallMs());
+    this.#history = new TrafficHistory(options.totals, options.usage, clock.wallMs());
     this.#poller = new StatusPoller(clock, async (name) => {
       const request = { overview: this.#requestFor(name) };
       return this.#takeTraffic(name, await parts.statusAt(reads.peer(name).address, name, request));

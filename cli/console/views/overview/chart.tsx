@@ -8,22 +8,30 @@ export interface Line {
   readonly label: string;
   /** One per time. Null leaves a gap. */
   readonly values: readonly (number | null)[];
+  /** The member that each value belongs to. */
+  readonly members?: readonly (string | null)[];
   /** A colour token. */
   readonly color: string;
   readonly isDashed?: boolean;
   readonly isFilled?: boolean;
 }
 
-interface ChartProps {
-  readonly title: string;
+/** The properties that the charts of one card have in common. */
+export interface SharedChartProps {
   readonly timesMs: readonly number[];
   readonly fromMs: number;
   readonly toMs: number;
+  /** Shown over a chart that has nothing to draw. */
+  readonly empty: string | undefined;
+}
+
+interface ChartProps extends SharedChartProps {
+  readonly title: string;
   /** Only their values may change. */
   readonly lines: readonly Line[];
   readonly format: (value: number | null | undefined) => string;
-  /** Shown over a chart that has nothing to draw. */
-  readonly empty: string | undefined;
+  /** The distances that the lines of the grid may have. Decimal by default. */
+  readonly valueSteps?: number[];
 }
 
 const HEIGHT = 168;
@@ -72,10 +80,11 @@ export function Chart(props: ChartProps) {
         {pointed !== undefined && index >= 0 && (
           <span class="muted">{new Date(timesMs[index]!).toLocaleTimeString()}</span>
         )}
-        {lines.map(({ label, values, color, isDashed }) => (
+        {lines.map(({ label, values, members, color, isDashed }) => (
           <span key={label} class="chart-key">
             <i style={{ borderColor: `var(${color})`, borderTopStyle: isDashed ? 'dashed' : 'solid' }} />
             <span class="muted">{label}</span> {format(values[index])}
+            {members?.[index] && ` (${members[index]})`}
           </span>
         ))}
       </figcaption>
@@ -86,7 +95,7 @@ export function Chart(props: ChartProps) {
 }
 
 function optionsOf(
-  { lines, format }: ChartProps,
+  { lines, format, valueSteps = VALUE_STEPS }: ChartProps,
   element: HTMLElement,
   onPoint: (index: number | undefined) => void,
 ): uPlot.Options {
@@ -115,9 +124,9 @@ function optionsOf(
       },
       {
         ...axis,
-        size: 54,
+        size: 60,
         space: 32,
-        incrs: VALUE_STEPS,
+        incrs: valueSteps,
         grid: { stroke: resolveColor('--border'), width: 1 },
         values: (_, ticks) => ticks.map(format),
       },

@@ -1,4 +1,4 @@
-/** The charts of requests and latency, for all operations or one, and the same values as a table. */
+/** The charts of requests and latency, for all operations or one, of CPU and memory, and the same values as a table. */
 import { useState } from 'preact/hooks';
 import type { Overview, Traffic } from '../../../../src/base/overview.js';
 import { plural } from '../../format.js';
@@ -7,6 +7,7 @@ import { Button } from '../../ui/button.js';
 import { Card } from '../../ui/card.js';
 import { type Column, Table } from '../../ui/table.js';
 import { Chart, type Line } from './chart.js';
+import { UsageCharts, usageColumns } from './usage-charts.js';
 
 type Operation = keyof Traffic['series'];
 
@@ -24,7 +25,7 @@ const MINUTES_MIN = 2;
 export function TrafficCard({ overview: { traffic, members } }: { overview: Overview }) {
   const [operation, setOperation] = useState<Operation>('all');
   const [isTable, setTable] = useState(false);
-  const { startMs, stepMs } = traffic;
+  const { startMs, stepMs, usage = [] } = traffic;
   const { requestsPerSecond, errorsPerSecond, p50Ms, p99Ms } = traffic.series[operation];
   // A point is drawn at the end of its step.
   const timesMs = requestsPerSecond.map((_, i) => startMs + (i + 1) * stepMs);
@@ -40,12 +41,8 @@ export function TrafficCard({ overview: { traffic, members } }: { overview: Over
     { label: 'p99', values: p99Ms, color: '--accent' },
   ];
   const isIdle = requestsPerSecond.every((rate) => rate === 0);
-  const empty =
-    timesMs.length === 0
-      ? `The first values take ${stepMs / 1000} s`
-      : isIdle
-        ? 'No requests in this period'
-        : undefined;
+  const waiting = timesMs.length === 0 ? `The first values take ${stepMs / 1000} s` : undefined;
+  const empty = waiting ?? (isIdle ? 'No requests in this period' : undefined);
   const uncounted = members.filter(({ version, load }) => version !== undefined && load === undefined).length;
   const omission = uncounted === 0 ? '' : `, without ${plural(uncounted, 'member')} on an older release`;
   const columns: Column<number>[] = [
@@ -60,6 +57,7 @@ export function TrafficCard({ overview: { traffic, members } }: { overview: Over
       isNumeric: true,
       cell: (i: number) => formatLatency(values[i]),
     })),
+    ...usageColumns(usage),
   ];
   const actions = (
     <>
@@ -96,6 +94,7 @@ export function TrafficCard({ overview: { traffic, members } }: { overview: Over
         <div class="columns">
           <Chart title="Requests per second" {...axis} lines={rates} format={formatRate} empty={empty} />
           <Chart title="Latency" {...axis} lines={latencies} format={formatLatency} empty={empty} />
+          <UsageCharts {...axis} usage={usage} empty={waiting} />
         </div>
       )}
     </Card>
