@@ -1,7 +1,7 @@
 /** The page's location, kept in the URL's fragment as `#/keys?prefix=a`, so that the node serves only one page. */
 import { Store, useStore } from './store.js';
 
-export type ViewName = 'overview' | 'load' | 'members' | 'ring' | 'keys' | 'space' | 'operations';
+export type ViewName = 'overview' | 'load' | 'members' | 'events' | 'ring' | 'keys' | 'space' | 'operations';
 
 export interface Route {
   /** Empty on the start page. May name no view. */

@@ -3,6 +3,7 @@ import t from 'tap';
 import { EventParser } from '../../cli/console/live/event-parser.js';
 import { formatLatency, formatRate } from '../../cli/console/live/figures.js';
 import { matrixOf } from '../../cli/console/views/members/link-matrix.js';
+import { marksOf } from '../../cli/console/views/overview/marks.js';
 import { toleranceSentence } from '../../cli/console/views/overview/summary.js';
 
 t.test('events are found wherever the stream is split', async (t) => {
@@ -64,3 +65,38 @@ t.test('a matrix that is too large keeps the worst links', async (t) => {
     links.rttMs,
   );
 });
+
+t.test(
+  'close events share the mark of the most severe one, and the newest are at the end of the axis',
+  async (t) => {
+    const severities = {
+      99: 'error',
+      100: 'info',
+      290: 'info',
+      300: 'error',
+      310: 'error',
+      324: 'warn',
+      1200: 'info',
+    } as const;
+    const events = Object.entries(severities).map(([at, severity]) => ({
+      at: Number(at),
+      severity,
+      kind: '',
+      text: '',
+      seenBy: [],
+    }));
+    t.strictSame(
+      marksOf(events, { fromMs: 100, toMs: 1100, width: 1000 }).map(({ x, lead, events }) => [
+        x,
+        lead.at,
+        events.map(({ at }) => at),
+      ]),
+      [
+        [0, 100, [100]],
+        [200, 300, [290, 300, 310]],
+        [224, 324, [324]],
+        [1000, 1200, [1200]],
+      ],
+    );
+  },
+);

@@ -1,14 +1,16 @@
 /** A card whose report refreshes itself. It can be paused, because a link is hard to hit in rows that move. */
 import './live-report.css';
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { MissingMember } from '../../../src/base/load-report.js';
+import { missingTexts } from '../../text/attribution.js';
 import { requestJson } from '../api/client.js';
 import { type Resource, useResource } from '../api/use-resource.js';
 import type { Ability } from '../session/abilities.js';
 import { useDenial } from '../session/session.js';
 import { Button } from '../ui/button.js';
 import { Card } from '../ui/card.js';
-import { ErrorNotice, ErrorState, Loading, NotPermitted } from '../ui/states.js';
+import { ErrorNotice, ErrorState, Loading, Notice, NotPermitted } from '../ui/states.js';
 
 const EVERY_MS = 2000;
 
@@ -16,6 +18,7 @@ interface ReportProps<T> {
   readonly title: string;
   readonly note: string;
   readonly needs: Ability;
+  /** A change resumes a paused card, which keeps its report until the new one arrives. */
   readonly path: string;
   readonly everyMs?: number | undefined;
   readonly children: (data: T) => ComponentChildren;
@@ -30,6 +33,13 @@ export function LiveReport<T>({ title, note, needs, path, everyMs = EVERY_MS, ch
     [denial],
     isIdle ? undefined : everyMs,
   );
+  const loadedPath = useRef(path);
+  useEffect(() => {
+    if (loadedPath.current === path) return;
+    loadedPath.current = path;
+    setFrozen(undefined);
+    report.reload();
+  }, [path]);
   const pause = report.data !== undefined && (
     <Button isSmall onClick={() => setFrozen(frozen === undefined ? report.data : undefined)}>
       {frozen === undefined ? 'Pause' : 'Resume'}
@@ -39,6 +49,20 @@ export function LiveReport<T>({ title, note, needs, path, everyMs = EVERY_MS, ch
     <Card title={title} note={note} actions={pause} isFlush>
       {denial === undefined ? <Loaded report={report}>{children}</Loaded> : <NotPermitted reason={denial} />}
     </Card>
+  );
+}
+
+/** Names the members that a report of the whole cluster leaves out. */
+export function MissingMembers({ missing }: { missing: readonly MissingMember[] }) {
+  if (missing.length === 0) return null;
+  return (
+    <div class="report-strip">
+      <Notice tone="warn">
+        {missingTexts({ missing }).map((text) => (
+          <p key={text}>{text}</p>
+        ))}
+      </Notice>
+    </div>
   );
 }
 

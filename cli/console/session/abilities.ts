@@ -12,6 +12,7 @@ const ABILITIES = {
   persist: { permission: 'persist', action: 'remove a TTL' },
   slowLog: { permission: 'slowlog|get', action: 'read the slow log' },
   clients: { permission: 'slowlog|get', action: 'see the requests of other clients' },
+  events: { permission: 'slowlog|get', action: "see the cluster's events" },
   repair: { permission: 'quoral|repair', action: 'run a repair' },
   changeCluster: { permission: 'quoral|change-cluster', action: 'change the cluster' },
 } as const;

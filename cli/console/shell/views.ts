@@ -2,6 +2,7 @@
 import type { ComponentType } from 'preact';
 import type { ViewName } from '../route.js';
 import type { Ability } from '../session/abilities.js';
+import { EventsView } from '../views/events/events-view.js';
 import { KeysView } from '../views/keys/keys-view.js';
 import { LoadView } from '../views/load/load-view.js';
 import { MembersView } from '../views/members/members-view.js';
@@ -24,6 +25,7 @@ export interface View {
 export const VIEWS: readonly View[] = [
   { name: 'overview', title: 'Overview', Content: OverviewView, needs: 'status' },
   { name: 'members', title: 'Members', Content: MembersView, needs: 'status' },
+  { name: 'events', title: 'Events', Content: EventsView, needs: 'events' },
   { name: 'ring', title: 'Ring', Content: RingView, needs: 'status' },
   { name: 'load', title: 'Load', Content: LoadView, needs: 'status', hasOwnDenials: true },
   { name: 'keys', title: 'Keys', Content: KeysView },

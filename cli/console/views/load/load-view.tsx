@@ -8,10 +8,10 @@ import {
   type TopReport,
   type TopView,
 } from '../../../../src/base/load-report.js';
-import { emptyText, missingTexts, summaryText } from '../../../text/attribution.js';
-import { LiveReport } from '../../live/live-report.js';
+import { emptyText, summaryText } from '../../../text/attribution.js';
+import { LiveReport, MissingMembers } from '../../live/live-report.js';
 import { navigate, useRoute } from '../../route.js';
-import { Empty, Notice } from '../../ui/states.js';
+import { Empty } from '../../ui/states.js';
 import { Table } from '../../ui/table.js';
 import { Tabs } from '../../ui/tabs.js';
 import { type GroupedRow, groupKeys } from './key-groups.js';
@@ -51,11 +51,7 @@ function ClusterReport({ id, title }: { id: TopView; title: string }) {
     >
       {(report) => (
         <div class="load">
-          {missingTexts(report).map((text) => (
-            <div key={text} class="report-strip">
-              <Notice tone="warn">{text}</Notice>
-            </div>
-          ))}
+          <MissingMembers missing={report.missing} />
           {report.by === 'transaction' ? <Holders report={report} /> : <Rows title={title} report={report} />}
         </div>
       )}

@@ -4,6 +4,7 @@ import { SLOW_KEY_BYTES_MAX } from '../../../../src/service/load/slow-log.js';
 import { LiveReport } from '../../live/live-report.js';
 import { useIdentity } from '../../session/session.js';
 import { BytesText } from '../../ui/bytes-text.js';
+import { Moment } from '../../ui/moment.js';
 import { Empty } from '../../ui/states.js';
 import { type Column, Table } from '../../ui/table.js';
 import { escapeKey } from '../keys/escapes.js';
@@ -93,13 +94,5 @@ function SlowKey({ bytes, db }: { bytes: Uint8Array; db: number }) {
     >
       <bdi dir="ltr">{prefix}…</bdi>
     </a>
-  );
-}
-
-function Moment({ atMs }: { atMs: number }) {
-  const date = new Date(atMs);
-  const isToday = date.toDateString() === new Date().toDateString();
-  return (
-    <time dateTime={date.toISOString()}>{isToday ? date.toLocaleTimeString() : date.toLocaleString()}</time>
   );
 }

@@ -1,8 +1,10 @@
-/** A line chart over time. Its legend shows the last values, or those under the pointer. */
+/** A line chart over time, with marks for the cluster's events. Its legend shows the last values, or those under the pointer. */
 import 'uplot/dist/uPlot.min.css';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
+import type { ClusterEvent } from '../../../../src/base/cluster-event.js';
 import { resolveColor, useTheme } from '../../shell/theme.js';
+import { EventMarks } from './event-marks.js';
 
 export interface Line {
   readonly label: string;
@@ -21,6 +23,7 @@ export interface SharedChartProps {
   readonly timesMs: readonly number[];
   readonly fromMs: number;
   readonly toMs: number;
+  readonly events: readonly ClusterEvent[];
   /** Shown over a chart that has nothing to draw. */
   readonly empty: string | undefined;
 }
@@ -32,26 +35,32 @@ interface ChartProps extends SharedChartProps {
   readonly format: (value: number | null | undefined) => string;
   /** The distances that the lines of the grid may have. Decimal by default. */
   readonly valueSteps?: number[];
+  /** The Tab key visits this chart's marks. */
+  readonly isTabStop?: boolean;
 }
 
-const HEIGHT = 168;
+const HEIGHT = 160;
+/** In pixels: the space around the plot, for the labels of the axes. */
+const MARGIN = { top: 4, right: 40, bottom: 26, left: 60 };
 const TICK_SECONDS = [30, 60, 120, 300, 600];
 /** Without steps such as 0.25, which the labels would round. */
 const VALUE_STEPS = [0.1, 1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7].flatMap((unit) => [unit, 2 * unit, 5 * unit]);
 
 export function Chart(props: ChartProps) {
-  const { title, timesMs, fromMs, toMs, lines, format, empty } = props;
+  const { title, timesMs, fromMs, toMs, events, lines, format, empty, isTabStop = false } = props;
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>();
   const [pointed, setPointed] = useState<number>();
+  const [width, setWidth] = useState(0);
   const theme = useTheme();
   useLayoutEffect(() => {
     const element = box.current!;
     const created = new uPlot(optionsOf(props, element, setPointed), [[], ...lines.map(() => [])], element);
     plot.current = created;
-    const observer = new ResizeObserver(() =>
-      created.setSize({ width: element.clientWidth, height: HEIGHT }),
-    );
+    const observer = new ResizeObserver(() => {
+      created.setSize({ width: element.clientWidth, height: HEIGHT });
+      setWidth(element.clientWidth);
+    });
     observer.observe(element);
     return () => {
       observer.disconnect();
@@ -88,8 +97,16 @@ export function Chart(props: ChartProps) {
           </span>
         ))}
       </figcaption>
-      <div ref={box} class="chart-plot" role="img" aria-label={summary.join('; ')} />
-      {empty && <p class="chart-empty muted">{empty}</p>}
+      <EventMarks
+        events={width === 0 ? [] : events}
+        axis={{ fromMs, toMs, width: width - MARGIN.left - MARGIN.right }}
+        left={MARGIN.left}
+        height={HEIGHT - MARGIN.bottom}
+        isTabStop={isTabStop}
+      >
+        <div ref={box} class="chart-plot" role="img" aria-label={summary.join('; ')} />
+        {empty && <p class="chart-empty muted">{empty}</p>}
+      </EventMarks>
     </figure>
   );
 }
@@ -107,7 +124,7 @@ function optionsOf(
   return {
     width: element.clientWidth,
     height: HEIGHT,
-    padding: [12, 40, 0, 0],
+    padding: [MARGIN.top, MARGIN.right, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, bind: { dblclick: () => null } },
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? undefined)] },
@@ -115,7 +132,7 @@ function optionsOf(
     axes: [
       {
         ...axis,
-        size: 26,
+        size: MARGIN.bottom,
         gap: 8,
         space: 80,
         incrs: TICK_SECONDS,
@@ -124,7 +141,7 @@ function optionsOf(
       },
       {
         ...axis,
-        size: 60,
+        size: MARGIN.left,
         space: 32,
         incrs: valueSteps,
         grid: { stroke: resolveColor('--border'), width: 1 },

@@ -8,6 +8,7 @@ import { Card } from '../../ui/card.js';
 import { type Column, Table } from '../../ui/table.js';
 import { Chart, type Line } from './chart.js';
 import { UsageCharts, usageColumns } from './usage-charts.js';
+import { useChartEvents } from './use-chart-events.js';
 
 type Operation = keyof Traffic['series'];
 
@@ -31,7 +32,9 @@ export function TrafficCard({ overview: { traffic, members } }: { overview: Over
   const timesMs = requestsPerSecond.map((_, i) => startMs + (i + 1) * stepMs);
   const minutes = Math.max(MINUTES_MIN, Math.ceil((timesMs.length * stepMs) / 60_000));
   const endMs = timesMs.at(-1) ?? startMs;
-  const axis = { timesMs, fromMs: endMs - minutes * 60_000 + stepMs, toMs: endMs };
+  const fromMs = endMs - minutes * 60_000 + stepMs;
+  const { events, omission: unmarked } = useChartEvents(fromMs);
+  const shared = { timesMs, fromMs, toMs: endMs, events };
   const rates: Line[] = [
     { label: 'Requests', values: requestsPerSecond, color: '--accent', isFilled: true },
     { label: 'Errors', values: errorsPerSecond, color: '--bad', isDashed: true },
@@ -92,11 +95,19 @@ export function TrafficCard({ overview: { traffic, members } }: { overview: Over
         />
       ) : (
         <div class="columns">
-          <Chart title="Requests per second" {...axis} lines={rates} format={formatRate} empty={empty} />
-          <Chart title="Latency" {...axis} lines={latencies} format={formatLatency} empty={empty} />
-          <UsageCharts {...axis} usage={usage} empty={waiting} />
+          <Chart
+            title="Requests per second"
+            {...shared}
+            lines={rates}
+            format={formatRate}
+            empty={empty}
+            isTabStop
+          />
+          <Chart title="Latency" {...shared} lines={latencies} format={formatLatency} empty={empty} />
+          <UsageCharts {...shared} usage={usage} empty={waiting} />
         </div>
       )}
+      {!isTable && unmarked && <p class="muted small">{unmarked}</p>}
     </Card>
   );
 }

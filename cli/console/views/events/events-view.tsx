@@ -1,0 +1,40 @@
+/** The Events view: a timeline of what has happened in the cluster, from the histories of the members that answer. */
+import { useState } from 'preact/hooks';
+import { EVENTS_DEFAULT, EVENTS_MAX, type EventsReport } from '../../../../src/base/cluster-event.js';
+import { formatCount } from '../../format.js';
+import { LiveReport, MissingMembers } from '../../live/live-report.js';
+import { Button } from '../../ui/button.js';
+import { Empty } from '../../ui/states.js';
+import { EventList } from './event-list.js';
+
+/** Each request reaches every member. */
+const EVERY_MS = 5000;
+
+export function EventsView() {
+  const [limit, setLimit] = useState(EVENTS_DEFAULT);
+  const isExpanded = limit === EVENTS_MAX;
+  return (
+    <LiveReport<EventsReport>
+      title="Timeline"
+      note={`Newest first, in the time zone ${Intl.DateTimeFormat().resolvedOptions().timeZone}`}
+      needs="events"
+      path={`v1/events?limit=${limit}`}
+      everyMs={EVERY_MS}
+    >
+      {({ events, hasMore, missing }) => (
+        <>
+          <MissingMembers missing={missing} />
+          {events.length === 0 ? <Empty title="No events" /> : <EventList label="Events" events={events} />}
+          {(hasMore || isExpanded) && (
+            <p class="report-strip report-foot row muted small">
+              <Button isSmall onClick={() => setLimit(isExpanded ? EVENTS_DEFAULT : EVENTS_MAX)}>
+                {isExpanded ? 'Show fewer events' : 'Show earlier events'}
+              </Button>
+              {hasMore && `These are the latest ${formatCount(events.length)} events.`}
+            </p>
+          )}
+        </>
+      )}
+    </LiveReport>
+  );
+}
