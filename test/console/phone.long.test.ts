@@ -53,6 +53,7 @@ await consoleTest(t, 'the console on a phone', {}, async (t, rig) => {
   for (const [route, ready] of [
     ['overview', '.figures'],
     ['members', '.links table'],
+    ['events', '.events li'],
     ['ring', '.share-list'],
     ['load', '.load table'],
     ['load?by=slow', 'table[aria-label="Slow requests"]'],
