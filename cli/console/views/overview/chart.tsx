@@ -41,7 +41,7 @@ interface ChartProps extends SharedChartProps {
 
 const HEIGHT = 160;
 /** In pixels: the space around the plot, for the labels of the axes. */
-const MARGIN = { top: 4, right: 40, bottom: 26, left: 60 };
+const MARGIN = { top: 8, right: 40, bottom: 26, left: 60 };
 const TICK_SECONDS = [30, 60, 120, 300, 600];
 /** Without steps such as 0.25, which the labels would round. */
 const VALUE_STEPS = [0.1, 1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7].flatMap((unit) => [unit, 2 * unit, 5 * unit]);
