@@ -2,8 +2,10 @@
 import type { Page } from 'playwright-core';
 import t from 'tap';
 import type { ClusterEvent, EventsReport } from '../../src/base/cluster-event.js';
+import type { Overview } from '../../src/base/overview.js';
 import { until } from '../process/program.js';
 import { consoleTest, PHONE } from './harness.js';
+import { fakeOverview } from './large-overview.js';
 
 const rowsOf = (page: Page, name = 'Events') =>
   page.getByRole('list', { name, exact: true }).getByRole('listitem');
@@ -23,10 +25,11 @@ await consoleTest(t, "the cluster's events", { isSecure: true }, async (t, rig) 
     'without a quorum, the timeline shows the outage and names the missing histories',
     async (t) => {
       await rowOf(await eventOf('start', 'n3')).waitFor();
-      await nodes.cluster.node('n2').end('SIGTERM');
       await nodes.cluster.kill('n3');
       const down = await eventOf('down', 'n3');
       t.matchStrict(await rowOf(down).innerText(), /\d:\d\d:\d\d.*\s(Warning|Error)\s.*\bn3\b.*Seen by n1/s);
+      await nodes.cluster.node('n2').end('SIGTERM');
+      await rowsOf(page).filter({ hasText: 'n1 lacks a quorum' }).first().waitFor();
       for (const name of ['n2', 'n3']) await page.getByText(`${name} is not included: `).waitFor();
       await rig.check(t, page, 'two members are down');
       await rig.screenshot(page, 'events-down');
@@ -53,6 +56,10 @@ await consoleTest(t, "the cluster's events", { isSecure: true }, async (t, rig) 
         .getByRole('button', { name: /^(Warning|Error) at .*\bn[123]\b/ })
         .first()
         .waitFor();
+    // Marks regroup as the axis moves, so the axis is frozen while the keys walk over them.
+    await fakeOverview(page, (await (await nodes.fetch('/v1/overview')).json()) as Overview);
+    await page.reload();
+    await page.locator('.chart-mark').first().waitFor();
     await page.getByRole('button', { name: 'Show table' }).focus();
     const listed = rowsOf(page, 'Events of the selected mark');
     const texts: string[] = [];
@@ -71,9 +78,9 @@ await consoleTest(t, "the cluster's events", { isSecure: true }, async (t, rig) 
       texts.join('\n'),
     );
     await rig.check(t, page, 'a mark is open');
-    await rig.screenshot(page, 'events-marks');
     await page.keyboard.press('Enter');
     await listed.first().waitFor({ state: 'detached' });
+    await rig.screenshot(page, 'events-marks');
   });
 
   await t.test('a user without the permission is told why there are no events', async (t) => {
