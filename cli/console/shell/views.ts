@@ -25,10 +25,10 @@ export interface View {
 export const VIEWS: readonly View[] = [
   { name: 'overview', title: 'Overview', Content: OverviewView, needs: 'status' },
   { name: 'members', title: 'Members', Content: MembersView, needs: 'status' },
-  { name: 'events', title: 'Events', Content: EventsView, needs: 'events' },
   { name: 'ring', title: 'Ring', Content: RingView, needs: 'status' },
   { name: 'load', title: 'Load', Content: LoadView, needs: 'status', hasOwnDenials: true },
   { name: 'keys', title: 'Keys', Content: KeysView },
   { name: 'space', title: 'Space', Content: SpaceView, needs: 'scan' },
+  { name: 'events', title: 'Events', Content: EventsView, needs: 'events' },
   { name: 'operations', title: 'Operations', Content: OperationsView, needs: 'status' },
 ];
