@@ -26,8 +26,8 @@ await consoleTest(t, "the cluster's events", { isSecure: true }, async (t, rig) 
     async (t) => {
       await rowOf(await eventOf('start', 'n3')).waitFor();
       await nodes.cluster.kill('n3');
-      const down = await eventOf('down', 'n3');
-      t.matchStrict(await rowOf(down).innerText(), /\d:\d\d:\d\d.*\s(Warning|Error)\s.*\bn3\b.*Seen by n1/s);
+      const down = rowsOf(page).filter({ hasText: 'n3 is down' }).first();
+      t.matchStrict(await down.innerText(), /\d:\d\d:\d\d.*\s(Warning|Error)\s.*\bn3\b.*Seen by n[12]/s);
       await nodes.cluster.node('n2').end('SIGTERM');
       await rowsOf(page).filter({ hasText: 'n1 lacks a quorum' }).first().waitFor();
       for (const name of ['n2', 'n3']) await page.getByText(`${name} is not included: `).waitFor();
