@@ -13,7 +13,7 @@ export const OVERVIEW_ROUTES: readonly Route[] = [
     method: 'GET',
     path: '/v1/overview',
     summary:
-      'Returns a health verdict, warnings, the failures that the cluster tolerates, each member, and 15 minutes of traffic.',
+      'Returns a health verdict, warnings, the failures that the cluster tolerates, each member, and 15 minutes of traffic, CPU and memory.',
     parameters: [],
     responses: { 200: 'The cluster as this node sees it.' },
     run: async (context) => {
