@@ -12,6 +12,9 @@ const encoder = new TextEncoder();
 /** A key or value as the caller passes it. Strings are encoded as UTF-8. */
 export type BytesLike = string | Uint8Array;
 
+/** Several keys, fields or channels. A string is iterable too, but is no such list. */
+export type BytesList = Iterable<BytesLike> & object;
+
 /** The bytes of `value`. A Uint8Array is returned without copying. */
 export function toBytes(value: BytesLike): Uint8Array {
   return typeof value === 'string' ? encoder.encode(value) : value;

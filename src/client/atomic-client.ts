@@ -2,6 +2,7 @@
  * The client's atomic read-modify-write operations. They work on the same keys as plain reads and writes, and always
  * use a majority of the key's replicas, regardless of R and W.
  */
+
 import type { BytesLike } from '../base/bytes.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
@@ -13,6 +14,7 @@ import { Lease } from './leases/lease.js';
 import type { LeasePorts } from './leases/ports.js';
 import { Renewals } from './leases/renewals.js';
 import { acquireRenewingLock, type RenewingLock } from './leases/renewing-lock.js';
+import type { AtMostOneExpiry, OneExpiry } from './options/expiry-types.js';
 import type { LeaseOptions, RenewingLockOptions } from './options/lease-options.js';
 import { checkNames } from './options/option-names.js';
 import {
@@ -140,12 +142,20 @@ export abstract class AtomicClient extends WatchClient {
   }
 
   /** Stores a value if the key is absent. Resolves with the new version, or null if the key exists. */
-  setIfAbsent(key: BytesLike, value: BytesLike, options: ReplaceOptions = NONE): Promise<Version | null> {
+  setIfAbsent<Ms>(
+    key: BytesLike,
+    value: BytesLike,
+    options: AtMostOneExpiry<ReplaceOptions, Ms> = NONE,
+  ): Promise<Version | null> {
     return this.#replace(key, value, options, () => 'absent');
   }
 
   /** Replaces the value if the key exists. Resolves with the new version, or null if the key is absent. */
-  setIfPresent(key: BytesLike, value: BytesLike, options: ReplaceOptions = NONE): Promise<Version | null> {
+  setIfPresent<Ms>(
+    key: BytesLike,
+    value: BytesLike,
+    options: AtMostOneExpiry<ReplaceOptions, Ms> = NONE,
+  ): Promise<Version | null> {
     return this.#replace(key, value, options, () => 'present');
   }
 
@@ -163,11 +173,11 @@ export abstract class AtomicClient extends WatchClient {
    * @param version the expected version, or null to require that the key is absent.
    * @returns the new version, or null if nothing was stored.
    */
-  compareAndSet(
+  compareAndSet<Ms>(
     key: BytesLike,
     version: Version | null,
     value: BytesLike,
-    options: ReplaceOptions = NONE,
+    options: AtMostOneExpiry<ReplaceOptions, Ms> = NONE,
   ): Promise<Version | null> {
     return this.#replace(key, value, options, () => conditionOf(version));
   }
@@ -180,15 +190,19 @@ export abstract class AtomicClient extends WatchClient {
   }
 
   /** Stores a value and resolves with the previous value as text, or null. For bytes, use {@link getAndSetBuffer}. */
-  async getAndSet(key: BytesLike, value: BytesLike, options: ReplaceOptions = NONE): Promise<string | null> {
+  async getAndSet<Ms>(
+    key: BytesLike,
+    value: BytesLike,
+    options: AtMostOneExpiry<ReplaceOptions, Ms> = NONE,
+  ): Promise<string | null> {
     return textOf(await this.getAndSetBuffer(key, value, options));
   }
 
   /** Stores a value and resolves with the previous value as bytes, or null. */
-  getAndSetBuffer(
+  getAndSetBuffer<Ms>(
     key: BytesLike,
     value: BytesLike,
-    options: ReplaceOptions = NONE,
+    options: AtMostOneExpiry<ReplaceOptions, Ms> = NONE,
   ): Promise<Uint8Array | null> {
     return this.runRequest(() =>
       replaceRequest(this.targetOf(key, options), value, 'always', readPrevious, true),
@@ -209,7 +223,10 @@ export abstract class AtomicClient extends WatchClient {
    * Sets the expiry of a key: `kv.expire('session:7', { ttlMs: 60_000 })`. Resolves with false if the key is absent or
    * the `if` condition is not met.
    */
-  expire(key: BytesLike, options: ExpireOptions): Promise<boolean> {
+  expire<Ms = never, Indexed = never>(
+    key: BytesLike,
+    options: OneExpiry<ExpireOptions, Ms, Indexed>,
+  ): Promise<boolean> {
     return this.runRequest(() => expireRequest(this.targetOf(key, options)));
   }
 
@@ -231,19 +248,19 @@ export abstract class AtomicClient extends WatchClient {
    * @throws any error thrown by `change`. KvError `TIMEOUT` (definite) if every attempt conflicted or `change` took too
    *   long; `BAD_REQUEST` if the value is not valid UTF-8 (use {@link updateBuffer}).
    */
-  update<T extends Updated>(
+  update<T extends Updated, Ms = unknown>(
     key: BytesLike,
     change: (value: string | null) => T | Promise<T>,
-    options: ReplaceOptions = NONE,
+    options: AtMostOneExpiry<ReplaceOptions, Ms> = NONE,
   ): Promise<T> {
     return this.updateBuffer(key, onText(change, key), options);
   }
 
   /** Like {@link update}, for binary values. */
-  async updateBuffer<T extends Updated>(
+  async updateBuffer<T extends Updated, Ms = unknown>(
     key: BytesLike,
     change: (value: Uint8Array | null) => T | Promise<T>,
-    options: ReplaceOptions = NONE,
+    options: AtMostOneExpiry<ReplaceOptions, Ms> = NONE,
   ): Promise<T> {
     checkNames(options, 'replace');
     requireChange(change);

@@ -12,6 +12,7 @@ import type { Converter } from './collections/results.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { ExpiryWarning } from './expiry-warning.js';
 import { completeReply, type LongRead } from './long-replies.js';
+import type { AtMostOneExpiry } from './options/expiry-types.js';
 import type { OperationOptions, ReadOptions, SetCollectionOptions, SetOptions } from './options/options.js';
 import { expiryFields, setCollectionRequest } from './requests/atomic-requests.js';
 import {
@@ -77,10 +78,10 @@ export class CollectionClient extends AtomicClient {
    * @param collection the `contents` or the `collection` of an entry. Only a stream may be empty.
    * @throws KvError `TOO_LARGE` above the nodes' limit on a collection.
    */
-  setCollection(
+  setCollection<Ms>(
     key: BytesLike,
     collection: GivenCollection,
-    options: SetCollectionOptions = NONE,
+    options: AtMostOneExpiry<SetCollectionOptions, Ms> = NONE,
   ): Promise<Version | null> {
     return this.runRequest(() =>
       setCollectionRequest(this.targetOf(key, options), collectionOf(collection).encode()),

@@ -1,5 +1,10 @@
 /** The client's public API. Its methods only build requests; `dispatcher.ts` routes, retries and completes them. */
+
+import type { BytesList } from '../base/bytes.js';
 import type { EventsReport } from '../base/cluster-event.js';
+import type { ListEntry } from './list.js';
+import type { AtMostOneExpiry } from './options/expiry-types.js';
+import type { ChosenValue, ValueChoice } from './requests/typed-value.js';
 import './async-dispose.js';
 import type { BytesLike } from '../base/bytes.js';
 import { definite, KvError } from '../base/errors.js';
@@ -235,7 +240,11 @@ export class KvClient extends MessagingClient {
    * Stores a value, replacing any previous value and expiry. Resolves with the new version once W replicas have logged
    * it.
    */
-  set(key: BytesLike, value: BytesLike, options: SetOptions = NONE): Promise<Version> {
+  set<Ms>(
+    key: BytesLike,
+    value: BytesLike,
+    options: AtMostOneExpiry<SetOptions, Ms> = NONE,
+  ): Promise<Version> {
     this.#expiryWarning.check(options);
     return this.#run(() => setRequest(key, value, options, this.timeoutMs));
   }
@@ -255,12 +264,12 @@ export class KvClient extends MessagingClient {
    *
    * @throws KvBatchError if any read failed, after all have completed.
    */
-  getMany(keys: Iterable<BytesLike>, options: ReadOptions = NONE): Promise<(string | null)[]> {
+  getMany(keys: BytesList, options: ReadOptions = NONE): Promise<(string | null)[]> {
     return this.#getMany(keys, options, readText);
   }
 
   /** Like {@link getMany}, but returns bytes. */
-  getManyBuffers(keys: Iterable<BytesLike>, options: ReadOptions = NONE): Promise<(Uint8Array | null)[]> {
+  getManyBuffers(keys: BytesList, options: ReadOptions = NONE): Promise<(Uint8Array | null)[]> {
     return this.#getMany(keys, options, readBytes);
   }
 
@@ -276,7 +285,7 @@ export class KvClient extends MessagingClient {
    *   (`failures`) and counts the others (`succeeded`). After 1000 failures, an abort or a close, the rest of the
    *   source is not read.
    */
-  async setMany(entries: KeyValues, options: SetOptions = NONE): Promise<number> {
+  async setMany<Ms>(entries: KeyValues, options: AtMostOneExpiry<SetOptions, Ms> = NONE): Promise<number> {
     this.#expiryWarning.check(options);
     const batch = new Batch(this.#dispatcher, this.#settings.inFlightMax);
     const toRequest = (entry: KeyValue) => {
@@ -323,6 +332,9 @@ export class KvClient extends MessagingClient {
    *
    * `for await (const { keyText, value } of kv.scan({ prefix: 'user:', values: true })) …`
    */
+  scan<Values extends boolean = false, AnyType extends boolean = false>(
+    options?: ScanOptions & ValueChoice<Values, AnyType>,
+  ): FiniteIterator<ScanEntry & ChosenValue<Values, AnyType>>;
   scan(options: ScanOptions = NONE): FiniteIterator<ScanEntry> {
     return withToArray(scanPages((cursor) => this.#scanPage(options, cursor), options));
   }
@@ -333,6 +345,9 @@ export class KvClient extends MessagingClient {
    *
    * `await kv.list({ prefix: 'job:', reverse: true, limit: 10 }).toArray()`
    */
+  list<Values extends boolean = false, AnyType extends boolean = false>(
+    options?: ListOptions & ValueChoice<Values, AnyType>,
+  ): Listing<ListEntry & ChosenValue<Values, AnyType>>;
   list(options: ListOptions = NONE): Listing {
     return listKeys((call) => this.#run(() => this.#bodyRequest(call, options)), options);
   }
@@ -535,11 +550,7 @@ export class KvClient extends MessagingClient {
     }
   }
 
-  async #getMany<T>(
-    keys: Iterable<BytesLike>,
-    options: ReadOptions,
-    readReply: ReplyReader<T>,
-  ): Promise<T[]> {
+  async #getMany<T>(keys: BytesList, options: ReadOptions, readReply: ReplyReader<T>): Promise<T[]> {
     const results: T[] = [];
     const batch = new Batch(this.#dispatcher, this.#settings.inFlightMax, (index, result) => {
       results[index] = result as T;

@@ -25,8 +25,8 @@ export class ListEntry extends ScanEntry {
 }
 
 /** The result of `list`. Each iteration reads the range anew. */
-export interface Listing extends AsyncIterable<ListEntry> {
-  toArray(): Promise<ListEntry[]>;
+export interface Listing<Entry = ListEntry> extends AsyncIterable<Entry> {
+  toArray(): Promise<Entry[]>;
 }
 
 interface ListPage extends ScanPage<ListEntry> {

@@ -37,7 +37,7 @@ t.test('objects, Maps and Sets work where pairs and arrays do, and scans have to
 t.test('a plausible mistake is refused with its cause', async (t) => {
   const notAwaited = Promise.resolve({ a: '1' }) as never;
   const cases: [() => Promise<unknown>, RegExp][] = [
-    [() => kv.getMany('ab'), /an array of keys.*not string/],
+    [() => kv.getMany('ab' as never), /an array of keys.*not string/],
     [() => kv.setMany(['ab', 'cd'] as never), /a \[key, value\] pair, not string/],
     [() => kv.setMany(notAwaited), /not Promise/],
     [() => kv.hashSet('a', notAwaited), /not Promise/],

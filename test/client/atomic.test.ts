@@ -134,7 +134,7 @@ t.test('invalid arguments are rejected before anything is sent', async (t) => {
       () => kv.expire('k', wrong(60)),
       /^BAD_REQUEST: options must be an object such as { ttlMs: … }, not 60$/,
     ],
-    [() => kv.expire('k', {}), /^BAD_REQUEST: expire requires ttlMs or expiresAtMs$/],
+    [() => kv.expire('k', {} as never), /^BAD_REQUEST: expire requires ttlMs or expiresAtMs$/],
     [
       () => kv.expire('k', { ttlMs: 5, if: wrong('later') }),
       /^BAD_REQUEST: if must be one of NX, XX, GT, LT, not later$/,

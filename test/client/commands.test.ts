@@ -123,7 +123,7 @@ t.test('mistakes fail definitely, and name the cause', async (t) => {
     [() => kv.hashDelete('k', 'f', { ttlMs: 1 } as never), /^BAD_REQUEST: unknown option "ttlMs"/],
     [() => kv.hashSet('k', ['ab', 'cd'] as never), /^BAD_REQUEST: expected a field/],
     [() => kv.hashSet('k', { f: undefined } as never), /^BAD_REQUEST: argument 3/],
-    [() => kv.hashGetMany('k', 'field'), /^BAD_REQUEST: expected an array/],
+    [() => kv.hashGetMany('k', 'field' as never), /^BAD_REQUEST: expected an array/],
   ];
   for (const [call, error] of calls) t.matchStrict(await see(call()), error, String(call));
   t.equal(await see(kv.exists('k')), false);

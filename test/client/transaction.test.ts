@@ -147,7 +147,7 @@ t.test('invalid and oversized transactions are refused, and write nothing', asyn
       /^BAD_REQUEST: specify keepExpiry/,
     ],
     [kv.transaction((tx) => tx.set('', 'v')), /^BAD_REQUEST: .*a key must be 1 to/],
-    [kv.transaction((tx) => tx.getMany('key')), /^BAD_REQUEST: .*an array of keys/],
+    [kv.transaction((tx) => tx.getMany('key' as never)), /^BAD_REQUEST: .*an array of keys/],
     [kv.transaction(writing(4097, 1)), /^TOO_LARGE: .* at most 4096 keys/],
     [kv.transaction(ignoringErrors), /^TOO_LARGE: .* at most 4096 keys/],
     [kv.transaction(writing(17, 2 ** 20)), /^TOO_LARGE: the transaction needs \d+ bytes/],

@@ -1,5 +1,7 @@
 /** The methods on hashes. */
-import type { BytesLike } from '../../base/bytes.js';
+
+import type { BytesLike, BytesList } from '../../base/bytes.js';
+import type { AtMostOneExpiry, OneExpiry } from '../options/expiry-types.js';
 import { incrementText, sumLike } from '../requests/atomic-requests.js';
 import { textReply } from '../requests/command-reply.js';
 import type { CommandArgument } from '../requests/command-request.js';
@@ -53,16 +55,12 @@ export abstract class HashMethods<Read extends object, Write extends object> ext
   }
 
   /** Reads fields of a hash as text, in one step and in the order of `fields`, with null for absent ones. */
-  hashGetMany(key: BytesLike, fields: Iterable<BytesLike>, options?: Read): Promise<(string | null)[]> {
+  hashGetMany(key: BytesLike, fields: BytesList, options?: Read): Promise<(string | null)[]> {
     return this.call(() => onEach('hmget', key, listOf(fields)), arrayOf(orNull(asText)), options);
   }
 
   /** Like {@link hashGetMany}, but returns bytes. */
-  hashGetManyBuffers(
-    key: BytesLike,
-    fields: Iterable<BytesLike>,
-    options?: Read,
-  ): Promise<(Uint8Array | null)[]> {
+  hashGetManyBuffers(key: BytesLike, fields: BytesList, options?: Read): Promise<(Uint8Array | null)[]> {
     return this.call(() => onEach('hmget', key, listOf(fields)), arrayOf(orNull(asBytes)), options);
   }
 
@@ -197,20 +195,20 @@ export abstract class HashMethods<Read extends object, Write extends object> ext
    *
    * `await kv.hashSetExpiring('online', { ada: 'desk' }, { ttlMs: 30_000 })`
    */
-  hashSetExpiring(
+  hashSetExpiring<Ms>(
     key: BytesLike,
     fields: HashFields,
-    options: Write & HashSetExpiringOptions,
+    options: AtMostOneExpiry<Write & HashSetExpiringOptions, Ms>,
   ): Promise<boolean> {
     const build = () => setExpiringCommand(key, pairsOf(fields, 'field', 'value'), options);
     return this.call(build, asBoolean, options, [...EXPIRY, 'keepExpiry', 'if']);
   }
 
   /** Sets the TTL of one field of a hash, or of several. Resolves with the number that exist and meet the `if` condition. */
-  hashExpire(
+  hashExpire<Ms = never, Indexed = never>(
     key: BytesLike,
     fields: BytesLike | Iterable<BytesLike>,
-    options: Write & HashExpireOptions,
+    options: OneExpiry<Write & HashExpireOptions, Ms, Indexed>,
   ): Promise<number> {
     const build = () => expireCommand(key, oneOrMany(fields), options);
     return this.call(build, asChangedCount, options, [...EXPIRY, 'if']);
@@ -222,20 +220,20 @@ export abstract class HashMethods<Read extends object, Write extends object> ext
   }
 
   /** Reads a field of a hash as text and sets its TTL, in one step; null if it is absent. */
-  hashGetAndExpire(
+  hashGetAndExpire<Ms = never, Indexed = never>(
     key: BytesLike,
     field: BytesLike,
-    options: Write & FieldExpiryOptions,
+    options: OneExpiry<Write & FieldExpiryOptions, Ms, Indexed>,
   ): Promise<string | null> {
     const build = () => onFields('hgetex', key, [field], expiryFlags(options));
     return this.call(build, firstOf(orNull(asText)), options, EXPIRY);
   }
 
   /** Like {@link hashGetAndExpire}, but returns bytes. */
-  hashGetAndExpireBuffer(
+  hashGetAndExpireBuffer<Ms = never, Indexed = never>(
     key: BytesLike,
     field: BytesLike,
-    options: Write & FieldExpiryOptions,
+    options: OneExpiry<Write & FieldExpiryOptions, Ms, Indexed>,
   ): Promise<Uint8Array | null> {
     const build = () => onFields('hgetex', key, [field], expiryFlags(options));
     return this.call(build, firstOf(orNull(asBytes)), options, EXPIRY);
@@ -247,7 +245,7 @@ export abstract class HashMethods<Read extends object, Write extends object> ext
   }
 
   /** Like {@link hashTtl}, for several fields in one step. */
-  hashTtlMany(key: BytesLike, fields: Iterable<BytesLike>, options?: Read): Promise<(number | null)[]> {
+  hashTtlMany(key: BytesLike, fields: BytesList, options?: Read): Promise<(number | null)[]> {
     return this.call(() => onFields('hpttl', key, listOf(fields)), arrayOf(asTtl), options);
   }
 }

@@ -1,5 +1,6 @@
 /** The methods on sets. */
-import type { BytesLike } from '../../base/bytes.js';
+
+import type { BytesLike, BytesList } from '../../base/bytes.js';
 import type { CommandArgument } from '../requests/command-request.js';
 import { listOf } from '../requests/iterables.js';
 import { keyBytes } from '../requests/operations.js';
@@ -93,32 +94,32 @@ export abstract class SetMethods<Read extends object, Write extends object> exte
   }
 
   /** The members that are in any of the sets. */
-  setUnion(keys: Iterable<BytesLike>, options?: Read): Promise<string[]> {
+  setUnion(keys: BytesList, options?: Read): Promise<string[]> {
     return this.call(() => onKeys('sunion', keys), arrayOf(asText), options);
   }
 
   /** Like {@link setUnion}, but returns bytes. */
-  setUnionBuffers(keys: Iterable<BytesLike>, options?: Read): Promise<Uint8Array[]> {
+  setUnionBuffers(keys: BytesList, options?: Read): Promise<Uint8Array[]> {
     return this.call(() => onKeys('sunion', keys), arrayOf(asBytes), options);
   }
 
   /** The members that are in all of the sets. */
-  setIntersection(keys: Iterable<BytesLike>, options?: Read): Promise<string[]> {
+  setIntersection(keys: BytesList, options?: Read): Promise<string[]> {
     return this.call(() => onKeys('sinter', keys), arrayOf(asText), options);
   }
 
   /** Like {@link setIntersection}, but returns bytes. */
-  setIntersectionBuffers(keys: Iterable<BytesLike>, options?: Read): Promise<Uint8Array[]> {
+  setIntersectionBuffers(keys: BytesList, options?: Read): Promise<Uint8Array[]> {
     return this.call(() => onKeys('sinter', keys), arrayOf(asBytes), options);
   }
 
   /** The members of the first set that are in none of the others. */
-  setDifference(keys: Iterable<BytesLike>, options?: Read): Promise<string[]> {
+  setDifference(keys: BytesList, options?: Read): Promise<string[]> {
     return this.call(() => onKeys('sdiff', keys), arrayOf(asText), options);
   }
 
   /** Like {@link setDifference}, but returns bytes. */
-  setDifferenceBuffers(keys: Iterable<BytesLike>, options?: Read): Promise<Uint8Array[]> {
+  setDifferenceBuffers(keys: BytesList, options?: Read): Promise<Uint8Array[]> {
     return this.call(() => onKeys('sdiff', keys), arrayOf(asBytes), options);
   }
 }

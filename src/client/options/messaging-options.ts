@@ -1,11 +1,11 @@
 /** The arguments of subscriptions and scripts. */
-import type { BytesLike } from '../../base/bytes.js';
+import type { BytesLike, BytesList } from '../../base/bytes.js';
 import type { OperationOptions } from './options.js';
 
 export interface Topics {
-  readonly channels?: (Iterable<BytesLike> & object) | undefined;
+  readonly channels?: BytesList | undefined;
   /** Redis's glob patterns, such as `orders:*`. A message arrives once for its channel, and once for each matching pattern. */
-  readonly patterns?: (Iterable<BytesLike> & object) | undefined;
+  readonly patterns?: BytesList | undefined;
 }
 
 /** `reconnected`: the client or its node has a new connection. `overflow`: the unread messages reached `bufferBytesMax`. */
@@ -30,7 +30,7 @@ export interface ScriptOptions {
 
 export interface EvalOptions extends ScriptOptions, OperationOptions {
   /** The script's `KEYS`. */
-  readonly keys?: (Iterable<BytesLike> & object) | undefined;
+  readonly keys?: BytesList | undefined;
   /** The script's `ARGV`. Numbers are sent as decimal text. */
   readonly args?: (Iterable<BytesLike | number | bigint> & object) | undefined;
 }

@@ -2,10 +2,12 @@
  * The atomic operations of a transaction. Each builds the same request as the client's method, so that both validate and
  * mean the same. The subclass turns that request into a step.
  */
+
 import type { BytesLike } from '../../base/bytes.js';
 import type { Version } from '../../version/version.js';
 import type { Body } from '../../wire/body.js';
 import { CollectionMethods } from '../collections/collection-methods.js';
+import type { AtMostOneExpiry, OneExpiry } from '../options/expiry-types.js';
 import type {
   ExpireOptions,
   ReadOptions,
@@ -55,25 +57,33 @@ export abstract class TransactionAtomics extends CollectionMethods<StepOptions, 
   }
 
   /** Resolves with true, or with null if the key exists. */
-  setIfAbsent(key: BytesLike, value: BytesLike, options: TransactionSetOptions = NONE): Promise<Stored> {
+  setIfAbsent<Ms>(
+    key: BytesLike,
+    value: BytesLike,
+    options: AtMostOneExpiry<TransactionSetOptions, Ms> = NONE,
+  ): Promise<Stored> {
     return this.runOperation(() =>
       replaceRequest(this.targetOf(key, options), value, 'absent', readIsStored),
     );
   }
 
   /** Resolves with true, or with null if the key is absent. */
-  setIfPresent(key: BytesLike, value: BytesLike, options: TransactionSetOptions = NONE): Promise<Stored> {
+  setIfPresent<Ms>(
+    key: BytesLike,
+    value: BytesLike,
+    options: AtMostOneExpiry<TransactionSetOptions, Ms> = NONE,
+  ): Promise<Stored> {
     return this.runOperation(() =>
       replaceRequest(this.targetOf(key, options), value, 'present', readIsStored),
     );
   }
 
   /** Resolves with true, or with null on a mismatch. A value that this transaction wrote matches no version. */
-  compareAndSet(
+  compareAndSet<Ms>(
     key: BytesLike,
     version: Version | null,
     value: BytesLike,
-    options: TransactionSetOptions = NONE,
+    options: AtMostOneExpiry<TransactionSetOptions, Ms> = NONE,
   ): Promise<Stored> {
     return this.runOperation(() =>
       replaceRequest(this.targetOf(key, options), value, conditionOf(version), readIsStored),
@@ -88,7 +98,11 @@ export abstract class TransactionAtomics extends CollectionMethods<StepOptions, 
   }
 
   /** Stores a value, and resolves with the previous one. */
-  getAndSet(key: BytesLike, value: BytesLike, options: TransactionSetOptions = NONE): Promise<string | null> {
+  getAndSet<Ms>(
+    key: BytesLike,
+    value: BytesLike,
+    options: AtMostOneExpiry<TransactionSetOptions, Ms> = NONE,
+  ): Promise<string | null> {
     return this.runOperation(
       () => replaceRequest(this.targetOf(key, options), value, 'always', readPrevious, true),
       textOf,
@@ -96,10 +110,10 @@ export abstract class TransactionAtomics extends CollectionMethods<StepOptions, 
   }
 
   /** Like {@link getAndSet}, but returns bytes. */
-  getAndSetBuffer(
+  getAndSetBuffer<Ms>(
     key: BytesLike,
     value: BytesLike,
-    options: TransactionSetOptions = NONE,
+    options: AtMostOneExpiry<TransactionSetOptions, Ms> = NONE,
   ): Promise<Uint8Array | null> {
     return this.runOperation(() =>
       replaceRequest(this.targetOf(key, options), value, 'always', readPrevious, true),
@@ -120,7 +134,10 @@ export abstract class TransactionAtomics extends CollectionMethods<StepOptions, 
   }
 
   /** Resolves with whether the expiry is set. A TTL counts from the commit. */
-  expire(key: BytesLike, options: StepOptions & ExpireOptions): Promise<boolean> {
+  expire<Ms = never, Indexed = never>(
+    key: BytesLike,
+    options: OneExpiry<StepOptions & ExpireOptions, Ms, Indexed>,
+  ): Promise<boolean> {
     return this.runOperation(() => expireRequest(this.targetOf(key, options)));
   }
 
@@ -130,10 +147,10 @@ export abstract class TransactionAtomics extends CollectionMethods<StepOptions, 
   }
 
   /** Replaces a value of any type. Resolves with true, or with null if the `if` condition is not met. */
-  setCollection(
+  setCollection<Ms>(
     key: BytesLike,
     collection: GivenCollection,
-    options: StepOptions & SetCollectionOptions = NONE,
+    options: AtMostOneExpiry<StepOptions & SetCollectionOptions, Ms> = NONE,
   ): Promise<Stored> {
     return this.runOperation(() =>
       setCollectionRequest(this.targetOf(key, options), collectionOf(collection).encode(), readIsStored),

@@ -1,8 +1,9 @@
 /** What the callback of `transaction` can do. */
 
-import type { BytesLike } from '../../base/bytes.js';
+import type { BytesLike, BytesList } from '../../base/bytes.js';
 import type { ValueType } from '../../collections/collection.js';
 import type { Version } from '../../version/version.js';
+import type { AtMostOneExpiry } from '../options/expiry-types.js';
 import type { TransactionSetOptions } from '../options/options.js';
 import type { KeyValues } from '../requests/iterables.js';
 import type { Entry } from '../requests/replies.js';
@@ -40,25 +41,25 @@ export interface Transaction extends Public<TransactionAtomics> {
   getAny(key: BytesLike): Promise<AnyEntry<Version | null> | null>;
   type(key: BytesLike): Promise<ValueType | null>;
   /** Reads the keys in parallel. */
-  getMany(keys: Iterable<BytesLike>): Promise<(string | null)[]>;
-  getManyBuffers(keys: Iterable<BytesLike>): Promise<(Uint8Array | null)[]>;
+  getMany(keys: BytesList): Promise<(string | null)[]>;
+  getManyBuffers(keys: BytesList): Promise<(Uint8Array | null)[]>;
   exists(key: BytesLike): Promise<boolean>;
   ttl(key: BytesLike): Promise<number | null>;
   /** Buffers a write, and copies its bytes. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
-  set(key: BytesLike, value: BytesLike, options?: TransactionSetOptions): void;
+  set<Ms>(key: BytesLike, value: BytesLike, options?: AtMostOneExpiry<TransactionSetOptions, Ms>): void;
   /** Buffers the writes, and resolves with their number. It must be awaited if the source is async. */
-  setMany(entries: KeyValues, options?: TransactionSetOptions): Promise<number>;
+  setMany<Ms>(entries: KeyValues, options?: AtMostOneExpiry<TransactionSetOptions, Ms>): Promise<number>;
   /** Reads a value, and buffers the result of `change`. Await it before the callback returns, or writes the key in another way. */
-  update<T extends Updated>(
+  update<T extends Updated, Ms = unknown>(
     key: BytesLike,
     change: Change<string, T>,
-    options?: TransactionSetOptions,
+    options?: AtMostOneExpiry<TransactionSetOptions, Ms>,
   ): Promise<T>;
   /** Like {@link update}, for binary values. */
-  updateBuffer<T extends Updated>(
+  updateBuffer<T extends Updated, Ms = unknown>(
     key: BytesLike,
     change: Change<Uint8Array, T>,
-    options?: TransactionSetOptions,
+    options?: AtMostOneExpiry<TransactionSetOptions, Ms>,
   ): Promise<T>;
   /** Buffers a delete. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
   delete(key: BytesLike): void;

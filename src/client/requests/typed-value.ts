@@ -33,6 +33,17 @@ export class TypedValue {
   }
 }
 
+/** The options of a scan or listing that decide the type of its entries. */
+export interface ValueChoice<Values, AnyType> {
+  readonly values?: Values | undefined;
+  readonly anyType?: AnyType | undefined;
+}
+
+/** With `values` and without `anyType`, every entry has a string's value, because a collection fails the request. */
+export type ChosenValue<Values, AnyType> = [Values, AnyType] extends [true, false]
+  ? { readonly value: Uint8Array; readonly valueText: string }
+  : unknown;
+
 /** The result of `getAny`. */
 export class AnyEntry<V extends Version | null = Version> extends TypedValue {
   /** The version of the write that stored the value. */

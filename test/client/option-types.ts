@@ -1,0 +1,76 @@
+/** The compiler checks this file: it rejects calls that are certain to fail, and accepts every form that may work. */
+import type { ExpireOptions, KvClient, SetOptions } from '../../src/client/index.js';
+
+export async function rejected(kv: KvClient) {
+  // @ts-expect-error a string is no list of keys
+  await kv.getMany('ab');
+  // @ts-expect-error a string is no list of fields
+  await kv.hashGetMany('h', 'ab');
+  // @ts-expect-error no expiry
+  await kv.expire('k', {});
+  // @ts-expect-error no expiry
+  await kv.hashExpire('h', 'f', { if: 'NX' });
+  // @ts-expect-error two expiries
+  await kv.expire('k', { ttlMs: 1, expiresAtMs: 2 });
+  // @ts-expect-error two expiries
+  await kv.set('k', 'v', { ttlMs: 1, expiresAtMs: 2 });
+  // @ts-expect-error two expiries
+  await kv.update('k', () => 'v', { ttlMs: 1, expiresAtMs: 2 });
+  // @ts-expect-error two expiries
+  await kv.transaction((tx) => tx.set('k', 'v', { ttlMs: 1, expiresAtMs: 2 }));
+  // @ts-expect-error an unknown option
+  await kv.set('k', 'v', { ttlMs: 1, ttl: 2 });
+  // @ts-expect-error an unknown option
+  await kv.expire('k', { ttlMs: 1, ttl: 2 });
+  // @ts-expect-error a collection has no text
+  for await (const { valueText } of kv.scan({ values: true, anyType: true })) valueText.trim();
+  // @ts-expect-error no values were requested
+  for await (const { valueText } of kv.list()) valueText.trim();
+}
+
+interface Extended extends SetOptions {
+  readonly label?: string;
+}
+
+export async function accepted<Generic extends ExpireOptions, Keys extends Iterable<string>>(
+  kv: KvClient,
+  given: {
+    set: Extended;
+    expire: ExpireOptions;
+    generic: Generic;
+    keys: Keys;
+    indexed: Record<string, number>;
+  },
+  either: { ttlMs: number } | { expiresAtMs: number },
+  maybe: number | undefined,
+) {
+  await kv.getMany(given.keys);
+  await kv.getMany(new Map<string, number>().keys());
+  await kv.set('k', 'v', {});
+  await kv.set('k', 'v', given.set);
+  await kv.set('k', 'v', given.generic);
+  await kv.set('k', 'v', given.indexed);
+  await kv.set('k', 'v', either);
+  await kv.set('k', 'v', { ...given.set, ttlMs: 1 });
+  await kv.set('k', 'v', { ttlMs: maybe, expiresAtMs: maybe });
+  await kv.set('k', 'v', { ttlMs: 1, expiresAtMs: undefined });
+  await kv.set('k', 'v', maybe ? { ttlMs: 1 } : { expiresAtMs: 2 });
+  await kv.set('k', 'v', maybe ? { ttlMs: 1 } : undefined);
+  await kv.update<string>('k', () => 'v', { ttlMs: maybe, expiresAtMs: maybe });
+  await kv.expire('k', { ttlMs: 1 });
+  await kv.expire('k', { expiresAtMs: 1, if: 'GT' });
+  await kv.expire('k', { ttlMs: maybe });
+  await kv.expire('k', given.expire);
+  await kv.expire('k', given.generic);
+  await kv.expire('k', given.indexed);
+  await kv.expire('k', either);
+  await kv.expire('k', JSON.parse('{}'));
+  await kv.expire(...(['k', given.expire] as Parameters<KvClient['expire']>));
+  await kv.set(...(['k', 'v', given.set] as Parameters<KvClient['set']>));
+  await kv.expire.bind(kv)('k', given.expire);
+  const expire: (key: string, options: ExpireOptions) => Promise<boolean> = kv.expire;
+  const mock: Pick<KvClient, 'expire'> = { expire };
+  await mock.expire('k', either);
+  for await (const { valueText } of kv.scan({ values: true })) valueText.trim();
+  for (const { value, version } of await kv.list({ values: true }).toArray()) value.at(version.time);
+}
