@@ -213,7 +213,7 @@ async function startDevCluster(options: DevOptions, isSecure: boolean, world: Da
 async function startNode(flags: NodeFlags, world: DaemonWorld): Promise<number> {
   // `kvd dev` has already reported the variables that its children inherit.
   if (!flags.exitWithParent) warn(world.output, variableWarnings('kvd', world.env));
-  const sources = await optionSources(flags, world.env);
+  const sources = await optionSources(flags, world);
   const options = resolveNodeOptions(sources);
   const serve: Serve = async (given) => {
     const node = await world.serve(given);
@@ -229,10 +229,11 @@ function warn(output: Output, warnings: readonly string[]): void {
   for (const warning of warnings) output.note(`kvd: warning: ${warning}`);
 }
 
-async function optionSources(flags: NodeFlags, env: DaemonWorld['env']): Promise<OptionSources> {
+async function optionSources(flags: NodeFlags, { env, output }: DaemonWorld): Promise<OptionSources> {
   const { config, exitWithParent: _, ...commandLine } = flags;
   const path = config ?? (env.QUORAL_CONFIG || undefined);
   const file = path === undefined ? undefined : await readConfigFile(path);
+  warn(output, file?.warnings ?? []);
   return { commandLine, environment: env, file };
 }
 

@@ -3,6 +3,7 @@
  * (`--read-quorum 2`), the environment (`QUORAL_READ_QUORUM=2`) and a JSON file (`"readQuorum": 2`). An error names the
  * source and the allowed values.
  */
+
 import { founderListProblem } from '../../src/membership/startup/founders.js';
 import {
   defaultOptions,
@@ -11,6 +12,7 @@ import {
   type OptionKey,
   type OptionSpec,
 } from '../../src/options/table.js';
+import { closestName } from '../text/closest-name.js';
 import { UsageError } from '../usage-error.js';
 import type { NodeOptions } from './server.js';
 
@@ -58,11 +60,24 @@ function fileMap(file: OptionSources['file']): Readonly<Record<string, unknown>>
   }
   for (const key of Object.keys(content)) {
     if (OPTION_KEYS.includes(key as OptionKey)) continue;
-    throw new UsageError(
-      `unknown key ${JSON.stringify(key)} in ${path}; expected one of ${OPTION_KEYS.join(', ')}`,
-    );
+    const meant = closestKey(key);
+    const advice =
+      meant === undefined ? `expected one of ${OPTION_KEYS.join(', ')}` : `did you mean "${meant}"?`;
+    throw new UsageError(`unknown key ${JSON.stringify(key)} in ${path}; ${advice}`);
   }
   return content as Record<string, unknown>;
+}
+
+/** Also recognizes the spellings of a flag and of a variable, such as `--max-memory` and `QUORAL_MAX_MEMORY`. */
+function closestKey(given: string): OptionKey | undefined {
+  const words = (name: string) =>
+    name
+      .replace(/^--/, '')
+      .replace(/([a-z])([A-Z])/g, '$1_$2')
+      .replaceAll('-', '_')
+      .toUpperCase();
+  const closest = closestName(words(given), OPTION_KEYS.map(words));
+  return OPTION_KEYS.find((key) => words(key) === closest);
 }
 
 /** Rejects options that are valid on their own but conflict with each other. */

@@ -242,7 +242,7 @@ test('the file comes from --config or QUORAL_CONFIG', async (t) => {
   );
   t.equal((await run([], { QUORAL_CONFIG: `${dir}/b.json` })).served[0]?.name, 'b');
   t.matchStrict((await run(['--config', `${dir}/c.json`])).output.notes, [
-    /^kvd: unknown key "nmae" in .*c\.json; expected one of name/,
+    /^kvd: unknown key "nmae" in .*c\.json; did you mean "name"\?/,
   ]);
 });
 

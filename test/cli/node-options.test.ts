@@ -211,7 +211,13 @@ test('bad values are named with their source and what is allowed', async (t) => 
     [{ commandLine: { weight: '-1' } }, '--weight is "-1", but must be a number from 0 to 100'],
     [{ commandLine: { weight: '' } }, '--weight is "", but must be a number from 0 to 100'],
     [{ content: { replicas: null } }, '"replicas" in node.json is null'],
-    [{ content: { fsnyc: 'always' } }, 'unknown key "fsnyc" in node.json; expected one of name, listen,'],
+    [{ content: { fsnyc: 'always' } }, 'unknown key "fsnyc" in node.json; did you mean "fsync"?'],
+    [{ content: { 'max-memory': 1 } }, 'unknown key "max-memory" in node.json; did you mean "maxMemory"?'],
+    [
+      { content: { QUORAL_MAX_MEMORY: 1 } },
+      'unknown key "QUORAL_MAX_MEMORY" in node.json; did you mean "maxMemory"?',
+    ],
+    [{ content: { colour: 1 } }, 'unknown key "colour" in node.json; expected one of name, listen,'],
     [{ content: [] }, 'node.json must contain a JSON object'],
     [{ commandLine: { readQuorum: '3', replicas: '2' } }, 'the read quorum is 3, more than the 2 replicas'],
     [
@@ -234,11 +240,21 @@ function escapePattern(text: string): string {
   return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
 }
 
+test('a repeated key in a config file gets a warning, and its last value applies', async (t) => {
+  const path = `${t.testdir({ 'c.json': '{"name":"a","join":["name","name"],\n"n\\u0061me":"b"}' })}/c.json`;
+  t.strictSame(await readConfigFile(path), {
+    path,
+    content: { name: 'b', join: ['name', 'name'] },
+    warnings: [`${path} has the key "name" more than once; the last value applies`],
+  });
+});
+
 test('a missing or invalid config file is reported by name', async (t) => {
   const dir = t.testdir({ 'good.json': '{"name":"n9"}', 'bad.json': '{name}' });
   t.strictSame(await readConfigFile(`${dir}/good.json`), {
     path: `${dir}/good.json`,
     content: { name: 'n9' },
+    warnings: [],
   });
   await t.rejects(readConfigFile(`${dir}/none.json`), /cannot read .*none\.json: no such file/);
   await t.rejects(readConfigFile(`${dir}/bad.json`), /bad\.json is not valid JSON: /);

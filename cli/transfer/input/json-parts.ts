@@ -33,6 +33,29 @@ export async function* readParts(
   yield* cutter.end();
 }
 
+export interface Member {
+  readonly name: string;
+  /** The name and the value as they stand in the input. */
+  readonly quotedName: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** Splits a part of an object, such as `"user:7":"Ada"`. Undefined unless it starts with a valid name and a colon. */
+export function splitMember(bytes: Uint8Array): Member | undefined {
+  const head = /^\s*("(?:[^"\\]|\\.)*")\s*:/.exec(Buffer.from(bytes).toString('latin1'));
+  if (head === null) return undefined;
+  const quotedName = Buffer.from(head[1]!, 'latin1');
+  try {
+    return {
+      name: JSON.parse(quotedName.toString()) as string,
+      quotedName,
+      value: bytes.subarray(head[0].length),
+    };
+  } catch {
+    return undefined;
+  }
+}
+
 /**
  * Joins valid JSON onto one line, since white space between tokens is insignificant. Invalid JSON is returned
  * unchanged.
