@@ -42,6 +42,7 @@ type Element = readonly [name: string] | readonly [name: string, value: string |
 const NAME_SHOWN_MAX = 64;
 const ELEMENT_STEPS = 20;
 const PIECE_BYTES = 32 * 1024;
+const DECIMAL = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 const INFINITIES: ReadonlyMap<unknown, number> = new Map([
   ['inf', Number.POSITIVE_INFINITY],
   ['+inf', Number.POSITIVE_INFINITY],
@@ -250,8 +251,14 @@ function setDeadlines(hash: HashEditor, deadlines: unknown, isBase64: boolean): 
   }
 }
 
+/** Redis and its clients give scores as text, such as "1.5". */
+function decimalOf(value: unknown): number | undefined {
+  const number = typeof value === 'string' && DECIMAL.test(value) ? Number(value) : undefined;
+  return Number.isFinite(number) ? number : undefined;
+}
+
 function scoreOf(value: unknown): number {
-  const score = typeof value === 'number' ? value : INFINITIES.get(value);
+  const score = typeof value === 'number' ? value : (INFINITIES.get(value) ?? decimalOf(value));
   if (score === undefined || Number.isNaN(score)) throw invalid('a score must be a number, "inf" or "-inf"');
   return score;
 }

@@ -50,6 +50,36 @@ test('the advised jq filter makes the dump importable', async (t) => {
   }
 });
 
+test("a dump of etcd's v2 API stores nothing, and its advice imports it", async (t) => {
+  const nodes = [
+    { key: '/app/name', value: 'Ada', expiration: '2100-01-01T12:01:21.874888581-08:00', ttl: 9 },
+  ];
+  const dump = {
+    action: 'get',
+    node: {
+      dir: true,
+      nodes: [
+        { key: '/app', dir: true, nodes },
+        { key: '/k', value: '' },
+      ],
+    },
+  };
+  for (const input of [JSON.stringify(dump), JSON.stringify(dump, null, 2)]) {
+    const { stored, exitCode, notes } = await imported(input);
+    t.strictSame([stored, exitCode], [{}, 2]);
+    if (spawnSync('jq', ['--version']).error !== undefined) return skip(t, 'jq is not installed');
+    const filter = /jq -c '([^']+)'/.exec(notes)![1]!;
+    const converted = await imported(execFileSync('jq', ['-c', filter], { input }).toString());
+    t.strictSame([converted.stored, converted.exitCode], [{ '/app/name': 'Ada', '/k': '' }, 0]);
+  }
+});
+
+test('a failure in a map of keys to values names its key', async (t) => {
+  const { stored, notes } = await imported('{"a":"1","caf\\u00e9":[1],"c":"3"}');
+  t.strictSame(stored, { a: '1', c: '3' });
+  t.matchStrict(notes, /record 2, key "?café"?: /);
+});
+
 /** One record, as a JSON line and as a table. */
 function formsOf(record: Record<string, unknown>): string[] {
   return [JSON.stringify(record), `${Object.keys(record).join()}\n${Object.values(record).join()}\n`];

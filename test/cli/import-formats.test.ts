@@ -129,7 +129,10 @@ test('invalid records are reported by position, and the others are stored', asyn
       /^line 1: .*, which looks like seconds/,
     ],
     ['[{"key":"user:7","value":"Ada"},{"key":"n"} x]', /^record 2: not JSON/],
-    ['{"user:7":"Ada","user:8":{"name":"Zoë"}}', 'record 2: "value" is an object, not a string'],
+    [
+      '{"user:7":"Ada","user:8":{"name":"Zoë"}}',
+      'record 2, key "user:8": "value" is an object, not a string',
+    ],
     [
       latin1('key;value\nuser:7;Ada\nuser:8;Zoë\n'),
       'line 3: the value is not UTF-8; specify the encoding, such as --encoding windows-1252',

@@ -212,6 +212,13 @@ t.test('a collection survives its JSON form', async (t) => {
   t.equal(json, '{"type":"zset","value":{"__proto__":"-inf","b":"inf"}}');
 });
 
+t.test('a score may be written as text', async (t) => {
+  const { value } = collectionToJson(collectionFromJson('zset', { a: '1.5', b: '-2e3' }, false)) as {
+    value: object;
+  };
+  t.strictSame(value, { b: -2000, a: 1.5 });
+});
+
 t.test('JSON that is no collection is refused with its cause', async (t) => {
   const cases: [CollectionType, unknown, RegExp][] = [
     ['set', [], /at least one element/],
@@ -219,7 +226,9 @@ t.test('JSON that is no collection is refused with its cause', async (t) => {
     ['hash', ['a'], /must be an object/],
     ['hash', null, /must be an object/],
     ['hash', { a: 1 }, /must be strings/],
-    ['zset', { a: '1' }, /a score must be/],
+    ['zset', { a: '1,5' }, /a score must be/],
+    ['zset', { a: '' }, /a score must be/],
+    ['zset', { a: '1e999' }, /a score must be/],
     ['set', ['\ud800'], /lone surrogate/],
   ];
   for (const [type, contents, message] of cases)

@@ -9,7 +9,7 @@ import { parseRecord, type RecordLine } from '../record-line.js';
 import { showsDialect } from './dialect.js';
 import { readEtcdDump } from './etcd-dump.js';
 import type { Item } from './item.js';
-import { onOneLine, readParts } from './json-parts.js';
+import { type Member, onOneLine, readParts, splitMember } from './json-parts.js';
 import { PeekableStream } from './peekable-stream.js';
 import { isEtcdDump, PEEK_BYTES_MAX, recognize, type Shape, type UnsupportedFormat } from './shape.js';
 import { type GivenColumns, readTable } from './table.js';
@@ -141,8 +141,10 @@ async function* partsOf(
   parse: JsonParser,
 ): AsyncGenerator<Item> {
   for await (const { number, bytes } of readParts(chunks, shape, RECORD_BYTES_MAX)) {
-    const part = bytes !== undefined && shape === 'object' ? recordOfMember(bytes) : bytes;
-    yield { number, record: parse(part), raw: () => part && onOneLine(part) };
+    const member = bytes !== undefined && shape === 'object' ? splitMember(bytes) : undefined;
+    const part = member === undefined ? bytes : recordOfMember(member);
+    const key = member && Buffer.from(member.name);
+    yield { number, key, record: parse(part), raw: () => part && onOneLine(part) };
   }
 }
 
@@ -162,15 +164,15 @@ function jsonParser(note: ReadOptions['note']): JsonParser {
   };
 }
 
-/**
- * Converts `"user:7":"Ada"` to `{"key":"user:7","value":"Ada"}`. Other input is returned unchanged and fails to parse
- * later.
- */
-function recordOfMember(bytes: Uint8Array): Uint8Array {
-  const member = /^\s*("(?:[^"\\]|\\.)*")\s*:/.exec(Buffer.from(bytes).toString('latin1'));
-  if (member === null) return bytes;
-  const value = bytes.subarray(member[0].length);
-  return Buffer.concat([Buffer.from(`{"key":${member[1]},"value":`, 'latin1'), value, Buffer.from('}')]);
+/** Converts `"user:7":"Ada"` to `{"key":"user:7","value":"Ada"}`. */
+function recordOfMember({ quotedName, value }: Member): Uint8Array {
+  return Buffer.concat([
+    Buffer.from('{"key":'),
+    quotedName,
+    Buffer.from(',"value":'),
+    value,
+    Buffer.from('}'),
+  ]);
 }
 
 function isBlank(bytes: Uint8Array): boolean {

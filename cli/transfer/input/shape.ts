@@ -66,6 +66,12 @@ const ETCD_START =
   /^\{\s*("(count|more)"\s*:\s*"?\w+"?\s*,\s*)*("header"\s*:\s*\{\s*"cluster_?id"|"kvs"\s*:\s*\[\s*\{[^{}]*"(create|mod)_?revision")/i;
 /** The start of an object that may yet match {@link ETCD_START}. */
 const ETCD_UNDECIDED = /^\{\s*("\w*|"(header|kvs|count|more)"[^}]*)?$/i;
+/** Read as a map of keys to values, it would store the key `action`, and then fail. */
+const ETCD_V2_START = /^\{\s*"action"\s*:\s*"\w+"\s*,\s*"node"\s*:\s*\{/;
+const ETCD_V2: UnsupportedFormat = {
+  description: "a response of etcd's v2 API",
+  advice: `jq -c '.node | .. | objects | select(has("value")) | {key, value, expiresAt: .expiration}' FILE | kvcli SERVER import -`,
+};
 const RESP = /^\*\d+\r?\n\$\d+\r?\n/;
 const COMMAND =
   /^(set|mset|setex|psetex|setnx|append|incr|del|select|expire|hset|hmset|lpush|rpush|sadd|zadd) +\S/i;
@@ -92,6 +98,7 @@ export function recognize(
   const isEtcd = isEtcdDump(text);
   if (isEtcd) return 'etcd';
   if (isEtcd === undefined && !isLong) return undefined;
+  if (ETCD_V2_START.test(text)) return ETCD_V2;
   if (text.startsWith('{')) return recognizeObject(text, isLong);
   if (/^\[\s*([[{"\]\d]|$)/.test(text)) return 'array';
   if (!isLong && !text.includes('\n')) return undefined;
