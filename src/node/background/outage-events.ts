@@ -19,7 +19,7 @@ const CAUSE_LENGTH_MAX = 200;
 /** A node that has just started is expected to lack its quorums for this long. */
 const START_MS = 10_000;
 
-export const STOPPING = peerRpc('STOPPING', 0xc1, {
+export const STOPPING = peerRpc('STOPPING', 0xbb, {
   feature: 'events',
   request: s.map({ cause: s.where(s.string, ({ length }) => length <= CAUSE_LENGTH_MAX) }),
   reply: s.map({}),

@@ -8,7 +8,7 @@ import type { WorkBudget } from '../../scheduling/work-budget.js';
 import { handle, peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 
-export const EVENT_HISTORY = peerRpc('EVENT_HISTORY', 0xc0, {
+export const EVENT_HISTORY = peerRpc('EVENT_HISTORY', 0xba, {
   feature: 'events',
   request: s.map({}),
   reply: s.map({ events: s.array(RECORDED_EVENT, HISTORY_MAX) }),
