@@ -43,7 +43,7 @@ async function formed({ options, ...more }: ClusterOptions = {}) {
         undefined,
         KEYS.map((key) => `other ${key}`),
       );
-      const isExcused = (name: string) => count(`collected without it {"member":"${name}"`) > 0;
+      const isExcused = (name: string) => count(` warn ${name} was excused`) > 0;
       await cluster.eventually(() => names.every(isExcused));
       await cluster.run(500);
     },
