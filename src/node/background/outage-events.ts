@@ -2,7 +2,9 @@
  * Logs outages as events: a member's planned stop, its failure and its return, and the loss of this node's quorums. A stopping node
  * tells its peers, so that they do not report a failure. The notice changes only their words, never their behavior.
  */
+
 import { formatDuration } from '../../base/duration.js';
+import { reasonIn } from '../../base/network-errors.js';
 import type { MemberStatus } from '../../base/node-status.js';
 import type { PeerLink } from '../../links/peer-link.js';
 import { majority } from '../../membership/config/cluster-config.js';
@@ -115,7 +117,7 @@ export class OutageEvents implements BackgroundTask {
       this.#contacts.set(member, { liveAtMs: nowMs });
     } else if (state === 'faulty' && contact !== undefined && contact.absence === undefined) {
       contact.absence = hasMajority ? 'down' : 'unreached';
-      const cause = link.problem || 'it does not respond';
+      const cause = reasonIn(link.problem) || 'it does not respond';
       const remark = link.supports(STOPPING) ? ', and it announced no stop' : '';
       if (hasMajority)
         log.audit(`${member} is down: ${cause}${remark}`, { event: 'down', member, incarnation });
