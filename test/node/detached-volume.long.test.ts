@@ -1,5 +1,10 @@
 /** A volume that is detached loses its unsynced writes while the boot id stays. The node must recover them before it votes. */
+
 import t from 'tap';
+import { loadKeyHasher } from '../../src/ring/hash.js';
+import { hashedKey } from '../../src/ring/key-ref.js';
+import { RecordStore } from '../../src/storage/record-store.js';
+import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 
@@ -43,16 +48,33 @@ const LOSSES: Record<string, (cluster: Cluster, rollBack: () => void) => Promise
     cluster.takePort('c', false);
     await cluster.restart('c');
   },
-  'the node keeps running and reopens its storage': async (cluster, rollBack) => {
-    const disk = cluster.disk('c');
-    disk.failure = 'input/output error';
-    void cluster.client('c').set('other', 'x');
-    await cluster.eventually(() => cluster.log.some((line) => line.startsWith('c error storage failed')));
-    rollBack();
-    disk.failure = undefined;
-    await cluster.eventually(() => cluster.log.some((line) => line.startsWith('c info storage reopened')));
+  'the node keeps running and reopens its storage': (cluster, rollBack) => failAndReopen(cluster, rollBack),
+  'the node reads the lost write from its failed storage, and then reopens it': async (cluster, rollBack) => {
+    const { forgetMemory } = RecordStore.prototype;
+    let failed: RecordStore | undefined;
+    const restore = patch(RecordStore.prototype, {
+      forgetMemory() {
+        failed = this;
+        forgetMemory.call(this);
+      },
+    });
+    const { hashHi, hashLo, bytes, length } = hashedKey(await loadKeyHasher(), Buffer.from('k'));
+    await failAndReopen(cluster, () => {
+      failed!.find(hashHi, hashLo, bytes, 0, length);
+      rollBack();
+    }).finally(restore);
   },
 };
+
+async function failAndReopen(cluster: Cluster, whileFailed: () => void): Promise<void> {
+  const disk = cluster.disk('c');
+  disk.failure = 'input/output error';
+  void cluster.client('c').set('other', 'x');
+  await cluster.eventually(() => cluster.log.some((line) => line.startsWith('c error storage failed')));
+  whileFailed();
+  disk.failure = undefined;
+  await cluster.eventually(() => cluster.log.some((line) => line.startsWith('c info storage reopened')));
+}
 
 for (const storage of ['level', 'log'] as const) {
   for (const [how, lose] of Object.entries(LOSSES)) {
