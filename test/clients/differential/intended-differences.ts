@@ -174,6 +174,15 @@ export const TOLERANCES: readonly Tolerance[] = [
       show(withoutIdentity(redis)).replace('"7.0.15"', '"7.4.0"') === show(withoutIdentity(quoral)),
   },
   {
+    name: 'HELLO with a wrong login, and then a wrong option',
+    reason: 'Redis 7.0 tries the login first. A node checks all options first, as Redis 7.4 does.',
+    commands: ['hello'],
+    isSame: (redis, quoral, words) =>
+      words.length > 5 &&
+      show(redis).includes('WRONGPASS') &&
+      show(quoral).includes('Syntax error in HELLO option'),
+  },
+  {
     name: 'numbers of connections',
     reason: 'Each server counts its own.',
     commands: ['client id'],
