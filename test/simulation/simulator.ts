@@ -275,7 +275,7 @@ class Simulation {
     await cluster.run(CALM_MS);
     const wrongTrees = (await this.#pages?.finish(backups.taken)) ?? [];
     const wrongIndexes = await this.#indexes.finish();
-    if (lists.length > 0) await this.#awaitEqualList();
+    await this.#awaitEqual([...(lists.length > 0 ? [LIST_KEY] : []), ...this.#keys.lockable]);
     const growth = await watch.finish(limitsOf(this.#options, this.#keys, this.#history));
     const isSound = this.#keys.stored.every((key) =>
       cluster.names.every((name) => cluster.isSound(name, key)),
@@ -504,17 +504,18 @@ class Simulation {
   }
 
   /**
-   * The last writes leave out the list, so a replica may still be resolving an abandoned promise on it. The final repair reports a
-   * difference that outlasts this wait.
+   * The last reads from all replicas leave out these keys. A replica may still be resolving an abandoned promise on one, or wait for
+   * anti-entropy, which skips versions that are ahead of the clock. The final repair reports a difference that outlasts this wait.
    */
-  async #awaitEqualList(): Promise<void> {
+  async #awaitEqual(keys: readonly string[]): Promise<void> {
     const cluster = this.#cluster;
-    const versions = () =>
-      cluster.names
-        .filter((name) => cluster.isSound(name, LIST_KEY))
-        .flatMap((name) => cluster.stored(name, LIST_KEY)?.version ?? [])
-        .map(({ time, node }) => `${time}.${node}`);
-    for (let waitedMs = 0; waitedMs < QUIET_MS && new Set(versions()).size > 1; waitedMs += CALM_MS)
+    const differs = (key: string): boolean => {
+      const versions = cluster.names
+        .filter((name) => cluster.isSound(name, key))
+        .flatMap((name) => cluster.stored(name, key)?.version ?? []);
+      return new Set(versions.map(({ time, node }) => `${time}.${node}`)).size > 1;
+    };
+    for (let waitedMs = 0; waitedMs < QUIET_MS && keys.some(differs); waitedMs += CALM_MS)
       await cluster.run(CALM_MS);
   }
 
