@@ -2,7 +2,7 @@
 import { viewOf, writeU64 } from '../../base/bytes.js';
 import { assert } from '../../base/errors.js';
 import type { Timer } from '../../ports/clock.js';
-import type { RemotePeer } from '../../replication/peer.js';
+import { isResponsive, type RemotePeer } from '../../replication/peer.js';
 import { keyNumber } from '../../ring/key-ref.js';
 import { RENEW_MS } from '../contention/claims.js';
 import type { Contention } from '../contention/contention.js';
@@ -18,6 +18,8 @@ export class Claimant {
   readonly #parts: Uint8Array[] = [];
   /** How many of them each member has. Undefined stands for this node. */
   readonly #received = new Map<RemotePeer | undefined, number>();
+  /** The slow members to which a series of requests is in flight. */
+  readonly #catchingUp = new Set<RemotePeer>();
   #timer: Timer | undefined;
   #hasEnded = false;
 
@@ -29,7 +31,7 @@ export class Claimant {
     this.#since = Math.max(0, Math.round(since));
   }
 
-  /** Resolves when the members that answer hold back other writes to these keys. Never rejects. */
+  /** Resolves when the responsive members hold back other writes to these keys. Never rejects. */
   add(keys: readonly Uint8Array[]): Promise<unknown> {
     assert(!this.#hasEnded, 'a decided attempt claims no keys');
     const part = new Uint8Array(keys.length * KEY_NUMBER_BYTES);
@@ -68,7 +70,16 @@ export class Claimant {
       this.#timer = undefined;
       void this.#renew();
     });
-    return Promise.all([undefined, ...members.live].map((peer) => this.#send(peer)));
+    const { live } = members;
+    for (const peer of live) if (!isResponsive(peer)) this.#sendWithoutWaiting(peer);
+    return Promise.all([undefined, ...live.filter(isResponsive)].map((peer) => this.#send(peer)));
+  }
+
+  /** One series also sends the parts that are added meanwhile, so a second would only repeat them. */
+  #sendWithoutWaiting(peer: RemotePeer): void {
+    if (this.#catchingUp.has(peer)) return;
+    this.#catchingUp.add(peer);
+    void this.#send(peer).finally(() => this.#catchingUp.delete(peer));
   }
 
   async #send(peer: RemotePeer | undefined): Promise<void> {

@@ -1,0 +1,17 @@
+/** A large transaction does not wait for a member that lags, as a small one does not. */
+import t from 'tap';
+import { findWaits } from '../../simulation/slow/waits.js';
+import { Cluster } from '../../support/cluster.js';
+
+for (const kind of ['link', 'cpu'] as const)
+  t.test(`the claim of a large attempt does not wait for a member with a slow ${kind}`, async (t) => {
+    const cluster = await Cluster.formed({ options: { transactionLimits: { small: { keysMax: 1 } } } });
+    await cluster.run(15_000);
+    const slowCase = {
+      kind,
+      slow: 'a',
+      through: ['b', 'c'],
+      pairs: ['MULTI, MULTI of new keys', 'MULTI, MULTI'],
+    } as const;
+    t.strictSame(await cluster.until(findWaits(cluster, slowCase), 300_000), []);
+  });
