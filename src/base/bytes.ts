@@ -15,6 +15,9 @@ export type BytesLike = string | Uint8Array;
 /** Several keys, fields or channels. A string is iterable too, but is no such list. */
 export type BytesList = Iterable<BytesLike> & object;
 
+/** A parameter that takes a {@link BytesList}. It rejects only what is certainly a string, so a `string | string[]` compiles. */
+export type GivenList<List> = [List] extends [string] ? BytesList : List;
+
 /** The bytes of `value`. A Uint8Array is returned without copying. */
 export function toBytes(value: BytesLike): Uint8Array {
   return typeof value === 'string' ? encoder.encode(value) : value;

@@ -1,12 +1,7 @@
 /** The client's public API. Its methods only build requests; `dispatcher.ts` routes, retries and completes them. */
-
-import type { BytesList } from '../base/bytes.js';
-import type { EventsReport } from '../base/cluster-event.js';
-import type { ListEntry } from './list.js';
-import type { AtMostOneExpiry } from './options/expiry-types.js';
-import type { ChosenValue, ValueChoice } from './requests/typed-value.js';
 import './async-dispose.js';
-import type { BytesLike } from '../base/bytes.js';
+import type { BytesLike, GivenList } from '../base/bytes.js';
+import type { EventsReport } from '../base/cluster-event.js';
 import { definite, KvError } from '../base/errors.js';
 import type { TopReport } from '../base/load-report.js';
 import type { CollectionType } from '../collections/collection.js';
@@ -29,8 +24,10 @@ import { Batch } from './batch.js';
 import { Dispatcher } from './dispatcher.js';
 import { ExpiryWarning } from './expiry-warning.js';
 import { type FiniteIterator, withToArray } from './finite-iterator.js';
+import type { ListEntry } from './list.js';
 import { countKeys, type Listing, listKeys } from './list.js';
 import { MessagingClient } from './messaging-client.js';
+import type { AtMostOneExpiry } from './options/expiry-types.js';
 import type { CountOptions, ListOptions } from './options/list-options.js';
 import { checkNames } from './options/option-names.js';
 import {
@@ -85,6 +82,7 @@ import {
 } from './requests/operations.js';
 import { type Entry, readBytes, readEntry, readExpiry, readPresence, readText } from './requests/replies.js';
 import { type RestoreStepOptions, restoreRequest } from './requests/restore-request.js';
+import type { ChosenValue, ValueChoice } from './requests/typed-value.js';
 import {
   type OwnersView,
   type RepairView,
@@ -264,12 +262,18 @@ export class KvClient extends MessagingClient {
    *
    * @throws KvBatchError if any read failed, after all have completed.
    */
-  getMany(keys: BytesList, options: ReadOptions = NONE): Promise<(string | null)[]> {
+  getMany<List extends Iterable<BytesLike>>(
+    keys: GivenList<List>,
+    options: ReadOptions = NONE,
+  ): Promise<(string | null)[]> {
     return this.#getMany(keys, options, readText);
   }
 
   /** Like {@link getMany}, but returns bytes. */
-  getManyBuffers(keys: BytesList, options: ReadOptions = NONE): Promise<(Uint8Array | null)[]> {
+  getManyBuffers<List extends Iterable<BytesLike>>(
+    keys: GivenList<List>,
+    options: ReadOptions = NONE,
+  ): Promise<(Uint8Array | null)[]> {
     return this.#getMany(keys, options, readBytes);
   }
 
@@ -335,6 +339,9 @@ export class KvClient extends MessagingClient {
   scan<Values extends boolean = false, AnyType extends boolean = false>(
     options?: ScanOptions & ValueChoice<Values, AnyType>,
   ): FiniteIterator<ScanEntry & ChosenValue<Values, AnyType>>;
+  scan<Values extends boolean = false, AnyType extends boolean = false>(
+    options?: ScanOptions & ValueChoice<Values, AnyType>,
+  ): FiniteIterator<ScanEntry>;
   scan(options: ScanOptions = NONE): FiniteIterator<ScanEntry> {
     return withToArray(scanPages((cursor) => this.#scanPage(options, cursor), options));
   }
@@ -348,6 +355,9 @@ export class KvClient extends MessagingClient {
   list<Values extends boolean = false, AnyType extends boolean = false>(
     options?: ListOptions & ValueChoice<Values, AnyType>,
   ): Listing<ListEntry & ChosenValue<Values, AnyType>>;
+  list<Values extends boolean = false, AnyType extends boolean = false>(
+    options?: ListOptions & ValueChoice<Values, AnyType>,
+  ): Listing;
   list(options: ListOptions = NONE): Listing {
     return listKeys((call) => this.#run(() => this.#bodyRequest(call, options)), options);
   }
@@ -550,7 +560,11 @@ export class KvClient extends MessagingClient {
     }
   }
 
-  async #getMany<T>(keys: BytesList, options: ReadOptions, readReply: ReplyReader<T>): Promise<T[]> {
+  async #getMany<T>(
+    keys: Iterable<BytesLike>,
+    options: ReadOptions,
+    readReply: ReplyReader<T>,
+  ): Promise<T[]> {
     const results: T[] = [];
     const batch = new Batch(this.#dispatcher, this.#settings.inFlightMax, (index, result) => {
       results[index] = result as T;

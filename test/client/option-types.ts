@@ -1,9 +1,22 @@
 /** The compiler checks this file: it rejects calls that are certain to fail, and accepts every form that may work. */
-import type { ExpireOptions, KvClient, SetOptions } from '../../src/client/index.js';
+import type { BytesLike } from '../../src/base/bytes.js';
+import type {
+  ExpireOptions,
+  KvClient,
+  ListOptions,
+  ScanOptions,
+  SetOptions,
+} from '../../src/client/index.js';
 
-export async function rejected(kv: KvClient) {
+export async function rejected(kv: KvClient, text: string) {
   // @ts-expect-error a string is no list of keys
   await kv.getMany('ab');
+  // @ts-expect-error a string is no list of keys
+  await kv.setUnion(text);
+  // @ts-expect-error a string is no list of keys
+  await kv.transaction((tx) => tx.getMany('ab'));
+  // @ts-expect-error a number is no key
+  await kv.getMany([1]);
   // @ts-expect-error a string is no list of fields
   await kv.hashGetMany('h', 'ab');
   // @ts-expect-error no expiry
@@ -39,12 +52,20 @@ export async function accepted<Generic extends ExpireOptions, Keys extends Itera
     expire: ExpireOptions;
     generic: Generic;
     keys: Keys;
+    oneOrMany: string | string[];
     indexed: Record<string, number>;
   },
   either: { ttlMs: number } | { expiresAtMs: number },
   maybe: number | undefined,
 ) {
   await kv.getMany(given.keys);
+  await kv.getMany(given.oneOrMany);
+  await kv.hashGetMany('h', given.oneOrMany);
+  await kv.transaction((tx) => tx.getMany(given.oneOrMany));
+  await kv.getMany([]);
+  await kv.getMany(['a', new Uint8Array(1)]);
+  await kv.getMany(JSON.parse('[]'));
+  await kv.getMany(...([['a']] as Parameters<KvClient['getMany']>));
   await kv.getMany(new Map<string, number>().keys());
   await kv.set('k', 'v', {});
   await kv.set('k', 'v', given.set);
@@ -73,4 +94,17 @@ export async function accepted<Generic extends ExpireOptions, Keys extends Itera
   await mock.expire('k', either);
   for await (const { valueText } of kv.scan({ values: true })) valueText.trim();
   for (const { value, version } of await kv.list({ values: true }).toArray()) value.at(version.time);
+}
+
+export function mocks(kv: KvClient, scan: ScanOptions, list: ListOptions): Partial<KvClient> {
+  const [scanned, listed] = [kv.scan(scan), kv.list(list)];
+  const original = kv.scan.bind(kv);
+  kv.scan = (...args) => original(...args);
+  kv.scan = (options = {}) => (options.prefix ? scanned : original(options));
+  return {
+    scan: () => scanned,
+    list: (options) => (options?.reverse ? listed : kv.list(options)),
+    getMany: async (keys) => [...keys].map(String),
+    setUnion: async (keys: Iterable<BytesLike>) => [...keys].map(String),
+  };
 }

@@ -1,6 +1,6 @@
 /** The methods on hashes. */
 
-import type { BytesLike, BytesList } from '../../base/bytes.js';
+import type { BytesLike, GivenList } from '../../base/bytes.js';
 import type { AtMostOneExpiry, OneExpiry } from '../options/expiry-types.js';
 import { incrementText, sumLike } from '../requests/atomic-requests.js';
 import { textReply } from '../requests/command-reply.js';
@@ -55,12 +55,20 @@ export abstract class HashMethods<Read extends object, Write extends object> ext
   }
 
   /** Reads fields of a hash as text, in one step and in the order of `fields`, with null for absent ones. */
-  hashGetMany(key: BytesLike, fields: BytesList, options?: Read): Promise<(string | null)[]> {
+  hashGetMany<List extends Iterable<BytesLike>>(
+    key: BytesLike,
+    fields: GivenList<List>,
+    options?: Read,
+  ): Promise<(string | null)[]> {
     return this.call(() => onEach('hmget', key, listOf(fields)), arrayOf(orNull(asText)), options);
   }
 
   /** Like {@link hashGetMany}, but returns bytes. */
-  hashGetManyBuffers(key: BytesLike, fields: BytesList, options?: Read): Promise<(Uint8Array | null)[]> {
+  hashGetManyBuffers<List extends Iterable<BytesLike>>(
+    key: BytesLike,
+    fields: GivenList<List>,
+    options?: Read,
+  ): Promise<(Uint8Array | null)[]> {
     return this.call(() => onEach('hmget', key, listOf(fields)), arrayOf(orNull(asBytes)), options);
   }
 
@@ -245,7 +253,11 @@ export abstract class HashMethods<Read extends object, Write extends object> ext
   }
 
   /** Like {@link hashTtl}, for several fields in one step. */
-  hashTtlMany(key: BytesLike, fields: BytesList, options?: Read): Promise<(number | null)[]> {
+  hashTtlMany<List extends Iterable<BytesLike>>(
+    key: BytesLike,
+    fields: GivenList<List>,
+    options?: Read,
+  ): Promise<(number | null)[]> {
     return this.call(() => onFields('hpttl', key, listOf(fields)), arrayOf(asTtl), options);
   }
 }

@@ -1,6 +1,6 @@
 /** The methods on lists. Indexes count from 0 at the left end, or from −1 at the right end. */
 
-import type { BytesLike, BytesList } from '../../base/bytes.js';
+import type { BytesLike, GivenList } from '../../base/bytes.js';
 import type { CommandArgument, GivenCommand } from '../requests/command-request.js';
 import { keyBytes } from '../requests/operations.js';
 import {
@@ -96,16 +96,16 @@ export abstract class ListMethods<Read extends object, Write extends object> ext
    *
    * `await kv.listPopAny(['urgent', 'normal'], { end: 'left', waitMs: 5000 })`
    */
-  listPopAny(
-    keys: BytesList,
+  listPopAny<List extends Iterable<BytesLike>>(
+    keys: GivenList<List>,
     options?: Write & ListPopOptions,
   ): Promise<[key: string, element: string] | null> {
     return this.call(() => popAnyCommand(keys, 1, options), keyAndFirst(asText, asText), options, POP);
   }
 
   /** Like {@link listPopAny}, but returns bytes. */
-  listPopAnyBuffer(
-    keys: BytesList,
+  listPopAnyBuffer<List extends Iterable<BytesLike>>(
+    keys: GivenList<List>,
     options?: Write & ListPopOptions,
   ): Promise<[key: Uint8Array, element: Uint8Array] | null> {
     return this.call(() => popAnyCommand(keys, 1, options), keyAndFirst(asBytes, asBytes), options, POP);
@@ -221,7 +221,7 @@ function popManyCommand(key: BytesLike, count: number, options?: ListPopOptions)
   return on(atEnd('pop', options), key, countOf(count));
 }
 
-function popAnyCommand(keys: BytesList, count: number, options?: ListPopOptions): GivenCommand {
+function popAnyCommand(keys: Iterable<BytesLike>, count: number, options?: ListPopOptions): GivenCommand {
   return multiPop('lmpop', { keys, side: endOf(options?.end ?? 'right'), count }, options);
 }
 

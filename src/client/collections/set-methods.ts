@@ -1,6 +1,6 @@
 /** The methods on sets. */
 
-import type { BytesLike, BytesList } from '../../base/bytes.js';
+import type { BytesLike, GivenList } from '../../base/bytes.js';
 import type { CommandArgument } from '../requests/command-request.js';
 import { listOf } from '../requests/iterables.js';
 import { keyBytes } from '../requests/operations.js';
@@ -94,32 +94,44 @@ export abstract class SetMethods<Read extends object, Write extends object> exte
   }
 
   /** The members that are in any of the sets. */
-  setUnion(keys: BytesList, options?: Read): Promise<string[]> {
+  setUnion<List extends Iterable<BytesLike>>(keys: GivenList<List>, options?: Read): Promise<string[]> {
     return this.call(() => onKeys('sunion', keys), arrayOf(asText), options);
   }
 
   /** Like {@link setUnion}, but returns bytes. */
-  setUnionBuffers(keys: BytesList, options?: Read): Promise<Uint8Array[]> {
+  setUnionBuffers<List extends Iterable<BytesLike>>(
+    keys: GivenList<List>,
+    options?: Read,
+  ): Promise<Uint8Array[]> {
     return this.call(() => onKeys('sunion', keys), arrayOf(asBytes), options);
   }
 
   /** The members that are in all of the sets. */
-  setIntersection(keys: BytesList, options?: Read): Promise<string[]> {
+  setIntersection<List extends Iterable<BytesLike>>(
+    keys: GivenList<List>,
+    options?: Read,
+  ): Promise<string[]> {
     return this.call(() => onKeys('sinter', keys), arrayOf(asText), options);
   }
 
   /** Like {@link setIntersection}, but returns bytes. */
-  setIntersectionBuffers(keys: BytesList, options?: Read): Promise<Uint8Array[]> {
+  setIntersectionBuffers<List extends Iterable<BytesLike>>(
+    keys: GivenList<List>,
+    options?: Read,
+  ): Promise<Uint8Array[]> {
     return this.call(() => onKeys('sinter', keys), arrayOf(asBytes), options);
   }
 
   /** The members of the first set that are in none of the others. */
-  setDifference(keys: BytesList, options?: Read): Promise<string[]> {
+  setDifference<List extends Iterable<BytesLike>>(keys: GivenList<List>, options?: Read): Promise<string[]> {
     return this.call(() => onKeys('sdiff', keys), arrayOf(asText), options);
   }
 
   /** Like {@link setDifference}, but returns bytes. */
-  setDifferenceBuffers(keys: BytesList, options?: Read): Promise<Uint8Array[]> {
+  setDifferenceBuffers<List extends Iterable<BytesLike>>(
+    keys: GivenList<List>,
+    options?: Read,
+  ): Promise<Uint8Array[]> {
     return this.call(() => onKeys('sdiff', keys), arrayOf(asBytes), options);
   }
 }

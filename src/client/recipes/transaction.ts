@@ -1,6 +1,6 @@
 /** What the callback of `transaction` can do. */
 
-import type { BytesLike, BytesList } from '../../base/bytes.js';
+import type { BytesLike, GivenList } from '../../base/bytes.js';
 import type { ValueType } from '../../collections/collection.js';
 import type { Version } from '../../version/version.js';
 import type { AtMostOneExpiry } from '../options/expiry-types.js';
@@ -41,8 +41,8 @@ export interface Transaction extends Public<TransactionAtomics> {
   getAny(key: BytesLike): Promise<AnyEntry<Version | null> | null>;
   type(key: BytesLike): Promise<ValueType | null>;
   /** Reads the keys in parallel. */
-  getMany(keys: BytesList): Promise<(string | null)[]>;
-  getManyBuffers(keys: BytesList): Promise<(Uint8Array | null)[]>;
+  getMany<List extends Iterable<BytesLike>>(keys: GivenList<List>): Promise<(string | null)[]>;
+  getManyBuffers<List extends Iterable<BytesLike>>(keys: GivenList<List>): Promise<(Uint8Array | null)[]>;
   exists(key: BytesLike): Promise<boolean>;
   ttl(key: BytesLike): Promise<number | null>;
   /** Buffers a write, and copies its bytes. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */

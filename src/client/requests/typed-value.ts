@@ -39,10 +39,17 @@ export interface ValueChoice<Values, AnyType> {
   readonly anyType?: AnyType | undefined;
 }
 
-/** With `values` and without `anyType`, every entry has a string's value, because a collection fails the request. */
-export type ChosenValue<Values, AnyType> = [Values, AnyType] extends [true, false]
-  ? { readonly value: Uint8Array; readonly valueText: string }
-  : unknown;
+/**
+ * With `values` and without `anyType`, every entry has a string's value, because a collection fails the request.
+ *
+ * A method with this result has a second overload that returns plain entries. The compiler then checks a mock with `Values` as `any`,
+ * so the mock may return plain entries too. Both overloads need the same type parameters, or the mock's parameter would have no type.
+ */
+export type ChosenValue<Values, AnyType> = boolean extends Values
+  ? unknown
+  : [Values, AnyType] extends [true, false]
+    ? { readonly value: Uint8Array; readonly valueText: string }
+    : unknown;
 
 /** The result of `getAny`. */
 export class AnyEntry<V extends Version | null = Version> extends TypedValue {

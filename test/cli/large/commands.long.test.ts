@@ -30,7 +30,7 @@ function refuseCollections(client: KvClient): void {
     if (entry?.collection !== undefined) throw definite('TOO_LARGE', 'too large');
     return entry;
   };
-  client.scan = (options) => withToArray(asTooLarge(scan(options))) as never;
+  client.scan = (options) => withToArray(asTooLarge(scan(options)));
 }
 
 async function* asTooLarge(entries: AsyncIterable<ScanEntry>) {
