@@ -68,6 +68,10 @@ export class LargeClaims {
     return undefined;
   }
 
+  covers(member: string, { hashHi, hashLo }: KeyRef): boolean {
+    return this.#claims.get(member)?.keys.has(keyNumber(hashHi, hashLo)) ?? false;
+  }
+
   /** Undefined if the member has no claim. */
   sinceOf(member: string): number | undefined {
     return this.#claims.get(member)?.since;

@@ -52,6 +52,12 @@ export class Claimant {
     return since < this.#since || (since === this.#since && member < members.ownName) ? 'older' : 'younger';
   }
 
+  /** Whether the member has an older large attempt that claims the key. */
+  yieldsTo(member: string, key: Uint8Array): boolean {
+    const { large } = this.#contention.claims;
+    return this.rankOf(member) === 'older' && large.covers(member, this.#registers.keyRef(key));
+  }
+
   end(): void {
     const contention = this.#contention;
     const { members } = contention;

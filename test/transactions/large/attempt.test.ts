@@ -171,7 +171,7 @@ t.test('watched keys are locked before any other step, and a fired watch ends th
   t.strictSame([outcome, counts.runs, counts.lock], [{ isCommitted: false }, 0, 1]);
 });
 
-t.test('of two attempts that wait for each other, only the younger starts again', async (t) => {
+t.test('of two attempts that wait for each other, only the younger starts again, and at once', async (t) => {
   const keys = numbered('crossed', 4);
   // Each gets one of the keys first.
   const { lock } = Steps.prototype;
@@ -186,9 +186,12 @@ t.test('of two attempts that wait for each other, only the younger starts again'
   );
   slowRun(t, 0, () => pause(clock, 20));
   const counts = counting(t);
+  const startMs = clock.monotonicMs();
   const older = appendAll(c, [keys[0]!, keys[1]!, keys[2]!], 'c');
   await cluster.run(2);
   await cluster.until(Promise.all([older, appendAll(a, [keys[0]!, keys[1]!, keys[3]!], 'a')]));
+  const tookMs = clock.monotonicMs() - startMs;
+  t.ok(tookMs < 300, `${tookMs} virtual ms, of which the test delays 120`);
   t.strictSame([await cluster.until(snapshot(b, keys)), counts.attempts], [['ca', 'ca', 'c', 'a'], 3]);
 });
 
