@@ -1,5 +1,7 @@
 /** Replica response times, sampled one request at a time. */
 import t from 'tap';
+import { isBetterToAsk } from '../../src/replication/coordinator/latency.js';
+import type { ReplicaPeer } from '../../src/replication/peer.js';
 import { ReplyTimes } from '../../src/replication/reply-times.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
@@ -49,4 +51,18 @@ t.test('a missing reply does not block further samples', async (t) => {
   for (let id = 4; id <= 100_003; id++) replies.onSent(id);
   replies.onReply(100_003);
   t.equal(replies.times.count, 2);
+});
+
+t.test('a read explores a replica with a high latency, unless it is stalled or lags', async (t) => {
+  const clock = new VirtualClock();
+  const peerWith = (latencyMs: number) =>
+    ({ latencyMs, roundTripMs: 0, replyTimes: new ReplyTimes(clock) }) as ReplicaPeer;
+  const [fast, idle, stalled, lagging] = [peerWith(1), peerWith(100), peerWith(100), peerWith(100)];
+  stalled.replyTimes.onSent(1);
+  lagging.replyTimes.lag.onReported(0);
+  clock.advance(300);
+  t.strictSame(
+    [idle, stalled, lagging].map((peer) => isBetterToAsk(peer, fast, true)),
+    [true, false, false],
+  );
 });

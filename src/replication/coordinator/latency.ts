@@ -25,11 +25,10 @@ export function observeNonVoting(peer: ReplicaPeer): void {
 /**
  * Whether a read should ask `peer` rather than `other`. Between regions, the round trip stands in for the latency of a peer that
  * was seldom asked.
- * @param isExploring ignore latency, but not distance or lag: a read that explored such a peer would be slow for certain.
+ * @param isExploring ignore latency, but not distance, lag or a stall: a read that explored such a peer would be slow for certain.
  */
 export function isBetterToAsk(peer: ReplicaPeer, other: ReplicaPeer, isExploring: boolean): boolean {
-  if (isExploring && !peer.replyTimes.lag.isLagging && !other.replyTimes.lag.isLagging)
-    return !isFarther(peer, other);
+  if (isExploring && !peer.replyTimes.isSlow && !other.replyTimes.isSlow) return !isFarther(peer, other);
   if (!isFarther(peer, other) && !isFarther(other, peer)) return peer.latencyMs < other.latencyMs;
   return Math.max(peer.latencyMs, peer.roundTripMs) < Math.max(other.latencyMs, other.roundTripMs);
 }

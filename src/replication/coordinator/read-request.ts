@@ -239,9 +239,8 @@ export class ReadRequest extends Request {
 
   #resendDeferred(): void {
     for (let i = 0; i < this.#state.length; i++) if (this.#state[i] === DEFERRED) this.#state[i] = IDLE;
-    // A lagging replica may have taken the place of a deferred one, which would now answer sooner.
-    if (this.owners.some((peer, i) => peer.replyTimes.lag.isLagging && this.#state[i] !== IDLE))
-      this.#hedgeAtMs = 0;
+    // A slow replica may have taken the place of a deferred one, which would now answer sooner.
+    if (this.owners.some((peer, i) => peer.replyTimes.isSlow && this.#state[i] !== IDLE)) this.#hedgeAtMs = 0;
     this.proceed();
   }
 
