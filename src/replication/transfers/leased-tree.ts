@@ -10,7 +10,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import type { PeerRpc } from '../../wire/peer-rpc.js';
 import { batchesOf } from '../pages/batches.js';
-import { holders, type Placement, type ReplicaPeer } from '../peer.js';
+import { holders, isResponsive, type Placement, type ReplicaPeer } from '../peer.js';
 import { type LeaseRequest, TREE_LEASE, type TreeLeases } from './tree-leases.js';
 
 export interface LeaseContext {
@@ -22,7 +22,7 @@ export interface LeaseContext {
 }
 
 const CALL_TIMEOUT_MS = 5000;
-/** How long a step waits for the other replicas once a majority has replied. They fetch what they miss. */
+/** How long a step waits for the other responsive replicas once a majority has replied. They fetch what they miss. */
 const SPARE_WAIT_MS = 500;
 /** A step keeps trying for this long, to outlast a cutover or a reconnection. */
 const RETRY_MS = 3000;
@@ -146,9 +146,9 @@ export class LeasedTree {
       this.#busy.delete(name);
       if (hasMajority(owners, replies, isAnswer)) onMajority();
     });
-    const all = Promise.all(calls);
-    await Promise.race([all, enough]);
-    await within(this.#context.clock, SPARE_WAIT_MS, all);
+    await Promise.race([Promise.all(calls), enough]);
+    const responsive = calls.filter((_, i) => isResponsive(asked[i]!));
+    await within(this.#context.clock, SPARE_WAIT_MS, Promise.all(responsive));
   }
 
   async #call(name: string, request: LeaseRequest): Promise<Reply> {
