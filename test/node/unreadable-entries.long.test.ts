@@ -1,8 +1,10 @@
 /** A replica has an entry that it cannot read, while other replicas are away or damaged too. Virtual nodes with the log engine. */
 import t from 'tap';
 import type { NodeStatus } from '../../src/base/node-status.js';
+import { SlotPurge } from '../../src/replication/moving/slot-purge.js';
 import { exclusionKey, PROMISE_RANGE, slotOfEngineKey } from '../../src/storage/keyspace.js';
 import { REPAIR, SCAN } from '../../src/wire/message-type.js';
+import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
 import type { LogDisk } from '../support/log-disk.js';
 
@@ -283,3 +285,26 @@ for (const damage of ['loseEntry', 'corruptEntry'] as const)
     t.equal((await status('b')).sync?.slotsLeft, damage === 'loseEntry' ? 4096 : 1);
     await healed('b');
   });
+
+t.test(
+  'a cached record whose entry was discarded with its slot is copied again when the slot returns',
+  async (t) => {
+    const { cluster, write, healed } = await started({ nodes: [...'abcd'] });
+    await write([KEY], 'old');
+    const owner = cluster.names.find((name) => cluster.stored(name, KEY) !== undefined)!;
+    const moveTo = async (weight: number) => {
+      t.equal(await cluster.change(owner, 'weight', { name: owner, weight }), 'done');
+    };
+    const undo = patch(SlotPurge.prototype, { onTick() {} });
+    t.teardown(undo);
+    await moveTo(0);
+    await cluster.run(20_000);
+    (cluster.disk(owner) as LogDisk).rot(cluster.engineKey(KEY), 'key');
+    undo();
+    await cluster.run(10_000);
+    await moveTo(1);
+    await cluster.run(20_000);
+    await healed(owner);
+    t.strictSame(cluster.storedValues(KEY, [owner]), ['old']);
+  },
+);

@@ -136,18 +136,20 @@ export class DoubtfulSlots {
     const waitMs =
       Math.max(...slots.map((slot) => this.#doubtOf(slot).sinceMs)) + WAIT_MS - clock.monotonicMs();
     if (waitMs > 0) await this.#stopSignal.sleep(waitMs);
+    const released = new Map<Slot, UnreadableEntries>();
+    for (const slot of slots) released.set(slot, await findUnreadable(this.#options, slot));
+    if (this.#stopSignal.isStopped) return 0;
     let total = 0;
-    for (const slot of slots) {
-      const found = await findUnreadable(this.#options, slot);
+    for (const [slot, found] of released) {
       const records = found.corrupt.length + found.nameless.length;
-      if (records === 0 || this.#stopSignal.isStopped) continue;
+      if (records === 0) continue;
       // Otherwise the lack of these keys would prove that they were deleted, and no copy could bring them back.
       gcWatermarks.reopen(slot);
       for (const { key, record } of this.#offered.take(slot)) replica.maintenance.restore(key, record, true);
-      await discard(this.#options, slot, found);
       log.error('the operator has accepted the loss of unreadable records', { slot, records });
       total += records;
     }
+    await discard(this.#options, released);
     return total;
   }
 
@@ -190,11 +192,13 @@ export class DoubtfulSlots {
     const [{ placement }, { failures }] = [coordinator, committer];
     const comparisons = await this.#inspect(slots);
     for (const peer of nearestFirst(peers())) await this.#compareWith(peer, comparisons);
-    for (const [slot, comparison] of comparisons) {
-      // Under another configuration, a record may have moved to a node that was not compared.
-      if (coordinator.placement !== placement || committer.failures !== failures || !this.#isReady()) return;
-      await this.#removeUnnamed(slot, comparison);
-    }
+    // Under another configuration, a record may have moved to a node that was not compared.
+    if (coordinator.placement !== placement || committer.failures !== failures || !this.#isReady()) return;
+    const removed = new Map<Slot, UnreadableEntries>();
+    for (const [slot, comparison] of comparisons)
+      if (this.#decideRemoval(slot, comparison))
+        removed.set(slot, { corrupt: [], nameless: comparison.unnamed });
+    await discard(this.#options, removed);
   }
 
   /** Reads the slots, and settles what needs no peer. */
@@ -202,13 +206,13 @@ export class DoubtfulSlots {
     const { clock, coordinator } = this.#options;
     const comparisons = new Map<Slot, Comparison>();
     const fresh = new Map<Slot, readonly NamelessEntry[]>();
+    const foreign = new Map<Slot, UnreadableEntries>();
     for (const slot of slots) {
       const doubt = this.#doubtOf(slot);
       const nowMs = clock.monotonicMs();
       doubt.nextPassMs = nowMs + Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, (nowMs - doubt.sinceMs) / 2));
       const found = await findUnreadable(this.#options, slot);
-      // No quorum relies on this copy of the slot. It is either purged, or copied again before it votes.
-      if (!isReplicaOf(coordinator.placement, slot)) await discard(this.#options, slot, found);
+      if (!isReplicaOf(coordinator.placement, slot)) foreign.set(slot, found);
       else if (found.corrupt.length + found.nameless.length > 0) {
         const added = this.#note(slot, doubt, found);
         if (added.length > 0) fresh.set(slot, added);
@@ -216,7 +220,12 @@ export class DoubtfulSlots {
         comparisons.set(slot, { unnamed, reports: new RecoveryQuorum() });
       }
     }
-    if (fresh.size > 0) restoreFromCache(this.#options, fresh);
+    restoreFromCache(this.#options, fresh);
+    // No quorum relies on this copy of a slot, unless it has moved here meanwhile. It is either purged, or copied again before it votes.
+    await discard(
+      this.#options,
+      new Map([...foreign].filter(([slot]) => !isReplicaOf(coordinator.placement, slot))),
+    );
     return comparisons;
   }
 
@@ -259,11 +268,12 @@ export class DoubtfulSlots {
     }
   }
 
-  async #removeUnnamed(slot: Slot, { unnamed, reports }: Comparison): Promise<void> {
+  /** Whether the unnamed entries are to be removed. If so, it logs why. */
+  #decideRemoval(slot: Slot, { unnamed, reports }: Comparison): boolean {
     const { coordinator, log } = this.#options;
     const others = this.#othersOf(slot).map(({ name }) => name);
     if (unnamed.length === 0 || others.length === 0 || !others.every((name) => reports.hasReportFrom(name)))
-      return;
+      return false;
     const { placement } = coordinator;
     const owners = placement.previousOwners(slot) ?? placement.owners(slot);
     const situation = {
@@ -276,7 +286,7 @@ export class DoubtfulSlots {
     if (reports.mayHaveLostWrites(situation))
       log.error('writes may be permanently lost: no other replica has these unreadable records', fields);
     else log.info('removing unreadable records of keys that were deleted or never committed', fields);
-    await discard(this.#options, slot, { corrupt: [], nameless: unnamed });
+    return true;
   }
 
   /** The other nodes that may hold a committed record of the slot. A force-removed member will never answer. */

@@ -42,6 +42,7 @@ export function restoreFromCache(
   { store, hasher, replica }: UnreadableParts,
   nameless: ReadonlyMap<Slot, readonly NamelessEntry[]>,
 ): void {
+  if (nameless.size === 0) return;
   for (const bytes of store.keysInMemory(new Set(nameless.keys()))) {
     const key = hashedKey(hasher, bytes);
     const stored = engineKey(slotOf(key.hashHi), bytes);
@@ -49,14 +50,20 @@ export function restoreFromCache(
   }
 }
 
-/** Removes the entries, except those whose keys have been written since they were found. */
+/** Removes the entries, except those whose keys have been written since they were found, and those that the cache can restore. */
 export async function discard(
-  { replica, pages }: UnreadableParts,
-  slot: Slot,
-  { corrupt, nameless }: UnreadableEntries,
+  parts: UnreadableParts,
+  found: ReadonlyMap<Slot, UnreadableEntries>,
 ): Promise<void> {
-  for (const key of corrupt) replica.maintenance.restore(key, undefined, true);
-  await Promise.all(nameless.map((entry) => entry.remove()));
+  const { replica, pages } = parts;
+  const nameless = new Map<Slot, readonly NamelessEntry[]>();
+  for (const [slot, entries] of found) {
+    for (const key of entries.corrupt) replica.maintenance.restore(key, undefined, true);
+    if (entries.nameless.length > 0) nameless.set(slot, entries.nameless);
+  }
+  // A removal by hash bypasses the cache. A record that stayed there would pass for stored, and no copy would be written again.
+  restoreFromCache(parts, nameless);
+  await Promise.all([...nameless.values()].flat().map((entry) => entry.remove()));
   // A nameless record may have had pages, which only a listing can find.
-  if (nameless.length > 0 && pages.slots.has(slot)) pages.slots.requestListing(slot);
+  for (const slot of nameless.keys()) if (pages.slots.has(slot)) pages.slots.requestListing(slot);
 }
