@@ -101,7 +101,10 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
   const perKey = keys.stored.length;
   // A client gives up and asks again, elsewhere or there, while a node that stalls has not seen what it asked first.
   const asked = clients * BATCH_MAX * ROUNDS_MAX;
-  const written = clients * BATCH_MAX * (options.engine === 'log' ? ROUNDS_OF_LOG_MAX : ROUNDS_MAX);
+  const writesOfClient = BATCH_MAX * (options.engine === 'log' ? ROUNDS_OF_LOG_MAX : ROUNDS_MAX);
+  const written = clients * writesOfClient;
+  // Each step of a transaction logs a promise before its record.
+  const promised = options.transactions ? TRANSACTION_CLIENTS * writesOfClient : 0;
   // A client works on one large value at a time; the last reads ask for all of them at once.
   const large =
     (clients * ROUNDS_MAX + keys.large.length) * options.largeBytes * Math.sign(keys.large.length);
@@ -116,7 +119,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     requestBytes: (asked + perKey) * REQUEST_BYTES_MAX + large + pages * PAGE_BYTES,
     rememberedVersions: Math.ceil(recent / 4) + perKey,
     answersWaiting: written + perKey * nodes,
-    commitsQueued: written + perKey * nodes + pages,
+    commitsQueued: written + promised + perKey * nodes + pages,
     outboxBytes: nodes * OUTBOX_BYTES_MAX + large * options.replicas + pages * PAGE_BYTES,
     pendingCalls: nodes * (clients + CALLS_OF_LINK_MAX),
     // A scan that not enough members answered waits a moment before it asks again.
