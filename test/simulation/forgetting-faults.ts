@@ -35,6 +35,18 @@ export function hasDamagedReplica({ cluster, replicas, lost, off, lacksPages }: 
   );
 }
 
+/** A loss on one replica beside a corrupt record on another needs the operator. The aimed faults cover that case. */
+function mayEnd(stage: Stage, name: string, ending: Ending): boolean {
+  if (ending === 'lose power' && !stage.isSynced && !mayForget(stage, name)) return false;
+  const isCorruptElsewhere = (key: string): boolean => {
+    const replicas = stage.replicas(key);
+    return (
+      replicas.includes(name) && replicas.some((each) => each !== name && !stage.cluster.isSound(each, key))
+    );
+  };
+  return !stage.nameless.has(name) || !stage.keys.some(isCorruptElsewhere);
+}
+
 /** Starts a node, and again if its disk or something else does not let it. */
 export function startAgain(stage: Stage, name: string): void {
   const { cluster } = stage;
@@ -60,8 +72,7 @@ function end(stage: Stage, name: string, ending: Ending, then: () => void): void
 function down(stage: Stage, ending: Ending): Struck | undefined {
   const { cluster } = stage;
   const name = someNode(stage);
-  if (!cluster.isRunning(name)) return undefined;
-  if (ending === 'lose power' && !stage.isSynced && !mayForget(stage, name)) return undefined;
+  if (!cluster.isRunning(name) || !mayEnd(stage, name, ending)) return undefined;
   let isOver = false;
   end(stage, name, ending, () => {
     if (isOver) startAgain(stage, name);
@@ -101,8 +112,7 @@ function failedStarts(stage: Stage): Struck | undefined {
   const ending = pick(['kill', 'lose power', 'stop'] as const, random);
   const isPortTaken = random.below(2) === 0;
   const livesMs = random.next() * EARLY_MS;
-  if (!cluster.isRunning(name)) return undefined;
-  if (ending === 'lose power' && !stage.isSynced && !mayForget(stage, name)) return undefined;
+  if (!cluster.isRunning(name) || !mayEnd(stage, name, ending)) return undefined;
   let isOver = false;
   const startAndKill = (): void => {
     if (isOver) return startAgain(stage, name);
@@ -199,6 +209,10 @@ function bitFlip(stage: Stage): Struck | undefined {
   const name = owners[random.below(owners.length)];
   if (name === undefined || owners.length === 1) return undefined;
   if (hasDamagedReplica(stage, key)) return undefined;
+  if (
+    stage.replicas(key).some((each) => each !== name && stage.nameless.has(each) && !cluster.isRunning(each))
+  )
+    return undefined;
   const bytes = cluster.storedBytes(name, key);
   if (bytes === undefined) return undefined;
   const at = random.below(bytes.length);
