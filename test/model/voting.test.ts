@@ -1,7 +1,9 @@
 /** The voting rules of `src/docs/repair.md` are sufficient in their model, and each one is necessary. */
 import t from 'tap';
+import { checkRules } from './check-rules.js';
 import { search } from './search.js';
 import { VOTING_RULES, votingModel } from './voting.js';
+import { OLDER_SOURCE_RULES, SOURCE_RULES, sourceModel } from './voting-source.js';
 
 for (const isThirdWitness of [true, false]) {
   const { states, violation, trace } = search(votingModel(isThirdWitness));
@@ -17,3 +19,6 @@ for (const rule of Object.keys(VOTING_RULES) as (keyof typeof VOTING_RULES)[]) {
   const { violation, trace } = search(votingModel(true, rule));
   t.equal(violation, VOTING_RULES[rule], `without "${rule}": ${trace}`);
 }
+
+checkRules(t, 'a source loses the slot after its report', SOURCE_RULES, (rule) => sourceModel(false, rule));
+checkRules(t, 'a source of an older release does', OLDER_SOURCE_RULES, (rule) => sourceModel(true, rule));

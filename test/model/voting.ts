@@ -126,7 +126,7 @@ export function votingModel(isThirdWitness: boolean, broken?: keyof typeof VOTIN
     }
   }
 
-  /** A copy is one step: the fence on earlier requests is not modelled. */
+  /** A copy is one step, which `voting-source.ts` takes apart. The fence on earlier requests is not modelled. */
   function* recoveries(state: State, i: number): Iterable<Step> {
     const self = state.replicas[i]!;
     const peers = peersOf(i)
