@@ -19,11 +19,19 @@ export interface AntiEntropyParts {
 export function antiEntropyOf(
   parts: NodeParts,
   { clock, random, log, hasher }: NodePorts,
-  recovery: Pick<AntiEntropyHandlersOptions, 'hasOldRecords' | 'onOffered'>,
+  recovery: Pick<AntiEntropyHandlersOptions, 'reportOn' | 'onOffered'>,
 ): AntiEntropyParts {
   const { store, committer, trees, replica, hybridClock, coordinator, isSound, state, peers, hints } = parts;
   const { scheduler, unsynced, space, pages, pagedRecords } = parts;
-  const applier = new RecordApplier({ scheduler, hasher, hybridClock, replica, trees, pagedRecords });
+  const applier = new RecordApplier({
+    committer,
+    scheduler,
+    hasher,
+    hybridClock,
+    replica,
+    trees,
+    pagedRecords,
+  });
   const epoch = (): number => state.epoch;
   const ports = { store, committer, trees, hasher, isSound, applier, scheduler, space, epoch };
   const { provisional } = parts.dueIndex;

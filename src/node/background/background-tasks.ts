@@ -11,6 +11,7 @@ import type { MinorityWrites } from '../../replication/absence/minority-writes.j
 import { COPY } from '../../replication/anti-entropy/exchange.js';
 import type { AntiEntropyHandlers } from '../../replication/anti-entropy/handlers.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
+import type { SlotReport } from '../../replication/anti-entropy/vouching.js';
 import type { HintReceiver } from '../../replication/hints/hint-receiver.js';
 import { LagDetection } from '../../replication/lag-detection.js';
 import type { SlotIntake } from '../../replication/moving/slot-intake.js';
@@ -96,14 +97,14 @@ export function createBackgroundTasks(
   const { name, tombstoneGraceMs: graceMs, autoRemoveAfterMs: afterMs = 0 } = options;
   const { peers, versions } = parts;
   const { antiEntropy, handlers } = antiEntropyOf(parts, ports, {
-    hasOldRecords: (slot): boolean => recovery.hasOldRecords(slot),
+    reportOn: (slot): SlotReport => recovery.reportOn(slot),
     onOffered: (records): void => doubtfulSlots.onOffered(records),
   });
   const doubtfulSlots = new DoubtfulSlots({ ...parts, log, hasher, antiEntropy, peers: () => peers.links() });
   const pageTasks = pageTasksOf(parts, ports, antiEntropy);
   const { verifier, treeRepair } = pageTasks;
-  const pull: PullSlots = (peer, slots, deadUpTo) =>
-    verifier.exchange(peer, slots, { ...COPY, task: 'rebuild', deadUpTo }, true);
+  const pull: PullSlots = (peer, slots, vouched) =>
+    verifier.exchange(peer, slots, { ...COPY, task: 'rebuild', vouched }, true);
   const recovery = new ReplicaRecovery({
     ...parts,
     name,

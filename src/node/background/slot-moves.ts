@@ -37,11 +37,10 @@ export class SlotMoves implements BackgroundTask {
       engine,
       hasher,
       peers: () => peers.links(),
-      pull: (peer, slots, deadUpTo = new Map()) =>
-        verifier.exchange(peer, slots, { ...COPY, task: this.#task(), deadUpTo }),
-      compare: async (peer, slots) =>
-        (await verifier.exchange(peer, slots, { direction: 'pull', task: this.#task(), equalOnly: true }))
-          .completed,
+      pull: (peer, slots, vouched) =>
+        verifier.exchange(peer, slots, { ...COPY, task: this.#task(), vouched }),
+      compare: (peer, slots, vouched) =>
+        verifier.exchange(peer, slots, { direction: 'pull', task: this.#task(), equalOnly: true, vouched }),
     });
     this.#purge = new SlotPurge({ ...parts, log, hasher });
     this.#rebalancing = new Rebalancing({

@@ -84,23 +84,19 @@ export class Resync {
   }
 
   async #resyncFrom(peer: RemotePeer, slots: readonly Slot[]): Promise<void> {
-    const reports = await requestReports(peer, this.#absence.epoch, slots);
+    const answer = await requestReports(peer, this.#absence.epoch, slots);
     const deadUpTo = new Map<Slot, number>();
     for (const slot of slots) {
-      const time = this.deadUpTo(slot, reports.exclusionOf(slot));
-      if (reports.reportOn(slot) === 'lost') this.#lost.set(slot, [...(this.#lost.get(slot) ?? []), peer]);
+      const time = this.deadUpTo(slot, answer.exclusionOf(slot));
+      if (answer.reports.isLost(slot)) this.#lost.set(slot, [...(this.#lost.get(slot) ?? []), peer]);
       else if (time > 0) deadUpTo.set(slot, time);
       // Nothing was collected without this member, so it is merely stale.
       else this.#left.delete(slot);
     }
-    if (deadUpTo.size > 0) await this.#copy(peer, deadUpTo, reports);
+    if (deadUpTo.size > 0) await this.#copy(peer, deadUpTo, answer);
   }
 
-  async #copy(
-    peer: RemotePeer,
-    deadUpTo: ReadonlyMap<Slot, number>,
-    reports: RecoveryReports,
-  ): Promise<void> {
+  async #copy(peer: RemotePeer, deadUpTo: ReadonlyMap<Slot, number>, answer: RecoveryReports): Promise<void> {
     const { antiEntropy, gcWatermarks, unsynced, space, beforeDrop } = this.#options;
     for (const [slot, time] of deadUpTo) {
       gcWatermarks.propose(slot, time);
@@ -111,7 +107,7 @@ export class Resync {
         ...COPY,
         bulkCopy: !dropsOnly,
         task: 'rebuild',
-        deadUpTo,
+        vouched: { reports: answer.reports, deadUpTo: (slot) => deadUpTo.get(slot)! },
         resync: { dropsOnly, beforeDrop },
       });
     // A copy ends at the first refused record, before it has dropped the ones that take the room.
@@ -120,14 +116,14 @@ export class Resync {
     this.#options.votes.onCopied(result.unreadable);
     for (const slot of result.completed) {
       assert(this.#left.has(slot), 'a resync completes only the slots that it has requested, and each once');
-      const collected = reports.deadUpTo.get(slot) ?? 0;
+      const { kind, collected } = result.reportOn(slot);
       // The source's lack of a key proves nothing after it has given up a record, so the lack that was copied proves nothing either.
-      if (collected === 0 && reports.reportOn(slot) === 'sure') gcWatermarks.reopen(slot);
+      if (collected === 0 && kind === 'sure') gcWatermarks.reopen(slot);
       gcWatermarks.collect(slot, collected);
       gcWatermarks.inherit(
         slot,
-        Math.max(reports.watermarkOf(slot), deadUpTo.get(slot)!),
-        reports.exclusionOf(slot),
+        Math.max(answer.watermarkOf(slot), deadUpTo.get(slot)!),
+        answer.exclusionOf(slot),
       );
       this.#left.delete(slot);
     }

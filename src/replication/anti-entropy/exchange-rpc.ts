@@ -1,15 +1,19 @@
 /**
- * Sends the peer RPCs of one anti-entropy exchange. Adds the epoch and the task to each request, and counts the bytes
- * transferred.
+ * Sends the peer RPCs of one anti-entropy exchange. Adds the epoch, the task and the peer's report to each request, and
+ * counts the bytes transferred.
  */
 import type { KvError } from '../../base/errors.js';
+import type { Slot } from '../../ring/slot.js';
 import type { StopSignal } from '../../scheduling/stop-signal.js';
 import type { Resource } from '../../storage/space.js';
 import type { Body } from '../../wire/body.js';
-import { malformedResult, type PeerRpc, type RpcPeer } from '../../wire/peer-rpc.js';
+import { malformedResult, type PeerRpc, type ReplyOf, type RpcPeer } from '../../wire/peer-rpc.js';
 import type { Schema } from '../../wire/schema.js';
 import type { ExchangeTask } from './exchange-task.js';
 import { RPC_TIMEOUT_MS } from './limits.js';
+import type { KeyedRecord } from './packed.js';
+import { RECORDS_PUSH } from './rpcs.js';
+import type { Vouching } from './vouching.js';
 
 /** The link to the other replica. */
 export interface ExchangePeer extends RpcPeer {
@@ -30,27 +34,38 @@ export class ExchangeRpc {
   readonly peer: ExchangePeer;
   readonly task: ExchangeTask;
   readonly #ports: ExchangeRpcPorts;
-  readonly #vouch: { readonly vouch?: true };
+  readonly #vouching: Vouching;
   /** Approximate bytes sent and received. */
   bytesMoved = 0;
 
-  /** @param mustVouch the peer refuses requests for slots in which it may lack old records. */
-  constructor(ports: ExchangeRpcPorts, peer: ExchangePeer, task: ExchangeTask, mustVouch = false) {
-    this.#vouch = mustVouch ? { vouch: true } : {};
+  constructor(ports: ExchangeRpcPorts, peer: ExchangePeer, task: ExchangeTask, vouching: Vouching) {
+    this.#vouching = vouching;
     this.peer = peer;
     this.task = task;
     this.#ports = ports;
   }
 
-  async request<Q, R>(rpc: PeerRpc<Q, R>, fields: Omit<Q, 'epoch' | 'task'>): Promise<R> {
+  /** Asks for the peer's hashes, keys or records of these slots. */
+  async read<Q, R extends { readonly vouched?: boolean | undefined }>(
+    rpc: PeerRpc<Q, R>,
+    slots: readonly Slot[],
+    fields: Omit<Q, 'epoch' | 'task'>,
+  ): Promise<R> {
+    const report = this.#vouching.fieldsFor(slots);
+    const reply = await this.#request(rpc, { ...report, ...fields });
+    this.#vouching.onReply(report, reply.vouched === true);
+    return reply;
+  }
+
+  push(records: readonly KeyedRecord[]): Promise<ReplyOf<typeof RECORDS_PUSH>> {
+    return this.#request(RECORDS_PUSH, { records });
+  }
+
+  async #request<Q, R>(rpc: PeerRpc<Q, R>, fields: Omit<Q, 'epoch' | 'task'>): Promise<R> {
     const { epoch, stopSignal } = this.#ports;
     if (stopSignal.isStopped) throw new Error('this node is shutting down');
     const counted = { ...rpc, request: this.#counted(rpc.request), reply: this.#counted(rpc.reply) };
-    return await this.peer.call(
-      counted,
-      { epoch: epoch(), task: this.task, ...this.#vouch, ...fields } as Q,
-      RPC_TIMEOUT_MS,
-    );
+    return await this.peer.call(counted, { epoch: epoch(), task: this.task, ...fields } as Q, RPC_TIMEOUT_MS);
   }
 
   malformedResponse(rpc: PeerRpc): KvError {

@@ -8,6 +8,9 @@
  * Recovery and slot moves rely on `completed`, so a slot is listed there only when the result is in the logs. For equal
  * trees, both sides wait for their queued writes. For differing trees, key lists contain only logged records, and each
  * transferred record is awaited. A slot with an unreadable entry on either side has no tree there, and is not completed.
+ *
+ * The peer's lack of a key means nothing unless the caller passes `vouched`. Only then can an exchange remove records, or return a report
+ * other than `lost`.
  */
 import { assert, definite, messageOf } from '../../base/errors.js';
 import { BLOCKED_BY_CORRUPTION } from '../../base/node-status.js';
@@ -22,6 +25,7 @@ import type { LeafKeysPorts } from './leaf-keys.js';
 import type { SlotLeaves } from './packed.js';
 import { RecordMover, type RecordMoverPorts } from './record-mover.js';
 import { type Comparison, type LeafDifference, TreeComparison } from './tree-comparison.js';
+import { LOST_SLOT, type SlotReport, SourceReports, type Vouching } from './vouching.js';
 
 export type { ExchangePeer } from './exchange-rpc.js';
 export type { ExchangeDirection } from './key-comparison.js';
@@ -58,15 +62,21 @@ export interface ExchangeOptions {
    * once; different starting points keep them from sending the same records.
    */
   readonly startAt?: number;
-  /**
-   * Per slot, the peer's GC watermark. A local record at or below it that the peer lacks was deleted, and is removed.
-   * Empty by default. Pass it only if this replica has missed data and the peer is intact.
-   */
-  readonly deadUpTo?: ReadonlyMap<Slot, number>;
+  /** Has each reply vouch for the peer's earlier reports. */
+  readonly vouched?: VouchedOptions | undefined;
   /** Set if this replica is behind. Only valid with `pull`. */
   readonly resync?: ResyncOptions;
   /** Has the peer list all keys, whatever the trees say, and receives each. The key is valid only during the call. */
   readonly onListed?: (engineKey: Uint8Array) => void;
+}
+
+export interface VouchedOptions {
+  readonly reports: SourceReports;
+  /**
+   * A local record up to this version time that the peer lacks was deleted, and is removed. Pass it only if this replica has missed
+   * data. It is not called for a slot that the peer has lost.
+   */
+  readonly deadUpTo?: (slot: Slot, report: SlotReport) => number;
 }
 
 /** The options with which recovery and slot moves copy a peer's slots. */
@@ -88,6 +98,8 @@ export interface ExchangeResult {
   readonly completed: readonly Slot[];
   /** The completed slots, and those that were compared to their end but have failed. */
   readonly finished: readonly Slot[];
+  /** The report for which the peer's replies about a finished slot have vouched; `lost` if there is none. */
+  readonly reportOn: (slot: Slot) => SlotReport;
   /** Slots in which either side has an entry that it cannot read. */
   readonly unreadable: Readonly<Record<'here' | 'onPeer', ReadonlySet<Slot>>>;
   /** Slots whose trees differ although their keys do not: either a concurrent write, or one tree is wrong. */
@@ -99,6 +111,8 @@ export interface ExchangeResult {
   /** The error that ended the exchange early, if any. */
   readonly problem: string | undefined;
 }
+
+const NO_REPORTS: SourceReports = new SourceReports(new Map(), async () => NO_REPORTS);
 
 /** Slots per batch of leaf and key comparisons. Must not exceed `SLOTS_MAX` in `limits.ts`. */
 const SLOTS_PER_BATCH = 64;
@@ -114,11 +128,11 @@ export async function exchange(
 ): Promise<ExchangeResult> {
   const run = new ExchangeRun(ports, peer, options);
   let problem: string | undefined;
-  try {
-    await run.run(ascending(slots));
-  } catch (error) {
-    problem = messageOf(error);
-  }
+  const onError = (error: unknown): void => {
+    problem ??= messageOf(error);
+  };
+  await run.run(ascending(slots)).catch(onError);
+  await run.vouching.confirm().catch(onError);
   return run.result(slots.length, problem);
 }
 
@@ -132,6 +146,7 @@ export function causeOfFailure({ unreadable, problem }: ExchangeResult, peer: st
 }
 
 class ExchangeRun {
+  readonly vouching: Vouching;
   readonly #ports: ExchangePorts;
   readonly #peer: ExchangePeer;
   readonly #options: ExchangeOptions;
@@ -142,20 +157,23 @@ class ExchangeRun {
   readonly #completed = new Set<Slot>();
   readonly #suspect: Slot[] = [];
   readonly #unsettled: Slot[] = [];
-  /** Slots that one side has no tree for. */
+  /** The slots of the current group that one side has no tree for. */
   #unbuilt: Slot[] = [];
+  #unbuiltCount = 0;
   #differing = 0;
 
   constructor(ports: ExchangePorts, peer: ExchangePeer, options: ExchangeOptions) {
     this.#ports = ports;
     this.#peer = peer;
     this.#options = options;
-    this.#rpc = new ExchangeRpc(ports, peer, options.task ?? 'antiEntropy', options.resync !== undefined);
+    const vouching = (options.vouched?.reports ?? NO_REPORTS).begin();
+    this.vouching = vouching;
+    this.#rpc = new ExchangeRpc(ports, peer, options.task ?? 'antiEntropy', vouching);
     this.#trees = new TreeComparison(ports.trees, ports.committer, this.#rpc);
     this.#mover = new RecordMover(ports, this.#rpc);
-    const { direction = 'both', deadUpTo = new Map(), resync, onListed } = options;
+    const { direction = 'both', resync, onListed } = options;
     assert(resync === undefined || direction === 'pull', 'a replica that is behind sends no records');
-    const rules = { direction, deadUpTo, resync, onListed };
+    const rules = { direction, deadUpTo: (slot: Slot) => this.#deadUpTo(slot), vouching, resync, onListed };
     this.#keys = new KeyComparison(ports, this.#rpc, this.#mover, rules, () => {
       // A round finishes its batch, so that the tombstones in later pages reach a full node too.
       if (direction === 'pull') this.#requireRoom();
@@ -163,6 +181,16 @@ class ExchangeRun {
   }
 
   async run(slots: readonly Slot[]): Promise<void> {
+    for (const group of this.vouching.split(slots)) if (group.length > 0) await this.#runGroup(group);
+  }
+
+  #deadUpTo(slot: Slot): number {
+    const report = this.vouching.reportOn(slot);
+    return report.kind === 'lost' ? 0 : (this.#options.vouched?.deadUpTo?.(slot, report) ?? 0);
+  }
+
+  async #runGroup(slots: readonly Slot[]): Promise<void> {
+    this.#unbuilt = [];
     const { recheckMs = 0, equalOnly = false, bulkCopy = false, unbuilt = 'skip' } = this.#options;
     if (this.#options.onListed !== undefined) return this.#compareKeys(slots.map(allLeaves), false);
     let differing = this.#differingOf(await this.#trees.roots(slots, bulkCopy));
@@ -170,7 +198,7 @@ class ExchangeRun {
       await this.#pause(recheckMs);
       differing = this.#differingOf(await this.#trees.roots(differing));
     }
-    this.#differing = differing.length;
+    this.#differing += differing.length;
     if (equalOnly) return;
     if (bulkCopy) {
       const copied = await this.#copyInBulk(
@@ -188,15 +216,17 @@ class ExchangeRun {
   }
 
   result(slotsCompared: number, problem: string | undefined): ExchangeResult {
+    const finished = new Set([...this.#completed].filter((slot) => this.vouching.isConfirmed(slot)));
     return {
       slotsCompared,
       slotsDiffering: this.#differing,
-      slotsUnbuilt: this.#options.unbuilt === 'list' ? 0 : this.#unbuilt.length,
+      slotsUnbuilt: this.#options.unbuilt === 'list' ? 0 : this.#unbuiltCount,
       keysFetched: this.#mover.fetched,
       keysSent: this.#mover.sent,
       bytesMoved: this.#rpc.bytesMoved,
-      completed: [...this.#completed].filter((slot) => !this.#mover.failed.has(slot)),
-      finished: [...this.#completed],
+      completed: [...finished].filter((slot) => !this.#mover.failed.has(slot)),
+      finished: [...finished],
+      reportOn: (slot) => (finished.has(slot) ? this.vouching.reportOn(slot) : LOST_SLOT),
       unreadable: this.#keys.unreadable,
       suspect: this.#suspect,
       unsettled: this.#unsettled,
@@ -212,8 +242,7 @@ class ExchangeRun {
       (slot) => trees.isBuilt(slot) && 2 * trees.recordsIn(slot) <= (this.#trees.peerRecords.get(slot) ?? 0),
     );
     // Only a comparison finds the dead records among those that are already here.
-    const mayHoldDead = (slot: Slot): boolean =>
-      trees.recordsIn(slot) > 0 && (this.#options.deadUpTo?.get(slot) ?? 0) > 0;
+    const mayHoldDead = (slot: Slot): boolean => trees.recordsIn(slot) > 0 && this.#deadUpTo(slot) > 0;
     const sufficient = new Set(slots.filter((slot) => !mayHoldDead(slot)));
     const batches = this.#batches(slots, Math.min(SLOTS_PER_BATCH, Math.ceil(slots.length / BULK_LANES)));
     const errors: unknown[] = [];
@@ -266,6 +295,7 @@ class ExchangeRun {
   #differingOf<Difference>({ equal, unbuilt, differing }: Comparison<Difference>): readonly Difference[] {
     this.#complete(equal);
     this.#unbuilt.push(...unbuilt);
+    this.#unbuiltCount += unbuilt.length;
     return differing;
   }
 

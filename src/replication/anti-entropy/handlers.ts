@@ -24,6 +24,7 @@ import { OpenListings } from './open-listings.js';
 import { bitsOf, type KeyedRecord, packLeaves } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
 import { RECORDS, RECORDS_PUSH, TREE_DIGEST, TREE_KEYS, TREE_LEAVES } from './rpcs.js';
+import { type SlotReport, type VouchRequest, vouchFor } from './vouching.js';
 
 export interface AntiEntropyHandlersOptions
   extends LeafKeysPorts,
@@ -32,8 +33,8 @@ export interface AntiEntropyHandlersOptions
   readonly epoch: () => number;
   /** Whether this node is busy rebuilding the slot. Peers would send the same records again if they repaired it. */
   readonly isRebuilding: (slot: Slot) => boolean;
-  /** Whether it lacks at most the end of its log in the slot. */
-  readonly hasOldRecords: (slot: Slot) => boolean;
+  /** What BARRIER would report now. */
+  readonly reportOn: (slot: Slot) => SlotReport;
   readonly placement: () => Pick<Placement, 'absences'>;
   /** Receives the records of a marked member, which may be deleted values. */
   readonly onOffered: (records: readonly KeyedRecord[]) => void;
@@ -71,14 +72,14 @@ export class AntiEntropyHandlers {
   async onDigest(request: RequestOf<typeof TREE_DIGEST>): Promise<ReplyOf<typeof TREE_DIGEST>> {
     requireEpochReached(request, this.#options.epoch());
     const { task, slots, digest } = request;
-    this.requireVouched(request, slots);
+    const vouched = this.vouchFor(request, slots);
     const { trees } = this.#options;
     const unbuilt = this.#unbuilt(task, slots);
     if (unbuilt.length === 0 && equalBytes(trees.digest(slots), digest)) {
-      return this.#onceLogged({ same: true });
+      return this.#onceLogged({ same: true, ...vouched });
     }
     const counts = request.counts === true ? { counts: slots.map((slot) => trees.recordsIn(slot)) } : {};
-    return this.#onceLogged({ roots: rootsOf(trees, slots), unbuilt, ...counts });
+    return this.#onceLogged({ roots: rootsOf(trees, slots), unbuilt, ...counts, ...vouched });
   }
 
   /** TREE_LEAVES: returns the group hashes of slots, or the leaf hashes of groups. */
@@ -88,9 +89,9 @@ export class AntiEntropyHandlers {
     const { task, slots, groups: masks } = request;
     if (slots !== undefined) {
       await scheduler.turn(task, { read: slots.length });
-      this.requireVouched(request, slots);
+      const vouched = this.vouchFor(request, slots);
       const groups = Buffer.concat(slots.map((slot) => trees.groups(slot)));
-      return this.#onceLogged({ groups, unbuilt: this.#unbuilt(task, slots) });
+      return this.#onceLogged({ groups, unbuilt: this.#unbuilt(task, slots), ...vouched });
     }
     if (masks === undefined) throw malformedRequest(TREE_LEAVES);
     await scheduler.turn(task, { read: masks.length });
@@ -98,8 +99,8 @@ export class AntiEntropyHandlers {
       masks.flatMap(({ slot, groups }) => bitsOf(groups).map((group) => trees.leaves(slot, group))),
     );
     const requested = masks.map(({ slot }) => slot);
-    this.requireVouched(request, requested);
-    return this.#onceLogged({ leaves, unbuilt: this.#unbuilt(task, requested) });
+    const vouched = this.vouchFor(request, requested);
+    return this.#onceLogged({ leaves, unbuilt: this.#unbuilt(task, requested), ...vouched });
   }
 
   /** TREE_KEYS: lists the keys in the given leaves, with their versions or full records. */
@@ -110,7 +111,7 @@ export class AntiEntropyHandlers {
     this.#checkStorage();
     const slots = leaves.map(({ slot }) => slot);
     this.requireResynced(slots);
-    this.requireVouched(request, slots);
+    const vouched = this.vouchFor(request, slots);
     const withRecords = request.records === true;
     const resumed =
       cursor === undefined || from === undefined
@@ -119,12 +120,12 @@ export class AntiEntropyHandlers {
     const listing = resumed ?? new LeafListing(this.#options, { task, leaves, from, withRecords });
     const page = await listing
       .nextPage()
-      .finally(() => this.requireVouched(request, slots))
+      .finally(() => this.vouchFor(request, slots))
       .catch(async (error) => {
         await listing.close();
         throw error;
       });
-    const response = pageBody(page, withRecords);
+    const response = { ...pageBody(page, withRecords), ...vouched };
     if (cursor !== undefined && page.upTo !== undefined) {
       const next = { leaves: packed, from: page.upTo, withRecords };
       return { ...response, cursor: this.#listings.keep(listing, next) };
@@ -138,7 +139,13 @@ export class AntiEntropyHandlers {
     requireEpochReached(request, this.#options.epoch());
     const { task, keys } = request;
     this.#checkStorage();
-    this.requireResynced(keys.map(slotOfEngineKey));
+    const slots = keys.map(slotOfEngineKey);
+    this.requireResynced(slots);
+    this.vouchFor(request, slots);
+    return { records: await this.#readRecords(task, keys), ...this.vouchFor(request, slots) };
+  }
+
+  async #readRecords(task: ExchangeTask, keys: readonly Uint8Array[]): Promise<Uint8Array[]> {
     const records: Uint8Array[] = [];
     let bytes = 0;
     while (records.length < keys.length && bytes < RECORDS_BYTES_MAX) {
@@ -150,14 +157,12 @@ export class AntiEntropyHandlers {
       await this.#options.scheduler.turn(task, readWork(stored));
       for (const [i, key] of batch.entries()) {
         const record = this.#validOrEmpty(key, stored[i]);
-        if (records.length > 0 && bytes + record.length > RECORDS_BYTES_MAX) {
-          return { records };
-        }
+        if (records.length > 0 && bytes + record.length > RECORDS_BYTES_MAX) return records;
         records.push(record);
         bytes += record.length;
       }
     }
-    return { records };
+    return records;
   }
 
   /** RECORDS_PUSH: applies records. Returns one byte per record: 1 if it, or a newer version, is in the log. */
@@ -187,10 +192,9 @@ export class AntiEntropyHandlers {
       throw definite('SYNCING', 'this replica is still resyncing after a long absence');
   }
 
-  /** A resync drops what this node lacks, and this node may have lost data since it reported on the slots. */
-  requireVouched(request: { readonly vouch?: boolean | undefined }, slots: readonly Slot[]): void {
-    if (request.vouch === true && !slots.every(this.#options.hasOldRecords))
-      throw definite('SYNCING', 'this replica may lack records of these slots');
+  /** The initiator may remove what this node lacks, and this node may have lost data since it reported on the slots. */
+  vouchFor(request: VouchRequest, slots: readonly Slot[]): { readonly vouched?: true } {
+    return vouchFor(request, slots, this.#options.reportOn);
   }
 
   #validOrEmpty(engineKey: Uint8Array, record: Uint8Array | undefined): Uint8Array {

@@ -3,8 +3,8 @@
  * key.
  *
  * A local record that the peer lacks is either new to the peer, or dead: deleted, with its tombstone already collected.
- * Normally it is treated as new. A recovering replica may have lost the tombstone, so it passes the peer's GC watermark
- * as `deadUpTo`, and such records at or below the watermark are removed locally.
+ * Normally it is treated as new. A recovering replica may have lost the tombstone, so it removes such records up to
+ * the peer's GC watermark, if the peer vouches for its listing (`vouching.ts`).
  *
  * A listing omits the entries that its replica cannot read. In a slot with such an entry, all other records are still
  * transferred, but the lack of a key proves nothing.
@@ -20,6 +20,7 @@ import type { KeyVersion, SlotLeaves } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
 import type { RecordMover } from './record-mover.js';
 import { TREE_KEYS } from './rpcs.js';
+import type { Vouching } from './vouching.js';
 
 /** The direction of record transfers: from the peer, to the peer, or both. */
 export type ExchangeDirection = 'pull' | 'push' | 'both';
@@ -33,7 +34,8 @@ export interface ResyncOptions {
 
 interface ComparisonRules {
   readonly direction: ExchangeDirection;
-  readonly deadUpTo: ReadonlyMap<Slot, number>;
+  readonly deadUpTo: (slot: Slot) => number;
+  readonly vouching: Vouching;
   readonly resync: ResyncOptions | undefined;
   readonly onListed: ((engineKey: Uint8Array) => void) | undefined;
 }
@@ -58,7 +60,8 @@ export class KeyComparison {
   readonly #rpc: ExchangeRpc;
   readonly #mover: RecordMover;
   readonly #direction: ExchangeDirection;
-  readonly #deadUpTo: ReadonlyMap<Slot, number>;
+  readonly #deadUpTo: ComparisonRules['deadUpTo'];
+  readonly #vouching: Vouching;
   readonly #resync: ResyncOptions | undefined;
   readonly #onListed: ComparisonRules['onListed'];
   /** Runs between two pages, and throws to end the listing. */
@@ -72,7 +75,7 @@ export class KeyComparison {
     ports: KeyComparisonPorts,
     rpc: ExchangeRpc,
     mover: RecordMover,
-    { direction, deadUpTo, resync, onListed }: ComparisonRules,
+    { direction, deadUpTo, vouching, resync, onListed }: ComparisonRules,
     beforeNextPage: () => void,
   ) {
     this.#ports = ports;
@@ -80,6 +83,7 @@ export class KeyComparison {
     this.#mover = mover;
     this.#direction = direction;
     this.#deadUpTo = deadUpTo;
+    this.#vouching = vouching;
     this.#resync = resync;
     this.#onListed = onListed;
     this.#beforeNextPage = beforeNextPage;
@@ -109,9 +113,10 @@ export class KeyComparison {
   ): AsyncGenerator<Page<Entry>> {
     let from: Uint8Array | undefined;
     let cursor = 0;
+    const slots = leaves.map(({ slot }) => slot);
     do {
       if (from !== undefined) this.#beforeNextPage();
-      const response: ReplyOf<typeof TREE_KEYS> = await this.#rpc.request(TREE_KEYS, {
+      const response: ReplyOf<typeof TREE_KEYS> = await this.#rpc.read(TREE_KEYS, slots, {
         leaves,
         ...fields,
         cursor,
@@ -153,10 +158,8 @@ export class KeyComparison {
         dead.push(mine);
         toFetch.push(mine.engineKey);
       }
-      if (dead.length > 0) await this.#resync?.beforeDrop(dead);
       this.#markDiffering(toPush);
-      this.#markDiffering(dead.map(({ engineKey }) => engineKey));
-      await this.#ports.applier.dropDead(dead, this.#rpc.task);
+      if (dead.length > 0) await this.#drop(dead);
       if (this.#direction !== 'pull') await this.#mover.send(toPush);
       else if (this.#resync !== undefined) await this.#offer(toPush);
       hasMore = ours.upTo !== undefined;
@@ -164,6 +167,13 @@ export class KeyComparison {
     for (const { engineKey } of theirs.values()) toFetch.push(engineKey); // Missing locally.
     this.#markDiffering(toFetch);
     if (this.#direction !== 'push' && this.#resync?.dropsOnly !== true) await this.#mover.fetch(toFetch);
+  }
+
+  async #drop(dead: readonly KeyVersion[]): Promise<void> {
+    await this.#vouching.confirm();
+    await this.#resync?.beforeDrop(dead);
+    this.#markDiffering(dead.map(({ engineKey }) => engineKey));
+    for (const slot of await this.#ports.applier.dropDead(dead, this.#rpc.task)) this.#mover.failed.add(slot);
   }
 
   #onUnreadable(side: keyof KeyComparison['unreadable'], slots: readonly Slot[]): void {
@@ -184,7 +194,7 @@ export class KeyComparison {
    */
   #isDead({ engineKey, time }: KeyVersion): boolean {
     const slot = slotOfEngineKey(engineKey) as Slot;
-    return time <= (this.#deadUpTo.get(slot) ?? 0) && !this.#mover.failed.has(slot);
+    return time <= this.#deadUpTo(slot) && !this.#mover.failed.has(slot);
   }
 
   #markDiffering(engineKeys: readonly Uint8Array[]): void {

@@ -4,6 +4,7 @@
  */
 
 import { KeyRef } from '../../ring/key-ref.js';
+import type { Slot } from '../../ring/slot.js';
 import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import { holdsRoot, isRecordShape, recordTime } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
@@ -16,7 +17,7 @@ import { STEP_BYTES } from './limits.js';
 import type { KeyedRecord, KeyVersion } from './packed.js';
 
 export interface RecordApplierOptions
-  extends Parts<'scheduler' | 'hasher' | 'hybridClock' | 'replica' | 'trees'> {
+  extends Parts<'committer' | 'scheduler' | 'hasher' | 'hybridClock' | 'replica' | 'trees'> {
   readonly pagedRecords: Pick<PagedRecords, 'apply'>;
 }
 
@@ -57,14 +58,25 @@ export class RecordApplier {
     return client.all;
   }
 
-  /** Removes records that the other replicas have deleted, unless the key has been written since. */
-  async dropDead(versions: readonly KeyVersion[], task: ExchangeTask): Promise<void> {
-    for (const [i, { engineKey, time, node }] of versions.entries()) {
-      if (i % STEP_RECORDS === 0)
-        await this.#options.scheduler.turn(task, { written: Math.min(STEP_RECORDS, versions.length - i) });
-      this.#setKey(keyOfEngineKey(engineKey));
-      this.#options.replica.maintenance.dropDead(this.#key, time, node);
+  /**
+   * Removes records that the other replicas have deleted, unless the key has been written since, and waits for the log.
+   * @returns the slots in which a removal did not take effect.
+   */
+  async dropDead(versions: readonly KeyVersion[], task: ExchangeTask): Promise<ReadonlySet<Slot>> {
+    const { committer, replica, scheduler } = this.#options;
+    const unfinished = new Set<Slot>();
+    for (let at = 0; at < versions.length; at += STEP_RECORDS) {
+      const step = versions.slice(at, at + STEP_RECORDS);
+      await scheduler.turn(task, { written: step.length });
+      const batches = step.map(({ engineKey, time, node }) => {
+        this.#setKey(keyOfEngineKey(engineKey));
+        return replica.maintenance.dropDead(this.#key, time, node);
+      });
+      const isLogged = await committer.whenCommitted();
+      for (const [i, { engineKey }] of step.entries())
+        if (!isLogged || batches[i] === 0) unfinished.add(slotOfEngineKey(engineKey));
     }
+    return unfinished;
   }
 
   /** @param paged receives the record instead, if it needs pages. */

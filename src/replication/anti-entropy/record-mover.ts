@@ -57,7 +57,8 @@ export class RecordMover {
   ): Promise<void> {
     for (let at = 0; at < engineKeys.length; ) {
       const requested = engineKeys.slice(at, at + KEYS_PER_MESSAGE);
-      const { records } = await this.#rpc.request(RECORDS, { keys: requested });
+      const slots = [...new Set(requested.map(slotOfEngineKey))];
+      const { records } = await this.#rpc.read(RECORDS, slots, { keys: requested });
       if (records.length === 0 || records.length > requested.length) {
         throw this.#rpc.malformedResponse(RECORDS);
       }
@@ -121,7 +122,7 @@ export class RecordMover {
   }
 
   async #push(records: readonly KeyedRecord[]): Promise<void> {
-    const { logged } = await this.#rpc.request(RECORDS_PUSH, { records });
+    const { logged } = await this.#rpc.push(records);
     if (logged.length !== records.length) throw this.#rpc.malformedResponse(RECORDS_PUSH);
     for (const [i, each] of records.entries()) if (this.#require(each, logged[i] === 1)) this.sent++;
   }

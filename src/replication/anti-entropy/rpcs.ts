@@ -25,6 +25,7 @@ import {
   unpackSlots,
   unpackVersions,
 } from './packed.js';
+import { vouchFields } from './vouching.js';
 
 function packed<T>(
   unpack: (bytes: Uint8Array) => readonly T[] | undefined,
@@ -35,8 +36,10 @@ function packed<T>(
 }
 
 const slots = packed(unpackSlots, packSlots);
-/** In every request. An older node names no task, and paces its requests itself. A resync sets `vouch`. */
-const exchange = { epoch: senderEpoch, task: s.fallback(s.oneOf(...EXCHANGE_TASKS), 'move'), vouch: s.flag };
+/** In every request. An older node names no task, and paces its requests itself. */
+const exchange = { epoch: senderEpoch, task: s.fallback(s.oneOf(...EXCHANGE_TASKS), 'move'), ...vouchFields };
+/** In the replies to requests that repeat a report, unless the node is older than 0.8.0. */
+const vouched = s.flag;
 
 /** The reply has either `same`, or `roots` and `unbuilt`. */
 export const TREE_DIGEST = peerRpc('TREE_DIGEST', 0x61, {
@@ -51,6 +54,7 @@ export const TREE_DIGEST = peerRpc('TREE_DIGEST', 0x61, {
     roots: s.lenient(s.bytes),
     unbuilt: s.lenient(slots),
     counts: s.lenient(packed(unpackCounts, packCounts)),
+    vouched,
   }),
 });
 
@@ -61,7 +65,7 @@ export const TREE_LEAVES = peerRpc('TREE_LEAVES', 0x62, {
     slots: s.lenient(packed(unpackSlots, packSlots, SLOTS_MAX)),
     groups: s.lenient(packed(unpackGroups, packGroups, SLOTS_MAX)),
   }),
-  reply: s.map({ groups: s.lenient(s.bytes), leaves: s.lenient(s.bytes), unbuilt: slots }),
+  reply: s.map({ groups: s.lenient(s.bytes), leaves: s.lenient(s.bytes), unbuilt: slots, vouched }),
 });
 
 export const TREE_KEYS = peerRpc('TREE_KEYS', 0x63, {
@@ -78,12 +82,13 @@ export const TREE_KEYS = peerRpc('TREE_KEYS', 0x63, {
     upTo: s.nullable(positionSchema),
     corrupt: slots,
     cursor: s.lenient(s.count),
+    vouched,
   }),
 });
 
 export const RECORDS = peerRpc('RECORDS', 0x64, {
   request: s.map({ ...exchange, keys: packed(unpackKeys, packKeys, KEYS_MAX) }),
-  reply: s.map({ records: packed(unpackRecords, packRecords) }),
+  reply: s.map({ records: packed(unpackRecords, packRecords), vouched }),
 });
 
 export const RECORDS_PUSH = peerRpc('RECORDS_PUSH', 0x65, {

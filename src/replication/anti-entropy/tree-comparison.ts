@@ -61,7 +61,7 @@ export class TreeComparison {
     if (built.length === 0) return found;
     const settled = this.#committer.whenCommitted();
     const body = { slots: built, digest: this.#trees.digest(built), ...(withCounts ? { counts: true } : {}) };
-    const response = await this.#rpc.request(TREE_DIGEST, body);
+    const response = await this.#rpc.read(TREE_DIGEST, built, body);
     if (response.same === true) {
       await requireLogged(settled);
       found.equal.push(...built);
@@ -88,7 +88,8 @@ export class TreeComparison {
     const found = new ComparisonResult<LeafDifference>();
     const groups = await this.#groups(slots.slice(0, SLOTS_MAX), found);
     if (groups.length === 0) return found;
-    const response = await this.#rpc.request(TREE_LEAVES, { groups });
+    const differing = groups.map(({ slot }) => slot);
+    const response = await this.#rpc.read(TREE_LEAVES, differing, { groups });
     const count = groups.reduce((sum, mask) => sum + bitsOf(mask.groups).length, 0);
     const theirs = this.#hashes(TREE_LEAVES, response.leaves, count * LEAVES_PER_GROUP);
     const unbuilt = new Set(response.unbuilt);
@@ -116,7 +117,7 @@ export class TreeComparison {
   }
 
   async #groups(slots: readonly Slot[], found: ComparisonResult<LeafDifference>): Promise<SlotGroups[]> {
-    const response = await this.#rpc.request(TREE_LEAVES, { slots });
+    const response = await this.#rpc.read(TREE_LEAVES, slots, { slots });
     const theirs = this.#hashes(TREE_LEAVES, response.groups, slots.length * GROUP_COUNT);
     const unbuilt = new Set(response.unbuilt);
     const masks: SlotGroups[] = [];

@@ -38,6 +38,8 @@ import { VOTES_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
 import type { Space } from '../../storage/space.js';
 import { countsField, decodeBody, encodeBody } from '../../wire/body.js';
+import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.js';
+import type { SlotReport } from '../anti-entropy/vouching.js';
 import type { Coordinator } from '../coordinator.js';
 import { hasSelf, type Placement, type RemotePeer, type ReplicaPeer } from '../peer.js';
 import { RecoveryQuorum } from '../recovery/recovery-quorum.js';
@@ -62,24 +64,15 @@ export interface SlotIntakeOptions
   /** The incoming slots, on which this node does not vote yet. Maintained by this class. */
   readonly incoming: NonVotingSlots;
   readonly peers: () => Iterable<RemotePeer>;
-  /**
-   * Copies a peer's records of these slots. With `deadUpTo`, also removes local records up to that time that the peer
-   * lacks. Resolves with the slots that are completely in the local log.
-   */
-  readonly pull: (
-    peer: RemotePeer,
-    slots: readonly Slot[],
-    deadUpTo?: ReadonlyMap<Slot, number>,
-  ) => Promise<Copied>;
-  /** Resolves with the slots that are already equal on the peer. */
-  readonly compare: (peer: RemotePeer, slots: readonly Slot[]) => Promise<readonly Slot[]>;
+  /** Copies a peer's records of these slots. */
+  readonly pull: CopySlots;
+  /** Completes only the slots that are already equal on the peer. */
+  readonly compare: CopySlots;
 }
 
-export interface Copied {
-  readonly completed: readonly Slot[];
-  /** Approximate, in both directions. */
-  readonly bytesMoved: number;
-}
+type Copied = Pick<ExchangeResult, 'completed' | 'reportOn' | 'bytesMoved'>;
+/** The copy before a cutover needs no vouching, because the catch-up compares the slots again. */
+type CopySlots = (peer: RemotePeer, slots: readonly Slot[], vouched?: VouchedOptions) => Promise<Copied>;
 
 /** Slots per catch-up exchange, so that the first slots vote without waiting for the last. */
 const CATCH_UP_SLOTS_MAX = 256;
@@ -299,54 +292,54 @@ export class SlotIntake {
     const placement = this.#placement!;
     const isFirst = !this.#comparedSinceCutover.has(peer.name);
     const slots = isFirst ? all : all.slice(0, CATCH_UP_SLOTS_MAX);
-    const reports = await requestReports(peer, state.epoch, slots, { calls: true });
-    const { reportOn, hasUnlistedPromises, promisesOn, deadUpTo: dead, reply } = reports;
+    const answer = await requestReports(peer, state.epoch, slots, { calls: true });
+    const { reports, hasUnlistedPromises, promisesOn, reply } = answer;
     const dedupSinceMs = replica.legacyTable.import(reply);
-    const deadUpTo = new Map([...dead].filter(([slot]) => !this.#wasOwner(slot)));
+    const kept = new Set(slots.filter((slot) => this.#wasOwner(slot)));
+    const deadUpTo = (slot: Slot, { collected }: SlotReport): number => (kept.has(slot) ? 0 : collected);
+    const vouched = { reports, deadUpTo };
     this.#comparedSinceCutover.add(peer.name);
     // A GC watermark from an earlier period of ownership does not show which keys are deleted now.
     for (const slot of slots)
-      if (!this.#wasOwner(slot) && this.#quorums.get(slot)?.hasSureReport !== true) gcWatermarks.reopen(slot);
+      if (!kept.has(slot) && this.#quorums.get(slot)?.hasSureReport !== true) gcWatermarks.reopen(slot);
     let newReports = 0;
-    const addReports = (completed: readonly Slot[]): void => {
+    const addReports = ({ completed, reportOn }: Copied): void => {
       for (const slot of completed) {
         // The slot may have had another cutover meanwhile.
         if (this.#placement!.since(slot) !== placement.since(slot) || !this.#gained.has(slot)) continue;
         const quorum = this.#quorums.get(slot) ?? new RecoveryQuorum();
         this.#quorums.set(slot, quorum);
-        if (quorum.addReport(peer.name, reportOn(slot), hasUnlistedPromises(slot) && !this.#wasOwner(slot)))
+        const report = reportOn(slot);
+        if (quorum.addReport(peer.name, report.kind, hasUnlistedPromises(slot) && !kept.has(slot)))
           newReports++;
         const promised = promisesOn(slot);
         if (promised.length > 0) this.#promises.set(slot, [...(this.#promises.get(slot) ?? []), ...promised]);
         const sinceMs = this.#dedupSinceMs.get(slot) ?? Number.NEGATIVE_INFINITY;
         this.#dedupSinceMs.set(slot, Math.max(sinceMs, dedupSinceMs));
-        gcWatermarks.collect(slot, deadUpTo.get(slot) ?? 0);
-        gcWatermarks.inherit(slot, reports.watermarkOf(slot), reports.exclusionOf(slot));
+        gcWatermarks.collect(slot, deadUpTo(slot, report));
+        gcWatermarks.inherit(slot, answer.watermarkOf(slot), answer.exclusionOf(slot));
       }
     };
     if (!isFirst) {
-      addReports(await this.#pullChanged(peer, slots, deadUpTo));
+      addReports(await this.#pullChanged(peer, slots, vouched));
       return newReports > 0;
     }
     // Most slots are unchanged since the copy. Let them vote without waiting for the changed ones, unless those are
     // few.
-    const equal = new Set(await compare(peer, slots));
-    addReports([...equal]);
+    const compared = await compare(peer, slots, vouched);
+    addReports(compared);
+    const equal = new Set(compared.completed);
     const others = slots.filter((slot) => !equal.has(slot));
     if (others.length > 0 && others.length <= CATCH_UP_SLOTS_MAX)
-      addReports(await this.#pullChanged(peer, others, deadUpTo));
+      addReports(await this.#pullChanged(peer, others, vouched));
     return true;
   }
 
   /** Fetches the writes made since the slots were copied. */
-  async #pullChanged(
-    peer: RemotePeer,
-    slots: readonly Slot[],
-    deadUpTo: ReadonlyMap<Slot, number>,
-  ): Promise<readonly Slot[]> {
-    const { completed, bytesMoved } = await this.#options.pull(peer, slots, deadUpTo);
-    this.pace.add(0, bytesMoved);
-    return completed;
+  async #pullChanged(peer: RemotePeer, slots: readonly Slot[], vouched: VouchedOptions): Promise<Copied> {
+    const copied = await this.#options.pull(peer, slots, vouched);
+    this.pace.add(0, copied.bytesMoved);
+    return copied;
   }
 
   /** Starts voting on the slots that have enough reports, and stores that. @returns whether it made progress. */
@@ -460,9 +453,7 @@ export class SlotIntake {
     const slots = isFirst ? all : all.slice(0, batchSlots);
     for (const slot of slots) gcWatermarks.reopen(slot);
     this.pace.begin();
-    const { completed, bytesMoved } = isFirst
-      ? { completed: await compare(source, slots), bytesMoved: 0 }
-      : await pull(source, slots);
+    const { completed, bytesMoved } = await (isFirst ? compare : pull)(source, slots);
     if (!isFirst) {
       this.#copyRate.pay(slots.length, bytesMoved);
       this.pace.add(completed.length, bytesMoved);

@@ -258,12 +258,12 @@ export class DoubtfulSlots {
       const comparison = comparisons.get(slotOfEngineKey(engineKey))!;
       comparison.unnamed = comparison.unnamed.filter((entry) => !entry.isOf(engineKey));
     };
-    // The report only decides how a removal is logged, and a peer that cannot give one is asked again in the next pass.
-    const reports = await requestReports(peer, state.epoch, slots).catch(() => undefined);
-    if (reports === undefined) return;
-    const result = await antiEntropy.exchange(peer, slots, { direction: 'pull', onListed });
+    // A peer that cannot report, or no longer vouches for its report, is asked again in the next pass.
+    const vouched = await requestReports(peer, state.epoch, slots).catch(() => undefined);
+    if (vouched === undefined) return;
+    const result = await antiEntropy.exchange(peer, slots, { direction: 'pull', onListed, vouched });
     for (const slot of result.finished) {
-      const report = result.unreadable.onPeer.has(slot) ? 'lost' : reports.reportOn(slot);
+      const report = result.unreadable.onPeer.has(slot) ? 'lost' : result.reportOn(slot).kind;
       comparisons.get(slot)!.reports.addReport(peer.name, report);
     }
   }

@@ -18,6 +18,7 @@ import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { epochMismatch } from '../../wire/epoch.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
+import { LOST_SLOT, type SlotReport } from '../anti-entropy/vouching.js';
 import type { Coordinator } from '../coordinator.js';
 import { isBehind, isReplicaOf, type ReplicaPeer } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
@@ -26,7 +27,6 @@ import {
   type Loss,
   type RecoveryDecision,
   RecoveryQuorum,
-  type RecoveryReport,
   type RecoverySituation,
 } from './recovery-quorum.js';
 import type { BARRIER } from './recovery-reports.js';
@@ -206,22 +206,15 @@ export class RecoveringSlots {
   }
 
   /**
-   * Records a peer's report. All its records of the slot must be in the local log.
+   * Records a peer's report, and adopts its collected time. All its records of the slot must be in the local log.
    * @param hasPromises whether the peer or this node has an outstanding promise in the slot.
-   * @param deadUpTo the peer's GC watermark, which this replica adopts.
    * @returns whether the report adds anything.
    */
-  addReport(
-    slot: Slot,
-    peer: string,
-    report: RecoveryReport,
-    hasPromises: boolean,
-    deadUpTo: number,
-  ): boolean {
+  addReport(slot: Slot, peer: string, { kind, collected }: SlotReport, hasPromises: boolean): boolean {
     const quorum = this.#quorums.get(slot) ?? new RecoveryQuorum();
     this.#quorums.set(slot, quorum);
-    this.#options.gcWatermarks.collect(slot, deadUpTo);
-    return quorum.addReport(peer, report, hasPromises);
+    this.#options.gcWatermarks.collect(slot, collected);
+    return quorum.addReport(peer, kind, hasPromises);
   }
 
   /**
@@ -363,9 +356,9 @@ export class RecoveringSlots {
         throw definite('STORAGE_FAILED', `the storage of ${state.identity.name} has failed`);
       if (vote === 'unconfirmed') throw definite('SYNCING', `${state.identity.name} has just started`);
       if (vote === 'behind') throw definite('SYNCING', `${state.identity.name} is still resyncing`);
-      return this.hasOldRecords(slot);
+      return this.reportOn(slot).kind !== 'lost';
     });
-    const weak = slots.filter((slot) => votes.onSlot(slot) === 'lost' || this.#weak.has(slot));
+    const weak = slots.filter((slot) => this.reportOn(slot).kind === 'weak');
     const collected = slots.map((slot) => gcWatermarks.collected(slot));
     const watermarks = slots.map((slot) => gcWatermarks.watermark(slot));
     const promising = requested.filter((slot) => open.has(slot));
@@ -385,14 +378,15 @@ export class RecoveringSlots {
     };
   }
 
-  /** Whether this node is a replica of the slot, and lacks at most the end of its log. */
-  hasOldRecords(slot: Slot): boolean {
-    const { votes, coordinator } = this.#options;
+  /** How complete this node's copy of the slot is now. */
+  reportOn(slot: Slot): SlotReport {
+    const { votes, coordinator, gcWatermarks } = this.#options;
     const vote = votes.onSlot(slot);
-    return (
-      isReplicaOf(coordinator.placement, slot) &&
-      (vote === 'granted' || (vote === 'lost' && this.loss === 'end'))
-    );
+    const hasOldRecords = vote === 'granted' || (vote === 'lost' && this.loss === 'end');
+    if (!hasOldRecords || !isReplicaOf(coordinator.placement, slot)) return LOST_SLOT;
+    const collected = gcWatermarks.collected(slot);
+    if (vote === 'granted' && !this.#weak.has(slot)) return { kind: 'sure', collected };
+    return { kind: 'weak', collected: gcWatermarks.keepsCollected ? collected : 0 };
   }
 
   /** Deletes the stored state, because the node is switching to another cluster. */

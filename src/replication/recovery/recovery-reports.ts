@@ -6,12 +6,12 @@ import type { Body } from '../../wire/body.js';
 import { senderEpoch } from '../../wire/epoch.js';
 import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
-import type { ExchangeResult } from '../anti-entropy/exchange.js';
+import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.js';
+import { type SlotReport, SourceReports } from '../anti-entropy/vouching.js';
 import type { RemotePeer } from '../peer.js';
 import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
 import { promiseSchema, promisesBySlot } from '../replica/acceptor/promise-transfer.js';
 import { slotSchema } from '../slot-schemas.js';
-import type { RecoveryReport } from './recovery-quorum.js';
 
 const TIMEOUT_MS = 5000;
 
@@ -41,26 +41,22 @@ export const BARRIER = peerRpc('BARRIER', 0x67, {
   }),
 });
 
-/**
- * Copies a peer's records of these slots, and removes local records up to `deadUpTo` that the peer lacks. The result lists the slots
- * that are completely in the local log.
- */
+/** Copies a peer's records of these slots. The result lists the slots that are completely in the local log. */
 export type PullSlots = (
   peer: RemotePeer,
   slots: readonly Slot[],
-  deadUpTo: ReadonlyMap<Slot, number>,
+  vouched: VouchedOptions,
 ) => Promise<ExchangeResult>;
 
 export interface RecoveryReports {
-  reportOn(slot: Slot): RecoveryReport;
+  /** How complete the peer's copy is. The exchange that copies the slots takes these, and returns those that still held. */
+  readonly reports: SourceReports;
   /** Whether the peer has an outstanding promise in the slot. */
   hasPromises(slot: Slot): boolean;
   /** Whether it has promises from before the slot moved, and did not list them. */
   hasUnlistedPromises(slot: Slot): boolean;
   /** Its promises from before the slot moved, if they were requested. */
   promisesOn(slot: Slot): readonly TransferredPromise[];
-  /** The peer's tombstone GC watermark by slot: an older record that the peer lacks was deleted. */
-  readonly deadUpTo: ReadonlyMap<Slot, number>;
   /** The peer's highest GC watermark ever, which is valid even in a weak report; 0 if it has none. */
   watermarkOf(slot: Slot): number;
   exclusionOf(slot: Slot): Exclusion;
@@ -78,27 +74,35 @@ export async function requestReports(
   slots: readonly Slot[],
   more: { readonly calls?: true } = {},
 ): Promise<RecoveryReports> {
-  return reportsOf(await peer.call(BARRIER, { epoch, slots, ...more }, TIMEOUT_MS));
+  const response = await peer.call(BARRIER, { epoch, slots, ...more }, TIMEOUT_MS);
+  const renew = async (again: readonly Slot[]) => (await requestReports(peer, epoch, again)).reports;
+  return { ...detailsOf(response), reports: new SourceReports(slotReportsOf(response), renew) };
 }
 
-function reportsOf(response: ReplyOf<typeof BARRIER>): RecoveryReports {
-  const { slots, collected, watermarks: reported = collected } = response;
+function slotReportsOf(response: ReplyOf<typeof BARRIER>): Map<Slot, SlotReport> {
   const weak = new Set(response.weak);
+  return new Map(
+    response.slots.map((slot, i) => {
+      const kind = weak.has(slot) ? 'weak' : 'sure';
+      const provesDeletes = kind === 'sure' || response.hasOldRecords === true;
+      return [slot, { kind, collected: provesDeletes ? (response.collected[i] ?? 0) : 0 }];
+    }),
+  );
+}
+
+function detailsOf(response: ReplyOf<typeof BARRIER>): Omit<RecoveryReports, 'reports'> {
+  const { slots, collected, watermarks: reported = collected } = response;
   const watermarks = new Map(slots.map((slot, i) => [slot, reported[i] ?? 0]));
   const exclusions = new Map(
     response.exclusions?.map(([slot, epoch, horizon]) => [slot, { epoch, horizon }]),
   );
-  const known = new Set(slots);
   const promising = new Set(response.promising);
   const promises = response.promises && promisesBySlot(response.promises);
   const promisingBefore = new Set(response.promisingBefore);
-  const mayLackOldRecords = (slot: Slot): boolean => weak.has(slot) && response.hasOldRecords !== true;
   return {
-    reportOn: (slot) => (weak.has(slot) ? 'weak' : known.has(slot) ? 'sure' : 'lost'),
     hasPromises: (slot) => promising.has(slot),
     hasUnlistedPromises: (slot) => promises === undefined && promisingBefore.has(slot),
     promisesOn: (slot) => promises?.get(slot) ?? [],
-    deadUpTo: new Map(slots.map((slot, i) => [slot, mayLackOldRecords(slot) ? 0 : (collected[i] ?? 0)])),
     watermarkOf: (slot) => watermarks.get(slot) ?? 0,
     exclusionOf: (slot) => exclusions.get(slot) ?? NO_EXCLUSION,
     reply: response,

@@ -9,7 +9,7 @@
  *    After a lost tail, it then finds the excused members that it need not wait for (`skippable-members.ts`).
  * 2. Send BARRIER to a peer, which reports how complete its own copy of each slot is.
  * 3. Pull the slots in an anti-entropy exchange. BARRIER does not flush the peer's write queue; the exchange's first
- *    response does.
+ *    response does. The report counts only if the responses vouch for it (`anti-entropy/vouching.ts`).
  * 4. Store the slots that have enough reports as recovered, and vote on them again.
  */
 
@@ -29,6 +29,7 @@ import type { Space } from '../../storage/space.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { causeOfFailure } from '../anti-entropy/exchange.js';
+import type { SlotReport } from '../anti-entropy/vouching.js';
 import { isReplicaOf, type RemotePeer } from '../peer.js';
 import { promisesToTransfer } from '../replica/acceptor/promise-transfer.js';
 import type { Parts } from '../replica/local-parts.js';
@@ -320,14 +321,13 @@ export class ReplicaRecovery {
   async #pullFrom(link: RemotePeer, slots: readonly Slot[]): Promise<number> {
     const losses = this.#losses;
     const { epoch } = this.#options.state;
-    const { reportOn, hasPromises, deadUpTo, watermarkOf, exclusionOf } = await requestReports(
-      link,
-      epoch,
-      slots,
-    );
+    const { reports, hasPromises, watermarkOf, exclusionOf } = await requestReports(link, epoch, slots);
     this.#slots.prepareToCopy(slots);
     const ownPromises = this.#options.promises.slotsWithOutstanding();
-    const result = await this.#options.pull(link, slots, deadUpTo);
+    const result = await this.#options.pull(link, slots, {
+      reports,
+      deadUpTo: (_, { collected }) => collected,
+    });
     this.#options.votes.onCopied(result.unreadable);
     const { completed } = result;
     // Another loss during the copy may have taken the copied records with it.
@@ -335,8 +335,7 @@ export class ReplicaRecovery {
     let newReports = 0;
     for (const slot of completed) {
       const isOutstanding = hasPromises(slot) || ownPromises.has(slot);
-      if (this.#slots.addReport(slot, link.name, reportOn(slot), isOutstanding, deadUpTo.get(slot) ?? 0))
-        newReports++;
+      if (this.#slots.addReport(slot, link.name, result.reportOn(slot), isOutstanding)) newReports++;
       this.#options.gcWatermarks.inherit(slot, watermarkOf(slot), exclusionOf(slot));
     }
     await this.#commitRecovered();
@@ -392,8 +391,8 @@ export class ReplicaRecovery {
     return `${need}, but ${down.join(' and ')} ${down.length === 1 ? 'is' : 'are'} unavailable`;
   }
 
-  hasOldRecords(slot: Slot): boolean {
-    return this.#slots.hasOldRecords(slot);
+  reportOn(slot: Slot): SlotReport {
+    return this.#slots.reportOn(slot);
   }
 
   /** BARRIER: reports how complete this node's copy of some slots is, to a peer that is recovering or catching up. */

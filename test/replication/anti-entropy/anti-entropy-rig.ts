@@ -9,9 +9,11 @@ import {
   type ExchangePorts,
   type ExchangeResult,
   exchange,
+  type VouchedOptions,
 } from '../../../src/replication/anti-entropy/exchange.js';
 import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handlers.js';
 import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.js';
+import { type SlotReport, SourceReports } from '../../../src/replication/anti-entropy/vouching.js';
 import { FlushFences } from '../../../src/replication/coordinator/flush-fences.js';
 import { AcceptedBound } from '../../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
@@ -74,6 +76,8 @@ export class Side implements ExchangePeer {
   /** What it was asked, by the names of the types. */
   asked: string[] = [];
   epoch = 1;
+  /** What BARRIER would report now. */
+  reportOn: (slot: Slot) => SlotReport = () => ({ kind: 'sure', collected: 0 });
   /** Runs before each question is answered; may change or replace the answer. */
   interfere: (type: number, answer: () => Promise<Body>) => Promise<Body> = (_type, answer) => answer();
 
@@ -136,6 +140,7 @@ export class Side implements ExchangePeer {
     const scheduler = new Scheduler(clock, () => this.load * clock.monotonicMs());
     this.scheduler = scheduler;
     const applier = new RecordApplier({
+      committer,
       scheduler,
       hasher,
       hybridClock,
@@ -161,7 +166,7 @@ export class Side implements ExchangePeer {
       ...this.ports,
       clock,
       votes,
-      hasOldRecords: () => true,
+      reportOn: (slot) => this.reportOn(slot),
       onOffered: () => {},
       placement: () => ({ absences: new Map() }),
       isRebuilding: () => this.isRebuilding,
@@ -221,6 +226,21 @@ export class Side implements ExchangePeer {
   flip(key: string): void {
     this.disk.corrupt(engineKeyOf(key), 18);
     this.store.forgetMemory();
+  }
+
+  /** Its reports as of now. */
+  reports(): SourceReports {
+    const reports = ALL_SLOTS.map((slot) => [slot, this.reportOn(slot)] as const);
+    return new SourceReports(new Map(reports.filter(([, { kind }]) => kind !== 'lost')), async () => {
+      this.asked.push('BARRIER');
+      return this.reports();
+    });
+  }
+
+  /** Has it collected tombstones up to this time. @returns the options of an exchange that relies on that. */
+  vouchesUpTo(collected: number): VouchedOptions {
+    this.reportOn = () => ({ kind: 'sure', collected });
+    return { reports: this.reports(), deadUpTo: (_, report) => report.collected };
   }
 
   call<Q, R>(rpc: PeerRpc<Q, R>, request: Q): Promise<R> {

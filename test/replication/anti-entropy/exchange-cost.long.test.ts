@@ -148,8 +148,7 @@ t.test('a bulk copy still removes the dead records that were here before it', as
   const [dead, ...others] = DENSE_KEYS;
   await fill(there, others);
   await fill(here, [dead!], 3);
-  const deadUpTo = new Map(DENSE_SLOTS.map((slot) => [slot, 4]));
-  t.equal((await here.exchange(there, { ...COPY, deadUpTo })).completed.length, 4096);
+  t.equal((await here.exchange(there, { ...COPY, vouched: there.vouchesUpTo(4) })).completed.length, 4096);
   await here.clock.advanceAsync(50);
   t.strictSame(here.times(DENSE_KEYS), [0, ...there.times(others)]);
   t.equal(requests(there, 'RECORDS'), 0);

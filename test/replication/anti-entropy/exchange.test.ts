@@ -267,9 +267,8 @@ t.test('a record that the peer has nothing for is dead up to the time that is gi
     const [here, there, settle] = await pair();
     here.put('dead', 10);
     here.put('new', 11);
-    const deadUpTo = new Map(['dead', 'new'].map((key) => [slotOfKey(key), 10]));
     await settle();
-    const result = await here.exchange(there, { direction, deadUpTo });
+    const result = await here.exchange(there, { direction, vouched: there.vouchesUpTo(10) });
     await settle();
     t.strictSame(here.times(['dead', 'new']), [0, 11], direction);
     t.strictSame(there.times(['dead', 'new']), [0, direction === 'pull' ? 0 : 11], direction);
@@ -283,7 +282,7 @@ t.test('a record whose copy on the peer is corrupt is not treated as dead', asyn
   there.put('k', 6);
   await settle();
   there.flip('k');
-  await here.exchange(there, { deadUpTo: new Map([[slotOfKey('k'), 10]]) });
+  await here.exchange(there, { vouched: there.vouchesUpTo(10) });
   await settle();
   t.strictSame(here.times(['k']), [5]);
 });

@@ -226,7 +226,7 @@ const BUGS: readonly PlantedBug[] = [
     name: 'the source does not vouch for its listing',
     run: scripts.sourceLosesData,
     violation: LOST,
-    plant: () => patch(AntiEntropyHandlers.prototype, { requireVouched() {} }),
+    plant: () => patch(AntiEntropyHandlers.prototype, { vouchFor: () => ({ vouched: true }) }),
   },
   {
     name: 'the member changes its mark before it fsyncs',

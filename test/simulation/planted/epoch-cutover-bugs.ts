@@ -163,11 +163,10 @@ const lostVouches: PlantedBug = {
   run: explored({ strategy: 'moved after a loss', weights: ORDER_ONLY }),
   violation: NOT_COMMITTED,
   plant() {
-    const { ownReport: ownWord } = RecoveringSlots.prototype;
+    const { reportOn } = RecoveringSlots.prototype;
     return patch(RecoveringSlots.prototype, {
-      ownReport(asked) {
-        const collected = asked.map(() => 0);
-        return { ...ownWord.call(this, asked), slots: [...asked], weak: [], collected };
+      reportOn(slot) {
+        return { ...reportOn.call(this, slot), kind: 'sure' };
       },
     });
   },

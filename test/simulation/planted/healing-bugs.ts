@@ -70,7 +70,7 @@ const deadValuesStay: PlantedBug = {
   name: 'a replica keeps a value whose tombstone the others have collected',
   run: playing(tombstoneLostWithTheLog),
   violation: /^a read of those two: expected absent, found QUORUM_UNAVAILABLE!$/,
-  plant: () => patch(RecordApplier.prototype, { dropDead: async () => {} }),
+  plant: () => patch(RecordApplier.prototype, { dropDead: async () => new Set() }),
 };
 
 const floorsNotTakenOver: PlantedBug = {
@@ -81,7 +81,7 @@ const floorsNotTakenOver: PlantedBug = {
     const { addReport: hear } = RecoveringSlots.prototype;
     return patch(RecoveringSlots.prototype, {
       addReport(slot, peer, word, hasPromises) {
-        return hear.call(this, slot, peer, word, hasPromises, 0);
+        return hear.call(this, slot, peer, { ...word, collected: 0 }, hasPromises);
       },
     });
   },
