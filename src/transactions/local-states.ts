@@ -1,7 +1,7 @@
 /** What this node knows of keys without asking another. It may be stale or uncommitted, so it serves only as a prediction. */
 import { latin1Bytes } from '../base/bytes.js';
 import { ABSENT, type FoundKey, foundByRead } from '../ops/key-view.js';
-import { COLD, COMMITTED, QUEUED, type RecordStore } from '../storage/record-store.js';
+import { COLD, CORRUPT, MISSING, type RecordStore } from '../storage/record-store.js';
 import { NO_VERSION } from '../version/version.js';
 import type { Registers } from './protocol/registers.js';
 import type { RememberedStates } from './protocol/remembered-states.js';
@@ -38,8 +38,8 @@ export class LocalStates {
     let state = records.findForRead(hashHi, hashLo, key, 0, key.length);
     if (state === COLD && !records.isCold && mayBlock?.())
       state = records.find(hashHi, hashLo, key, 0, key.length);
-    if (state === COLD) return UNKNOWN;
-    if (state !== COMMITTED && state !== QUEUED) return NO_RECORD;
+    if (state === COLD || state === CORRUPT) return UNKNOWN;
+    if (state === MISSING) return NO_RECORD;
     const found = foundByRead(records.bytes, records.start, records.length);
     return found.isProvisional === true ? undefined : found;
   }

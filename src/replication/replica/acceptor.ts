@@ -6,7 +6,7 @@
 
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { CORRUPT } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/record-store.js';
 import { holdsRoot, isTombstone, recordNode, recordTime, recordVersion } from '../../version/record.js';
 import type { RecordBytes, RecordRef } from '../../version/record-ref.js';
 import { COUNTER_LIMIT, chainNode, isInChain, isSameChain, type Version } from '../../version/version.js';
@@ -112,6 +112,9 @@ export class Acceptor {
     const held = { time: records.heldTime, node: records.heldNode };
     if (base !== undefined && !this.#storeBase(key, ballotTime, ballotNode, base))
       return replier.refuse(client, id, 'collected');
+    // The first lookup may have found only a cached header.
+    const whole = records.findWhole(key);
+    if (whole === CORRUPT) return replier.refuseCorrupt(key, client, id);
     const seq = promises.make(
       key,
       ballotTime,
@@ -121,8 +124,7 @@ export class Acceptor {
     );
     if (seq === 0) return replier.refuse(client, id, 'promisesFull');
     // The record commits in the same batch as the promise, or earlier.
-    records.findWhole(key);
-    this.promisedBytes = records.heldTime === 0 ? 0 : this.#parts.store.length;
+    this.promisedBytes = whole === MISSING ? 0 : this.#parts.store.length;
     const fence = flushFences.onPromise(key, held.time, ballotTime);
     const reply = replier.held(haveTime, haveNode, false).withWatermark(watermark).withFence(fence);
     replier.afterCommit.add(seq, client, id, reply.nonVoting(promises.isNonVotingKey(hashHi, key.hashLo)));

@@ -65,13 +65,14 @@ export class GrowthGate {
    */
   #isCheckedIntent(key: KeyRef, { bytes, start }: RecordRef): boolean {
     if (!isProvisional(bytes, start)) return false;
-    const isNew = this.#records.find(key) === MISSING || !this.#records.hasValue();
+    const state = this.#records.find(key);
+    const isNew = state === MISSING || (state !== CORRUPT && !this.#records.hasValue());
     return !this.#parts.hasMajorityWithRoom(key, isNew ? 'key' : 'bytes');
   }
 
   /** Whether it has this version or a newer one, so that nothing would be stored. */
   #holds(key: KeyRef, { bytes, start }: RecordRef): boolean {
-    this.#records.find(key);
+    if (this.#records.find(key) === CORRUPT) return false;
     return this.#records.compareToHeld(recordTime(bytes, start), recordNode(bytes, start)) <= 0;
   }
 

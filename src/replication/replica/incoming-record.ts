@@ -5,7 +5,6 @@ import { type Slot, slotOf } from '../../ring/slot.js';
 import { COMMITTED, CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
 import { isTombstone, recordNodeIn, recordTimeIn } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
-import { compareVersions } from '../../version/version.js';
 import type { AcceptFacts } from './accept-rule.js';
 import type { SpanStatus } from './acceptor/promise-span.js';
 import type { LocalRecords } from './local-records.js';
@@ -39,7 +38,8 @@ export class IncomingRecord implements AcceptFacts {
     // Any other record is read. It may be corrupt, and this one the copy that repairs it.
     const isOverwrite = records.findLogged(key) && records.compareToHeld(this.time, this.node) > 0;
     this.state = isOverwrite ? COMMITTED : records.find(key);
-    this.order = compareVersions(this.time, this.node, records.heldTime, records.heldNode);
+    // Over a corrupt record, the accept rule first checks `mayBeBelowCorrupt`.
+    this.order = this.state === CORRUPT ? 1 : records.compareToHeld(this.time, this.node);
     this.isRepair = isRepair;
     this.isExchange = isExchange;
     this.#key = key;

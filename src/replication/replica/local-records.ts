@@ -1,6 +1,7 @@
 /**
  * The record access that the parts of a replica share. A lookup leaves the record in the store and its version here,
- * both valid until the next lookup. Storing a record also updates the Merkle trees, the indexes and the accepted bound.
+ * both valid until the next lookup. After a lookup that failed, reading either is an assertion failure: the key's state is
+ * unknown, and must not pass for "no record". Storing a record also updates the Merkle trees, the indexes and the accepted bound.
  */
 
 import { assert } from '../../base/errors.js';
@@ -33,11 +34,10 @@ export interface RecordObserver {
   onChange(key: KeyRef, record: RecordRef | undefined): void;
 }
 
+const UNKNOWN_VERSION = 'a failed lookup does not pass for a missing record';
+
 export class LocalRecords {
   readonly corruptKeys: CorruptKeys;
-  /** The version that the last lookup found; 0 if the record is missing or corrupt. */
-  heldTime = 0;
-  heldNode = 0;
   /** Set only while a member watches keys here. */
   listener: StoreListener | undefined;
   /** Set only while a cache has a size. */
@@ -46,7 +46,10 @@ export class LocalRecords {
   lapses: LapseListener | undefined;
   /** The record whose tree the page gate has just found complete. */
   completeRecord: RecordRef | undefined;
-  /** Of the record that the last lookup found. */
+  // The result of the last lookup.
+  #state: FindState = MISSING;
+  #heldTime = 0;
+  #heldNode = 0;
   #mayHavePages = false;
   readonly #parts: ReplicaOptions;
   readonly #store: RecordStore;
@@ -55,6 +58,17 @@ export class LocalRecords {
     this.corruptKeys = new CorruptKeys(parts.accepted);
     this.#parts = parts;
     this.#store = parts.store;
+  }
+
+  /** With {@link heldNode}, the version that the last lookup found; 0 if the key has no record. */
+  get heldTime(): number {
+    assert(this.#state !== CORRUPT, UNKNOWN_VERSION);
+    return this.#heldTime;
+  }
+
+  get heldNode(): number {
+    assert(this.#state !== CORRUPT, UNKNOWN_VERSION);
+    return this.#heldNode;
   }
 
   /** Finds the version and flags. The value may be left out. */
@@ -86,11 +100,16 @@ export class LocalRecords {
   }
 
   #note(state: FindState): FindState {
+    this.#state = state;
+    if (state === MISSING || state === CORRUPT) {
+      this.#heldTime = this.#heldNode = 0;
+      this.#mayHavePages = state === CORRUPT;
+      return state;
+    }
     const { bytes, view, start } = this.#store;
-    const isHeld = state !== MISSING && state !== CORRUPT;
-    this.heldTime = isHeld ? recordTimeIn(view, start) : 0;
-    this.heldNode = isHeld ? recordNodeIn(view, start) : 0;
-    this.#mayHavePages = isHeld ? holdsRoot(bytes, start) : state === CORRUPT;
+    this.#heldTime = recordTimeIn(view, start);
+    this.#heldNode = recordNodeIn(view, start);
+    this.#mayHavePages = holdsRoot(bytes, start);
     return state;
   }
 
@@ -137,11 +156,14 @@ export class LocalRecords {
     if (this.corruptKeys.size > 0) this.corruptKeys.delete(key);
     this.#parts.onStored?.(key);
     // These come first, because the put overwrites what the lookup found.
-    const heldStart = this.heldTime === 0 ? -1 : store.start;
-    trees.replace(key, store.bytes, heldStart, bytes, start);
-    dueIndex.replace(key, store.bytes, heldStart, bytes, start);
+    const heldStart = this.#heldTime === 0 ? -1 : store.start;
+    const heldBytes = heldStart < 0 ? bytes : store.bytes;
+    // A corrupt record's share of the tree is unknown, so the tree cannot be updated in place.
+    if (this.#state === CORRUPT) trees.forget(slotOf(key.hashHi));
+    trees.replace(key, heldBytes, heldStart, bytes, start);
+    dueIndex.replace(key, heldBytes, heldStart, bytes, start);
     const isDeleted = isTombstone(bytes, start);
-    const isStateNew = heldStart < 0 || isDeleted !== isTombstone(store.bytes, heldStart);
+    const isStateNew = heldStart < 0 || isDeleted !== isTombstone(heldBytes, heldStart);
     const endsValue = isDeleted && isStateNew && heldStart >= 0;
     const lapse = this.lapses !== undefined && heldStart >= 0 ? lapseBy(record, key, this.#parts) : undefined;
     const seq = store.put(key.hashHi, key.hashLo, key.bytes, key.start, key.length, record);

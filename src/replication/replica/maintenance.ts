@@ -67,15 +67,14 @@ export class Maintenance {
     const { committer, incomplete } = this.#parts;
     if (committer.isFailed || !incomplete.has(key)) return false;
     const { time, node } = record === undefined ? NO_VERSION : recordVersion(record, 0);
-    this.#records.findEvenIfIncomplete(key);
-    return this.#records.compareToHeld(time, node) < 0;
+    return this.#records.findEvenIfIncomplete(key) !== CORRUPT && this.#records.compareToHeld(time, node) < 0;
   }
 
   /** Whether `record` provably is the key's corrupt record or a later one. It is undefined for none. */
   isSupersededBy(key: KeyRef, record: Uint8Array | undefined): boolean {
     const { committer, incomplete } = this.#parts;
     if (committer.isFailed || record === undefined) return false;
-    if (incomplete.has(key)) return !this.holdsNewerRoot(key, record);
+    if (incomplete.has(key) && !this.isCorrupt(key)) return !this.holdsNewerRoot(key, record);
     if (recordVersion(record, 0).time > this.#records.corruptKeys.boundOf(key)) return true;
     return this.#matchesRemains(key, record);
   }

@@ -9,7 +9,7 @@ import { copyBytes, equalBytes } from '../../base/bytes.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { CORRUPT, MISSING } from '../../storage/record-store.js';
-import { recordNode, recordRoot, recordTime } from '../../version/record.js';
+import { recordRoot, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import type { ReplicaPeer } from '../peer.js';
 import type { GrowthGate, RecordSource } from './growth-gate.js';
@@ -97,8 +97,8 @@ export class PageGate {
     const record = new RecordRef().setWhole(copyBytes(bytes.subarray(start, start + length)));
     return () => {
       if (this.#parts.committer.isFailed) return false;
-      this.#records.find(key);
-      if (this.#records.compareToHeld(recordTime(record.bytes), recordNode(record.bytes)) <= 0) return false;
+      const { time, node } = recordVersion(record.bytes);
+      if (this.#records.find(key) !== CORRUPT && this.#records.compareToHeld(time, node) <= 0) return false;
       return this.#parts.space.shortage === undefined || this.#growth.admits(key, record, source);
     };
   }

@@ -268,15 +268,16 @@ export class Replica {
   }
 
   #store(key: KeyRef, record: RecordRef, client: ReplicaClient, id: number): void {
-    const { promises, trees, incoming: incomingSlots, recentRepairs, committer } = this.#parts;
+    const { promises, incoming: incomingSlots, recentRepairs, committer } = this.#parts;
     const { state, time, node, isRepair } = this.#incoming;
     const { hashHi, hashLo } = key;
     const records = this.#records;
     const replier = this.#replier;
     if (promises.size > 0) promises.onAccepted(key, time, node);
-    if (state === CORRUPT) trees.forget(slotOf(hashHi));
-    const existed = state !== MISSING && state !== CORRUPT && records.hasValue() ? 1 : 0;
-    const { heldTime, heldNode } = records;
+    const isHeld = state !== MISSING && state !== CORRUPT;
+    const existed = isHeld && records.hasValue() ? 1 : 0;
+    const heldTime = isHeld ? records.heldTime : 0;
+    const heldNode = isHeld ? records.heldNode : 0;
     const seq = records.put(key, record);
     if (seq === 0) return replier.refuse(client, id, 'failed');
     // Remember the version if its coordinator may still send it (a repair), or if it carries the request of an older

@@ -102,7 +102,8 @@ export class DueWork {
   #correct(key: DueKey): void {
     const { store, replica, dueIndex } = this.#parts;
     const state = store.findVersion(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
-    dueIndex.correct(key, store.bytes, state === MISSING || state === CORRUPT ? -1 : store.start);
+    if (state === MISSING || state === CORRUPT) dueIndex.correct(key, key.bytes, -1);
+    else dueIndex.correct(key, store.bytes, store.start);
     if (state === CORRUPT) replica.onCorruptFound(key);
   }
 }

@@ -83,8 +83,9 @@ export class EarlyExpiry {
     const { store, votes } = this.#parts;
     if (votes.onKey(key.hashHi, key.hashLo) !== 'granted') return VERDICT.refused;
     const state = store.findVersion(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
+    if (state === MISSING || state === CORRUPT) return VERDICT.refused;
     const { bytes, start } = store;
-    if (state === MISSING || state === CORRUPT || recordTime(bytes, start) !== time) return VERDICT.refused;
+    if (recordTime(bytes, start) !== time) return VERDICT.refused;
     if (recordNode(bytes, start) === (node | EXPIRED_BIT) >>> 0) return VERDICT.gone;
     const isOrdinary = !isTombstone(bytes, start) && !hasTransactionFields(bytes, start);
     return isOrdinary && recordNode(bytes, start) === node && this.allows(node, recordExpiryMs(bytes, start))

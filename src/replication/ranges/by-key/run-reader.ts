@@ -155,8 +155,9 @@ export class RunReader {
 
   /** Whether the lookup has found only the start of a large record, without its type or kept version. */
   #isCutShort(state: FindState): boolean {
+    if (state === MISSING || state === CORRUPT) return false;
     const { bytes, start, length } = this.#parts.store;
-    return state !== MISSING && state !== CORRUPT && !coversSummary(bytes, start, length);
+    return !coversSummary(bytes, start, length);
   }
 
   /** Loads the next cache misses. They are read whole, because a header alone cannot be verified. */
