@@ -74,11 +74,15 @@ export async function openStorage(
     fsync,
     log,
     onStateChange,
-    reload: () => storeLosses(engine),
+    reload: async () => {
+      await storeLosses(engine);
+      await promises.reload(engine, hasher);
+    },
     limits: options.orderedLimits,
     memoryLimitBytes: options.memoryLimitBytes,
     batchOpsMax: options.batchOpsMax,
   });
+  const promises: KeyPromises = new KeyPromises(clock, committer, roundTrips, { bytesMax: plan.promiseBytes });
   const notes = metaStorage(engine, committer);
   const { forkCluster } = options;
   const original = forkCluster === '' ? undefined : configToFork(notes, forkCluster);
@@ -92,7 +96,6 @@ export async function openStorage(
   const gcWatermarks = new SlotWatermarks(committer);
   const damaged = await gcWatermarks.load(engine);
   gcWatermarks.keepsCollected = original !== undefined && hasOldRecords(ports);
-  const promises = new KeyPromises(clock, committer, roundTrips, { bytesMax: plan.promiseBytes });
   const lostPromises = await promises.load(engine, hasher);
   const history = await beginRun({
     ...ports,

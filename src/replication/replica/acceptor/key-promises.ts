@@ -183,7 +183,10 @@ export class KeyPromises {
   #enter(known: KeyPromise | undefined, hashHi: number, hashLo: number, id: string): KeyPromise {
     const promise = known ?? this.#entries.add(hashHi, hashLo);
     if (known !== undefined) this.#entries.touch(known);
-    else this.#keyBytes += id.length;
+    else {
+      this.#keyBytes += id.length;
+      promise.wasNonVoting = false;
+    }
     promise.id = id;
     return promise;
   }
@@ -193,6 +196,11 @@ export class KeyPromises {
     this.#startVoting(promise);
     this.#keyBytes -= promise.id.length;
     this.#entries.delete(promise);
+  }
+
+  #stopVoting(promise: KeyPromise): void {
+    promise.wasNonVoting = true;
+    this.#nonVoting.add(promise);
   }
 
   #startVoting(promise: KeyPromise): void {
@@ -229,6 +237,21 @@ export class KeyPromises {
     }
   }
 
+  /**
+   * Call it when failed storage has been opened again. A promise ends as soon as its record is queued, and the failure may have lost
+   * that record. The promise is then outstanding again, as after a restart.
+   */
+  async reload(engine: StorageEngine, hasher: KeyHasher): Promise<void> {
+    for (const promise of this.#entries)
+      if (promise.hasEnded && promise.time > 0) promise.hasEnded = holds(engine, keyOf(promise), promise);
+    await this.load(engine, hasher);
+    for (const promise of this.#entries) {
+      if (promise.hasEnded) this.#startVoting(promise);
+      else if (promise.wasNonVoting) this.#stopVoting(promise);
+    }
+    if (this.#placement !== undefined) this.onPlacement(this.#placement);
+  }
+
   #restore(
     engine: StorageEngine,
     key: KeyRef,
@@ -238,12 +261,17 @@ export class KeyPromises {
     const { hashHi, hashLo } = key;
     const [time, node] = [readU64(viewOf(value), 0), viewOf(value).getUint32(8)];
     const now = this.#clock.monotonicMs();
-    const promise = this.#enter(this.#find(key), hashHi, hashLo, key.id());
+    const known = this.#find(key);
+    const order = known === undefined ? -1 : compareVersions(known.time, known.node, time, node);
+    // The write of a later promise has failed, so its proposer will release it.
+    if (order > 0 && !holds(engine, key, { time, node })) known!.setPrevious(time, node, promisedAtMs);
+    if (order >= 0) return;
+    const promise = this.#enter(known, hashHi, hashLo, key.id());
     promise.setBallot(time, node, promisedAtMs);
     promise.since = 0;
     promise.setPrevious(time, node, promisedAtMs);
     promise.spans = new PromiseSpan(undefined, { time, node }, now, undefined);
-    promise.hasEnded = holds(engine, engineKey(slotOf(hashHi), key.key()), hashLo, time, node);
+    promise.hasEnded = holds(engine, key, { time, node });
     promise.retainFrom(now);
   }
 
@@ -407,7 +435,7 @@ export class KeyPromises {
     const takeover = { time, untilMs: this.#clock.monotonicMs() + REQUEST_TIMEOUT_MS_MAX };
     for (const slot of slots) this.#takeovers.set(slot, takeover);
     for (const promise of this.#entries)
-      if (!promise.hasEnded && slots.has(slotOf(promise.hashHi))) this.#nonVoting.add(promise);
+      if (!promise.hasEnded && slots.has(slotOf(promise.hashHi))) this.#stopVoting(promise);
   }
 
   /**
@@ -415,6 +443,7 @@ export class KeyPromises {
    * @param keyBytesMax on a full disk, the call ends beyond this many key bytes, because each eviction is a write too.
    */
   evictEnded(keyBytesMax = EVICTED_BYTES_ON_FULL_DISK): void {
+    if (this.#committer.isFailed) return;
     let keyBytes = 0;
     const now = this.#clock.monotonicMs();
     const entriesMax = Math.min(this.#sizeMax(), this.isDiskFull() ? ENTRIES_ON_FULL_DISK : Infinity);
@@ -426,7 +455,8 @@ export class KeyPromises {
       next = promise.newer;
       const isFull = wasFull && this.#entries.size + this.#skipped >= entriesMax;
       if (retainUntilMs > now && !isFull) return;
-      if (!hasEnded) {
+      // The record that has ended an inherited promise may still be queued, and only this entry can take the vote back.
+      if (!hasEnded || (promise.wasNonVoting && retainUntilMs > now)) {
         this.#skipped++;
         continue;
       }
@@ -449,20 +479,14 @@ function keyOf({ id, hashHi, hashLo }: KeyPromise): KeyRef {
   return key;
 }
 
-/** Whether the engine has an intact record at or above this version. `hashLo` seeds the record's checksum. */
-function holds(
-  engine: StorageEngine,
-  recordKey: Uint8Array,
-  hashLo: number,
-  time: number,
-  node: number,
-): boolean {
+/** Whether the engine has an intact record of the key at or above this version. */
+function holds(engine: StorageEngine, key: KeyRef, { time, node }: Version): boolean {
   let record: Uint8Array | undefined;
   try {
-    record = engine.getSync(recordKey);
+    record = engine.getSync(engineKey(slotOf(key.hashHi), key.key()));
   } catch {
     // The record is corrupt. The next request for it starts recovery.
   }
-  if (record === undefined || !checkRecord(record, hashLo)) return false;
+  if (record === undefined || !checkRecord(record, key.hashLo)) return false;
   return compareVersions(recordTime(record), recordNode(record), time, node) >= 0;
 }
