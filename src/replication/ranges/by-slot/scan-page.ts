@@ -11,8 +11,8 @@
  * that. If an unreachable replica could still complete the quorum, the page fails instead.
  *
  * A page has no provisional records: it leaves out transaction records, and reads the keys with intents (`scan-reads.ts`). It also reads
- * a deleted or expired key on which the replicas disagree. Otherwise a later read could find a value that the scan has omitted.
- * A hash with due fields is read too, which commits their expiry. While no majority is live, the page only omits them.
+ * a deleted key on which the replicas disagree, and an expired key, which commits its expiry. Otherwise a later read could find a value
+ * that the scan has omitted. A hash with due fields is read for the same reason. While no majority is live, the page only omits them.
  */
 
 import { compareBytes } from '../../../base/bytes.js';
@@ -25,6 +25,7 @@ import { idOfEngineKey, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../.
 import {
   hasDueFields,
   holdsCollection,
+  isExpired,
   isProvisional,
   isTombstone,
   recordExpiryMs,
@@ -115,18 +116,19 @@ export async function scanPage(request: ScanPageRequest, context: ScanContext): 
   const { undecided, unreadable } = findUndecided(request, collected);
   const nowMs = context.isPinned ? 0 : context.clock.wallMs();
   const merged = merge(collected);
-  const dead = context.isPinned ? [] : merged.filter(([, record]) => !isLive(record, nowMs));
-  const disputed = disputedAmong(dead, collected);
+  const deleted = context.isPinned ? [] : merged.filter(([, record]) => isTombstone(record));
+  const expired = merged.filter(([, record]) => isExpired(record, 0, nowMs));
+  const uncommitted = new Set([...disputedAmong(deleted, collected), ...expired]);
   // The read needs a majority, which a scan with a low R may lack.
   const hasMajority = ([engineKey]: ScanRangeEntry): boolean => {
     const slot = slotOfEngineKey(engineKey);
     return quorum.votesOn(slot, runs) >= quorum.majorityOf(slot);
   };
-  for (const entry of disputed) if (!hasMajority(entry)) disputed.delete(entry);
+  for (const entry of uncommitted) if (!hasMajority(entry)) uncommitted.delete(entry);
   const isDue = (entry: ScanRangeEntry): boolean =>
     hasDueFields(entry[1], 0, nowMs) && isLive(entry[1], nowMs) && (request.values || hasMajority(entry));
   const isUnsettled = (entry: ScanRangeEntry): boolean =>
-    isProvisional(entry[1]) || disputed.has(entry) || isDue(entry);
+    isProvisional(entry[1]) || uncommitted.has(entry) || isDue(entry);
   const kept = merged.filter(
     (entry) =>
       (isUnsettled(entry) ? !isSkipped(request, entry[0]) : isLive(entry[1], nowMs)) &&
@@ -342,8 +344,7 @@ function isNewer(x: Uint8Array, y: Uint8Array): boolean {
 
 /** Whether a record is neither deleted nor expired. */
 function isLive(record: Uint8Array, nowMs: number): boolean {
-  const expiryMs = recordExpiryMs(record);
-  return !isTombstone(record) && (expiryMs === 0 || expiryMs > nowMs);
+  return !isTombstone(record) && !isExpired(record, 0, nowMs);
 }
 
 /** Whether a key is not worth a read: it is a transaction record, or the caller would not see it. */

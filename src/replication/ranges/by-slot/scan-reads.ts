@@ -1,8 +1,8 @@
-/** Reads the keys whose states a scan's runs leave open: those with an intent, due fields or an unfinished delete. The work per page is bounded. */
+/** Reads the keys whose states a scan's runs leave open: those with an intent, a due expiry or an unfinished delete. The work per page is bounded. */
 import { asKvError, definite } from '../../../base/errors.js';
 import type { KeyState } from '../../../ops/key-view.js';
 import { keyOfEngineKey } from '../../../storage/keyspace.js';
-import { hasFieldTtls, isProvisional } from '../../../version/record.js';
+import { hasFieldTtls, isProvisional, isTombstone } from '../../../version/record.js';
 import { formatKey } from '../../coordinator/request.js';
 import type { ScanRangeEntry } from '../../replica/scan-range.js';
 
@@ -47,5 +47,6 @@ export async function readKeys(
 
 function whyRead(record: Uint8Array): string {
   if (isProvisional(record)) return 'which a transaction has locked';
-  return hasFieldTtls(record, 0) ? 'whose fields have TTLs' : 'on which its replicas disagree';
+  if (isTombstone(record)) return 'on which its replicas disagree';
+  return hasFieldTtls(record, 0) ? 'whose fields have TTLs' : 'whose TTL has passed';
 }
