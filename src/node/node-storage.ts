@@ -82,7 +82,9 @@ export async function openStorage(
     memoryLimitBytes: options.memoryLimitBytes,
     batchOpsMax: options.batchOpsMax,
   });
-  const promises: KeyPromises = new KeyPromises(clock, committer, roundTrips, { bytesMax: plan.promiseBytes });
+  const promises: KeyPromises = new KeyPromises(clock, committer, roundTrips, {
+    bytesMax: plan.promiseBytes,
+  });
   const notes = metaStorage(engine, committer);
   const { forkCluster } = options;
   const original = forkCluster === '' ? undefined : configToFork(notes, forkCluster);
