@@ -28,7 +28,7 @@ import { HybridClock } from '../version/hybrid-clock.js';
 import { metaStorage, readBound } from './metadata.js';
 import type { NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
-import { configToFork, hasOldRecords, storeFork } from './startup/fork-storage.js';
+import { configToFork, storeFork } from './startup/fork-storage.js';
 import { beginRun } from './startup/last-run.js';
 import { storedLoss, storeLosses } from './startup/loss-marker.js';
 
@@ -97,7 +97,6 @@ export async function openStorage(
   if (original !== undefined) await storeFork(ports, { committer, notes }, original, forkCluster);
   const gcWatermarks = new SlotWatermarks(committer);
   const damaged = await gcWatermarks.load(engine);
-  gcWatermarks.keepsCollected = original !== undefined && hasOldRecords(ports);
   const lostPromises = await promises.load(engine, hasher);
   const history = await beginRun({
     ...ports,

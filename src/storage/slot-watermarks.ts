@@ -12,7 +12,8 @@
  *   time is never below it.
  *
  * If an intact or fully recovered replica lacks a key, any version of that key up to its collected time was deleted.
- * That is how a replica that has lost a tombstone learns to discard the old value underneath.
+ * That is how a replica that has lost a tombstone learns to discard the old value underneath. It also holds after a lost
+ * log tail, because the time is logged after the records that it covers.
  */
 import { encodeU64, readU64, viewOf } from '../base/bytes.js';
 import { assert } from '../base/errors.js';
@@ -41,11 +42,6 @@ export interface Exclusion {
 export const NO_EXCLUSION: Exclusion = { epoch: 0, horizon: 0 };
 
 export class SlotWatermarks {
-  /**
-   * Disables {@link reopen}. Set while a fork recovers from its other copies: it lacks no old record, and an older copy
-   * would bring deleted keys back.
-   */
-  keepsCollected = false;
   readonly #committer: GroupCommitter;
   readonly #proposed = new Float64Array(SLOT_COUNT);
   #proposedMax = 0;
@@ -116,11 +112,11 @@ export class SlotWatermarks {
   }
 
   /**
-   * Resets the collected time after this replica has lost data in the slot, so that it accepts old records again during
+   * Resets the collected time after this replica has lost more than its log tail in the slot, so that it accepts old records again during
    * recovery. Call it only once no request that the collected time had to block can still be in flight.
    */
   reopen(slot: Slot): void {
-    if (this.#collected[slot] === 0 || this.keepsCollected) return;
+    if (this.#collected[slot] === 0) return;
     this.#retain(slot, this.watermark(slot));
     this.#collected[slot] = 0;
     assert(this.watermark(slot) > 0, 'a reopened slot keeps its GC watermark');

@@ -79,7 +79,8 @@ export function sourceModel(isOlder: boolean, broken?: Rule): Model<State> {
     const lossesLeft = state.lossesLeft - 1;
     const { source, held, isSynced } = state;
     yield ['purge or wipe the source', { source: NOTHING, held: NONE, lossesLeft }];
-    const weak = { kind: Math.min(source.kind, WEAK), hasCollected: false };
+    // The collected time is logged after the records that it covers, so it survives.
+    const weak = { ...source, kind: Math.min(source.kind, WEAK) };
     yield ['cut its power', { source: weak, held: isSynced ? held : Math.min(held, OLD), lossesLeft }];
     const released = { ...source, hasCollected: false };
     yield ['release its slot', { source: released, held: NONE, isReleased: true, lossesLeft }];

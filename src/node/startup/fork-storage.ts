@@ -7,13 +7,10 @@ import {
 } from '../../membership/config/cluster-config.js';
 import { forkName, forkOf } from '../../membership/config/fork.js';
 import { readState, type StateStorage, writeState } from '../../membership/identity.js';
-import { lossInRecovery } from '../../replication/recovery/recovering-slots.js';
 import type { GroupCommitter } from '../../storage/group-committer.js';
-import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { mapField } from '../../wire/body.js';
 import type { NodePorts } from '../node-parts.js';
 import { disownLastRun } from './last-run.js';
-import { storedLoss } from './loss-marker.js';
 
 /**
  * The configuration to fork; undefined if it belongs to this fork already.
@@ -40,11 +37,4 @@ export async function storeFork(
   // Without the vote, which has the original's id and addresses.
   await writeState(notes, 'cluster', { config });
   log.info('forked the cluster', { from: original.clusterId, clusterId: config.clusterId });
-}
-
-/** Whether the copy has at most lost recent writes. Corruption, or a recovery that it was in, can affect records of any age. */
-export function hasOldRecords({ engine }: NodePorts): boolean {
-  return (
-    storedLoss(engine)?.loss !== 'everything' && lossInRecovery(engine.getSync(UNSYNCED_KEY)) === undefined
-  );
 }

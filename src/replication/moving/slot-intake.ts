@@ -301,7 +301,7 @@ export class SlotIntake {
     this.#comparedSinceCutover.add(peer.name);
     // A GC watermark from an earlier period of ownership does not show which keys are deleted now.
     for (const slot of slots)
-      if (!kept.has(slot) && this.#quorums.get(slot)?.hasSureReport !== true) gcWatermarks.reopen(slot);
+      if (!kept.has(slot) && this.#quorums.get(slot)?.hasVouchedReport !== true) gcWatermarks.reopen(slot);
     let newReports = 0;
     const addReports = ({ completed, reportOn }: Copied): void => {
       for (const slot of completed) {

@@ -197,12 +197,15 @@ export class RecoveringSlots {
 
   /**
    * Lowers the GC watermarks before a copy, so that lost records of any age are accepted again. This is safe because
-   * requests from before the loss have timed out. Once an intact peer has reported, its watermark stays.
+   * requests from before the loss have timed out. Once a peer has vouched for the slot, its watermark stays.
+   *
+   * After a lost tail they all stay. Otherwise a power outage would erase every replica's proof of the collected deletes.
    */
   prepareToCopy(slots: readonly Slot[]): void {
     const { unsynced, gcWatermarks } = this.#options;
+    if (this.loss === 'end') return;
     for (const slot of slots)
-      if (unsynced.has(slot) && this.#quorums.get(slot)?.hasSureReport !== true) gcWatermarks.reopen(slot);
+      if (unsynced.has(slot) && this.#quorums.get(slot)?.hasVouchedReport !== true) gcWatermarks.reopen(slot);
   }
 
   /**
@@ -370,6 +373,7 @@ export class RecoveringSlots {
     return {
       slots,
       weak,
+      hasOldRecords: true,
       collected,
       watermarks,
       promising,
@@ -384,9 +388,8 @@ export class RecoveringSlots {
     const vote = votes.onSlot(slot);
     const hasOldRecords = vote === 'granted' || (vote === 'lost' && this.loss === 'end');
     if (!hasOldRecords || !isReplicaOf(coordinator.placement, slot)) return LOST_SLOT;
-    const collected = gcWatermarks.collected(slot);
-    if (vote === 'granted' && !this.#weak.has(slot)) return { kind: 'sure', collected };
-    return { kind: 'weak', collected: gcWatermarks.keepsCollected ? collected : 0 };
+    const kind = vote === 'granted' && !this.#weak.has(slot) ? 'sure' : 'weak';
+    return { kind, collected: gcWatermarks.collected(slot) };
   }
 
   /** Deletes the stored state, because the node is switching to another cluster. */

@@ -66,8 +66,8 @@ export class RecoveryQuorum {
     return isNew;
   }
 
-  get hasSureReport(): boolean {
-    return [...this.#reports.values()].includes('sure');
+  get hasVouchedReport(): boolean {
+    return [...this.#reports.values()].some((report) => report !== 'lost');
   }
 
   hasReportFrom(peer: string): boolean {

@@ -32,6 +32,7 @@ export const BARRIER = peerRpc('BARRIER', 0x67, {
     exclusions: s.optional(s.array(s.tuple(slotSchema, s.count, s.count), SLOT_COUNT)),
     promising: markedSlots,
     promisingBefore: markedSlots,
+    /** `collected` is valid for the weak slots too. Before 0.8.0, only a new fork sets it. */
     hasOldRecords: s.flag,
     /** Missing if the list is too long, or from an older release. */
     promises: s.lenient(s.array(promiseSchema)),

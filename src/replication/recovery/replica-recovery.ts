@@ -198,7 +198,6 @@ export class ReplicaRecovery {
   #onLoss(loss: Loss, slots?: Iterable<number>): void {
     if (this.#loadedFor === undefined) return;
     this.#losses++;
-    this.#options.gcWatermarks.keepsCollected = false;
     this.#slots.markLost(loss, slots);
     this.#skippable.withdraw();
     this.#begin(REQUEST_TIMEOUT_MS_MAX);
@@ -399,8 +398,7 @@ export class ReplicaRecovery {
   async onBarrier(request: RequestOf<typeof BARRIER>): Promise<ReplyOf<typeof BARRIER>> {
     const { slots } = request;
     requireEpochReached(request, this.#options.state.epoch);
-    const { keepsCollected } = this.#options.gcWatermarks;
-    const report = { ...this.#slots.ownReport(slots), ...(keepsCollected && { hasOldRecords: true }) };
+    const report = this.#slots.ownReport(slots);
     // Resolve abandoned promises now. They block the requester unless all replicas report, and one may never return.
     const { promises, coordinator } = this.#options;
     for (const key of promises.abandonedIn(new Set(report.promising))) coordinator.rewrite(key);
