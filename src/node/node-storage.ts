@@ -77,6 +77,7 @@ export async function openStorage(
     reload: async () => {
       await storeLosses(engine);
       await promises.reload(engine, hasher);
+      await gcWatermarks.reload(engine);
     },
     limits: options.orderedLimits,
     memoryLimitBytes: options.memoryLimitBytes,
@@ -85,6 +86,7 @@ export async function openStorage(
   const promises: KeyPromises = new KeyPromises(clock, committer, roundTrips, {
     bytesMax: plan.promiseBytes,
   });
+  const gcWatermarks: SlotWatermarks = new SlotWatermarks(committer);
   const notes = metaStorage(engine, committer);
   const { forkCluster } = options;
   const original = forkCluster === '' ? undefined : configToFork(notes, forkCluster);
@@ -95,7 +97,6 @@ export async function openStorage(
     options.featureLevelMax,
   );
   if (original !== undefined) await storeFork(ports, { committer, notes }, original, forkCluster);
-  const gcWatermarks = new SlotWatermarks(committer);
   const damaged = await gcWatermarks.load(engine);
   const lostPromises = await promises.load(engine, hasher);
   const history = await beginRun({

@@ -18,7 +18,7 @@
 import { encodeU64, readU64, viewOf } from '../base/bytes.js';
 import { assert } from '../base/errors.js';
 import type { EngineRange, StorageEngine } from '../ports/storage-engine.js';
-import { isSlot, SLOT_COUNT, type Slot } from '../ring/slot.js';
+import { ALL_SLOTS, isSlot, SLOT_COUNT, type Slot } from '../ring/slot.js';
 import type { GroupCommitter } from './group-committer.js';
 import {
   EXCLUSION_RANGE,
@@ -76,7 +76,7 @@ export class SlotWatermarks {
     return this.#exclusions.get(slot) ?? NO_EXCLUSION;
   }
 
-  /** Stores an exclusion, unless the slot has a later one. An equal one is written again, because its first write may have failed. */
+  /** Stores an exclusion, unless the slot has a later one. */
   exclude(slot: Slot, exclusion: Exclusion): void {
     const { epoch, horizon } = exclusion;
     const known = this.exclusion(slot);
@@ -141,6 +141,22 @@ export class SlotWatermarks {
     return [...new Set([...corruptCollected, ...corruptWatermarks, ...corruptExclusions])];
   }
 
+  /**
+   * Call it when failed storage has been opened again. A time that only memory has would never be written again, or would cover records
+   * that the failure has lost. A slot whose stored times cannot be read keeps those in memory.
+   */
+  async reload(engine: StorageEngine): Promise<void> {
+    const stored = new SlotWatermarks(this.#committer);
+    const unreadable = new Set(await stored.load(engine));
+    for (const slot of ALL_SLOTS) {
+      if (unreadable.has(slot)) continue;
+      this.#collected[slot] = stored.#collected[slot]!;
+      this.#retained[slot] = stored.#retained[slot]!;
+      if (stored.#exclusions.has(slot)) this.#exclusions.set(slot, stored.exclusion(slot));
+      else this.#exclusions.delete(slot);
+    }
+  }
+
   /** Deletes corrupt times. Call it only after their slots have been recorded as needing recovery. */
   drop(corrupt: readonly Slot[]): void {
     for (const slot of corrupt) {
@@ -182,6 +198,8 @@ async function loadTimes(
       if (value.length === count * TIME_BYTES) take(slot, ...Array.from({ length: count }, read));
       else corrupt.push(slot);
     }
+    // An entry whose key is unreadable may be that of any slot.
+    if (iterator.nameless?.length) return [...ALL_SLOTS];
   } finally {
     await iterator.close();
   }

@@ -111,6 +111,7 @@ export class SlotIntake {
   readonly #compared = new Set<string>();
   readonly #comparedSinceCutover = new Set<string>();
   #cutoverMs = 0;
+  #reopens = 0;
   #isBusy = false;
   #running: Promise<void> = Promise.resolve();
   /** The last error that blocked progress, for the status. */
@@ -122,10 +123,19 @@ export class SlotIntake {
     this.#backoff = new ShortageBackoff(options.clock, () => options.space.refusesCopies);
     this.pace = new CopyPace(options.clock);
     this.#copyRate = new CopyRate(options.clock, () => options.state.config?.copyRate);
-    // Without this record, the node repeats any catch-up.
-    const stored = readMetadata(options.engine, VOTES_KEY);
-    const votes = stored === undefined ? undefined : countsField(decodeBody(stored) ?? {}, 'since');
-    this.#votes = votes?.length === PARTS ? votes : new Array<number>(PARTS).fill(0);
+    this.#votes = storedVotes(options.engine);
+  }
+
+  /**
+   * Failed storage has been opened again. It may lack records or watermarks of a catch-up whose vote was not stored yet, so that
+   * catch-up starts over, as after a restart.
+   */
+  onReopened(): void {
+    const placement = this.#placement;
+    this.#reopens++;
+    this.#votes = storedVotes(this.#options.engine);
+    this.#placement = undefined;
+    if (placement !== undefined) this.enter(placement);
   }
 
   /**
@@ -290,6 +300,7 @@ export class SlotIntake {
   async #catchUpFrom(peer: RemotePeer, all: readonly Slot[]): Promise<boolean> {
     const { state, gcWatermarks, compare, replica } = this.#options;
     const placement = this.#placement!;
+    const reopens = this.#reopens;
     const isFirst = !this.#comparedSinceCutover.has(peer.name);
     const slots = isFirst ? all : all.slice(0, CATCH_UP_SLOTS_MAX);
     const answer = await requestReports(peer, state.epoch, slots, { calls: true });
@@ -304,6 +315,7 @@ export class SlotIntake {
       if (!kept.has(slot) && this.#quorums.get(slot)?.hasVouchedReport !== true) gcWatermarks.reopen(slot);
     let newReports = 0;
     const addReports = ({ completed, reportOn }: Copied): void => {
+      if (reopens !== this.#reopens) return;
       for (const slot of completed) {
         // The slot may have had another cutover meanwhile.
         if (this.#placement!.since(slot) !== placement.since(slot) || !this.#gained.has(slot)) continue;
@@ -462,6 +474,13 @@ export class SlotIntake {
     for (const slot of completed) if (stillComing.has(slot)) this.#copied.add(slot);
     return isFirst || completed.length > 0;
   }
+}
+
+/** Without this record, the node repeats any catch-up. */
+function storedVotes(engine: SlotIntakeOptions['engine']): readonly number[] {
+  const stored = readMetadata(engine, VOTES_KEY);
+  const votes = stored === undefined ? undefined : countsField(decodeBody(stored) ?? {}, 'since');
+  return votes?.length === PARTS ? votes : new Array<number>(PARTS).fill(0);
 }
 
 /** Whether this node owns the slot after a cutover and must catch up from the previous owners. */

@@ -118,6 +118,10 @@ export class RecoveringSlots {
     return isReplacement ? 'new here' : 'known';
   }
 
+  forgetReports(): void {
+    this.#quorums.clear();
+  }
+
   /** Repeats a failed write. Call it before anything else is queued on the reopened storage. */
   storeAgain(): void {
     if (this.#isUnstored) void this.#store();

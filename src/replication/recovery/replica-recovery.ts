@@ -75,7 +75,7 @@ export class ReplicaRecovery {
   #notBeforeMs = 0;
   /** The id of the cluster whose recovery state is loaded. */
   #loadedFor: string | undefined;
-  /** Counts losses during this run, so that a round can detect one that happened while it ran. */
+  /** Counts losses and storage failures during this run, so that a round can detect one that happened while it ran. */
   #losses = 0;
   #isVoteLossUnstored = false;
   #isBusy = false;
@@ -184,8 +184,11 @@ export class ReplicaRecovery {
   onReopened(lost: LostSlots | undefined): void {
     // A loss at run time takes no votes, because the node stores them again from memory.
     if (this.#isVoteLossUnstored) this.#onVotesLost();
-    if (lost === undefined) this.#slots.storeAgain();
-    else this.#onLoss(lost.loss, lost.slots);
+    if (lost !== undefined) return this.#onLoss(lost.loss, lost.slots);
+    // The failed writes may include the watermarks that came with a report.
+    this.#losses++;
+    this.#slots.forgetReports();
+    this.#slots.storeAgain();
   }
 
   /** A peer remembers a later log position than this node has: the data directory was restored from an old copy. */
