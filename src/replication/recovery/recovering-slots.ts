@@ -20,7 +20,7 @@ import { epochMismatch } from '../../wire/epoch.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
 import { LOST_SLOT, type SlotReport } from '../anti-entropy/vouching.js';
 import type { Coordinator } from '../coordinator.js';
-import { isBehind, isReplicaOf, type ReplicaPeer } from '../peer.js';
+import { isBehind, isReplicaOf, type Placement, type ReplicaPeer } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { NonVotingSlots } from '../replica/non-voting-slots.js';
 import {
@@ -57,6 +57,8 @@ export class RecoveringSlots {
   readonly #options: RecoveringSlotsOptions;
   /** The peers' reports, by slot. */
   readonly #quorums = new Map<Slot, RecoveryQuorum>();
+  /** The placement under which the reports were last checked. */
+  #placement: Placement | undefined;
   /**
    * Slots that vote under the power-outage rule (`recovery-quorum.ts`, rule 3), and still need reports from the
    * remaining peers.
@@ -122,6 +124,15 @@ export class RecoveringSlots {
     this.#quorums.clear();
   }
 
+  /** Call it before the reports are used. */
+  #dropOutdatedReports(): void {
+    const [before, { placement }] = [this.#placement, this.#options.coordinator];
+    this.#placement = placement;
+    if (before === undefined || before === placement) return;
+    for (const slot of this.#quorums.keys())
+      if (!hasSameReplicas(before, placement, slot)) this.#quorums.delete(slot);
+  }
+
   /** Repeats a failed write. Call it before anything else is queued on the reopened storage. */
   storeAgain(): void {
     if (this.#isUnstored) void this.#store();
@@ -181,6 +192,7 @@ export class RecoveringSlots {
   slotsToRequest(peer: ReplicaPeer, max: number, after = -1, nearer: readonly ReplicaPeer[] = []): Slot[] {
     const { unsynced, votes, coordinator } = this.#options;
     const found: Slot[] = [];
+    this.#dropOutdatedReports();
     for (let i = 1; i <= SLOT_COUNT && found.length < max; i++) {
       const slot = ((after + i) % SLOT_COUNT) as Slot;
       // A resync comes first on either side: only it sets minority writes aside, and the peer would refuse.
@@ -208,6 +220,7 @@ export class RecoveringSlots {
   prepareToCopy(slots: readonly Slot[]): void {
     const { unsynced, gcWatermarks } = this.#options;
     if (this.loss === 'end') return;
+    this.#dropOutdatedReports();
     for (const slot of slots)
       if (unsynced.has(slot) && this.#quorums.get(slot)?.hasVouchedReport !== true) gcWatermarks.reopen(slot);
   }
@@ -218,6 +231,7 @@ export class RecoveringSlots {
    * @returns whether the report adds anything.
    */
   addReport(slot: Slot, peer: string, { kind, collected }: SlotReport, hasPromises: boolean): boolean {
+    this.#dropOutdatedReports();
     const quorum = this.#quorums.get(slot) ?? new RecoveryQuorum();
     this.#quorums.set(slot, quorum);
     this.#options.gcWatermarks.collect(slot, collected);
@@ -282,6 +296,7 @@ export class RecoveringSlots {
 
   #recovered(): Recovered {
     const recovered = new Map<Slot, 'weak' | 'sure'>();
+    this.#dropOutdatedReports();
     for (const [slot, quorum] of this.#quorums) {
       const decision = this.#decide(slot, quorum);
       if (decision === 'sure' || (decision === 'weak' && !this.#weak.has(slot)))
@@ -434,6 +449,15 @@ export class RecoveringSlots {
     this.mayLackConfigs ||= (stored[0]! & MAY_LACK_CONFIGS) !== 0;
     return true;
   }
+}
+
+/**
+ * A report counts only among the replicas under which it was given. A new owner reports a slot as lost until its catch-up. Once the move
+ * is finalized, that report would stand for the previous owners, whose records it did not include.
+ */
+export function hasSameReplicas(before: Placement, after: Placement, slot: Slot): boolean {
+  const isSettled = (placement: Placement): boolean => placement.previousOwners(slot) === undefined;
+  return before.since(slot) === after.since(slot) && isSettled(before) === isSettled(after);
 }
 
 /** The loss from which a stored state is recovering; undefined if it lists no slot. */

@@ -35,7 +35,7 @@ import { promisesToTransfer } from '../replica/acceptor/promise-transfer.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { Replica } from '../replica/replica.js';
 import { ROLLBACK_MESSAGE } from './log-history.js';
-import { RecoveringSlots, type RecoveringSlotsOptions } from './recovering-slots.js';
+import { hasSameReplicas, RecoveringSlots, type RecoveringSlotsOptions } from './recovering-slots.js';
 import type { Loss, LostSlots } from './recovery-quorum.js';
 import { BARRIER, type PullSlots, requestReports } from './recovery-reports.js';
 import { SkippableMembers, type SkippableMembersOptions } from './skippable-members.js';
@@ -322,7 +322,8 @@ export class ReplicaRecovery {
 
   async #pullFrom(link: RemotePeer, slots: readonly Slot[]): Promise<number> {
     const losses = this.#losses;
-    const { epoch } = this.#options.state;
+    const { state, coordinator } = this.#options;
+    const [{ epoch }, { placement }] = [state, coordinator];
     const { reports, hasPromises, watermarkOf, exclusionOf } = await requestReports(link, epoch, slots);
     this.#slots.prepareToCopy(slots);
     const ownPromises = this.#options.promises.slotsWithOutstanding();
@@ -336,6 +337,7 @@ export class ReplicaRecovery {
     if (losses !== this.#losses) return 0;
     let newReports = 0;
     for (const slot of completed) {
+      if (!hasSameReplicas(placement, coordinator.placement, slot)) continue;
       const isOutstanding = hasPromises(slot) || ownPromises.has(slot);
       if (this.#slots.addReport(slot, link.name, result.reportOn(slot), isOutstanding)) newReports++;
       this.#options.gcWatermarks.inherit(slot, watermarkOf(slot), exclusionOf(slot));
