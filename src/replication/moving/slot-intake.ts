@@ -41,8 +41,8 @@ import { countsField, decodeBody, encodeBody } from '../../wire/body.js';
 import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.js';
 import type { SlotReport } from '../anti-entropy/vouching.js';
 import type { Coordinator } from '../coordinator.js';
-import { hasSelf, type Placement, type RemotePeer, type ReplicaPeer } from '../peer.js';
-import { RecoveryQuorum } from '../recovery/recovery-quorum.js';
+import { hasSelf, isBehind, type Placement, type RemotePeer, type ReplicaPeer } from '../peer.js';
+import { ASK_AGAIN_MS, RecoveryQuorum } from '../recovery/recovery-quorum.js';
 import { requestReports } from '../recovery/recovery-reports.js';
 import type { AcceptedBound } from '../replica/accepted-bound.js';
 import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
@@ -111,6 +111,7 @@ export class SlotIntake {
   readonly #compared = new Set<string>();
   readonly #comparedSinceCutover = new Set<string>();
   #cutoverMs = 0;
+  #askAgainAtMs = 0;
   #reopens = 0;
   #isBusy = false;
   #running: Promise<void> = Promise.resolve();
@@ -276,8 +277,20 @@ export class SlotIntake {
       }
       if (await this.#finishCatchUp()) hasProgressed = true;
     }
+    this.#askAgainIfBlocked(hasProgressed);
     if (problem !== undefined && !hasProgressed) throw problem;
     return hasProgressed;
+  }
+
+  #askAgainIfBlocked(hasProgressed: boolean): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (!hasProgressed && nowMs < this.#askAgainAtMs) return;
+    this.#askAgainAtMs = nowMs + ASK_AGAIN_MS;
+    if (hasProgressed) return;
+    for (const quorum of this.#quorums.values()) quorum.askAgain();
+    // The other slots get their turn, in case the first ones are those that are blocked.
+    const gained = [...this.#gained];
+    this.#gained = new Set([...gained.slice(CATCH_UP_SLOTS_MAX), ...gained]);
   }
 
   /** Resolves the promises inherited from before the cutover. */
@@ -294,6 +307,7 @@ export class SlotIntake {
   #slotsToRequest(peer: ReplicaPeer): readonly Slot[] {
     return [...this.#gained]
       .filter((slot) => this.#placement!.previousOwners(slot)?.includes(peer) === true)
+      .filter((slot) => !isBehind(this.#placement!, peer, slot))
       .filter((slot) => this.#quorums.get(slot)?.needsReportFrom(peer.name) !== false);
   }
 

@@ -120,6 +120,10 @@ export class RecoveringSlots {
     return isReplacement ? 'new here' : 'known';
   }
 
+  askAgain(): void {
+    for (const quorum of this.#quorums.values()) quorum.askAgain();
+  }
+
   forgetReports(): void {
     this.#quorums.clear();
   }

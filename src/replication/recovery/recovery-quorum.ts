@@ -52,14 +52,21 @@ export interface RecoverySituation {
   readonly skipped?: readonly string[];
 }
 
+/** How long a blocked recovery or catch-up waits before it calls {@link RecoveryQuorum.askAgain}. */
+export const ASK_AGAIN_MS = 5000;
+
 export class RecoveryQuorum {
   readonly #reports = new Map<string, RecoveryReport>();
   /** Peers with an outstanding promise. */
   readonly #promising = new Set<string>();
+  readonly #askedAgain = new Set<string>();
 
   /** Call once the peer's records of the slot are in the local log. @returns whether the report adds anything. */
   addReport(peer: string, report: RecoveryReport, hasPromises = false): boolean {
-    const isNew = !this.#reports.has(peer) || (!hasPromises && this.#promising.has(peer));
+    const earlier = this.#reports.get(peer);
+    const isBetter = earlier === undefined || (report === 'sure' && earlier !== 'sure');
+    const isNew = isBetter || (!hasPromises && this.#promising.has(peer));
+    this.#askedAgain.delete(peer);
     this.#reports.set(peer, report);
     if (hasPromises) this.#promising.add(peer);
     else this.#promising.delete(peer);
@@ -74,9 +81,14 @@ export class RecoveryQuorum {
     return this.#reports.has(peer);
   }
 
-  /** True until the peer has reported without an outstanding promise. */
+  /** A peer that was not sure may have recovered since, and the missing ones may never report. Its earlier report still counts. */
+  askAgain(): void {
+    for (const [peer, report] of this.#reports) if (report !== 'sure') this.#askedAgain.add(peer);
+  }
+
+  /** True until the peer has reported without an outstanding promise, and after {@link askAgain}. */
   needsReportFrom(peer: string): boolean {
-    return !this.#reports.has(peer) || this.#promising.has(peer);
+    return !this.#reports.has(peer) || this.#promising.has(peer) || this.#askedAgain.has(peer);
   }
 
   decide({ replicas, others, loss, hasPendingPeer, skipped = [] }: RecoverySituation): RecoveryDecision {

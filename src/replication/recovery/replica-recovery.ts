@@ -36,7 +36,7 @@ import type { Parts } from '../replica/local-parts.js';
 import type { Replica } from '../replica/replica.js';
 import { ROLLBACK_MESSAGE } from './log-history.js';
 import { hasSameReplicas, RecoveringSlots, type RecoveringSlotsOptions } from './recovering-slots.js';
-import type { Loss, LostSlots } from './recovery-quorum.js';
+import { ASK_AGAIN_MS, type Loss, type LostSlots } from './recovery-quorum.js';
 import { BARRIER, type PullSlots, requestReports } from './recovery-reports.js';
 import { SkippableMembers, type SkippableMembersOptions } from './skippable-members.js';
 
@@ -73,6 +73,7 @@ export class ReplicaRecovery {
   /** By peer, the last slot requested from it. */
   readonly #lastRequested = new Map<string, Slot>();
   #notBeforeMs = 0;
+  #askAgainAtMs = 0;
   /** The id of the cluster whose recovery state is loaded. */
   #loadedFor: string | undefined;
   /** Counts losses and storage failures during this run, so that a round can detect one that happened while it ran. */
@@ -277,6 +278,10 @@ export class ReplicaRecovery {
     for (let hasProgressed = true; hasProgressed && !this.#isStopped && losses === this.#losses; ) {
       hasProgressed = await this.#recoverFromEachPeer();
       this.#backoff.onAttempt(hasProgressed);
+      const nowMs = this.#options.clock.monotonicMs();
+      if (!hasProgressed && nowMs < this.#askAgainAtMs) continue;
+      if (!hasProgressed) this.#slots.askAgain();
+      this.#askAgainAtMs = nowMs + ASK_AGAIN_MS;
     }
     // A peer whose report was needed may have been removed meanwhile.
     await this.#commitRecovered();
