@@ -58,7 +58,12 @@ export class TreeComparison {
     const found = new ComparisonResult<Slot>();
     const built: Slot[] = [];
     for (const slot of slots) (this.#trees.isBuilt(slot) ? built : found.unbuilt).push(slot);
-    if (built.length === 0) return found;
+    // Only a reply about trees waits for the peer's queued writes, and the listing that follows must include them.
+    if (built.length === 0) {
+      const one = slots.slice(0, 1);
+      await this.#rpc.read(TREE_DIGEST, one, { slots: one, digest: new Uint8Array(TREE_HASH_BYTES) });
+      return found;
+    }
     const settled = this.#committer.whenCommitted();
     const body = { slots: built, digest: this.#trees.digest(built), ...(withCounts ? { counts: true } : {}) };
     const response = await this.#rpc.read(TREE_DIGEST, built, body);
