@@ -74,6 +74,9 @@ export function leave(
   const known = requireMember(config, name);
   if (known.leaving === leaving && (known.lossAccepted ?? false) === lossAccepted)
     throw definite('BAD_REQUEST', `${name} is already leaving`);
+  // Parts may have been finalized without its catch-up, so it must never vote again.
+  if (known.leaving === 'dead' && leaving === 'alive')
+    throw definite('BAD_REQUEST', `${name} is already being force-removed: wait until that has ended`);
   const isLast = config.members.every((each) => each.name === name || each.leaving !== undefined);
   if (isLast) throw definite('BAD_REQUEST', `${name} is the last member: stop it instead`);
   return successor(config, {
