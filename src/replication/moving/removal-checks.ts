@@ -30,7 +30,7 @@ export function requireCopies(placement: Placement, without: readonly string[], 
 /**
  * A recovering replica may need the members that are being removed, which could hold the only copy of its lost data.
  * @param unsynced the slots that this node is recovering.
- * @throws KvError `QUORUM_UNAVAILABLE` if this node or any remaining member that responds is recovering.
+ * @throws KvError `QUORUM_UNAVAILABLE` if this node or any live remaining member is recovering, or does not reply.
  */
 export async function requireVotes(
   peers: { links(): Iterable<RemotePeer> },
@@ -40,7 +40,10 @@ export async function requireVotes(
 ): Promise<void> {
   const others = [...peers.links()].filter(({ name, isLive }) => isLive && !without.includes(name));
   const requests = others.map(async (peer) => {
-    const { voteless } = await peer.call(MOVE_PROGRESS, {}, RPC_TIMEOUT_MS).catch(() => ({ voteless: 0 }));
+    const { voteless } = await peer.call(MOVE_PROGRESS, {}, RPC_TIMEOUT_MS).catch(() => {
+      const risk = `${peer.name} did not say whether it must recover data from ${without.join(' and ')}`;
+      throw refusal(risk, 'try again', shortage);
+    });
     return voteless !== undefined && voteless > 0 ? [peer.name] : [];
   });
   const recovering = (await Promise.all(requests)).flat();
