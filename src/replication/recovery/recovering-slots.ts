@@ -20,7 +20,7 @@ import { epochMismatch } from '../../wire/epoch.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
 import { LOST_SLOT, type SlotReport } from '../anti-entropy/vouching.js';
 import type { Coordinator } from '../coordinator.js';
-import { isBehind, isReplicaOf, type Placement, type ReplicaPeer } from '../peer.js';
+import { isBehind, isReplicaOf, type Placement, type ReplicaPeer, replicaSets } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { NonVotingSlots } from '../replica/non-voting-slots.js';
 import {
@@ -179,10 +179,10 @@ export class RecoveringSlots {
   dropUnreplicated(): number {
     const { unsynced, coordinator } = this.#options;
     const { placement } = coordinator;
+    const isSource = (peer: ReplicaPeer): boolean => !peer.isSelf && !placement.lossAccepted.has(peer);
     const alone = unsynced
       .slots()
-      .filter((slot) => this.#othersAmong(placement.owners(slot)).peers.length === 0)
-      .filter((slot) => othersOf(placement.previousOwners(slot) ?? []).length === 0);
+      .filter((slot) => !replicaSets(placement, slot).some((set) => set.some(isSource)));
     for (const slot of alone) unsynced.delete(slot);
     if (alone.length > 0) void this.#store();
     return alone.length;
@@ -348,8 +348,10 @@ export class RecoveringSlots {
 
   /** Undefined if this node is not in that replica set, so that none of its commits relied on this node. */
   #situation(slot: Slot, owners: readonly ReplicaPeer[]): RecoverySituation | undefined {
-    const { names } = this.#othersAmong(owners);
-    if (names.length === owners.length) return undefined;
+    const others = this.#othersAmong(owners);
+    if (others.peers.length === owners.length) return undefined;
+    const { lossAccepted } = this.#options.coordinator.placement;
+    const names = others.names.filter((_, i) => !lossAccepted.has(others.peers[i]!));
     const skipped = names.filter((name) => hasPart(this.#skips?.get(name) ?? 0, partOf(slot)));
     return { replicas: owners.length, others: names, loss: this.loss, hasPendingPeer: false, skipped };
   }
