@@ -41,7 +41,14 @@ import { countsField, decodeBody, encodeBody } from '../../wire/body.js';
 import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.js';
 import type { SlotReport } from '../anti-entropy/vouching.js';
 import type { Coordinator } from '../coordinator.js';
-import { hasSelf, isBehind, type Placement, type RemotePeer, type ReplicaPeer } from '../peer.js';
+import {
+  hasSelf,
+  isBehind,
+  type Placement,
+  type RemotePeer,
+  type ReplicaPeer,
+  replicaSets,
+} from '../peer.js';
 import { ASK_AGAIN_MS, RecoveryQuorum } from '../recovery/recovery-quorum.js';
 import { requestReports } from '../recovery/recovery-reports.js';
 import type { AcceptedBound } from '../replica/accepted-bound.js';
@@ -160,8 +167,10 @@ export class SlotIntake {
       if (isCatchUp) this.#catchUpParts |= 1 << partOf(slot);
       if (isForceRemoved) incoming.add(slot);
       else if (isCatchUp) {
-        if (before?.since(slot) !== placement.since(slot)) this.#clearReports(slot);
-        const isDone = before?.since(slot) === placement.since(slot) && !this.#gained.has(slot);
+        const isFenced = before?.since(slot) !== placement.since(slot);
+        if (isFenced) this.#clearReports(slot);
+        const isDone = (!isFenced || isSameCatchUp(before, placement, slot)) && !this.#gained.has(slot);
+        if (isDone && isFenced) this.#hasUnstoredVotes = true;
         if (!isDone && this.#votes[partOf(slot)] !== placement.since(slot)) gained.add(slot);
       } else if (hasSelf(placement.incomingOwners(slot))) this.#coming.push(slot);
     }
@@ -503,6 +512,17 @@ function needsCatchUp(placement: Placement, slot: number): boolean {
   if (former === undefined) return false;
   const owners = placement.owners(slot);
   return hasSelf(owners) && mustCatchUp(former, owners, hasSelf(former));
+}
+
+/**
+ * An excusal or a replaced disk fences the slot without a cutover. Repeating a finished catch-up would take a vote away just when a
+ * member is missing. Across skipped configurations, the slot may have moved away and back.
+ */
+function isSameCatchUp(before: Placement | undefined, after: Placement, slot: Slot): boolean {
+  if (before?.epoch !== after.epoch - 1 || !needsCatchUp(before, slot)) return false;
+  const names = (placement: Placement): string =>
+    JSON.stringify(replicaSets(placement, slot).map((set) => set.map(({ name }) => name)));
+  return names(before) === names(after);
 }
 
 /** A bit mask of the parts that contain none of these slots. */
