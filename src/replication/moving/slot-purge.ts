@@ -13,7 +13,7 @@ import { keepsSlot, type Placement } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 
 export interface SlotPurgeOptions
-  extends Parts<'scheduler' | 'log' | 'hasher' | 'store' | 'committer' | 'trees' | 'replica'> {
+  extends Parts<'scheduler' | 'log' | 'hasher' | 'store' | 'committer' | 'trees' | 'replica' | 'isSound'> {
   readonly coordinator: Coordinator;
 }
 
@@ -91,7 +91,7 @@ export class SlotPurge {
   }
 
   async #purgeSlot(slot: Slot): Promise<number> {
-    const { store, committer, scheduler } = this.#options;
+    const { store, committer, scheduler, isSound } = this.#options;
     const { from, to } = slotRange(slot);
     const iterator = store.iterate(from, to);
     let count = 0;
@@ -103,7 +103,9 @@ export class SlotPurge {
         await scheduler.turn('move', { read: chunk.length, written: chunk.length, bytes });
         // The slot may have moved back to this node.
         if (this.#isStopped || this.keeps(slot, this.#options.coordinator.placement)) return count;
-        for (const [engineKey, record] of chunk) if (this.#drop(keyOfEngineKey(engineKey), record)) count++;
+        // A corrupt record puts the slot in doubt, and `recovery/doubtful-slots.ts` then discards it.
+        for (const [engineKey, record] of chunk)
+          if (isSound(engineKey, record) && this.#drop(keyOfEngineKey(engineKey), record)) count++;
         if (!(await committer.whenCommitted())) return count;
       }
     } finally {
