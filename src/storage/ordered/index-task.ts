@@ -5,7 +5,7 @@
 import { definite, messageOf } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { Log } from '../../ports/log.js';
-import type { EngineEntry, EngineRange } from '../../ports/storage-engine.js';
+import type { EngineEntry, EngineIterator, EngineRange } from '../../ports/storage-engine.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Scheduler, Work } from '../../scheduling/scheduler.js';
 import { isTombstone } from '../../version/record.js';
@@ -88,7 +88,9 @@ export class IndexTask {
     const { orderedKeys, committer, log } = this.#options;
     if (this.#index === undefined) {
       log.info('building the ordered index');
-      await this.#forEach(ORDERED_RANGE, ([key]) => committer.delete(key));
+      const { nameless = [] } = await this.#forEach(ORDERED_RANGE, ([key]) => committer.delete(key));
+      // A journal entry that became readable again would be replayed into the new index.
+      await Promise.all(nameless.map((entry) => entry.remove()));
       this.#requireCurrent();
       this.#index = orderedKeys.beginIndex();
     } else if (!build.hasReadAll || build.incompleteSlots.size > 0) await this.#fillSlots(build, this.#index);
@@ -103,7 +105,7 @@ export class IndexTask {
   async #fillSlots(build: IndexBuild, index: StoredIndex): Promise<void> {
     let incomplete: Slot[] | undefined;
     try {
-      incomplete = await this.#forEach(build.beginSlots(), ([engineKey, record]) => {
+      const { corruptSlots = [] } = await this.#forEach(build.beginSlots(), ([engineKey, record]) => {
         const key = keyOfEngineKey(engineKey);
         if (isSystemKey(key) || build.hasChanged(key)) return;
         // A corrupt record may have been live.
@@ -112,6 +114,7 @@ export class IndexTask {
           isTombstone(record, 0) && this.#options.isSound(engineKey, record) ? TOMBSTONE : LIVE,
         );
       });
+      incomplete = [...corruptSlots] as Slot[];
     } finally {
       build.endSlots(incomplete);
     }
@@ -119,8 +122,11 @@ export class IndexTask {
       throw definite('STORAGE_FAILED', 'a stored key is unreadable');
   }
 
-  /** Reads a snapshot that includes all that is queued now. @returns the slots with unreadable keys. */
-  async #forEach(range: EngineRange, onEntry: (entry: EngineEntry) => void): Promise<Slot[]> {
+  /** Reads a snapshot that includes all that is queued now. @returns what it has skipped, because the keys are unreadable. */
+  async #forEach(
+    range: EngineRange,
+    onEntry: (entry: EngineEntry) => void,
+  ): Promise<Pick<EngineIterator, 'corruptSlots' | 'nameless'>> {
     await this.#committed();
     const size = new ChunkSize();
     const iterator = this.#options.engine.iterate(range);
@@ -135,7 +141,7 @@ export class IndexTask {
         await this.#turn({ read: chunk.length, bytes });
         if (this.#index?.isPassDue() === true) await this.#finishPass(this.#index.currentPass());
       }
-      return [...(iterator.corruptSlots ?? [])] as Slot[];
+      return iterator;
     } finally {
       await iterator.close();
     }
