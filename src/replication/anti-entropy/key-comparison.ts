@@ -149,7 +149,7 @@ export class KeyComparison {
         const order = orderOf(mine, other);
         theirs.delete(id);
         if (other === undefined && this.#isDead(mine)) dead.push(mine);
-        else if (order > 0 && this.#resync !== undefined && this.#isDead(mine)) newer.push(mine);
+        else if (order > 0 && this.#isDead(mine)) newer.push(mine);
         else if (order > 0) toPush.push(mine.engineKey);
         else if (order < 0) toFetch.push(mine.engineKey);
       }

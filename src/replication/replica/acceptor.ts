@@ -169,14 +169,13 @@ export class Acceptor {
    * @returns false if storing it could resurrect a deleted key.
    */
   #storeBase(key: KeyRef, ballotTime: number, ballotNode: number, base: RecordRef): boolean {
-    const { promises, gcWatermarks, recentRepairs } = this.#parts;
+    const { promises, recentRepairs } = this.#parts;
     const records = this.#records;
     const { hashHi, hashLo } = key;
     const time = recordTime(base.bytes, base.start);
     const node = recordNode(base.bytes, base.start);
     if (records.compareToHeld(time, node) <= 0) return true;
-    const createsKey = records.heldTime === 0 && !isTombstone(base.bytes, base.start);
-    if (createsKey && time <= gcWatermarks.collected(slotOf(hashHi))) return false;
+    if (!isTombstone(base.bytes, base.start) && records.isCollected(key, time)) return false;
     const isBlocked = promises.isBelowOutstanding(key, ballotTime, ballotNode, time, node);
     if (isBlocked || records.put(key, base) === 0) recentRepairs.markUsedAsBase(hashHi, hashLo, time, node);
     else {

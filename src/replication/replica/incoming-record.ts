@@ -65,11 +65,7 @@ export class IncomingRecord implements AcceptFacts {
   }
 
   get mayResurrect(): boolean {
-    return (
-      this.state === MISSING &&
-      !this.#isTombstone &&
-      this.time <= this.#parts.gcWatermarks.collected(this.#slot)
-    );
+    return !this.#isTombstone && this.#records.isCollected(this.#key, this.time);
   }
 
   get isBlocked(): boolean {

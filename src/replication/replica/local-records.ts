@@ -126,6 +126,16 @@ export class LocalRecords {
   }
 
   /**
+   * Whether a value of this version time was deleted, and its tombstone collected. Otherwise the lookup would have found it, or a newer
+   * record. An older tombstone proves no more than a missing record, because a restored replica can spread one.
+   */
+  isCollected({ hashHi }: KeyRef, time: number): boolean {
+    const state = this.#state;
+    if (state === CORRUPT || time > this.#parts.gcWatermarks.collected(slotOf(hashHi))) return false;
+    return state === MISSING || isTombstone(this.#store.bytes, this.#store.start);
+  }
+
+  /**
    * Whether a repair delivered this version, or the tombstone that replaced it on expiry. Call it after a lookup of the
    * key.
    */
