@@ -22,7 +22,9 @@ import { isReplicaOf, keepsSlot, type Placement } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { Resync, type ResyncOptions } from './resync.js';
 
-export interface MemberReturnOptions extends ResyncOptions, Parts<'promises' | 'accepted' | 'trees'> {
+export interface MemberReturnOptions
+  extends ResyncOptions,
+    Parts<'promises' | 'accepted' | 'trees' | 'space'> {
   readonly state: ClusterState;
   readonly agreement: Pick<Agreement, 'change'>;
   readonly coordinator: Pick<Coordinator, 'placement' | 'rewrite'>;

@@ -17,7 +17,7 @@ import { type RecoveryReports, requestReports } from '../recovery/recovery-repor
 import type { Parts } from '../replica/local-parts.js';
 
 export interface ResyncOptions
-  extends Parts<'clock' | 'log' | 'committer' | 'gcWatermarks' | 'unsynced' | 'space' | 'votes'> {
+  extends Parts<'clock' | 'log' | 'committer' | 'gcWatermarks' | 'unsynced' | 'votes'> {
   readonly coordinator: Pick<Coordinator, 'placement'>;
   readonly antiEntropy: Pick<AntiEntropy, 'exchange'>;
   readonly peers: () => Iterable<RemotePeer>;
@@ -97,22 +97,17 @@ export class Resync {
   }
 
   async #copy(peer: RemotePeer, deadUpTo: ReadonlyMap<Slot, number>, answer: RecoveryReports): Promise<void> {
-    const { antiEntropy, gcWatermarks, unsynced, space, beforeDrop } = this.#options;
+    const { antiEntropy, gcWatermarks, unsynced, beforeDrop } = this.#options;
     for (const [slot, time] of deadUpTo) {
       gcWatermarks.propose(slot, time);
       if (unsynced.has(slot)) gcWatermarks.reopen(slot);
     }
-    const exchange = (dropsOnly: boolean) =>
-      antiEntropy.exchange(peer, [...deadUpTo.keys()], {
-        ...COPY,
-        bulkCopy: !dropsOnly,
-        task: 'rebuild',
-        vouched: { reports: answer.reports, deadUpTo: (slot) => deadUpTo.get(slot)! },
-        resync: { dropsOnly, beforeDrop },
-      });
-    // A copy ends at the first refused record, before it has dropped the ones that take the room.
-    if (space.refusesCopies) await exchange(true);
-    const result = await exchange(false);
+    const result = await antiEntropy.exchange(peer, [...deadUpTo.keys()], {
+      ...COPY,
+      task: 'rebuild',
+      vouched: { reports: answer.reports, deadUpTo: (slot) => deadUpTo.get(slot)! },
+      resync: { beforeDrop },
+    });
     this.#options.votes.onCopied(result.unreadable);
     for (const slot of result.completed) {
       assert(this.#left.has(slot), 'a resync completes only the slots that it has requested, and each once');

@@ -131,7 +131,10 @@ export async function exchange(
   const onError = (error: unknown): void => {
     problem ??= messageOf(error);
   };
-  await run.run(ascending(slots)).catch(onError);
+  // A copy ends at the first refused record, before it has dropped the dead ones that take the room.
+  if (ports.space.refusesCopies && options.vouched?.deadUpTo !== undefined && options.equalOnly !== true)
+    await new ExchangeRun(ports, peer, { ...options, bulkCopy: false }, true).dropDead(slots).catch(onError);
+  if (problem === undefined) await run.run(ascending(slots)).catch(onError);
   await run.vouching.confirm().catch(onError);
   return run.result(slots.length, problem);
 }
@@ -162,7 +165,7 @@ class ExchangeRun {
   #unbuiltCount = 0;
   #differing = 0;
 
-  constructor(ports: ExchangePorts, peer: ExchangePeer, options: ExchangeOptions) {
+  constructor(ports: ExchangePorts, peer: ExchangePeer, options: ExchangeOptions, dropsOnly = false) {
     this.#ports = ports;
     this.#peer = peer;
     this.#options = options;
@@ -173,7 +176,14 @@ class ExchangeRun {
     this.#mover = new RecordMover(ports, this.#rpc);
     const { direction = 'both', resync, onListed } = options;
     assert(resync === undefined || direction === 'pull', 'a replica that is behind sends no records');
-    const rules = { direction, deadUpTo: (slot: Slot) => this.#deadUpTo(slot), vouching, resync, onListed };
+    const rules = {
+      direction,
+      deadUpTo: (slot: Slot) => this.#deadUpTo(slot),
+      vouching,
+      dropsOnly,
+      resync,
+      onListed,
+    };
     this.#keys = new KeyComparison(ports, this.#rpc, this.#mover, rules, () => {
       // A round finishes its batch, so that the tombstones in later pages reach a full node too.
       if (direction === 'pull') this.#requireRoom();
@@ -182,6 +192,10 @@ class ExchangeRun {
 
   async run(slots: readonly Slot[]): Promise<void> {
     for (const group of this.vouching.split(slots)) if (group.length > 0) await this.#runGroup(group);
+  }
+
+  dropDead(slots: readonly Slot[]): Promise<void> {
+    return this.run(ascending(slots.filter((slot) => this.#deadUpTo(slot) > 0)));
   }
 
   #deadUpTo(slot: Slot): number {

@@ -26,8 +26,6 @@ import type { Vouching } from './vouching.js';
 export type ExchangeDirection = 'pull' | 'push' | 'both';
 
 export interface ResyncOptions {
-  /** Fetch nothing. The slots then do not count as copied. */
-  readonly dropsOnly: boolean;
   /** If it rejects, the records stay and the exchange ends. */
   readonly beforeDrop: (dead: readonly KeyVersion[]) => Promise<void>;
 }
@@ -36,6 +34,8 @@ interface ComparisonRules {
   readonly direction: ExchangeDirection;
   readonly deadUpTo: (slot: Slot) => number;
   readonly vouching: Vouching;
+  /** Fetch nothing. */
+  readonly dropsOnly: boolean;
   readonly resync: ResyncOptions | undefined;
   readonly onListed: ((engineKey: Uint8Array) => void) | undefined;
 }
@@ -62,6 +62,7 @@ export class KeyComparison {
   readonly #direction: ExchangeDirection;
   readonly #deadUpTo: ComparisonRules['deadUpTo'];
   readonly #vouching: Vouching;
+  readonly #dropsOnly: boolean;
   readonly #resync: ResyncOptions | undefined;
   readonly #onListed: ComparisonRules['onListed'];
   /** Runs between two pages, and throws to end the listing. */
@@ -75,7 +76,7 @@ export class KeyComparison {
     ports: KeyComparisonPorts,
     rpc: ExchangeRpc,
     mover: RecordMover,
-    { direction, deadUpTo, vouching, resync, onListed }: ComparisonRules,
+    { direction, deadUpTo, vouching, dropsOnly, resync, onListed }: ComparisonRules,
     beforeNextPage: () => void,
   ) {
     this.#ports = ports;
@@ -84,6 +85,7 @@ export class KeyComparison {
     this.#direction = direction;
     this.#deadUpTo = deadUpTo;
     this.#vouching = vouching;
+    this.#dropsOnly = dropsOnly;
     this.#resync = resync;
     this.#onListed = onListed;
     this.#beforeNextPage = beforeNextPage;
@@ -166,7 +168,7 @@ export class KeyComparison {
     }
     for (const { engineKey } of theirs.values()) toFetch.push(engineKey); // Missing locally.
     this.#markDiffering(toFetch);
-    if (this.#direction !== 'push' && this.#resync?.dropsOnly !== true) await this.#mover.fetch(toFetch);
+    if (this.#direction !== 'push' && !this.#dropsOnly) await this.#mover.fetch(toFetch);
   }
 
   async #drop(dead: readonly KeyVersion[]): Promise<void> {

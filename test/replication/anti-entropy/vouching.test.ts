@@ -98,7 +98,7 @@ t.test('a slot is not completed if the removal of a dead record fails', async (t
 
 t.test('a slot is not completed if a dead record cannot be read again for its removal', async (t) => {
   const [here, there] = await pair();
-  const resync = { dropsOnly: false, beforeDrop: async () => here.flip('mine') };
+  const resync = { beforeDrop: async () => here.flip('mine') };
   const result = await here.exchange(there, { ...PULL, vouched: there.vouchesUpTo(10), resync }, SLOTS);
   t.strictSame(result.completed, [slotOfKey('theirs')]);
 });
