@@ -93,7 +93,7 @@ export interface ExchangeResult {
   readonly bytesMoved: number;
   /**
    * Slots for which every record in the peer's log at the time of the request, or a newer version, is now in the local
-   * log (except for `push`), and vice versa (except for `pull`).
+   * log (except for `push`), and vice versa (except for `pull`). For a copy, a tombstone that was collected here counts as a newer version.
    */
   readonly completed: readonly Slot[];
   /** The completed slots, and those that were compared to their end but have failed. */

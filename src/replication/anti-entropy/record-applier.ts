@@ -58,6 +58,12 @@ export class RecordApplier {
     return client.all;
   }
 
+  /** Whether the record is a value that this replica knows to be deleted. */
+  isDead({ engineKey, record }: KeyedRecord): boolean {
+    this.#setKey(keyOfEngineKey(engineKey));
+    return this.#options.replica.maintenance.hasCollected(this.#key, record);
+  }
+
   /**
    * Removes records that the other replicas have deleted, unless the key has been written since, and waits for the log.
    * @returns the slots in which a removal did not take effect.

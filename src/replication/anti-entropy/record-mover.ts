@@ -118,7 +118,11 @@ export class RecordMover {
       this.#rpc.bytesMoved += bytes;
     };
     const outcomes = await applier.apply(valid, { task, sender: peer.name, isPushed: false, onStored });
-    for (const [i, each] of valid.entries()) if (this.#require(each, outcomes[i]!)) this.fetched++;
+    for (const [i, each] of valid.entries()) {
+      // A copy must end although its source holds a deleted value. An ordinary round reports that as a difference.
+      if (outcomes[i]) this.fetched++;
+      else this.#require(each, task !== 'antiEntropy' && applier.isDead(each));
+    }
   }
 
   async #push(records: readonly KeyedRecord[]): Promise<void> {

@@ -93,6 +93,13 @@ export class Maintenance {
     onStored?.(key);
   }
 
+  /** Whether this replica has collected a tombstone that is newer than the record. */
+  hasCollected(key: KeyRef, record: Uint8Array): boolean {
+    if (this.#parts.committer.isFailed || isTombstone(record)) return false;
+    this.#records.find(key);
+    return this.#records.isCollected(key, recordVersion(record, 0).time);
+  }
+
   /**
    * Removes a tombstone if it still has this version and is below the agreed GC watermark.
    * @returns the batch that the removal commits in; 0 if nothing was removed.
