@@ -1,10 +1,10 @@
 /** From whom a replica that has forgotten something must have heard before it votes again. */
 import t from 'tap';
+import type { RecoveryReport } from '../../src/replication/anti-entropy/vouching.js';
 import {
   type Loss,
   type RecoveryDecision,
   RecoveryQuorum,
-  type RecoveryReport,
   type RecoverySituation,
 } from '../../src/replication/recovery/recovery-quorum.js';
 

@@ -8,8 +8,10 @@
 import { assert, definite, type KvError } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
 import * as s from '../../wire/schema.js';
-import type { RecoveryReport } from '../recovery/recovery-quorum.js';
 import { slotSchema } from '../slot-schemas.js';
+
+/** The replica is intact, may lack the end of its log, or may lack anything. */
+export type RecoveryReport = 'sure' | 'weak' | 'lost';
 
 export interface SlotReport {
   readonly kind: RecoveryReport;

@@ -27,8 +27,8 @@
  */
 import { assert } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
+import type { RecoveryReport } from '../anti-entropy/vouching.js';
 
-export type RecoveryReport = 'sure' | 'weak' | 'lost';
 /** The replica may have lost writes of any age, or at most the unsynced end of its log. */
 export type Loss = 'everything' | 'end';
 
