@@ -308,3 +308,25 @@ t.test(
     t.strictSame(cluster.storedValues(KEY, [owner]), ['old']);
   },
 );
+
+for (const isCached of [true, false])
+  for (const ending of ['crash', 'losePower'] as const)
+    t.test(
+      `a damaged name in the open log costs no slot after its repair (${isCached ? 'cached' : 'uncached'}, ${ending})`,
+      async (t) => {
+        const options = { fsync: 'always', ...(!isCached && { cachedRecordBytesMax: 1 }) } as const;
+        const rig = await started({ options });
+        const { cluster } = rig;
+        const disk = cluster.disk('a') as LogDisk;
+        await rig.write([KEY], 'value');
+        t.strictSame(disk.oldFiles(cluster.engineKey(KEY)), [], 'the entry is in the open log');
+        disk.rot(cluster.engineKey(KEY), 'key');
+        await cluster.until(cluster.client('a').call(SCAN, {}));
+        await cluster.eventually(() => cluster.isSound('a', KEY));
+        await rig.healed('a');
+        cluster[ending]('a');
+        await rig.start('a');
+        t.strictSame([(await rig.status('a')).state, rig.count('may have lost')], ['serving', 0]);
+        t.strictSame(cluster.storedValues(KEY), ['value', 'value', 'value']);
+      },
+    );
