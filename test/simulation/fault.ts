@@ -20,8 +20,6 @@ export interface Stage {
   readonly lost: Set<string>;
   /** Nodes whose disk was taken off. */
   readonly off: Set<string>;
-  /** The nodes with an entry whose key was damaged. If its file has no index yet, their next start reports the loss of all slots. */
-  readonly nameless: Set<string>;
   /** Since when (virtual ms) a record of a key may be damaged, by key. */
   readonly damagedSince: Map<string, number>;
   /** Whether a node's tree of a key has a damaged or lost page. */

@@ -24,7 +24,6 @@ async function victimsAfter(harm: (cluster: Cluster) => void): Promise<string[]>
     isAnyoneAlone: false,
     lost: new Set(),
     off: new Set(),
-    nameless: new Set(),
     damagedSince: new Map(),
     lacksPages: () => false,
     tell() {},

@@ -5,6 +5,7 @@
  * One node at a time may forget, and no key may lose more than a minority of its stored records, but for one that
  * every replica holds alike.
  */
+import { LogDisk } from '../support/log-disk.js';
 import { type Fault, fault, pick, type Stage, type Struck, someNode } from './fault.js';
 
 const FAILED = 'input/output error';
@@ -35,6 +36,12 @@ export function hasDamagedReplica({ cluster, replicas, lost, off, lacksPages }: 
   );
 }
 
+/** True from the damage of a key in the open log until a read has found it, or the log is full. */
+function startsWithLoss({ cluster }: Stage, name: string): boolean {
+  const disk = cluster.disk(name);
+  return disk instanceof LogDisk && disk.hasUnindexedDamage;
+}
+
 /** A loss on one replica beside a corrupt record on another needs the operator. The aimed faults cover that case. */
 function mayEnd(stage: Stage, name: string, ending: Ending): boolean {
   if (ending === 'lose power' && !stage.isSynced && !mayForget(stage, name)) return false;
@@ -44,7 +51,7 @@ function mayEnd(stage: Stage, name: string, ending: Ending): boolean {
       replicas.includes(name) && replicas.some((each) => each !== name && !stage.cluster.isSound(each, key))
     );
   };
-  return !stage.nameless.has(name) || !stage.keys.some(isCorruptElsewhere);
+  return !startsWithLoss(stage, name) || !stage.keys.some(isCorruptElsewhere);
 }
 
 /** Starts a node, and again if its disk or something else does not let it. */
@@ -210,7 +217,9 @@ function bitFlip(stage: Stage): Struck | undefined {
   if (name === undefined || owners.length === 1) return undefined;
   if (hasDamagedReplica(stage, key)) return undefined;
   if (
-    stage.replicas(key).some((each) => each !== name && stage.nameless.has(each) && !cluster.isRunning(each))
+    stage
+      .replicas(key)
+      .some((each) => each !== name && startsWithLoss(stage, each) && !cluster.isRunning(each))
   )
     return undefined;
   const bytes = cluster.storedBytes(name, key);

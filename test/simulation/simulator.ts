@@ -367,7 +367,6 @@ class Simulation {
         (options.changeEveryMs > 0 || options.watch === true || this.#keys.lockable.length > 0),
       lost: this.#lost,
       off: new Set(),
-      nameless: new Set(),
       damagedSince: this.#damagedSince,
       lacksPages: (name, key) => this.#pages?.lacksPages(name, key) === true,
       tell: (text) => this.#transcript.tell('fault', text),

@@ -28,6 +28,8 @@ export class LogDisk extends VirtualDisk {
   #opened: LogEngine | undefined;
   /** What it held when its closing began: from then on it cannot be asked. */
   #closing: ReadonlyMap<string, Uint8Array> | undefined;
+  /** The data files in which {@link loseEntry} has damaged a key. */
+  readonly #withNameless = new Set<string>();
 
   constructor(random: Random) {
     super(random);
@@ -250,8 +252,18 @@ export class LogDisk extends VirtualDisk {
 
   /** An entry whose key is damaged belongs to no key. */
   override loseEntry(key: Uint8Array): void {
+    const buffers = new Set(this.#entriesOf(key).map(({ buffer }) => buffer));
+    for (const [name, { bytes }] of this.#disk.files)
+      if (buffers.has(bytes.buffer)) this.#withNameless.add(name);
     this.#flipInEntries(key, 'key');
     if (this.#opened === undefined) super.loseEntry(key);
+  }
+
+  /** Whether a damaged key is in a file without an index file. The next start would scan that file, and report all slots as lost. */
+  get hasUnindexedDamage(): boolean {
+    const { files } = this.#disk;
+    const isIndexed = (name: string) => (files.get(name.replace('.data', '.index'))?.bytes.length ?? 0) > 0;
+    return [...this.#withNameless].some((name) => files.has(name) && !isIndexed(name));
   }
 
   /** Overwrites the key and the record with zeros, so that nothing shows which record it was. */

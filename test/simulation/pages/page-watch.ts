@@ -3,7 +3,6 @@
 import type { NodeOptions } from '../../../src/node/options.js';
 import { pause } from '../../../src/ports/pause.js';
 import type { Cluster } from '../../support/cluster.js';
-import { LogDisk } from '../../support/log-disk.js';
 import { PageAudit } from '../../support/page-audit.js';
 import type { TakenBackup } from '../checkers/backups.js';
 import { pick, type Stage } from '../fault.js';
@@ -74,7 +73,6 @@ export class PageWatch {
       const [name, how] = [pick(stage.replicas(key), random), pick(['damage', 'lose'] as const, random)];
       if (!this.#audits.get(name)!.harm(key, random.u32(), how)) continue;
       this.#harmed[how]++;
-      if (how === 'lose' && this.#cluster.disk(name) instanceof LogDisk) stage.nameless.add(name);
       if (!stage.damagedSince.has(key)) stage.damagedSince.set(key, this.#now);
       stage.tell(`${how} a page of ${key} at ${name}`);
     }
