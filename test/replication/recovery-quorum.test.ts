@@ -68,6 +68,46 @@ t.test('a replica with an outstanding promise is asked again, and counts once it
   t.equal(quorum.decide({ ...situation, hasPendingPeer: true }), 'sure');
 });
 
+t.test('askAgain requests one more report from each replica that was not sure', async (t) => {
+  const situation = {
+    replicas: 3,
+    others: ['n0', 'n1', 'n2'],
+    loss: 'everything',
+    hasPendingPeer: true,
+  } as const;
+  const cases: [first: RecoveryReport, second: RecoveryReport, isNew: boolean, RecoveryDecision][] = [
+    ['weak', 'sure', true, 'sure'],
+    ['lost', 'sure', true, 'sure'],
+    ['weak', 'weak', false, 'wait'],
+    ['lost', 'lost', false, 'wait'],
+    ['lost', 'weak', false, 'wait'],
+  ];
+  for (const [first, second, isNew, expected] of cases) {
+    const what = `${first}, then ${second}`;
+    const quorum = new RecoveryQuorum();
+    const toAsk = () => situation.others.filter((name) => quorum.needsReportFrom(name));
+    quorum.addReport('n0', 'sure');
+    quorum.addReport('n1', first);
+    t.strictSame(toAsk(), ['n2'], what);
+    quorum.askAgain();
+    t.strictSame(toAsk(), ['n1', 'n2'], what);
+    t.equal(quorum.addReport('n1', second), isNew, what);
+    t.strictSame(toAsk(), ['n2'], what);
+    t.equal(quorum.decide(situation), expected, what);
+  }
+});
+
+t.test('after askAgain, an earlier report still counts towards reports from all', async (t) => {
+  const quorum = new RecoveryQuorum();
+  quorum.addReport('n0', 'lost');
+  quorum.askAgain();
+  quorum.addReport('n1', 'sure');
+  t.equal(
+    quorum.decide({ replicas: 3, others: ['n0', 'n1'], loss: 'everything', hasPendingPeer: true }),
+    'sure',
+  );
+});
+
 t.test('after a blackout a majority that lacks only the end of the log may go on', async (t) => {
   const cases: [
     words: RecoveryReport[],
