@@ -12,6 +12,7 @@ import {
   parseConfig,
   REPLICAS_MAX,
 } from '../../src/membership/config/cluster-config.js';
+import { leave, replace } from '../../src/membership/config/config-changes.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import * as s from '../../src/wire/schema.js';
 import { fc } from '../support/fast-check.js';
@@ -54,6 +55,24 @@ t.test('replicas and quorums are bounded by the members that own data', async (t
     t.equal(effectiveReplicas(config), n, name);
     t.equal(effectiveReadQuorum(config), r, name);
     t.equal(effectiveWriteQuorum(config), w, name);
+  }
+});
+
+t.test('a graceful leave may become a force-removal, but not the reverse', async (t) => {
+  const config = configOf([1, 1, 1, 1, 0]);
+  const changes = {
+    leave: (from: ClusterConfig, leaving: 'alive' | 'dead') => leave(from, 'n0', leaving),
+    replace: (from: ClusterConfig, leaving: 'alive' | 'dead') => replace(from, 'n0', 'n4', leaving),
+  };
+  for (const [name, change] of Object.entries(changes)) {
+    t.equal(change(leave(config, 'n0', 'alive'), 'dead').members[0]!.leaving, 'dead', name);
+    // The member would vote again, also on slots that it never copied.
+    for (const lossAccepted of [false, true])
+      t.throws(
+        () => change(leave(config, 'n0', 'dead', lossAccepted), 'alive'),
+        { code: 'BAD_REQUEST', message: /n0 is already being force-removed/ },
+        `${name}${lossAccepted ? ', with accepted loss' : ''}`,
+      );
   }
 });
 
