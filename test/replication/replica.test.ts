@@ -1,6 +1,11 @@
 /** What a replica accepts, how it replies otherwise, and that every reply waits for the log. */
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
+import type { PageRef } from '../../src/collections/tree/page-source.js';
+import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
+import { LocalRecords } from '../../src/replication/replica/local-records.js';
+import type { ReplicaOptions } from '../../src/replication/replica/replica-options.js';
+import { CORRUPT, MISSING } from '../../src/storage/record-store.js';
 import { encodeRecord, expiredForm } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../src/wire/message-type.js';
@@ -197,4 +202,33 @@ t.test('a write above the version bound of a corrupt record replaces it', async 
   t.equal(rig.client.take(), '3 record 11.2 b');
   rig.corrupt('k');
   t.equal(await applied(rig, record(50, 'c')), '1 refused STORAGE_FAILED', 'now it can have been from then');
+});
+
+t.test('reading the version after the lookup of a corrupt record is an assertion failure', async (t) => {
+  const rig = await replicaRig();
+  const { store, incomplete } = rig;
+  const records = new LocalRecords({
+    store,
+    incomplete,
+    accepted: new AcceptedBound(0, () => {}),
+  } as ReplicaOptions);
+  await applied(rig, record(10, 'a'));
+  rig.corrupt('k');
+  t.equal(records.find(rig.key('k')), CORRUPT);
+  t.throws(() => records.heldTime, /assertion failed: a failed lookup/);
+  t.throws(() => records.heldNode, /assertion failed: a failed lookup/);
+  t.equal(records.find(rig.key('other')), MISSING);
+  t.equal(records.heldTime, 0, 'a missing record has the version 0');
+});
+
+t.test('an older record does not supersede a corrupt one that also lacks a page', async (t) => {
+  const rig = await replicaRig();
+  const { maintenance } = rig.replica;
+  const key = rig.key('k');
+  await applied(rig, record(20, 'a'));
+  rig.incomplete.add({ key, missing: {} as PageRef });
+  rig.corrupt('k');
+  t.ok(maintenance.isCorrupt(key));
+  t.notOk(maintenance.isSupersededBy(key, record(10, 'older')));
+  t.ok(maintenance.isSupersededBy(key, record(30, 'newer')));
 });

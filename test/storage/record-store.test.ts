@@ -372,3 +372,11 @@ t.test('an overwrite spares a key with the same hash that was just read from the
   store.put(HASH_HI, HASH_LO, key.bytes, 0, 1, new RecordRef().setWhole(tombstoneOf(20, 2)));
   t.strictSame([find(store, 'k'), find(store, 'l')], ['queued a', 'queued ']);
 });
+
+t.test('reading the bytes after a lookup that found nothing is an assertion failure', async (t) => {
+  const { store } = await replicaRig();
+  put(store, 'k', 'v');
+  t.equal(find(store, 'k'), 'queued v');
+  t.equal(find(store, 'other'), 'missing');
+  t.throws(() => store.bytes, /assertion failed: a record is read only after/);
+});

@@ -9,7 +9,7 @@ import type { Random } from '../../src/ports/random.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { LogEngine } from '../../src/storage/log/log-engine.js';
 import { damageFile } from './file-damage.js';
-import { VirtualFiles } from './virtual-directory.js';
+import { SECTOR, VirtualFiles } from './virtual-directory.js';
 import { latin1, VirtualDisk } from './virtual-disk.js';
 
 /** Small, so that files are merged all the time. */
@@ -84,6 +84,16 @@ export class LogDisk extends VirtualDisk {
     this.#disk.failingSync = 0;
     this.#disk.isStranded = () => before-- === 0;
     this.#disk.evictsAtOnce = true;
+  }
+
+  /** Reads of the present contents of the data files fail. @returns a function that ends the fault. */
+  failReads(): () => void {
+    const files = [...this.#disk.files].filter(([name]) => name.endsWith('.data'));
+    for (const [, { bytes, unreadable }] of files)
+      for (let sector = 0; sector * SECTOR < bytes.length; sector++) unreadable.add(sector);
+    return () => {
+      for (const [, { unreadable }] of files) unreadable.clear();
+    };
   }
 
   get fileReads(): number {
