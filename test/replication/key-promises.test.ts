@@ -355,6 +355,81 @@ t.test('an inherited promise has no effect if its record is already held', async
   t.strictSame([...rig.promises.slotsWithNonVotingKeys], []);
 });
 
+/** A replica that holds the version 10 of a key. The key has its real hash, which a reload computes again. */
+async function reloadRig() {
+  const rig = await replicaRig();
+  const hasher = await loadKeyHasher();
+  const key = hashedKey(hasher);
+  const queue = (time: number) =>
+    rig.replica.apply(key, record(time, `v${time}`, key.hashLo), false, rig.client, 1);
+  const write = async (time: number) => {
+    queue(time);
+    await rig.settle();
+    return rig.client.take();
+  };
+  /** Fails the batch that is queued, reopens the storage without it, and reloads the promises. */
+  const loseBatch = async () => {
+    // A failed batch may be stored all the same.
+    const putBack = rig.disk.copy();
+    rig.fail();
+    await rig.settle();
+    if (!rig.committer.isFailed) throw new Error('no batch was queued');
+    putBack();
+    await rig.recover();
+    await Promise.all([rig.promises.reload(rig.engine, hasher), rig.settle()]);
+    rig.client.take();
+  };
+  await write(10);
+  return { ...rig, hasher, key, queue, write, loseBatch };
+}
+
+t.test('an ended promise is outstanding again after the batch of its record has failed', async (t) => {
+  const { promises, key, settle, queue, write, loseBatch } = await reloadRig();
+  promises.make(key, 20, 2);
+  await settle();
+  queue(20);
+  t.equal(promises.slotsWithOutstanding().size, 0, 'the queued record has ended it');
+  await loseBatch();
+  t.equal(promises.slotsWithOutstanding().size, 1);
+  t.equal(await write(15), '1 barred 20.2');
+  t.equal(await write(20), '1 applied existed');
+});
+
+t.test(
+  'an ended promise is outstanding again once a later one from the failed batch is released',
+  async (t) => {
+    const { promises, key, settle, queue, write, loseBatch } = await reloadRig();
+    promises.make(key, 20, 2);
+    await settle();
+    queue(20);
+    t.equal(promises.slotsWithOutstanding().size, 0, 'the queued record has ended it');
+    t.ok(promises.make(key, 30, 3) > 0);
+    await loseBatch();
+    promises.release(key, 30, 3);
+    t.equal(promises.slotsWithOutstanding().size, 1);
+    t.equal(await write(15), '1 barred 20.2');
+  },
+);
+
+t.test(
+  'a key with an inherited promise loses its vote again after the batch of its record has failed',
+  async (t) => {
+    const { promises, engine, hasher, key, settle, queue, write, loseBatch } = await reloadRig();
+    const slot = slotOf(key.hashHi);
+    const isNonVoting = () => promises.isNonVotingKey(key.hashHi, key.hashLo);
+    promises.inherit(engine, hasher, { slot, key: key.key(), ballot: { time: 20, node: 2 } });
+    promises.onVotingStarted(new Set([slot]), 20);
+    await settle();
+    t.ok(isNonVoting());
+    queue(20);
+    t.notOk(isNonVoting(), 'the queued record has ended the promise');
+    await loseBatch();
+    t.ok(isNonVoting());
+    await write(20);
+    t.notOk(isNonVoting());
+  },
+);
+
 t.test('a new owner receives the outstanding promises of earlier epochs', async (t) => {
   const rig = await replicaRig();
   const promises = new KeyPromises(rig.clock, rig.committer);
