@@ -112,7 +112,7 @@ export class SlotWatermarks {
   }
 
   /**
-   * Resets the collected time after this replica has lost more than its log tail in the slot, so that it accepts old records again during
+   * Resets the collected time after this replica has lost data in the slot, so that it accepts old records again during
    * recovery. Call it only once no request that the collected time had to block can still be in flight.
    */
   reopen(slot: Slot): void {

@@ -70,6 +70,11 @@ export class SourceReports {
     return !this.#reports.has(slot);
   }
 
+  /** For preparing the copy only. */
+  claimsSure(slot: Slot): boolean {
+    return this.#reports.get(slot)?.kind === 'sure';
+  }
+
   /** For one exchange. */
   begin(): Vouching {
     return new Vouching(this.#reports, async (slots) => (await this.#renew(slots)).#reports);

@@ -49,7 +49,7 @@ import {
   type ReplicaPeer,
   replicaSets,
 } from '../peer.js';
-import { ASK_AGAIN_MS, RecoveryQuorum } from '../recovery/recovery-quorum.js';
+import { ASK_AGAIN_MS, RecoveryQuorum, resetsCollected } from '../recovery/recovery-quorum.js';
 import { requestReports } from '../recovery/recovery-reports.js';
 import type { AcceptedBound } from '../replica/accepted-bound.js';
 import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
@@ -335,7 +335,11 @@ export class SlotIntake {
     this.#comparedSinceCutover.add(peer.name);
     // A GC watermark from an earlier period of ownership does not show which keys are deleted now.
     for (const slot of slots)
-      if (!kept.has(slot) && this.#quorums.get(slot)?.hasVouchedReport !== true) gcWatermarks.reopen(slot);
+      if (
+        !kept.has(slot) &&
+        resetsCollected(this.#quorums.get(slot)?.best ?? 'lost', reports.claimsSure(slot))
+      )
+        gcWatermarks.reopen(slot);
     let newReports = 0;
     const addReports = ({ completed, reportOn }: Copied): void => {
       if (reopens !== this.#reopens) return;

@@ -18,7 +18,7 @@ import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { epochMismatch } from '../../wire/epoch.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
-import { LOST_SLOT, type SlotReport } from '../anti-entropy/vouching.js';
+import { LOST_SLOT, type SlotReport, type SourceReports } from '../anti-entropy/vouching.js';
 import type { Coordinator } from '../coordinator.js';
 import { isBehind, isReplicaOf, type Placement, type ReplicaPeer, replicaSets } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
@@ -28,6 +28,7 @@ import {
   type RecoveryDecision,
   RecoveryQuorum,
   type RecoverySituation,
+  resetsCollected,
 } from './recovery-quorum.js';
 import type { BARRIER } from './recovery-reports.js';
 import type { Skips } from './skippable-members.js';
@@ -217,16 +218,16 @@ export class RecoveringSlots {
 
   /**
    * Lowers the GC watermarks before a copy, so that lost records of any age are accepted again. This is safe because
-   * requests from before the loss have timed out. Once a peer has vouched for the slot, its watermark stays.
-   *
-   * After a lost tail they all stay. Otherwise a power outage would erase every replica's proof of the collected deletes.
+   * requests from before the loss have timed out.
    */
-  prepareToCopy(slots: readonly Slot[]): void {
+  prepareToCopy(slots: readonly Slot[], reports: SourceReports): void {
     const { unsynced, gcWatermarks } = this.#options;
-    if (this.loss === 'end') return;
     this.#dropOutdatedReports();
-    for (const slot of slots)
-      if (unsynced.has(slot) && this.#quorums.get(slot)?.hasVouchedReport !== true) gcWatermarks.reopen(slot);
+    for (const slot of slots) {
+      const best = this.#quorums.get(slot)?.best ?? 'lost';
+      const own = best === 'lost' && this.loss === 'end' ? 'weak' : best;
+      if (unsynced.has(slot) && resetsCollected(own, reports.claimsSure(slot))) gcWatermarks.reopen(slot);
+    }
   }
 
   /**

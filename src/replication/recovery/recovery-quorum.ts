@@ -73,8 +73,10 @@ export class RecoveryQuorum {
     return isNew;
   }
 
-  get hasVouchedReport(): boolean {
-    return [...this.#reports.values()].some((report) => report !== 'lost');
+  /** The best report so far. */
+  get best(): RecoveryReport {
+    const reports = [...this.#reports.values()];
+    return reports.includes('sure') ? 'sure' : reports.includes('weak') ? 'weak' : 'lost';
   }
 
   hasReportFrom(peer: string): boolean {
@@ -121,4 +123,13 @@ export class RecoveryQuorum {
     }
     return count;
   }
+}
+
+/**
+ * Whether a replica resets its collected time before it copies a slot, so that it accepts records of any age. It keeps a time that is as
+ * trustworthy as the source. Otherwise a power outage, after which no source is sure, would erase every replica's proof of its deletes.
+ * @param own how complete the replica is: `weak` after a lost tail, or as its best source so far.
+ */
+export function resetsCollected(own: RecoveryReport, isSourceSure: boolean): boolean {
+  return own === 'lost' || (own === 'weak' && isSourceSure);
 }

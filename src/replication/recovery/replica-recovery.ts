@@ -330,7 +330,7 @@ export class ReplicaRecovery {
     const { state, coordinator } = this.#options;
     const [{ epoch }, { placement }] = [state, coordinator];
     const { reports, hasPromises, watermarkOf, exclusionOf } = await requestReports(link, epoch, slots);
-    this.#slots.prepareToCopy(slots);
+    this.#slots.prepareToCopy(slots, reports);
     const ownPromises = this.#options.promises.slotsWithOutstanding();
     const result = await this.#options.pull(link, slots, {
       reports,
