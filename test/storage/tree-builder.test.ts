@@ -91,7 +91,7 @@ class Rig {
     const record = encodeRecord({ ...fields, value: tombstone ? new Uint8Array(0) : key }, lo);
     const state = this.store.find(hi, lo, key, 0, key.length);
     const oldStart = state === MISSING ? -1 : this.store.start;
-    this.trees.replace(hashedKey(hasher, key), this.store.bytes, oldStart, record, 0);
+    this.trees.replace(hashedKey(hasher, key), oldStart < 0 ? record : this.store.bytes, oldStart, record, 0);
     this.store.put(hi, lo, key, 0, key.length, new RecordRef().setWhole(record));
   }
 

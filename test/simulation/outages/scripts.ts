@@ -1,8 +1,11 @@
 /** Outages with a second fault at one exact step, which random runs rarely reach. Node c is the absent member. */
+
+import { latin1 } from '../../../src/base/bytes.js';
 import { HINTS_OFFER } from '../../../src/replication/hints/rpcs.js';
 import { ROLLBACK_MESSAGE } from '../../../src/replication/recovery/log-history.js';
 import { BARRIER } from '../../../src/replication/recovery/recovery-reports.js';
 import { COLLECT, COLLECT_EXCLUDE } from '../../../src/replication/tombstones/rpcs.js';
+import { floorKey, slotOfEngineKey } from '../../../src/storage/keyspace.js';
 import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
 import { isVoting } from '../restarts.js';
 import { FIVE } from '../scenario.js';
@@ -15,9 +18,13 @@ const loseRepairs = (s: Script) =>
   s.lose(({ rpc, request }) => rpc === HINTS_OFFER || request.task === 'antiEntropy');
 const loseResyncs = (s: Script) => s.lose(({ rpc }) => rpc === BARRIER);
 
-/** Resets the collected times of a and b, which would refuse the deleted value. */
+/** Resets the collected times of a and b, which would refuse the deleted value. An operator's release does that, and so did 0.7.0 here. */
 async function blackout(s: Script): Promise<void> {
-  for (const name of 'ab') s.cluster.losePower(name);
+  const collected = latin1(floorKey(slotOfEngineKey(s.cluster.engineKey(s.gone))));
+  for (const name of 'ab') {
+    s.cluster.losePower(name);
+    s.cluster.disk(name).content.delete(collected);
+  }
   await s.start('a', 'b');
   await s.cluster.eventually(() => isVoting(s.cluster, 'a') && isVoting(s.cluster, 'b'));
 }

@@ -7,7 +7,7 @@ import { KeySweep } from '../../../src/storage/pages/key-sweep.js';
 import { PageListing } from '../../../src/storage/pages/page-listing.js';
 import { PageStore } from '../../../src/storage/pages/page-store.js';
 import { PageSweeper } from '../../../src/storage/pages/page-sweeper.js';
-import { RecordStore } from '../../../src/storage/record-store.js';
+import { CORRUPT, MISSING, RecordStore } from '../../../src/storage/record-store.js';
 import { isProvisional } from '../../../src/version/record.js';
 import { RecordRef } from '../../../src/version/record-ref.js';
 import { explore } from '../../explorer/exploration.js';
@@ -79,7 +79,7 @@ function ignoreIntents(): () => void {
     patch(RecordStore.prototype, {
       find(...args) {
         const state = find.apply(this, args);
-        isIntent = isProvisional(this.bytes, this.start);
+        isIntent = state !== MISSING && state !== CORRUPT && isProvisional(this.bytes, this.start);
         return state;
       },
     }),

@@ -62,7 +62,11 @@ for (const end of ['close', 'kill'])
     else files.kill();
     const reopened = await open();
     t.strictSame([reopened.getSync(DAMAGED), reopened.getSync(INTACT)], [undefined, Uint8Array.of(1)]);
-    t.equal(reopened.hasDroppedWrites, end === 'kill', 'only a scan of the log meets the damage again');
+    t.equal(
+      reopened.hasDroppedWrites,
+      false,
+      'the log has its index file, so no scan meets the damage again',
+    );
   });
 
 t.test('a write of the key that is queued before the removal stays', async (t) => {
