@@ -529,16 +529,21 @@ export class ServiceSession extends ClusterSession {
     return this.#backend.watches.open(this.access, target, guarded, options);
   }
 
+  /** @throws KvError `NOT_A_MEMBER`. */
+  requireMembership(): void {
+    requireMembership(this.#coordinator.placement);
+  }
+
   /** Counts all keys of the database, also those that the caller may not read. */
   async countKeys({ database } = this.context(), waitMs?: number): Promise<KeyCount> {
     this.require(permissions.COUNT_KEYS);
-    requireMembership(this.#coordinator.placement);
+    this.requireMembership();
     return this.#backend.keyCounts.count(database, waitMs);
   }
 
   async countDatabases(): Promise<DatabaseKeyCounts> {
     this.require(permissions.COUNT_KEYS);
-    requireMembership(this.#coordinator.placement);
+    this.requireMembership();
     return this.#backend.keyCounts.countDatabases();
   }
 

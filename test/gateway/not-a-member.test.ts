@@ -42,7 +42,7 @@ for (const node of ['joining', 'left']) {
     for (const line of LINES)
       t.matchStrict(await client.lines(line, 'RESET'), [/^-NOT_A_MEMBER/, '+RESET'], line);
     for (const { line } of COLLECTION_EXAMPLES)
-      t.matchStrict((await client.lines('MULTI', line, 'EXEC'))[2], /NOT_A_MEMBER/, `${line} in MULTI`);
+      t.matchStrict((await client.lines('MULTI', line, 'EXEC'))[2], /^-NOT_A_MEMBER/, `${line} in MULTI`);
     t.matchStrict(await client.lines('SELECT 1', 'GET k'), ['+OK', /^-NOT_A_MEMBER/]);
   });
 
