@@ -52,8 +52,12 @@ function framesOf(cluster: Cluster): Map<number, number> {
 t.test('the reads of one turn travel together', async (t) => {
   const cluster = await Cluster.formed();
   const client = cluster.client('a');
-  const values = await cluster.until(Promise.all(KEYS.map((key) => client.set(key, `v of ${key}`))));
-  t.equal(values.length, KEYS.length);
+  const written = await cluster.until(Promise.all(KEYS.map((key) => client.set(key, `v of ${key}`))));
+  t.strictSame(
+    written.filter(({ kind }) => kind !== 'done'),
+    [],
+    'every key is written',
+  );
   await cluster.run(50);
   // The network would split the client's bytes at random, and the node would read them in several turns.
   cluster.network.pieceBytesMax = 0;
