@@ -82,6 +82,7 @@ export async function openStorage(
     limits: options.orderedLimits,
     memoryLimitBytes: options.memoryLimitBytes,
     batchOpsMax: options.batchOpsMax,
+    reopenDelayMsMax: options.reopenDelayMsMax,
   });
   const promises: KeyPromises = new KeyPromises(clock, committer, roundTrips, {
     bytesMax: plan.promiseBytes,
@@ -125,7 +126,15 @@ export async function openStorage(
     // The version loader then fills the new rings.
     onOutgrown: () => versions?.clear(),
   });
-  const store = new RecordStore({ clock, engine, committer, cache, versions, log });
+  const store = new RecordStore({
+    clock,
+    engine,
+    committer,
+    cache,
+    versions,
+    log,
+    uncachedSweepMin: options.uncachedSweepMin,
+  });
   const pages = new PageStore({ clock, engine, committer, cache, store });
   const accepted = new AcceptedBound(
     readBound(engine.getSync(ACCEPTED_KEY) ?? engine.getSync(CLOCK_KEY)),

@@ -70,6 +70,14 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly orderedLimits?: OrderedLimits | undefined;
   /** The maximum number of operations in a storage batch; 1000 by default. Tests lower it. */
   readonly batchOpsMax?: number | undefined;
+  /** The longest pause between two attempts to reopen failed storage. Tests lower it. */
+  readonly reopenDelayMsMax?: number | undefined;
+  /** Committed records that did not fit in the cache are dropped from this count on; 256 by default. Tests lower it. */
+  readonly uncachedSweepMin?: number | undefined;
+  /** The maximum number of keys in a page of a repair's listing; 1000 by default. Tests lower it. */
+  readonly repairKeysMax?: number | undefined;
+  /** The time from the start to the first scrub; 5 minutes by default. Tests lower it. */
+  readonly firstScrubMs?: number | undefined;
   /** The maximum number of client connections; 10,000 by default. Members have a reserve on top of it. */
   readonly clientsMax?: number;
   /** Whether the node listens on an address other than loopback, for the status; false by default. */

@@ -69,6 +69,9 @@ const CHANCES_MAX = 8;
 /** Queued records that one put may move before it fails. */
 const QUEUED_MOVES_MAX = 128;
 
+/** The record of an absent key is empty. Both arrays are valid only during the call. */
+export type RecordVisitor = (key: Uint8Array, record: Uint8Array, seq: number, isHeaderOnly: boolean) => void;
+
 export class CacheRing {
   /** The arena. {@link resize} may replace it. */
   bytes: Uint8Array;
@@ -353,6 +356,16 @@ export class CacheRing {
       const start = handle + HEADER_BYTES;
       const key = this.bytes.slice(start, start + this.#words[word + KEY_LENGTH]!);
       visit(key, this.#words[word + HASH_HI]!, this.#words[word + HASH_LO]!);
+    });
+  }
+
+  /** Visits every entry, without counting that as a use. */
+  forEachRecord(visit: RecordVisitor): void {
+    this.#forEachEntry((handle) => {
+      const [keyStart, start] = [handle + HEADER_BYTES, this.recordStart(handle)];
+      const key = this.bytes.subarray(keyStart, keyStart + this.#words[(handle >>> 2) + KEY_LENGTH]!);
+      const record = this.bytes.subarray(start, start + this.recordLength(handle));
+      visit(key, record, this.seq(handle), this.isHeaderOnly(handle));
     });
   }
 

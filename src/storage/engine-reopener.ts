@@ -28,6 +28,8 @@ export interface EngineReopenerOptions {
   readonly contentProblem: () => string | undefined;
   /** Uses the expected store, before anything else is written to it. */
   readonly reload?: (() => Promise<void>) | undefined;
+  /** The longest pause between two attempts. Default: {@link REOPEN_DELAY_MS_MAX}. */
+  readonly delayMsMax?: number | undefined;
   /** Called when the engine works again. */
   readonly onReopen: () => void;
 }
@@ -66,7 +68,7 @@ export class EngineReopener {
       this.#timer = undefined;
       this.#attempt = this.#try();
     });
-    this.#delayMs = Math.min(this.#delayMs * 2, REOPEN_DELAY_MS_MAX);
+    this.#delayMs = Math.min(this.#delayMs * 2, this.#options.delayMsMax ?? REOPEN_DELAY_MS_MAX);
   }
 
   async #try(): Promise<void> {

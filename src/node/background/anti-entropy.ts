@@ -20,6 +20,7 @@ export function antiEntropyOf(
   parts: NodeParts,
   { clock, random, log, hasher }: NodePorts,
   recovery: Pick<AntiEntropyHandlersOptions, 'reportOn' | 'onOffered'>,
+  pageKeysMax: number | undefined,
 ): AntiEntropyParts {
   const { store, committer, trees, replica, hybridClock, coordinator, isSound, state, peers, hints } = parts;
   const { scheduler, unsynced, space, pages, pagedRecords } = parts;
@@ -33,7 +34,7 @@ export function antiEntropyOf(
     pagedRecords,
   });
   const epoch = (): number => state.epoch;
-  const ports = { store, committer, trees, hasher, isSound, applier, scheduler, space, epoch };
+  const ports = { store, committer, trees, hasher, isSound, applier, scheduler, space, epoch, pageKeysMax };
   const { provisional } = parts.dueIndex;
   const onRoot = (slot: Slot): void => pages.slots.add(slot);
   const builder = new TreeBuilder({ ...parts, provisional, clock, hasher, onCorrupt: isSound, onRoot, log });

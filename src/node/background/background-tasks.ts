@@ -96,10 +96,15 @@ export function createBackgroundTasks(
   const { clock, engine, log, hasher, positionNote } = ports;
   const { name, tombstoneGraceMs: graceMs, autoRemoveAfterMs: afterMs = 0 } = options;
   const { peers, versions } = parts;
-  const { antiEntropy, handlers } = antiEntropyOf(parts, ports, {
-    reportOn: (slot): SlotReport => recovery.reportOn(slot),
-    onOffered: (records): void => doubtfulSlots.onOffered(records),
-  });
+  const { antiEntropy, handlers } = antiEntropyOf(
+    parts,
+    ports,
+    {
+      reportOn: (slot): SlotReport => recovery.reportOn(slot),
+      onOffered: (records): void => doubtfulSlots.onOffered(records),
+    },
+    options.repairKeysMax,
+  );
   const doubtfulSlots = new DoubtfulSlots({ ...parts, log, hasher, antiEntropy, peers: () => peers.links() });
   const pageTasks = pageTasksOf(parts, ports, antiEntropy);
   const { verifier, treeRepair } = pageTasks;
@@ -131,6 +136,7 @@ export function createBackgroundTasks(
     log,
     audit,
     verifyTree: (engineKey) => treeRepair.verify(hashedKey(hasher, keyOfEngineKey(engineKey)), 'scrub'),
+    firstPassDelayMs: options.firstScrubMs,
   });
   const indexTask = new IndexTask({
     ...parts,

@@ -14,7 +14,10 @@ import type { ExchangeTask } from './exchange-task.js';
 import { KEYS_BYTES_MAX, KEYS_MAX, RECORDS_BYTES_MAX, STEP_BYTES } from './limits.js';
 import type { KeyedRecord, KeyVersion, SlotLeaves } from './packed.js';
 
-export type LeafKeysPorts = Parts<'store' | 'hasher' | 'scheduler' | 'isSound'>;
+export interface LeafKeysPorts extends Parts<'store' | 'hasher' | 'scheduler' | 'isSound'> {
+  /** Default: {@link KEYS_MAX}. */
+  readonly pageKeysMax?: number | undefined;
+}
 
 export interface LeafKeysRequest {
   readonly task: ExchangeTask;
@@ -99,7 +102,7 @@ export class LeafListing {
       const listed = page.keys.length + page.records.length;
       examinedBytes += engineKey.length + record.length;
       if (examined >= EXAMINED_MAX || examinedBytes >= EXAMINED_BYTES_MAX) return after(engineKey);
-      if (listed >= KEYS_MAX || page.bytes >= bytesMax) return after(engineKey);
+      if (listed >= (this.#ports.pageKeysMax ?? KEYS_MAX) || page.bytes >= bytesMax) return after(engineKey);
     }
     return undefined;
   }

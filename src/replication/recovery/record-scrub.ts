@@ -21,6 +21,7 @@ export interface RecordScrubOptions
   readonly audit: VersionAudit;
   /** Reads and repairs the pages of a record. */
   readonly verifyTree: (engineKey: Uint8Array) => Promise<unknown>;
+  readonly firstPassDelayMs?: number | undefined;
 }
 
 /** The delay of the first pass, so that it does not compete with the catch-up and load that follow a start. */
@@ -42,7 +43,7 @@ export class RecordScrub {
 
   constructor(options: RecordScrubOptions) {
     this.#options = options;
-    this.#nextMs = options.clock.monotonicMs() + FIRST_PASS_DELAY_MS;
+    this.#nextMs = options.clock.monotonicMs() + (options.firstPassDelayMs ?? FIRST_PASS_DELAY_MS);
   }
 
   onTick(nowMs: number): void {

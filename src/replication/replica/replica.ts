@@ -69,6 +69,7 @@ import { Replier } from './replier.js';
 export class Replica {
   readonly acceptor: Acceptor;
   readonly inbox: Inbox;
+  readonly replier: Replier;
   readonly maintenance: Maintenance;
   readonly pageGate: PageGate;
   readonly legacyTable: LegacyTable;
@@ -77,7 +78,6 @@ export class Replica {
   requests = 0;
   readonly #parts: ReplicaOptions;
   readonly #records: LocalRecords;
-  readonly #replier: Replier;
   readonly #incoming: IncomingRecord;
   readonly #coldReads: ColdReads;
   readonly #gate: GrowthGate;
@@ -85,20 +85,20 @@ export class Replica {
   constructor(parts: ReplicaOptions) {
     this.#parts = parts;
     this.#records = new LocalRecords(parts);
-    this.#replier = new Replier(parts, this.#records);
+    this.replier = new Replier(parts, this.#records);
     this.#incoming = new IncomingRecord(parts, this.#records);
     this.#coldReads = new ColdReads(parts.clock, parts.store);
     this.#gate = new GrowthGate(parts, this.#records);
     this.pageGate = new PageGate(parts, this.#records, this.#gate);
     this.space = parts.space;
-    this.acceptor = new Acceptor(parts, this.#records, this.#replier, {
+    this.acceptor = new Acceptor(parts, this.#records, this.replier, {
       growth: this.#gate,
       pages: this.pageGate,
     });
     this.inbox = new Inbox(parts, {
       replica: this,
       records: this.#records,
-      replier: this.#replier,
+      replier: this.replier,
       coldReads: this.#coldReads,
     });
     this.maintenance = new Maintenance(parts, this.#records, this.pageGate);
@@ -117,7 +117,7 @@ export class Replica {
 
   /** Replies that wait for a commit, not counting plain acknowledgements. */
   get answersWaiting(): number {
-    return this.#replier.afterCommit.size;
+    return this.replier.afterCommit.size;
   }
 
   /**
@@ -165,7 +165,7 @@ export class Replica {
     const needsNoVote =
       (flags & FLAG_WITHOUT_VOTE) !== 0 && ((flags & FLAG_IF_INTACT) === 0 || votes.isIntact(slotOf(hashHi)));
     if (needsNoVote && vote !== 'failed' && !votes.behind.has(slotOf(hashHi))) return false;
-    this.#replier.refuseVote(client, id, vote);
+    this.replier.refuseVote(client, id, vote);
     return true;
   }
 
@@ -186,11 +186,10 @@ export class Replica {
     this.#coldReads.add(key, {
       reader: (flags & FLAG_FOR_WRITE) === 0 ? client : undefined,
       isAwaited: () => client.awaits(id),
-      onDropped: () => this.#replier.refuse(client, id, 'readsFull'),
+      onDropped: () => this.replier.refuse(client, id, 'readsFull'),
       onLoaded: (warmed) => {
         // A record from after the fence must not count in a quorum from before it.
-        if (promises.since(slotOf(warmed.hashHi)) !== since)
-          return this.#replier.refuse(client, id, 'fenced');
+        if (promises.since(slotOf(warmed.hashHi)) !== since) return this.replier.refuse(client, id, 'fenced');
         if (this.#refusesRead(warmed, flags, client, id)) return;
         this.#replyToRead(this.#records.findWhole(warmed), warmed, haveTime, haveNode, flags, client, id);
       },
@@ -206,7 +205,7 @@ export class Replica {
     client: ReplicaClient,
     id: number,
   ): void {
-    const replier = this.#replier;
+    const replier = this.replier;
     if (state !== CORRUPT) {
       const reply = replier.held(haveTime, haveNode, (flags & FLAG_VERSION_ONLY) !== 0);
       if ((flags & FLAG_WITH_WATERMARK) !== 0)
@@ -233,7 +232,7 @@ export class Replica {
     isExchange = false,
   ): void {
     if (!isRepair) this.requests++;
-    if (!this.isServing) return this.#replier.refuse(client, id, 'failed');
+    if (!this.isServing) return this.replier.refuse(client, id, 'failed');
     const hasRoom =
       this.space.shortage === undefined || this.#gate.admits(key, record, sourceOf(client, isRepair));
     const isPaged = holdsRoot(record.bytes, record.start);
@@ -243,10 +242,10 @@ export class Replica {
     if (verdict !== 'store') this.#replyWithoutStoring(verdict, key, this.#receiverOf(key, client), id);
     else if (!hasRoom) {
       this.pageGate.dropStaged(key);
-      this.#replier.refuseGrowth(client, id);
+      this.replier.refuseGrowth(client, id);
     } else if (!isPaged || this.pageGate.admits(key, record, sourceOf(client, isRepair), client.peer))
       this.#store(key, record, client, id);
-    else this.#replier.refuse(client, id, 'lacksPages');
+    else this.replier.refuse(client, id, 'lacksPages');
   }
 
   /**
@@ -272,7 +271,7 @@ export class Replica {
     const { state, time, node, isRepair } = this.#incoming;
     const { hashHi, hashLo } = key;
     const records = this.#records;
-    const replier = this.#replier;
+    const replier = this.replier;
     if (promises.size > 0) promises.onAccepted(key, time, node);
     const isHeld = state !== MISSING && state !== CORRUPT;
     const existed = isHeld && records.hasValue() ? 1 : 0;
@@ -314,7 +313,7 @@ export class Replica {
   ): void {
     const { promises, recentRepairs, onAbandoned } = this.#parts;
     const { state, time, node } = this.#incoming;
-    const replier = this.#replier;
+    const replier = this.replier;
     const { reply } = replier;
     switch (verdict) {
       case 'accepted-as-promised':
