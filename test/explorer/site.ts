@@ -14,6 +14,7 @@ import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.j
 import type { KeyHasher } from '../../src/ring/hash.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import { UNSYNCED_KEY } from '../../src/storage/keyspace.js';
+import type { Audit } from '../support/audit/audit.js';
 import { LogDisk } from '../support/log-disk.js';
 import { believeOwnClock } from '../support/own-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
@@ -34,6 +35,7 @@ export interface SiteOptions {
   readonly disk: VirtualDisk | undefined;
   readonly skewMs: number;
   readonly isCold?: boolean;
+  readonly audit?: Audit;
   /** Receives the messages that the node logs at level info. */
   readonly onInfo?: (message: string) => void;
 }
@@ -112,6 +114,9 @@ export class Site {
       },
     );
     this.node = node;
+    const { engine } = this;
+    node.onComposed = (parts) =>
+      this.#options.audit?.attach(this.name, parts, engine, () => this.node === node);
     believeOwnClock(node);
     node.start().then(
       () => {

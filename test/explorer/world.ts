@@ -27,6 +27,7 @@ import {
   STALE,
   UNSURE,
 } from '../../src/wire/message-type.js';
+import { Audit } from '../support/audit/audit.js';
 import type { Answer } from '../support/frame-client.js';
 import { PageAudit } from '../support/page-audit.js';
 import { ExploredClient } from './explored-client.js';
@@ -108,6 +109,11 @@ export class World {
   readonly #frameText = new FrameText();
   /** By client and key. */
   readonly #lastReads = new Map<string, LastRead>();
+  /** {@link holdings} checks the replicas against each other. */
+  readonly #audit = new Audit({
+    isDurable: false,
+    onProblem: (problem) => this.holdings.blame(`audit: ${problem}`),
+  });
   #values = 0;
 
   private constructor(options: WorldOptions, formation: Formation) {
@@ -125,6 +131,7 @@ export class World {
         engine: options.engine,
         disk: formation.disks.get(name),
         isCold,
+        audit: this.#audit,
         node: nodeOptions(name, formation.names, options),
       });
     const names = options.isChanging ? [...formation.names, SPARE] : formation.names;
@@ -302,6 +309,7 @@ export class World {
       }
       if (!hasEnded) {
         this.holdings.look(this.options.engine === 'log' ? names : []);
+        this.#audit.check();
         return;
       }
       if (turns > TURNS_MAX) throw new Error('turns of the event loop follow each other for ever');

@@ -15,6 +15,7 @@ import { engineKey, RUN_KEY } from '../../src/storage/keyspace.js';
 import { checkRecord } from '../../src/version/record.js';
 import type { Body } from '../../src/wire/body.js';
 import { CHANGE_CLUSTER, STATUS } from '../../src/wire/message-type.js';
+import type { Audit } from './audit/audit.js';
 import { type DecodedRecord, decodeRecord } from './decoded-record.js';
 import { brief, FrameClient } from './frame-client.js';
 import { LogDisk } from './log-disk.js';
@@ -46,6 +47,8 @@ export interface ClusterOptions {
   readonly pageCacheShare?: number;
   /** Each log engine's files are cold in every other period of this length. Default: never. */
   readonly coldPeriodMs?: number;
+  /** Checks the nodes' state for as long as the clock runs. */
+  readonly audit?: Audit;
   /** Sees every line of the log as it is written. */
   readonly onLog?: (node: string, level: string, message: string, fields: LogFields) => void;
 }
@@ -79,6 +82,7 @@ export class Cluster {
   readonly #onLog: ClusterOptions['onLog'];
   readonly #credentials: Credentials;
   readonly #allowsGatewayFaults: boolean;
+  readonly #audit: Audit | undefined;
   #clients = 0;
 
   constructor(options: ClusterOptions = {}) {
@@ -92,6 +96,8 @@ export class Cluster {
     this.#coldPeriodMs = options.coldPeriodMs ?? Infinity;
     this.#allowsGatewayFaults = options.allowsGatewayFaults === true;
     this.#onLog = options.onLog;
+    this.#audit = options.audit;
+    this.#audit?.runOn(this.clock);
     this.#credentials = options.credentials ?? NO_CREDENTIALS;
     for (const name of options.nodes ?? ['a', 'b', 'c']) this.add(name);
   }
@@ -147,7 +153,14 @@ export class Cluster {
     disk.onOpened = (hasDroppedWrites) => this.losses.onOpened(name, hasDroppedWrites);
     const { clock, network } = this;
     const random = randomStream(this.seed, `machine ${name}`);
-    const environment = { clock, network, random, hasher: keyHasher, log: this.#logOf(name) };
+    const environment = {
+      clock,
+      network,
+      random,
+      hasher: keyHasher,
+      log: this.#logOf(name),
+      audit: this.#audit,
+    };
     this.#machines.set(name, new VirtualMachine(name, options, disk, environment));
     this.machine(name).credentials = this.#credentials;
   }

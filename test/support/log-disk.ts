@@ -86,6 +86,25 @@ export class LogDisk extends VirtualDisk {
     this.#disk.evictsAtOnce = true;
   }
 
+  /** While this is on, every fsync fails. The pages that it has not written can still be read. */
+  failSyncs(isOn: boolean): void {
+    this.#disk.isFailing = (call) => isOn && call === 'sync';
+  }
+
+  /** The kernel drops the pages that failed fsyncs have not written. */
+  dropUnwrittenPages(): void {
+    this.#disk.dropStranded();
+  }
+
+  /** See {@link VirtualFiles.readMs}. */
+  get readMs(): number {
+    return this.#disk.readMs;
+  }
+
+  set readMs(ms: number) {
+    this.#disk.readMs = ms;
+  }
+
   /** Reads of the present contents of the data files fail. @returns a function that ends the fault. */
   failReads(): () => void {
     const files = [...this.#disk.files].filter(([name]) => name.endsWith('.data'));

@@ -49,6 +49,7 @@ export class PageAudit {
   readonly #lostRoots = new Map<string, string | undefined>();
   /** A file of the log engine is damaged, and the pages written until the next opening may be affected. */
   #hasDamagedFile = false;
+  #areReadsFailing = false;
   #hasReported = false;
 
   /**
@@ -65,6 +66,7 @@ export class PageAudit {
       this.#hasDamagedFile = disk instanceof LogDisk;
       damageLog(isAllLost);
     };
+    if (disk instanceof LogDisk) this.#observeFailingReads(disk);
   }
 
   isComplete(key: string): boolean {
@@ -100,6 +102,20 @@ export class PageAudit {
       ([id]) => !used.has(id) && this.#disk.get(latin1Bytes(id))?.length,
     );
     return [...new Set(leaked.map(([, key]) => `${this.#name} leaks pages of ${key}`))];
+  }
+
+  /** A merge or a start takes a page that it cannot read for damaged, and that lasts. */
+  #observeFailingReads(disk: LogDisk): void {
+    const failReads = disk.failReads.bind(disk);
+    disk.failReads = () => {
+      const end = failReads();
+      this.#areReadsFailing = true;
+      return () => {
+        end();
+        this.#areReadsFailing = false;
+        for (const id of this.#written.keys()) this.#damaged.add(id);
+      };
+    };
   }
 
   #observe(engine: StorageEngine): StorageEngine {
@@ -144,7 +160,7 @@ export class PageAudit {
   }
 
   #check(keys: Iterable<string>, event: string): void {
-    if (this.#hasReported || this.#hasDamagedFile) return;
+    if (this.#hasReported || this.#hasDamagedFile || this.#areReadsFailing) return;
     for (const key of keys) {
       const tree = this.#treeOf(key);
       if (tree.missing.length === 0) this.#lostRoots.delete(key);

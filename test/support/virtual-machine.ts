@@ -2,12 +2,14 @@
 import { assert, definite } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { QuoralNode } from '../../src/node/node.js';
+import type { NodeParts } from '../../src/node/node-parts.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.js';
 import type { Log } from '../../src/ports/log.js';
 import type { Network } from '../../src/ports/network.js';
 import type { KeyHasher } from '../../src/ring/hash.js';
+import type { Audit } from './audit/audit.js';
 import { NodeClock } from './node-clock.js';
 import { believeOwnClock } from './own-clock.js';
 import type { VirtualClock } from './virtual-clock.js';
@@ -25,6 +27,7 @@ export interface MachineEnvironment {
   readonly random: SeededRandom;
   readonly hasher: KeyHasher;
   readonly log: Log;
+  readonly audit: Audit | undefined;
 }
 
 export class VirtualMachine {
@@ -36,6 +39,8 @@ export class VirtualMachine {
   /** The clock of the current or last process. */
   clock: NodeClock;
   node: QuoralNode | undefined;
+  /** Those of {@link node}, once its storage is open. */
+  parts: NodeParts | undefined;
   /** How far the wall clock was ahead of the true time at the last {@link skew} or {@link drift}. */
   skewMs = 0;
   boots = 1;
@@ -72,14 +77,15 @@ export class VirtualMachine {
    */
   async start(overrides: Partial<NodeOptions> = {}): Promise<void> {
     assert(this.node === undefined, `${this.#name} runs already`);
-    const { random, log, hasher } = this.#environment;
+    const { random, log, hasher, audit } = this.#environment;
     this.clock = this.#newClock();
     const options = { ...this.options, ...overrides };
+    const engine = this.disk.engine(this.clock);
     const node: QuoralNode = new QuoralNode(options, {
       clock: this.clock,
       random: new SeededRandom(random.u32()),
       network: this.#network(),
-      engine: this.disk.engine(this.clock),
+      engine,
       disk: this.disk.space?.(),
       minorityFile: this.minorityFile,
       eventFile: {
@@ -112,6 +118,10 @@ export class VirtualMachine {
       },
     });
     this.node = node;
+    node.onComposed = (parts) => {
+      if (this.node === node) this.parts = parts;
+      audit?.attach(this.#name, parts, engine, () => this.node === node);
+    };
     if (this.believesOwnClock) believeOwnClock(node);
     try {
       await node.start();
@@ -138,6 +148,7 @@ export class VirtualMachine {
   /** Ends the process: its timers never fire, and its connections break. */
   exit(): void {
     this.node = undefined;
+    this.parts = undefined;
     this.clock.kill();
     this.#environment.network.crashHost(this.#name);
     const onExit = this.#onExit;

@@ -3,6 +3,7 @@
  * writes. See `../README.md`.
  */
 import { RecordScrub } from '../../../src/replication/recovery/record-scrub.js';
+import { Audit } from '../../support/audit/audit.js';
 import { Cluster } from '../../support/cluster.js';
 import { TINY_CACHE_BYTES } from '../options.js';
 import { Script } from '../outages/script.js';
@@ -35,8 +36,10 @@ export async function runAimed(cell: Cell, seed: number, onLine?: LineSink): Pro
   let transcript: Transcript | undefined;
   // In even seeds, the damaged entries are still cached, and may be in the open log, which a start reads whole.
   const isCold = seed % 2 === 1;
+  const onProblem = (problem: string): void => run.onViolation(`audit: ${problem}`);
   const cluster = await Cluster.formed({
     seed,
+    audit: new Audit({ isDurable: !isSecondLoss(cell), onProblem }),
     storage: 'log',
     options: { ...OPTIONS, ...(isCold && { cacheBytes: TINY_CACHE_BYTES }) },
     onLog: (node, level, message, fields) => {
@@ -70,7 +73,7 @@ class Run {
     this.#hasAnotherLostData = isSecondLoss(cell);
     this.#script = new Script(cluster);
     this.#machines = new Machines(cluster, transcript);
-    this.#client = new Client(cluster, transcript, (what) => this.#onViolation(what));
+    this.#client = new Client(cluster, transcript, (what) => this.onViolation(what));
   }
 
   get excused(): number {
@@ -82,7 +85,7 @@ class Run {
     try {
       for (const phase of phases) if (this.violations.length === 0) await phase.call(this);
     } catch (error) {
-      this.#onViolation(`the run broke off: ${error instanceof Error ? error.stack : String(error)}`);
+      this.onViolation(`the run broke off: ${error instanceof Error ? error.stack : String(error)}`);
     } finally {
       this.#script.close();
     }
@@ -103,7 +106,7 @@ class Run {
       client: this.#client,
       isCold: this.#isCold,
     });
-    if (!(await strike.play())) this.#onViolation(`step not reached: ${this.#cell.step}`);
+    if (!(await strike.play())) this.onViolation(`step not reached: ${this.#cell.step}`);
   }
 
   /** Lets the procedure go as far as it can while a node is down or cut off, and reads some keys through each node. */
@@ -140,7 +143,7 @@ class Run {
     if (!(await this.#healed('with all nodes up')) || this.#client.flush !== 'failed') return;
     this.#client.startFlush();
     await this.#healed('after a second flush');
-    if (this.#client.flush === 'failed') this.#onViolation('no healing: a flush fails with all nodes up');
+    if (this.#client.flush === 'failed') this.onViolation('no healing: a flush fails with all nodes up');
   }
 
   /** Waits until every node has finished its work. The operator overwrites a key only if a log asks for that. */
@@ -153,7 +156,7 @@ class Run {
       this.#client.keys.filter(({ name }) => advice.some((line) => line.includes(`"${name}"`))),
     );
     if (await machines.within(HEAL_MS, isHealed)) return true;
-    this.#onViolation(`no healing: ${when}, ${machines.unfinished().join('; ') || 'the flush does not end'}`);
+    this.onViolation(`no healing: ${when}, ${machines.unfinished().join('; ') || 'the flush does not end'}`);
     return false;
   }
 
@@ -200,7 +203,7 @@ class Run {
       await this.#machines.within(HEAL_MS, () => differing().length === 0).finally(undo);
     }
     for (const key of differing())
-      this.#onViolation(`no repair: ${owners} hold [${this.#copies(key, owners)}] of ${key.name}`);
+      this.onViolation(`no repair: ${owners} hold [${this.#copies(key, owners)}] of ${key.name}`);
     const unreadable = async () => {
       const isRead = await this.#client.all(keys.map((key) => this.#client.read('a', key, owners.length)));
       return keys.filter((_, i) => !isRead[i]);
@@ -208,10 +211,10 @@ class Run {
     let failing = await unreadable();
     await this.#overwrite(failing.filter(({ exception }) => exception === 'all copies lost'));
     if (failing.length > 0) failing = await unreadable();
-    if (failing.length > 0) this.#onViolation(`no healing: cannot read ${failing.map(({ name }) => name)}`);
+    if (failing.length > 0) this.onViolation(`no healing: cannot read ${failing.map(({ name }) => name)}`);
     const silent = keys.filter(({ isLost, exception }) => isLost && exception === 'all copies lost');
     if (silent.length > 0 && !cluster.log.some((line) => LOSS_REPORT.test(line)))
-      this.#onViolation(`silent loss: no node has logged the loss of ${silent.map(({ name }) => name)}`);
+      this.onViolation(`silent loss: no node has logged the loss of ${silent.map(({ name }) => name)}`);
   }
 
   #copies({ name }: Key, nodes: readonly string[]): string[] {
@@ -219,7 +222,7 @@ class Run {
     return nodes.map((at) => (cluster.isSound(at, name) ? cluster.storedValues(name, [at])[0]! : 'corrupt'));
   }
 
-  #onViolation(what: string): void {
+  onViolation(what: string): void {
     this.violations.push(what);
     this.#transcript.tell('checker', what);
   }

@@ -1,6 +1,8 @@
 /** The machines of a run beyond the tolerated faults, and the evidence that exists of each one's log position. */
+
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import type { FsyncPolicy } from '../../../src/storage/group-committer.js';
+import { Audit } from '../../support/audit/audit.js';
 import { Cluster } from '../../support/cluster.js';
 import { pick } from '../fault.js';
 import type { SimulatedEngine } from '../options.js';
@@ -59,6 +61,7 @@ export class Site {
       seed,
       nodes: NAMES.slice(0, nodes),
       storage: engine,
+      audit: new Audit({ isDurable: false, onProblem: (problem) => this.onViolation(`audit: ${problem}`) }),
       options: { replicas, fsync },
       onLog: (node, level, message, fields) => {
         if (level !== 'debug') this.transcript.tell(node, `${level}: ${message} ${JSON.stringify(fields)}`);

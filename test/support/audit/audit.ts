@@ -1,0 +1,99 @@
+/**
+ * Checks the state of a virtual cluster while it runs (`test/simulation/README.md`). A checker of histories sees a bug only if further
+ * faults expose it to a client. The audit sees the first wrong state.
+ */
+import type { NodeParts } from '../../../src/node/node-parts.js';
+import type { Clock } from '../../../src/ports/clock.js';
+import type { StorageEngine } from '../../../src/ports/storage-engine.js';
+import type { Version } from '../../../src/version/version.js';
+import { AuditedKeys } from './audited-keys.js';
+import { AuditedNode, type Blame } from './audited-node.js';
+import { DurabilityChecks } from './durability-checks.js';
+import { checkMemory } from './memory-checks.js';
+
+export interface AuditOptions {
+  /** Whether the run stays within the tolerated faults. Otherwise committed writes may be lost, and only each node's memory is checked. */
+  readonly isDurable: boolean;
+  /** Receives the first violation of each rule. */
+  readonly onProblem: (problem: string) => void;
+}
+
+interface Process {
+  readonly node: AuditedNode;
+  readonly isRunning: () => boolean;
+  /** The committer's counters at the last check of the memory. */
+  checkedSeq: number;
+  checkedFailures: number;
+}
+
+/** A node whose storage was reopened is checked at the next tick, before its peers repair what it has lost. */
+const TICK_MS = 50;
+const TICKS_PER_CHECK = 5;
+
+export class Audit {
+  readonly #keys = new AuditedKeys();
+  readonly #processes = new Map<string, Process>();
+  readonly #brokenRules = new Set<string>();
+  readonly #blame: Blame;
+  readonly #durability: DurabilityChecks | undefined;
+
+  constructor({ isDurable, onProblem }: AuditOptions) {
+    this.#blame = (rule, text) => {
+      if (!this.#brokenRules.has(rule)) onProblem(`${rule}: ${text}`);
+      this.#brokenRules.add(rule);
+    };
+    this.#durability = isDurable ? new DurabilityChecks(this.#blame) : undefined;
+  }
+
+  /** Call it before the node serves. The audit must know every node that has ever stored a record. */
+  attach(name: string, parts: NodeParts, engine: StorageEngine, isRunning: () => boolean): void {
+    const node = new AuditedNode(name, parts, engine, this.#keys, this.#blame);
+    node.onRemove = (key) => this.#durability?.onRemove(key, node);
+    if (isRunning()) this.#processes.set(name, { node, isRunning, checkedSeq: -1, checkedFailures: -1 });
+  }
+
+  /** Checks from now on, as the clock advances. */
+  runOn(clock: Clock): void {
+    let ticks = 0;
+    const tick = (): void => {
+      clock.setTimer(TICK_MS, tick);
+      if (++ticks % TICKS_PER_CHECK === 0) this.check();
+      else
+        this.#checkMemory(({ node, checkedFailures }) => node.parts.committer.failures !== checkedFailures);
+    };
+    clock.setTimer(TICK_MS, tick);
+  }
+
+  check(): void {
+    this.#checkMemory(({ node, checkedSeq, checkedFailures }) => {
+      const { committedSeq, failures } = node.parts.committer;
+      return committedSeq !== checkedSeq || failures !== checkedFailures;
+    });
+    const nodes = this.#readable().map(({ node }) => node);
+    if (this.#durability !== undefined) for (const key of this.#keys) this.#durability.check(key, nodes);
+  }
+
+  /** A client has got this version of a key from a majority of its replicas. */
+  onAcknowledged(name: string, version: Version): void {
+    const key = this.#keys.find(Buffer.from(name));
+    if (key === undefined) return;
+    this.#durability?.onAcknowledged(
+      key,
+      version,
+      this.#readable().map(({ node }) => node),
+    );
+  }
+
+  #checkMemory(isDue: (process: Process) => boolean): void {
+    for (const process of this.#readable().filter(isDue)) {
+      const { committedSeq, failures } = process.node.parts.committer;
+      checkMemory(process.node, this.#blame);
+      if (process.node.isIdle)
+        Object.assign(process, { checkedSeq: committedSeq, checkedFailures: failures });
+    }
+  }
+
+  #readable(): Process[] {
+    return [...this.#processes.values()].filter(({ node, isRunning }) => isRunning() && node.isReadable);
+  }
+}
