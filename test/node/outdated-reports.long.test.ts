@@ -6,22 +6,15 @@ import { ClusterState } from '../../src/membership/cluster-state.js';
 import { TreeComparison } from '../../src/replication/anti-entropy/tree-comparison.js';
 import { SlotIntake } from '../../src/replication/moving/slot-intake.js';
 import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
-import { ReplicaRecovery } from '../../src/replication/recovery/replica-recovery.js';
 import { TreeBuilder } from '../../src/storage/tree-builder.js';
 import type { PeerRpc, ReplyOf, RequestOf } from '../../src/wire/peer-rpc.js';
 import { patch } from '../simulation/planted/planted-bug.js';
+import { playPurgedSource } from '../simulation/purged-source.js';
 import { Cluster } from '../support/cluster.js';
 import { startAll } from '../support/copies.js';
 import { type Answer, brief } from '../support/frame-client.js';
 import type { LogDisk } from '../support/log-disk.js';
-import {
-  countStored,
-  inFirstPart,
-  numberedKeys,
-  readKeys,
-  slotOfKey,
-  writeKeys,
-} from '../support/many-keys.js';
+import { countStored, inFirstPart, numberedKeys, readKeys, writeKeys } from '../support/many-keys.js';
 
 const KEYS = numberedKeys(100);
 /** Long enough for the periodic fsync. */
@@ -65,57 +58,7 @@ function onReportRequest(
 }
 
 t.test('a recovering node keeps its records if a source purges them after its report', async (t) => {
-  const cluster = await Cluster.formed({
-    nodes: [...'abcd'],
-    storage: 'log',
-    options: { tombstoneGraceMs: 2000 },
-  });
-  const keys = inFirstPart(cluster, numberedKeys(300));
-  // After a later delete in its slot is collected, a key that a source lacks counts as deleted.
-  const deleted = keys.map((key) => {
-    const slot = slotOfKey(cluster, key);
-    for (let i = 0; ; i++) if (slotOfKey(cluster, `n${i}`) === slot) return `n${i}`;
-  });
-  await writeKeys(cluster, 'a', keys, 'v');
-  await writeKeys(cluster, 'a', deleted);
-  await cluster.eventually(() => deleted.every((key) => cluster.storedValues(key).join('') === ''));
-  await cluster.run(SYNCED_MS);
-  const shared = keys.filter((key) => cluster.storedValues(key, ['b', 'd']).join() === 'v,v');
-
-  let isAsked = false;
-  let heldAtReport: number | undefined;
-  onReportRequest(t, (source, { calls }) => {
-    isAsked ||= source === 'd' && calls !== true;
-  });
-  const { onBarrier } = ReplicaRecovery.prototype;
-  t.teardown(
-    patch(ReplicaRecovery.prototype, {
-      onBarrier(request) {
-        if (isAsked && heldAtReport === undefined && request.calls !== true) {
-          heldAtReport = countStored(cluster, 'd', shared, 'v');
-          // The move ends and d purges before b's next request arrives.
-          cluster.network.setDelay('b', 'd', [1200, 1200]);
-          cluster.network.setDelay('c', 'd', undefined);
-        }
-        return onBarrier.call(this, request);
-      },
-    }),
-  );
-  cluster.losePower('b');
-  await cluster.restart('b');
-  // The cutover must fall just before b's first request, which waits for the requests of its previous run to time out.
-  await cluster.run(8500);
-  cluster.network.setDelay('c', 'd', [400, 400]);
-  t.equal(await cluster.change('a', 'weight', { name: 'd', weight: 0 }), 'done');
-  await cluster.eventually(() => heldAtReport !== undefined);
-  t.ok(shared.length > 0 && heldAtReport === shared.length, 'd reports while it has the keys');
-  await cluster.run(2400);
-  t.equal(countStored(cluster, 'd', shared, 'v'), 0, 'd has purged them when b can first ask for more');
-  await cluster.run(10_000);
-  cluster.network.setDelay('b', 'd', undefined);
-  await recovered(cluster, 'b');
-  t.equal(countStored(cluster, 'b', shared, 'v'), shared.length, 'b still has them');
-  t.strictSame(await readKeys(cluster, 'b', keys), ['v']);
+  t.strictSame(await playPurgedSource(1), []);
 });
 
 t.test('two nodes of three that lose their disks together recover every key from the third', async (t) => {

@@ -1,11 +1,13 @@
 /**
  * An operator who changes the cluster while everything goes on: weights, N, members that leave and come back as new ones, and second
- * thoughts. In the end everything is as it was.
+ * thoughts. In a mix, it also changes R and W, replaces members and removes them by force. In the end everything is as it was.
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { Body } from '../../src/wire/body.js';
 import { CHANGE_CLUSTER, RING } from '../../src/wire/message-type.js';
 import { type Answer, brief } from '../support/frame-client.js';
+import type { Stage } from './fault.js';
+import { mayForget, startAgain } from './forgetting-faults.js';
 import { REPLICAS_ADDED_MAX } from './options.js';
 import type { WorkloadContext } from './workload.js';
 
@@ -21,15 +23,20 @@ const WEIGHTS = [0, 1, 1, 2, 5] as const;
 const RESTORE_MS = 90_000;
 const LOOK_MS = 300;
 const ANSWER_MS = 20_000;
+const DEAD_MS_MAX = 2000;
 
 export class Admin {
   readonly #context: WorkloadContext;
   readonly #random: SeededRandom;
+  readonly #stage: Stage;
   /** Machines that could not start, for want of disk space perhaps. */
   readonly #toStart = new Set<string>();
 
-  constructor(context: WorkloadContext) {
+  #isChanging = false;
+
+  constructor(context: WorkloadContext, stage: Stage) {
     this.#context = context;
+    this.#stage = stage;
     this.#random = new SeededRandom(context.options.seed + 13);
   }
 
@@ -44,12 +51,21 @@ export class Admin {
     }
   }
 
+  /** Takes a member's slots away at once, or else makes some other change. It does nothing while an earlier call is under way. */
+  changeNow(name: string): void {
+    const { cluster, endMs, options } = this.#context;
+    if (options.changeEveryMs === 0 || this.#isChanging || cluster.clock.monotonicMs() >= endMs) return;
+    this.#isChanging = true;
+    void this.#drain(name).finally(() => (this.#isChanging = false));
+  }
+
   /** After the faults. @returns what could not be put back, a sentence each. */
   async restore(): Promise<string[]> {
     const { cluster, options } = this.#context;
     if (options.changeEveryMs === 0) return [];
     const giveUpMs = cluster.clock.monotonicMs() + RESTORE_MS;
     let left = '';
+    while (this.#isChanging) await this.#pause(LOOK_MS);
     while (cluster.clock.monotonicMs() < giveUpMs) {
       await this.#welcomeRemoved();
       left = await this.#putBack();
@@ -59,21 +75,67 @@ export class Admin {
     return [`the cluster is not what it was ${RESTORE_MS} ms after the last fault: ${left}`];
   }
 
-  /** Force-removes a member that is down, if the cluster can spare it. @returns whether that may take effect. */
-  async remove(name: string): Promise<boolean> {
+  /**
+   * Force-removes a member that is down, if the cluster can spare it. That loses a replica, so no other node may lose data until the
+   * slots have moved. The member then comes back as a new machine.
+   */
+  async remove(name: string, change = 'remove', fields: Body = {}): Promise<void> {
     const { cluster, options } = this.#context;
-    if (options.changeEveryMs === 0) return false;
+    const { lost, identityOf } = this.#stage;
+    const identity = identityOf(name);
+    if (options.changeEveryMs === 0 || !mayForget(this.#stage, name)) return;
+    lost.add(name);
     const at = this.#pick(cluster.names.filter((other) => other !== name));
-    if (!(await this.#canSpare(at, name))) return false;
-    const answer = await this.#ask(at, 'remove', { name, force: true });
-    return !(answer?.kind === 'error' && answer.definite);
+    const isSpare = change === 'replace' || (await this.#canSpare(at, name));
+    const answer = isSpare ? await this.#ask(at, change, { name, force: true, ...fields }) : undefined;
+    if (!isSpare || (answer?.kind === 'error' && answer.definite)) lost.delete(name);
+    else void this.#whenReplaced(name, identity).then(() => lost.delete(name));
+  }
+
+  async #whenReplaced(name: string, identity: string | undefined): Promise<void> {
+    const { cluster, endMs } = this.#context;
+    while (this.#stage.identityOf(name) === identity && cluster.clock.monotonicMs() < endMs)
+      await this.#pause(LOOK_MS);
+  }
+
+  /** Gives a member's share to one of weight 0, or removes the member. A dead one is killed first, and started again afterwards. */
+  async #replace(at: string, name: string): Promise<void> {
+    const { cluster } = this.#context;
+    const members = ((await this.#ring(at))?.members ?? []) as readonly SeenMember[];
+    const by = members.find(
+      (each) =>
+        each.name !== name && each.weight === 0 && each.goal === undefined && each.leaving === undefined,
+    )?.name;
+    if (by !== undefined && this.#random.below(2) === 0)
+      return void (await this.#ask(at, 'replace', { name, by }));
+    if (!cluster.isRunning(name) || !mayForget(this.#stage, name)) return;
+    cluster.crash(name);
+    // Only what no other replica has may be lost, and the faults leave no such write.
+    const acceptLoss = this.#random.below(2) === 0;
+    await (by === undefined
+      ? this.remove(name, 'remove', { acceptLoss })
+      : this.remove(name, 'replace', { by, dead: true, acceptLoss }));
+    cluster.clock.setTimer(this.#random.below(DEAD_MS_MAX), () => startAgain(this.#stage, name));
+  }
+
+  /** The checkers take the defaults for majorities. From 3 on, the initial N is a majority of any later one. */
+  async #changeQuorums(at: string): Promise<void> {
+    const { replicas } = this.#context.options;
+    const sizes = replicas < 3 ? [0] : [0, 0, replicas];
+    await this.#ask(at, 'quorum', { readQuorum: this.#pick(sizes), writeQuorum: this.#pick(sizes) });
+  }
+
+  async #drain(name: string): Promise<void> {
+    const at = this.#pick(this.#context.cluster.names);
+    if (await this.#canSpare(at, name)) await this.#ask(at, 'weight', { name, weight: 0 });
+    else await this.#changeSomething();
   }
 
   async #changeSomething(): Promise<void> {
     const { options, cluster } = this.#context;
     const at = this.#pick(cluster.names);
     const name = this.#pick(cluster.names);
-    switch (this.#random.below(6)) {
+    switch (this.#random.below(options.mix === undefined ? 6 : 8)) {
       case 0:
         return void (await this.#ask(at, 'abort', {}));
       case 1:
@@ -84,6 +146,10 @@ export class Admin {
       case 3:
         if (await this.#canSpare(at, name)) await this.#ask(at, 'leave', { name, force: true });
         return;
+      case 6:
+        return this.#replace(at, name);
+      case 7:
+        return this.#changeQuorums(at);
       default: {
         const weight = this.#pick(WEIGHTS);
         if (weight > 0 || (await this.#canSpare(at, name))) await this.#ask(at, 'weight', { name, weight });
@@ -149,6 +215,11 @@ export class Admin {
     if ((ring.replicasGoal ?? ring.replicas) !== options.replicas)
       await this.#ask(at, 'replicas', { replicas: options.replicas });
     if (ring.replicas !== options.replicas) return `N is ${String(ring.replicas)}`;
+    if (
+      options.mix !== undefined &&
+      (await this.#ask(at, 'quorum', { readQuorum: 0, writeQuorum: 0 }))?.kind !== 'result'
+    )
+      return 'R and W are not majorities';
     return ring.move === undefined ? '' : 'data moves';
   }
 

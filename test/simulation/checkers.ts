@@ -108,6 +108,8 @@ const pages: Checker = { name: 'pages', check: ({ wrongTrees }) => [...wrongTree
 
 const queues: Checker = { name: 'queues', check: ({ wrongQueues }) => [...wrongQueues] };
 
+const flushes: Checker = { name: 'flushes', check: ({ wrongFlushes }) => [...wrongFlushes] };
+
 const outages: Checker = { name: 'outages', check: ({ wrongOutages }) => [...wrongOutages] };
 
 const backups: Checker = {
@@ -192,6 +194,7 @@ export const ALL_CHECKERS: readonly Checker[] = [
   watches,
   queues,
   fields,
+  flushes,
   outages,
   replicas,
   repairs,
@@ -200,8 +203,18 @@ export const ALL_CHECKERS: readonly Checker[] = [
   leftovers,
 ];
 
-function allHistories({ histories, transactions }: FinishedRun): Map<string, readonly Operation[]> {
-  return new Map<string, readonly Operation[]>([...histories, ...historiesByKey(transactions)]);
+/** A write that never ends lets a key exist or not at any time. */
+const ANYTHING: readonly Operation[] = [
+  { kind: 'write', value: 'anything', calledAt: 0, returnedAt: Infinity },
+];
+
+function allHistories({
+  histories,
+  transactions,
+  opaqueKeys,
+}: FinishedRun): Map<string, readonly Operation[]> {
+  const opaque = opaqueKeys.map((key) => [key, ANYTHING] as const);
+  return new Map<string, readonly Operation[]>([...histories, ...historiesByKey(transactions), ...opaque]);
 }
 
 /** What each key's replicas hold; keys that they disagree on are for {@link replicas}. */

@@ -4,12 +4,14 @@ import { parseArgs } from 'node:util';
 import { parseLatencyMs } from '../../cli/dev/latency.js';
 import { type Cell, cellsMatching } from './aimed/cells.js';
 import { FAULT_NAMES } from './faults.js';
-import { ENGINES, type GivenOptions, type SimulatedEngine, VIRTUAL_SECONDS_DEFAULT } from './options.js';
+import { MIXES, WORKLOADS } from './mix.js';
+import { drawOptions, ENGINES, type GivenOptions } from './options.js';
 
 export const USAGE = `npm run sim -- [options]
   --seed 42               one run (the default: seed 1)
   --seeds 1..200          many
   --minutes 10            fresh seeds for so long
+  --mix dense             the seed draws the workloads, limits and a few kinds of fault: dense or broad; other options override it
   --nodes 5               machines, 3 to 7
   --clients 8             clients
   --engine log            what is on the disks: level or log
@@ -71,6 +73,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       seed: { type: 'string' },
       seeds: { type: 'string' },
       minutes: { type: 'string' },
+      mix: { type: 'string' },
       nodes: { type: 'string' },
       clients: { type: 'string' },
       engine: { type: 'string' },
@@ -107,28 +110,17 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   const given: GivenOptions = {
     ...(nodes === undefined ? {} : { nodes }),
     ...(clients === undefined ? {} : { clients }),
-    ...(values.engine === undefined ? {} : { engine: engineOf(values.engine) }),
+    ...(values.engine === undefined ? {} : { engine: oneOf(ENGINES, values.engine, 'engine') }),
+    ...(values.mix === undefined ? {} : { mix: oneOf(MIXES, values.mix, 'mix') }),
     ...(virtualSeconds === undefined ? {} : { virtualSeconds }),
     ...(values.faults === undefined ? {} : { faults: faultsOf(values.faults) }),
-    ...(values.transactions ? { transactions: true } : {}),
-    ...(values.watch ? { watch: true } : {}),
-    ...(values.ordered ? { ordered: true } : {}),
-    ...(values.pages ? { pages: true } : {}),
-    ...(values.large ? { large: true } : {}),
-    ...(values.queues ? { queues: true } : {}),
-    ...(values.fields ? { fields: true } : {}),
-    ...(values.outages ? { outages: true } : {}),
-    ...(values.colliding ? { colliding: true } : {}),
+    ...Object.fromEntries(WORKLOADS.filter((name) => values[name]).map((name) => [name, true])),
     ...(values.latency === undefined ? {} : { latencyMs: parseLatencyMs(values.latency) }),
   };
   const { scenario, explore, name, list, messages } = values;
   if (values.runs !== undefined && !explore) throw new Error('--runs is for --explore');
-  for (const mode of ['queues', 'fields'] as const)
-    if (values[mode] && (explore || values.watch || values.ordered))
-      throw new Error(`--${mode} does not combine with --explore, --watch or --ordered`);
-  if (values.fields && values.transactions)
-    throw new Error('--fields has transactions of its own; omit --transactions');
-  if (values.outages && explore) throw new Error('--outages does not combine with --explore');
+  for (const mode of ['queues', 'fields', 'outages', 'mix'] as const)
+    if (values[mode] && explore) throw new Error(`--${mode} does not combine with --explore`);
   const hasOthers = Object.keys(given).some((option) => option !== 'nodes' && option !== 'engine');
   if (beyond && (hasOthers || explore || messages))
     throw new Error('--beyond takes only --nodes, --engine and --trace');
@@ -156,41 +148,19 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
 
 /** The shortest command that repeats a run. */
 export function commandOf(seed: number, given: GivenOptions): string {
-  const {
-    nodes,
-    clients,
-    engine,
-    faults,
-    virtualSeconds,
-    transactions,
-    watch,
-    ordered,
-    pages,
-    queues,
-    fields,
-    large,
-    outages,
-    colliding,
-    latencyMs,
-  } = given;
+  const { mix, nodes, clients, engine, faults, virtualSeconds, latencyMs } = given;
+  const { virtualSeconds: _, ...others } = given;
+  const defaultSeconds = drawOptions(seed, others).virtualSeconds;
   const parts = [
     `npm run sim -- --seed ${seed}`,
-    ...(transactions ? ['--transactions'] : []),
-    ...(watch ? ['--watch'] : []),
-    ...(ordered ? ['--ordered'] : []),
-    ...(pages ? ['--pages'] : []),
-    ...(queues ? ['--queues'] : []),
-    ...(fields ? ['--fields'] : []),
-    ...(large ? ['--large'] : []),
-    ...(outages ? ['--outages'] : []),
-    ...(colliding ? ['--colliding'] : []),
+    ...(mix === undefined ? [] : [`--mix ${mix}`]),
+    ...WORKLOADS.filter((name) => given[name]).map((name) => `--${name}`),
     ...(latencyMs === undefined ? [] : [`--latency ${latencyMs}ms`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
     ...(engine === undefined ? [] : [`--engine ${engine}`]),
     ...(faults === undefined ? [] : [`--faults ${faultsText(faults)}`]),
-    ...(virtualSeconds === undefined ||
-    (virtualSeconds === VIRTUAL_SECONDS_DEFAULT && !transactions && !pages && !queues && !fields && !large)
+    ...(virtualSeconds === undefined || virtualSeconds === defaultSeconds
       ? []
       : [`--virtual-seconds ${virtualSeconds}`]),
   ];
@@ -249,10 +219,10 @@ function faultsOf(text: string): string[] {
   return faults;
 }
 
-function engineOf(text: string): SimulatedEngine {
-  const engine = ENGINES.find((name) => name === text);
-  if (engine === undefined) throw new Error(`no engine is called ${text}; known: ${ENGINES.join(', ')}`);
-  return engine;
+function oneOf<T extends string>(names: readonly T[], text: string, what: string): T {
+  const found = names.find((name) => name === text);
+  if (found === undefined) throw new Error(`no ${what} is called ${text}; known: ${names.join(', ')}`);
+  return found;
 }
 
 function numberIn(text: string | undefined, name: string, min: number, max: number): number | undefined {

@@ -57,6 +57,15 @@ t.test('tracing messages does not change the run', async (t) => {
   t.ok(close.lines.length > plain.lines.length * 2);
 });
 
+t.test('the audit does not change a run, and a mix is repeatable', async (t) => {
+  for (const seed of SEEDS) {
+    const given = { mix: 'dense', virtualSeconds: SECONDS } as const;
+    const [audited, plain] = [await simulate(seed, given), await simulate(seed, given, { skipsAudit: true })];
+    t.strictSame(audited.failures, []);
+    t.equal(plain.transcriptHash, audited.transcriptHash);
+  }
+});
+
 t.test('another seed gives another transcript', async (t) => {
   const [one, other] = [await firstTraceOf(SEEDS[0]!), await firstTraceOf(SEEDS[1]!)];
   t.not(one.hash, other.hash);

@@ -6,10 +6,14 @@ import type { Cluster } from '../support/cluster.js';
 export interface Stage {
   readonly cluster: Cluster;
   readonly random: SeededRandom;
-  /** Keys that records may be damaged of. */
+  /** All keys that the nodes may hold. */
   readonly keys: readonly string[];
+  /** The keys from which damage is drawn. A busy key may be listed several times. */
+  readonly targets: readonly string[];
   /** Whether what was acknowledged survives a loss of power: `fsync=always`. */
   readonly isSynced: boolean;
+  /** Whether writes fail so often that it matters that a failed fsync costs a node the end of its log. True in a mix. */
+  readonly countsFailedWrites?: boolean;
   /** In the beginning: data may have moved since. */
   readonly owners: (key: string) => readonly string[];
   /** The current owners, and during a move also those that the key comes from or goes to. */
@@ -20,6 +24,16 @@ export interface Stage {
   readonly lost: Set<string>;
   /** Nodes whose disk was taken off. */
   readonly off: Set<string>;
+  /** The node with damaged names that it has not repaired yet, if any. */
+  readonly nameless: Set<string>;
+  /** Copies of the nodes' directories, with the identity that each holds. */
+  readonly copies: Map<
+    string,
+    { readonly identity: string | undefined; readonly atMs: number; readonly putBack: () => void }
+  >;
+  readonly identityOf: (name: string) => string | undefined;
+  /** The nodes that an aimed fault strikes, the first one foremost. By default a fault draws them. */
+  readonly aim?: readonly [string, string];
   /** Since when (virtual ms) a record of a key may be damaged, by key. */
   readonly damagedSince: Map<string, number>;
   /** Whether a node's tree of a key has a damaged or lost page. */
@@ -60,6 +74,6 @@ export function pick<T>(items: readonly T[], random: SeededRandom): T {
   return items[random.below(items.length)]!;
 }
 
-export function someNode({ cluster, random }: Stage): string {
-  return pick(cluster.names, random);
+export function someNode({ cluster, random, aim }: Stage): string {
+  return aim?.[0] ?? pick(cluster.names, random);
 }

@@ -8,11 +8,13 @@
  */
 import type { SeededRandom } from '../../src/base/seeded-random.js';
 import { randomStream } from '../support/random-stream.js';
+import { DISK_FAULTS } from './disk-faults.js';
 import { type Fault, fault, type Stage, type Struck, shuffled, someNode } from './fault.js';
-import { FORGETTING_FAULTS, startAgain } from './forgetting-faults.js';
+import { FORGETTING_FAULTS, mayFailWrites, NEW_ADDRESS, startAgain } from './forgetting-faults.js';
 import { pickWeighted } from './weighted.js';
 
 const HOUR_MS = 3_600_000;
+const LONG_MS = 14_000;
 const NO_SPACE = 'no space left on device';
 const FAILED = 'input/output error';
 const WRITE_MS = [0.05, 0.5] as const;
@@ -39,8 +41,8 @@ function between(side: readonly string[], other: readonly string[]): [string, st
   return bothWays(side.flatMap((a) => other.map((b): [string, string] => [a, b])));
 }
 
-function twoNodes({ cluster, random }: Stage): [string, string] {
-  const [a, b] = shuffled(cluster.names, random);
+function twoNodes({ cluster, random, aim }: Stage): [string, string] {
+  const [a, b] = aim ?? shuffled(cluster.names, random);
   return [a!, b!];
 }
 
@@ -152,16 +154,18 @@ function slowDisk(stage: Stage): Struck {
   return { what: `slow disk ${name}`, end };
 }
 
-function fullDisk(stage: Stage): Struck {
+function fullDisk(stage: Stage): Struck | undefined {
   const name = someNode(stage);
+  if (!mayFailWrites(stage, name)) return undefined;
   const disk = stage.cluster.disk(name);
   disk.failure = NO_SPACE;
   return { what: `full disk ${name}`, end: () => (disk.failure = undefined) };
 }
 
 /** One write fails, and the ones that follow on its heels. */
-function failedWrite(stage: Stage): Struck {
+function failedWrite(stage: Stage): Struck | undefined {
   const name = someNode(stage);
+  if (!mayFailWrites(stage, name)) return undefined;
   const disk = stage.cluster.disk(name);
   disk.failure = FAILED;
   stage.cluster.clock.setTimer(stage.random.below(20), () => (disk.failure = undefined));
@@ -204,7 +208,8 @@ function cut(stage: Stage): Struck {
 
 export const CLOCK_FAULTS: readonly string[] = ['skew', 'drift', 'jump'];
 
-export const FAULTS: readonly Fault[] = [
+/** A run without a mix draws only from these, so that the fixed seeds keep their schedules. */
+const BASIC_FAULTS: readonly Fault[] = [
   fault('slow-link', 2, 'messages between two nodes take up to 0.4 s', slowLink),
   fault('reset', 2, 'all connections between two nodes break', reset),
   fault('torn', 2, 'a connection breaks within a frame', torn),
@@ -226,6 +231,8 @@ export const FAULTS: readonly Fault[] = [
   ...FORGETTING_FAULTS,
 ];
 
+export const FAULTS: readonly Fault[] = [...BASIC_FAULTS, ...DISK_FAULTS, NEW_ADDRESS];
+export const BASIC_FAULT_NAMES: readonly string[] = BASIC_FAULTS.map(({ name }) => name);
 export const FAULT_NAMES: readonly string[] = FAULTS.map(({ name }) => name);
 
 /** Strikes at random moments until it is told to stop, and then takes everything back. */
@@ -241,6 +248,8 @@ export class Nemesis {
   readonly struck = new Map<string, number>();
   /** Which did when. */
   readonly strikes: { readonly fault: string; readonly atMs: number }[] = [];
+  /** The share of the faults that last long enough to span a recovery. */
+  longShare = 0;
   #number = 0;
   #isOver = false;
 
@@ -270,6 +279,12 @@ export class Nemesis {
     this.#stage.tell('all faults are over');
   }
 
+  /** Strikes now, at these nodes. @param name a fault that need not be one of the run's. */
+  strikeAt(aim: readonly [string, string], name?: string): void {
+    if (this.#isOver || this.#faults.length === 0) return;
+    this.#strike(FAULTS.find((each) => each.name === name) ?? this.#pick(), { ...this.#stage, aim });
+  }
+
   #plan(): void {
     this.#stage.cluster.clock.setTimer(this.#schedule.next() * 2 * this.#everyMs, () => {
       if (this.#isOver) return;
@@ -278,10 +293,11 @@ export class Nemesis {
     });
   }
 
-  #strike(fault: Fault): void {
-    const { cluster } = this.#stage;
-    const struck = fault.strike(this.#stage);
-    const durationMs = this.#schedule.next() * 2 * this.#forMs;
+  #strike(fault: Fault, stage = this.#stage): void {
+    const { cluster } = stage;
+    const struck = fault.strike(stage);
+    const share = this.#schedule.next();
+    const durationMs = share < 1 - this.longShare ? share * 2 * this.#forMs : LONG_MS;
     if (struck === undefined) return;
     this.struck.set(fault.name, (this.struck.get(fault.name) ?? 0) + 1);
     this.strikes.push({ fault: fault.name, atMs: cluster.clock.monotonicMs() });

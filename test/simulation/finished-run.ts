@@ -72,6 +72,10 @@ export interface FinishedRun extends Circumstances {
   readonly cells: readonly RecordedTransaction[];
   /** Hashes that kept expired fields or stayed unusable, a sentence each. */
   readonly wrongFields: readonly string[];
+  /** See `Keys.opaque`. */
+  readonly opaqueKeys: readonly string[];
+  /** The keys of `flushes.ts` whose histories are not linearizable, a sentence each. */
+  readonly wrongFlushes: readonly string[];
   /** Absence marks that stayed, or outages that tested nothing, a sentence each. */
   readonly wrongOutages: readonly string[];
   /** Backups that were read completely. */

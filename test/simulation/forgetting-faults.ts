@@ -5,12 +5,14 @@
  * One node at a time may forget, and no key may lose more than a minority of its stored records, but for one that
  * every replica holds alike.
  */
+import { addressOf } from '../support/cluster.js';
 import { LogDisk } from '../support/log-disk.js';
 import { type Fault, fault, pick, type Stage, type Struck, someNode } from './fault.js';
 
 const FAILED = 'input/output error';
 /** How long a start is let go on that is going to fail. */
 const EARLY_MS = 1000;
+const POLL_MS = 100;
 
 type Ending = 'kill' | 'lose power' | 'stop';
 
@@ -21,11 +23,67 @@ export function mayForget(stage: Stage, name: string): boolean {
     return false;
   return !stage.keys.some((key) => {
     const isOnly = stage.owners(key).length === 1;
-    return stage.replicas(key).includes(name) && (isOnly || hasDamagedReplica(stage, key));
+    return stage.replicas(key).includes(name) && (isOnly || hasLostReplica(stage, key));
   });
 }
 
-export function hasDamagedReplica({ cluster, replicas, lost, off, lacksPages }: Stage, key: string): boolean {
+/** Whether a node runs, and votes on all that it owns. */
+export function isWhole({ cluster }: Stage, name: string): boolean {
+  const { node, parts } = cluster.machine(name);
+  return (
+    node?.isRemoved === false && parts?.state.me !== undefined && parts.votes.nonVotingSlots().length === 0
+  );
+}
+
+/** Makes a node the one that may lose data, until `isOver` holds and the node is whole again. */
+export function whileLosing(stage: Stage, name: string, isOver: () => boolean, onEnd = (): void => {}): void {
+  const poll = (): void => {
+    if (!isOver() || !isWhole(stage, name)) return void stage.cluster.clock.setTimer(POLL_MS, poll);
+    stage.lost.delete(name);
+    onEnd();
+  };
+  stage.lost.add(name);
+  stage.cluster.clock.setTimer(POLL_MS, poll);
+}
+
+export function noteDamage({ cluster, damagedSince }: Stage, key: string): void {
+  if (!damagedSince.has(key)) damagedSince.set(key, cluster.clock.monotonicMs());
+}
+
+/** A loss on one replica beside a corrupt record on another needs the operator. The aimed faults cover that case. */
+function isBesideDamage(stage: Stage, name: string): boolean {
+  const isDamaged = (each: string, key: string): boolean =>
+    !stage.cluster.isSound(each, key) || stage.lacksPages(each, key);
+  return stage.keys.some((key) => {
+    const replicas = stage.replicas(key);
+    return replicas.includes(name) && replicas.some((each) => each !== name && isDamaged(each, key));
+  });
+}
+
+/** Whether a node may take damage to any key. */
+export function mayTakeDamage(stage: Stage, name: string): boolean {
+  return (
+    mayForget(stage, name) &&
+    !stage.cluster.names.some((each) => each !== name && hasFailingWrites(stage, each))
+  );
+}
+
+export function mayFailWrites(stage: Stage, name: string): boolean {
+  return stage.countsFailedWrites !== true || !isBesideDamage(stage, name);
+}
+
+/** Whether the next opening of a node's storage may report a lost log tail. */
+function hasFailingWrites({ cluster, countsFailedWrites }: Stage, name: string): boolean {
+  if (countsFailedWrites !== true) return false;
+  const { disk, parts } = cluster.machine(name);
+  return disk.failure !== undefined || parts?.committer.isFailed === true;
+}
+
+export function hasDamagedReplica(stage: Stage, key: string): boolean {
+  return hasLostReplica(stage, key) || stage.replicas(key).some((name) => hasFailingWrites(stage, name));
+}
+
+function hasLostReplica({ cluster, replicas, lost, off, lacksPages }: Stage, key: string): boolean {
   return replicas(key).some(
     (name) =>
       lost.has(name) ||
@@ -42,16 +100,9 @@ function startsWithLoss({ cluster }: Stage, name: string): boolean {
   return disk instanceof LogDisk && disk.hasUnindexedDamage;
 }
 
-/** A loss on one replica beside a corrupt record on another needs the operator. The aimed faults cover that case. */
 function mayEnd(stage: Stage, name: string, ending: Ending): boolean {
   if (ending === 'lose power' && !stage.isSynced && !mayForget(stage, name)) return false;
-  const isCorruptElsewhere = (key: string): boolean => {
-    const replicas = stage.replicas(key);
-    return (
-      replicas.includes(name) && replicas.some((each) => each !== name && !stage.cluster.isSound(each, key))
-    );
-  };
-  return !startsWithLoss(stage, name) || !stage.keys.some(isCorruptElsewhere);
+  return !startsWithLoss(stage, name) || !isBesideDamage(stage, name);
 }
 
 /** Starts a node, and again if its disk or something else does not let it. */
@@ -211,7 +262,7 @@ function damagedLog(stage: Stage): Struck | undefined {
 /** One or two bits of one stored record, unless another replica's record of that key is damaged already. */
 function bitFlip(stage: Stage): Struck | undefined {
   const { cluster, random } = stage;
-  const key = pick(stage.keys, random);
+  const key = pick(stage.targets, random);
   const owners = stage.owners(key);
   const name = owners[random.below(owners.length)];
   if (name === undefined || owners.length === 1) return undefined;
@@ -225,7 +276,7 @@ function bitFlip(stage: Stage): Struck | undefined {
   const bytes = cluster.storedBytes(name, key);
   if (bytes === undefined) return undefined;
   const at = random.below(bytes.length);
-  if (!stage.damagedSince.has(key)) stage.damagedSince.set(key, cluster.clock.monotonicMs());
+  noteDamage(stage, key);
   // A peer's copy restores one flipped bit at once. Only worse damage needs the repair by a quorum.
   if (at % 2 === 0) {
     cluster.disk(name).garble(cluster.engineKey(key));
@@ -234,6 +285,32 @@ function bitFlip(stage: Stage): Struck | undefined {
   cluster.disk(name).corrupt(cluster.engineKey(key), at);
   return { what: `flip a bit of byte ${at} of ${key} at ${name}`, end: undefined };
 }
+
+/** The node runs on another port for a while, and then moves back. */
+function newAddress(stage: Stage): Struck | undefined {
+  const { cluster, random } = stage;
+  const name = someNode(stage);
+  const machine = cluster.machine(name);
+  const { listen } = machine.options;
+  const hasMoved = (each: string): boolean => cluster.machine(each).options.listen !== addressOf(each);
+  if (!cluster.isRunning(name) || cluster.names.some(hasMoved) || !mayEnd(stage, name, 'kill'))
+    return undefined;
+  const moveTo = (address: string): void => {
+    machine.options = { ...machine.options, listen: address };
+    cluster.crash(name);
+    startAgain(stage, name);
+  };
+  const address = `${name}:${pick([7500, 7501], random)}`;
+  moveTo(address);
+  return { what: `restart ${name} at ${address}`, end: () => moveTo(listen) };
+}
+
+export const NEW_ADDRESS = fault(
+  'new-address',
+  2,
+  'a node restarts on another port, and later moves back',
+  newAddress,
+);
 
 export const FORGETTING_FAULTS: readonly Fault[] = [
   fault('crash', 4, 'a node is killed, and started again later', (stage) => down(stage, 'kill')),

@@ -5,6 +5,7 @@ import { SLOT_COUNT } from '../../src/ring/slot.js';
 import type { Cluster } from '../support/cluster.js';
 import { findLasting, type GaugeSample, type Gauges, type Growth } from './checkers/growth.js';
 import { FIELD_CLIENTS } from './fields/workload.js';
+import { FLUSH_CLIENTS } from './flushes.js';
 import type { History } from './history.js';
 import type { Keys } from './keys.js';
 import { LIST_CLIENTS } from './list-client.js';
@@ -93,6 +94,9 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
   const clients =
     options.clients +
     (options.outages ? 1 : 0) +
+    (options.evictions ? 1 : 0) +
+    (options.retiredKeys ? 1 : 0) +
+    (options.flushes ? FLUSH_CLIENTS : 0) +
     (options.transactions ? TRANSACTION_CLIENTS : 0) +
     (options.queues ? QUEUE_CLIENTS : 0) +
     (options.fields ? FIELD_CLIENTS : 0) +

@@ -35,6 +35,8 @@ export class History {
   /** How many operations ended in each stretch of time. */
   readonly #perStretch: number[] = [];
   operations = 0;
+  /** A majority has acknowledged or returned this version. */
+  onCommitted: (key: string, version: Version) => void = () => {};
 
   /** @param replicas of each key, at most. */
   constructor(replicas: number) {
@@ -50,6 +52,7 @@ export class History {
     const { kind, value, calledAt, returnedAt, by = '' } = operation;
     if (version.time !== 0 && returnedAt !== Infinity && (kind === 'read' || kind === 'write'))
       addTo(this.sightings, key, { kind, version, value, calledAt, returnedAt, by, quorum });
+    if (quorum >= this.#majority && returnedAt !== Infinity) this.onCommitted(key, version);
     if (quorum >= this.#majority) addTo(this.byKey, key, { ...operation, quorum });
     else if (kind === 'write') addTo(this.byKey, key, { ...operation, returnedAt: Infinity, quorum });
     else addTo(this.weakReads, key, { ...operation, quorum });

@@ -1,4 +1,6 @@
 /** The keys of a run, by what is done to them. */
+import { loadKeyHasher } from '../../src/ring/hash.js';
+import { slotOf } from '../../src/ring/slot.js';
 import { SAME_HASH } from '../support/colliding-keys.js';
 import { HASH_KEYS } from './fields/cells.js';
 import type { SimulationOptions } from './options.js';
@@ -7,6 +9,9 @@ import { JOB_KEYS } from './queues/layout.js';
 import { groupsOf } from './transactions/groups.js';
 
 const QUEUE_KEYS = 24;
+/** Two neighbours in the part that moves first, and a slot of another part. */
+const CROWDED_SLOTS: readonly number[] = [7, 8, 2500];
+const hasher = await loadKeyHasher();
 
 export interface Keys {
   /** Used by all clients. */
@@ -25,6 +30,8 @@ export interface Keys {
   readonly queue: readonly string[];
   /** Deleted while a member is away. */
   readonly doomed: readonly string[];
+  /** Written once, and deleted for good. */
+  readonly retired: readonly string[];
   /** All of the above: the keys of the ordinary clients. */
   readonly all: readonly string[];
   /** The keys of the transaction clients. */
@@ -35,13 +42,17 @@ export interface Keys {
   readonly hashes: readonly string[];
   /** The last three kinds: the keys that may hold intents and pages. */
   readonly lockable: readonly string[];
-  /** Every key that a disk may hold. */
+  /** Queues and hashes. Their workloads keep no history of their values, so scans, listings and watches may show anything of them. */
+  readonly opaque: readonly string[];
+  /** Every key of database 0 that a disk may hold. */
   readonly stored: readonly string[];
 }
 
 export function keysOf(options: SimulationOptions): Keys {
   const names = (kind: string, count: number) => {
-    const numbered = Array.from({ length: count }, (_, i) => `${kind}${i}`);
+    const numbered = options.isCrowded
+      ? crowded(kind, count)
+      : Array.from({ length: count }, (_, i) => `${kind}${i}`);
     const colliding = options.colliding ? SAME_HASH.filter((key) => key.startsWith(kind)) : [];
     return [...new Set([...numbered, ...colliding])];
   };
@@ -53,7 +64,8 @@ export function keysOf(options: SimulationOptions): Keys {
   const growing = names('growing', options.growingKeys);
   const queue = names('queue', options.ordered ? QUEUE_KEYS : 0).sort();
   const doomed = options.outages ? doomedKeys() : [];
-  const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing, ...queue, ...doomed];
+  const retired = names('retired', options.retiredKeys ?? 0);
+  const all = [...hot, ...cold, ...brief, ...still, ...large, ...growing, ...queue, ...doomed, ...retired];
   const transactional = groupsOf(options).flatMap(({ keys }) => keys);
   const jobs = options.queues ? JOB_KEYS : [];
   const hashes = options.fields ? HASH_KEYS : [];
@@ -67,11 +79,26 @@ export function keysOf(options: SimulationOptions): Keys {
     growing,
     queue,
     doomed,
+    retired,
     all,
     transactional,
     jobs,
     hashes,
     lockable,
+    opaque: [...jobs, ...hashes],
     stored: [...all, ...lockable],
   };
+}
+
+/** By kind. The search is the same for every run. */
+const crowdedNames = new Map<string, string[]>();
+
+function crowded(kind: string, count: number): string[] {
+  const found = crowdedNames.get(kind) ?? [];
+  crowdedNames.set(kind, found);
+  for (let n = Number(found.at(-1)?.slice(kind.length) ?? -1) + 1; found.length < count; n++) {
+    hasher.hash(Buffer.from(kind + n));
+    if (CROWDED_SLOTS.includes(slotOf(hasher.hi))) found.push(kind + n);
+  }
+  return found.slice(0, count);
 }

@@ -4,7 +4,8 @@
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { FsyncPolicy } from '../../src/storage/group-committer.js';
-import { FAULT_NAMES } from './faults.js';
+import { BASIC_FAULT_NAMES } from './faults.js';
+import { drawMix, type Limits, type Mix } from './mix.js';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -63,28 +64,42 @@ export interface SimulationOptions {
   /** Mean time between two faults, and how long one lasts on average, in milliseconds. */
   readonly faultEveryMs: number;
   readonly faultForMs: number;
-  /** Adds the clients of `transactions/`, and leaves fewer ordinary ones. It is never drawn. */
+  /** Lets the seed draw the options below, and a few kinds of fault (`mix.ts`). Without it, they are off unless they are given. */
+  readonly mix?: Mix;
+  /** Adds the clients of `transactions/`, and leaves fewer ordinary ones. */
   readonly transactions?: true;
-  /** Adds the watchers of `watches.ts` and the clients of `list-client.ts`. It is never drawn. */
+  /** Adds the watchers of `watches.ts` and the clients of `list-client.ts`. */
   readonly watch?: true;
-  /** Adds the clients and faults of `listings/`, and makes the ordered index tiny. It is never drawn. */
+  /** Adds the clients and faults of `listings/`, and makes the ordered index tiny. */
   readonly ordered?: true;
-  /** Adds the producers and consumers of `queues/`, and leaves fewer ordinary clients. It is never drawn. */
+  /** Adds the producers and consumers of `queues/`, and leaves fewer ordinary clients. */
   readonly queues?: true;
-  /** Adds the clients of `fields/`, and leaves fewer ordinary ones. It is never drawn. */
+  /** Adds the clients of `fields/`, and leaves fewer ordinary ones. */
   readonly fields?: true;
-  /** Tiny pages (`pages/`), and collections in the keys of transactions. Without `queues` or `fields`, it implies `transactions`. It is never drawn. */
+  /** Tiny pages (`pages/`), and collections in the keys of transactions. Without `queues` or `fields`, it implies `transactions`. */
   readonly pages?: true;
-  /** Tiny thresholds (`transactions/large.ts`). Without `queues` or `fields`, it implies `transactions`. It is never drawn. */
+  /** Tiny thresholds (`transactions/large.ts`). Without `queues` or `fields`, it implies `transactions`. */
   readonly large?: true;
-  /** Adds the long outages of `outages/`, with tiny thresholds for excusing a member. It is never drawn. */
+  /** Adds the long outages of `outages/`, with tiny thresholds for excusing a member. */
   readonly outages?: true;
-  /** Adds a hot, a cold and a growing key with the hash of the first hot key. It is never drawn. */
+  /** Adds a hot, a cold and a growing key with the hash of the first hot key. */
   readonly colliding?: true;
   /** With `ordered`: the cluster starts below the feature level of the index, and is upgraded under load. */
   readonly upgrade?: boolean;
-  /** Spreads the machines over three regions, with round trips of up to this long between them. It is never drawn. */
+  /** Spreads the machines over three regions, with round trips of up to this long between them. */
   readonly latencyMs?: number;
+  /** The keys of `retirements.ts`. */
+  readonly retiredKeys?: number;
+  /** Lowered limits of the nodes. */
+  readonly limits?: Limits;
+  /** Puts the keys of the ordinary clients into three slots. */
+  readonly isCrowded?: boolean;
+  /** Aims further faults at the steps of procedures (`aim.ts`). */
+  readonly aims?: boolean;
+  /** Adds the clients of `flushes.ts`. */
+  readonly flushes?: boolean;
+  /** Adds the evictions of `evictions.ts`. */
+  readonly evictions?: boolean;
 }
 
 export const ENGINES = ['level', 'log'] as const;
@@ -93,7 +108,7 @@ export type SimulatedEngine = (typeof ENGINES)[number];
 export type GivenOptions = Partial<Omit<SimulationOptions, 'seed'>>;
 
 /** Short enough for many seeds, long enough for several faults to overlap. */
-export const VIRTUAL_SECONDS_DEFAULT = 60;
+const VIRTUAL_SECONDS_DEFAULT = 60;
 
 /** Beside these, keys have 3 replicas. */
 const REPLICAS = [1, 2, 4, 5, 3, 3, 3, 3] as const;
@@ -155,7 +170,9 @@ export function roundTripMs({ delayMs, latencyMs }: SimulationOptions): number {
 }
 
 /** The options of a seed. Draws come in a fixed order, given or not. */
-export function drawOptions(seed: number, given: GivenOptions = {}): SimulationOptions {
+export function drawOptions(seed: number, asked: GivenOptions = {}): SimulationOptions {
+  const known = Object.fromEntries(Object.entries(asked).filter(([, value]) => value !== undefined));
+  const given: GivenOptions = { ...(asked.mix && drawMix(seed, asked.mix)), ...known };
   const random = new SeededRandom(seed ^ 0x51d);
   const pick = <T>(items: readonly T[]): T => items[random.below(items.length)]!;
   const nodes = 3 + random.below(5);
@@ -172,7 +189,7 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     clients: 3 + random.below(8),
     thinkMs: pick(THINK_MS),
     virtualSeconds: VIRTUAL_SECONDS_DEFAULT,
-    faults: FAULT_NAMES.filter(() => random.below(4) > 0),
+    faults: BASIC_FAULT_NAMES.filter(() => random.below(4) > 0),
     faultEveryMs: 300 + random.below(3000),
     faultForMs: 200 + random.below(4000),
     tombstoneGraceMs: pick([2000, 6000, 20_000]),
@@ -192,7 +209,6 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     growingKeys: random.below(4),
     backupEveryMs: pick(BACKUP_EVERY_MS),
   };
-  const known = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
   const hasCollections = given.queues ?? given.fields;
   const hasTransactions = given.transactions ?? (hasCollections ? undefined : (given.pages ?? given.large));
   const options = {
@@ -202,11 +218,13 @@ export function drawOptions(seed: number, given: GivenOptions = {}): SimulationO
     ...(hasTransactions || hasCollections ? TRANSACTIONAL : {}),
     ...(hasTransactions && { transactions: hasTransactions }),
     ...(given.pages || given.large ? { backupEveryMs: drawn.backupEveryMs || 5000 } : {}),
-    // The checker of transactions expects the lasting marks of the same level.
-    ...(given.ordered ? { upgrade: seed % 4 === 0 && !hasTransactions } : {}),
+    // The other workloads need features of later levels.
+    ...(given.ordered
+      ? { upgrade: seed % 4 === 0 && !hasTransactions && !hasCollections && !given.flushes }
+      : {}),
     ...(given.latencyMs === undefined ? {} : acrossRegions(drawn)),
     ...(given.outages && withOutages(drawn, given.nodes ?? nodes)),
-    ...(known as GivenOptions),
+    ...given,
   };
   const storing = options.weights.slice(0, options.nodes).filter((weight) => weight > 0).length;
   return { ...options, replicas: Math.min(options.replicas, storing) };

@@ -2,6 +2,7 @@
 import type { Operation } from '../support/linearizability.js';
 import { commandOf } from './command-line.js';
 import { FAULTS } from './faults.js';
+import { WORKLOADS } from './mix.js';
 import type { GivenOptions } from './options.js';
 import type { SimulationResult } from './result.js';
 import { SCENARIOS } from './scenarios/index.js';
@@ -11,6 +12,7 @@ const FAILURES_SHOWN_MAX = 20;
 const OPERATIONS_SHOWN_MAX = 60;
 const KEYS_SHOWN_MAX = 3;
 const FAULT_COLUMN = 25;
+const EXTRAS = ['flushes', 'evictions', 'aims'] as const;
 
 /** Sums up runs. */
 export class Report {
@@ -87,10 +89,14 @@ export function listText(): string {
 /** One line about a run. */
 export function line(result: SimulationResult): string {
   const { options, ok, operations, virtualMs, transcriptHash } = result;
-  const { seed, nodes, replicas, clients, fsync, engine } = options;
+  const { seed, nodes, replicas, clients, fsync, engine, mix } = options;
   const shape = `${nodes} nodes, ${replicas} replicas, ${clients} clients, ${engine} engine, fsync ${fsync}`;
+  const mixed =
+    mix === undefined
+      ? ''
+      : `; ${[...WORKLOADS, ...EXTRAS].filter((name) => options[name]).join(', ') || 'plain'}`;
   const ran = `${operations} operations in ${(virtualMs / 1000).toFixed(0)} virtual s`;
-  return `${ok ? 'ok  ' : 'FAIL'} seed ${seed}: ${shape}; ${ran}; ${transcriptHash.slice(0, 16)}`;
+  return `${ok ? 'ok  ' : 'FAIL'} seed ${seed}: ${shape}${mixed}; ${[...result.faults.values()].reduce((sum, count) => sum + count, 0)} faults; ${ran}; ${transcriptHash.slice(0, 16)}`;
 }
 
 /** What is wrong, the operations of the keys it is about, and how to see it again. */

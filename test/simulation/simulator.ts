@@ -7,28 +7,31 @@
 import { slotOfEngineKey } from '../../src/storage/keyspace.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import { OWNERS } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
+import { Audit } from '../support/audit/audit.js';
+import type { Cluster } from '../support/cluster.js';
 import type { DecodedRecord } from '../support/decoded-record.js';
 import type { FrameClient } from '../support/frame-client.js';
 import { randomStream } from '../support/random-stream.js';
-import { Regions } from '../support/regions.js';
 import { Admin } from './admin.js';
+import { aimAtSteps } from './aim.js';
 import { BackupTaker } from './backup-taker.js';
 import { findReplicaDifferences } from './checkers/replicas.js';
 import { ALL_CHECKERS } from './checkers.js';
+import { clusterOf } from './cluster-of.js';
 import { ConfigWatch } from './config-watch.js';
-import { distancesOf } from './distances.js';
+import { Evictions } from './evictions.js';
 import type { Stage } from './fault.js';
 import { CLOCK_FAULTS, Nemesis } from './faults.js';
 import { FieldWorkload } from './fields/workload.js';
 import type { FinishedRun, Leftovers, Settled } from './finished-run.js';
+import { Flushes } from './flushes.js';
 import { GaugeWatch, limitsOf } from './gauge-watch.js';
 import { History } from './history.js';
 import { type Keys, keysOf } from './keys.js';
 import { LIST_CLIENTS, LIST_KEY, ListClient } from './list-client.js';
 import { flipIndexBits, upgradeNodes } from './listings/index-faults.js';
 import { IndexWatch } from './listings/index-watch.js';
-import { FINAL_QUERIES, ListingWorkload, orderedOptionsOf } from './listings/workload.js';
+import { FINAL_QUERIES, ListingWorkload } from './listings/workload.js';
 import { Operator } from './operator.js';
 import {
   drawOptions,
@@ -36,21 +39,20 @@ import {
   replicasMax,
   roundTripMs,
   type SimulationOptions,
-  TINY_CACHE_BYTES,
 } from './options.js';
-import { OutageWorkload, outageOptionsOf } from './outages/workload.js';
-import { PageWatch, pageOptionsOf } from './pages/page-watch.js';
+import { OutageWorkload } from './outages/workload.js';
+import { PageWatch } from './pages/page-watch.js';
 import { QueueWorkload } from './queues/workload.js';
 import type { SimulationResult } from './result.js';
+import { Retirements } from './retirements.js';
 import { watchSlots } from './slot-watch.js';
 import { drawSlowCase, findWaits } from './slow/waits.js';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
 import { groupsOf } from './transactions/groups.js';
-import { largeOptionsOf } from './transactions/large.js';
 import { TransactionWorkload } from './transactions/workload.js';
 import { type LineSink, MessageWatch, Transcript } from './transcript.js';
 import { named, nameOf, Values, valueNamed } from './values.js';
-import { WatchWorkload, watchLimitsOf } from './watches.js';
+import { WatchWorkload } from './watches.js';
 import { Client, type Protocol, type WorkloadContext } from './workload.js';
 
 export interface SimulationHooks {
@@ -58,6 +60,8 @@ export interface SimulationHooks {
   readonly onLine?: LineSink;
   /** Messages between nodes and clients as lines, too. */
   readonly messages?: boolean;
+  /** Turns the audit off, to show that it changes nothing. */
+  readonly skipsAudit?: boolean;
 }
 
 /**
@@ -77,11 +81,21 @@ const RETRY_MS = 200;
 /** Most requests may have less time than they need. */
 const PREPARING_TRIES_MAX = 100;
 const CLIENT_TIMEOUT_MS = 120_000;
-const CORRUPTING_FAULTS = ['bit-flip', 'damaged-log', 'lost-disk-beside-damage'];
+const CORRUPTING_FAULTS = [
+  'bit-flip',
+  'damaged-log',
+  'lost-disk-beside-damage',
+  'lost-fsync',
+  'failed-reads',
+  'name-flip',
+];
+/** In a mix, damage prefers the keys that requests will soon meet. */
+const BUSY_WEIGHT = 5;
+const LONG_FAULT_SHARE = 0.015;
 /** Faults after which every replica still has what it had. Any other may make one forget. */
 const KEEPING: ReadonlySet<string> = new Set([
   ...['slow-link', 'reset', 'torn', 'one-way', 'cut', 'halves', 'ring', 'bridge', 'isolate', 'swizzle'],
-  ...['crash', 'stop', 'pause', 'slow-node', 'slow-disk', ...CLOCK_FAULTS],
+  ...['crash', 'stop', 'pause', 'slow-node', 'slow-disk', 'slow-reads', 'new-address', ...CLOCK_FAULTS],
 ]);
 
 /** Runs one seed. Never rejects: what goes wrong is a failure. */
@@ -105,6 +119,7 @@ class Simulation {
   readonly #lost = new Set<string>();
   readonly #unrecovered: string[] = [];
   readonly #divergent: string[] = [];
+  readonly #wrongStates: string[] = [];
   readonly #values = new Values();
   readonly #configs = new ConfigWatch();
   readonly #indexes: IndexWatch;
@@ -115,6 +130,7 @@ class Simulation {
   #nemesis: Nemesis | undefined;
   #queues: QueueWorkload | undefined;
   #outages: OutageWorkload | undefined;
+  #stopAiming = (): void => {};
   #healedAt = 0;
   /** It grows by the time that the final transactions take, up to their allowance. */
   #recoveryMs = RECOVERY_MS;
@@ -124,42 +140,17 @@ class Simulation {
     this.#options = options;
     this.#keys = keysOf(options);
     this.#history = new History(replicasMax(options));
-    const { seed, replicas, fsync, cacheBytes, tombstoneGraceMs, delayMs } = options;
-    const { hintsMax, requestsMax, rememberedMax } = options;
-    this.#cluster = new Cluster({
-      seed,
-      nodes: [],
-      storage: options.engine,
-      pageCacheShare: 0.5,
-      coldPeriodMs: 500,
-      options: {
-        replicas,
-        fsync,
-        cacheBytes,
-        cachedRecordBytesMax: cacheBytes === TINY_CACHE_BYTES ? cacheBytes / 2 : undefined,
-        tombstoneGraceMs,
-        hintsMax,
-        requestsMax,
-        rememberedMax,
-        watchLimits: watchLimitsOf(options),
-        ...orderedOptionsOf(options),
-        ...pageOptionsOf(options),
-        ...largeOptionsOf(options),
-        ...outageOptionsOf(options),
-      },
-      delayMs,
+    const audit = new Audit({ isDurable: true, onProblem: (problem) => this.#onWrongState(problem) });
+    this.#history.onCommitted = (key, version) => audit.onAcknowledged(key, version);
+    this.#cluster = clusterOf(options, {
+      ...(hooks.skipsAudit !== true && { audit }),
       onLog: (node, level, message, fields) => {
         this.#transcript.tell(node, `${level}: ${message} ${JSON.stringify(fields)}`);
         if (message === 'cluster configuration') this.#configs.onAdopted(this.#cluster, node);
       },
     });
-    const regions = options.latencyMs === undefined ? undefined : new Regions(seed, options.latencyMs);
-    for (const [i, weight] of options.weights.slice(0, options.nodes).entries())
-      this.#cluster.add(String.fromCharCode(97 + i), { weight, ...(regions && { zone: regions.zoneOf(i) }) });
-    if (seed % 5 < 2) this.#cluster.believeOwnClocks();
     this.#transcript = new Transcript(this.#cluster.clock, hooks.onLine);
     const { network } = this.#cluster;
-    network.distanceMs = regions && distancesOf(regions, this.#cluster.names, seed);
     network.onPiece = (from, to, bytes) => this.#transcript.onPiece(from, to, bytes);
     if (hooks.messages === true) {
       const watch = new MessageWatch(this.#transcript);
@@ -175,6 +166,11 @@ class Simulation {
     this.#endMs = options.virtualSeconds * 1000;
   }
 
+  #onWrongState(problem: string): void {
+    this.#transcript.tell('audit', problem);
+    this.#wrongStates.push(`audit: ${problem} (at ${(this.#now / 1000).toFixed(3)} s)`);
+  }
+
   async run(): Promise<SimulationResult> {
     let failures: string[];
     try {
@@ -182,6 +178,8 @@ class Simulation {
     } catch (error) {
       failures = [`the run broke off: ${error instanceof Error ? error.stack : String(error)}`];
     }
+    this.#stopAiming();
+    failures.unshift(...this.#wrongStates);
     const history = this.#history;
     for (const failure of failures) this.#transcript.tell('checker', failure);
     return {
@@ -234,11 +232,23 @@ class Simulation {
     this.#queues = queues;
     if (queues !== undefined) await cluster.until(queues.open());
     const fields = this.#options.fields && new FieldWorkload(context, this.#values);
+    const flushes = this.#options.flushes ? new Flushes(context, this.#values) : undefined;
+    const evictions = this.#options.evictions ? new Evictions(context) : undefined;
+    const retirements = this.#keys.retired.length > 0 ? new Retirements(context, this.#values) : undefined;
     await this.#trouble(
       context,
-      [backups, transactions, watches, listings, queues, fields, ...lists].filter(
-        (each) => each !== undefined,
-      ),
+      [
+        backups,
+        transactions,
+        watches,
+        listings,
+        queues,
+        fields,
+        flushes,
+        evictions,
+        retirements,
+        ...lists,
+      ].filter((each) => each !== undefined),
     );
     await watches?.awaitLatest('after the faults', this.#healedAt + RECOVERY_MS);
     const all = this.#keys.all;
@@ -270,6 +280,7 @@ class Simulation {
     const hasClockSkew = this.#nemesis!.strikes.some(({ fault }) => CLOCK_FAULTS.includes(fault));
     const wrongFields =
       fields === undefined ? [] : await cluster.until(fields.finish(hasClockSkew), RECOVERY_MS * 10);
+    const wrongFlushes = flushes === undefined ? [] : await cluster.until(flushes.finish());
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
@@ -314,6 +325,8 @@ class Simulation {
       wrongQueues,
       cells: this.#history.cells,
       wrongFields,
+      opaqueKeys: this.#keys.opaque,
+      wrongFlushes,
       wrongOutages,
       backups: backups.taken,
       watches: watches?.recorded ?? [],
@@ -354,11 +367,17 @@ class Simulation {
   async #trouble(context: WorkloadContext, others: readonly { run(): Promise<void> }[]): Promise<void> {
     const cluster = this.#cluster;
     const options = this.#options;
+    const { stored, hot, growing, large } = this.#keys;
     const stage: Stage = {
       cluster,
       random: randomStream(options.seed, 'faults'),
-      keys: this.#keys.stored,
+      keys: stored,
+      targets:
+        options.mix === undefined
+          ? stored
+          : [...stored, ...[...hot, ...growing, ...large].flatMap((key) => Array(BUSY_WEIGHT).fill(key))],
       isSynced: options.fsync === 'always',
+      countsFailedWrites: options.mix !== undefined,
       owners: (key) => this.#owners.get(key)!,
       replicas: (key) => this.#configs.replicasOf(slotOfEngineKey(cluster.engineKey(key))),
       // A transaction record or the list may be on any node.
@@ -367,6 +386,9 @@ class Simulation {
         (options.changeEveryMs > 0 || options.watch === true || this.#keys.lockable.length > 0),
       lost: this.#lost,
       off: new Set(),
+      nameless: new Set(),
+      copies: new Map(),
+      identityOf: (name) => this.#configs.member(name)?.identity,
       damagedSince: this.#damagedSince,
       lacksPages: (name, key) => this.#pages?.lacksPages(name, key) === true,
       tell: (text) => this.#transcript.tell('fault', text),
@@ -377,8 +399,9 @@ class Simulation {
     );
     for (const [i, client] of clients.entries()) await cluster.until(client.open(this.#protocolOf(i)));
     const operator = new Operator(context);
-    const admin = new Admin(context);
+    const admin = new Admin(context, stage);
     const nemesis = new Nemesis(stage, options.faults, options.faultEveryMs, options.faultForMs);
+    if (options.mix !== undefined) nemesis.longShare = LONG_FAULT_SHARE;
     this.#nemesis = nemesis;
     const outages =
       options.outages &&
@@ -386,7 +409,14 @@ class Simulation {
     this.#outages = outages;
     if (outages !== undefined) await cluster.until(outages.open(), CLIENT_TIMEOUT_MS);
     nemesis.start();
+    if (options.aims)
+      this.#stopAiming = aimAtSteps({
+        stage: apart(stage, 'aim'),
+        strike: (aim, fault) => nemesis.strikeAt(aim, fault),
+        changeCluster: (name) => admin.changeNow(name),
+      });
     cluster.clock.setTimer(Math.max(0, context.endMs - this.#now), () => {
+      this.#stopAiming();
       nemesis.finish();
       this.#healedAt = cluster.clock.monotonicMs();
     });
@@ -480,7 +510,7 @@ class Simulation {
     do {
       await this.#cluster.run(CALM_MS);
       const { stored, owners } = this.#look('', this.#keys.stored);
-      differences = findReplicaDifferences(stored, owners);
+      differences = [...findReplicaDifferences(stored, owners), ...this.#unpurgedDamage()];
       if (differences.length === 0) {
         this.#convergedMs = this.#now - this.#healedAt;
         this.#transcript.tell(
@@ -491,6 +521,16 @@ class Simulation {
       }
     } while (this.#now < this.#healedAt + CONVERGENCE_MS);
     this.#divergent.push(...differences.map((text) => `${text}, ${CONVERGENCE_MS} ms after the last fault`));
+  }
+
+  /** The cache may still restore such a record before it is purged. */
+  #unpurgedDamage(): string[] {
+    const cluster = this.#cluster;
+    return [...this.#owners].flatMap(([key, owners]) =>
+      cluster.names
+        .filter((name) => !owners.includes(name) && !cluster.isSound(name, key))
+        .map((name) => `${name} has a damaged record of ${key}, and is none of its replicas`),
+    );
   }
 
   /** Lets time pass until the sweeper has resolved the intents that no client has met. @returns those that remain. */

@@ -13,6 +13,7 @@ import { formatVersion, NO_VERSION } from '../../src/version/version.js';
 import { covers, type Pattern, sessionAt, valueText, WatchRecorder } from '../support/watch-recorder.js';
 import type { RecordedWatch, WatchedState } from './checkers/watches.js';
 import { pick } from './fault.js';
+import type { Keys } from './keys.js';
 import type { SimulationOptions } from './options.js';
 import { withPatience } from './port.js';
 import { nameOf } from './values.js';
@@ -50,7 +51,7 @@ export class WatchWorkload {
       '*',
       'cold*',
       keys.transactional.length > 0 ? 'tx*' : 'brief*',
-      'hot0',
+      keys.hot[0]!,
       anyKey(),
       anyKey(),
       '*',
@@ -89,7 +90,7 @@ export class WatchWorkload {
     const { cluster, keys, options } = this.#context;
     const client = cluster.client(cluster.names[0]!);
     const latest = new Map<string, string>();
-    for (const key of keys.stored) {
+    for (const key of checkedKeys(keys)) {
       const answer = await withPatience(
         cluster.clock,
         READ_MS_MAX,
@@ -103,6 +104,10 @@ export class WatchWorkload {
     client.close();
     return latest;
   }
+}
+
+function checkedKeys({ stored, opaque }: Keys): string[] {
+  return stored.filter((key) => !opaque.includes(key));
 }
 
 interface WatcherOptions {
@@ -182,7 +187,7 @@ class Watcher {
     const [atMs, isListed] = [this.#now, !recorder.isSynced];
     context.transcript.tell(by, recorder.take().join().slice(0, 80));
     context.history.count(`watch ${event.kind}`, { kind: 'absent' }, atMs);
-    if (event.kind === 'state')
+    if (event.kind === 'state' && !context.keys.opaque.includes(latin1(event.key)))
       states.push({
         key: latin1(event.key),
         value: nameOf(valueText(event)),
@@ -191,7 +196,7 @@ class Watcher {
         isListed,
       });
     if (event.kind === 'synced')
-      for (const key of context.keys.stored)
+      for (const key of checkedKeys(context.keys))
         if (covers(pattern, key) && !recorder.view.has(key))
           states.push({ key, value: '', version: NO_VERSION, atMs, isListed });
     if (number % 2 === 0 || !this.#isUnderLoad || random.below(20) > 0) return true;

@@ -307,11 +307,7 @@ export class Client {
     const keys = await this.#port.scan(prefix, 1 + this.#random.below(40));
     transcript.tell(by, `scan ${prefix || 'all'} → ${keys === undefined ? 'failed' : `${keys.length} keys`}`);
     history.count('scan', keys === undefined ? SCAN_FAILED : { kind: 'absent' }, this.#now);
-    // The histories of queues and cells do not say when their keys exist.
-    const { jobs, hashes } = this.#context.keys;
-    const checked = keys?.filter((key) => !jobs.includes(key) && !hashes.includes(key));
-    if (checked !== undefined)
-      history.scans.push({ by, startedAt, endedAt: this.#now, prefix, keys: checked });
+    if (keys !== undefined) history.scans.push({ by, startedAt, endedAt: this.#now, prefix, keys });
   }
 
   async #brief(key: string): Promise<void> {

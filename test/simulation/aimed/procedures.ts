@@ -8,7 +8,7 @@ import { BARRIER } from '../../../src/replication/recovery/recovery-reports.js';
 import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE } from '../../../src/replication/tombstones/rpcs.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../../src/service/flush/rpcs.js';
 import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
-import type { Call } from '../outages/script.js';
+import type { Call } from '../peer-calls.js';
 import { FIRST_PART, keyPlans } from './keys.js';
 
 /** The step is reached when a node is about to send a matching RPC. `before` is reached before the procedure begins. */

@@ -25,7 +25,9 @@ export async function runCells(
   for (const [cell, seed] of runs) {
     const { violations, excused, hash } = await runAimed(cell, seed, isTraced ? print : undefined);
     const verdict = violations.length === 0 ? 'ok  ' : 'FAIL';
-    print(`${verdict} seed ${seed}: ${cell.name}; ${excused} keys excused; ${hash.slice(0, 12)}`);
+    print(
+      `${verdict} seed ${seed}: ${cell.name}; ${cell.down === undefined ? '1 fault' : '2 faults'}; ${excused} keys excused; ${hash.slice(0, 12)}`,
+    );
     if (++count % COLLECT_EVERY === 0) collectGarbage();
     if (violations.length === 0) continue;
     failed.push(cell.name);

@@ -35,8 +35,11 @@ export async function runBeyondSeeds(
     for (const [kind, times] of result.faults) add(faults, kind, times);
     for (const exception of result.exceptions) add(exceptions, exception, 1);
     const cluster = `${shape.nodes} nodes, N=${shape.replicas}, ${shape.engine}, fsync ${shape.fsync}`;
+    const struck = [...result.faults.values()].reduce((sum, times) => sum + times, 0);
     const verdict = violations.length === 0 ? 'ok  ' : 'FAIL';
-    print(`${verdict} seed ${seed}: ${cluster}; ${readsText(result.reads)}; ${hash.slice(0, 12)}`);
+    print(
+      `${verdict} seed ${seed}: ${cluster}; ${struck} faults; ${readsText(result.reads)}; ${hash.slice(0, 12)}`,
+    );
     if (++runs % COLLECT_EVERY === 0) collectGarbage();
     if (violations.length === 0) continue;
     print(`  ${violations.join('\n  ')}\n  repeat it with: ${commandOf(seed, given)} --beyond --trace`);

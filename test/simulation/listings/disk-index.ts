@@ -16,7 +16,7 @@ export class DiskIndex {
     this.#disk = disk;
   }
 
-  /** @returns the states by user key, or undefined if the disk has no complete index. */
+  /** @returns the states of database 0 by user key, or undefined if the disk has no complete index. */
   async read(): Promise<Map<string, IndexedState> | UnreadableIndex | undefined> {
     const getSync = (key: Uint8Array) => {
       const value = this.#disk.get(key);
@@ -44,9 +44,10 @@ function statesOf({ leaves }: StoredIndex): Map<string, IndexedState> {
   const states = new Map<string, IndexedState>();
   for (const leaf of leaves.all)
     for (const entry = leaves.entriesOf(leaf); entry.next(); )
-      states.set(
-        latin1(entry.key, entry.start + 1, entry.length - 1),
-        entry.state === LIVE ? 'live' : 'deleted',
-      );
+      if (entry.key[entry.start] === 0)
+        states.set(
+          latin1(entry.key, entry.start + 1, entry.length - 1),
+          entry.state === LIVE ? 'live' : 'deleted',
+        );
   return states;
 }

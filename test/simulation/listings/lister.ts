@@ -93,7 +93,9 @@ export class Lister {
 
   #addRead(entry: ListEntry, { by, startedAt, endedAt }: ListedPage): void {
     const { history, keys } = this.#context;
-    const [key, value] = [latin1(entry.key), nameOf(valueText(entry))];
+    const key = latin1(entry.key);
+    if (keys.opaque.includes(key)) return;
+    const value = nameOf(valueText(entry));
     const call = { by, calledAt: startedAt, returnedAt: endedAt };
     if (keys.transactional.includes(key))
       history.transactions.push({

@@ -1,25 +1,18 @@
 /** The frame of scripted outages: a cluster whose last node gets excused, and steps that delay or lose parts of the protocol. */
 import { definite } from '../../../src/base/errors.js';
-import { PeerLink } from '../../../src/links/peer-link.js';
 import { ClusterState } from '../../../src/membership/cluster-state.js';
 import { memberNamed } from '../../../src/membership/config/cluster-config.js';
 import { partOf } from '../../../src/membership/config/move.js';
 import { Resync } from '../../../src/replication/absence/resync.js';
 import { slotOfEngineKey } from '../../../src/storage/keyspace.js';
-import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { type AskOptions, brief } from '../../support/frame-client.js';
+import { beforeCalls, type Call } from '../peer-calls.js';
 import { type Finder, finder } from '../planted/finders.js';
 import { patch } from '../planted/planted-bug.js';
 
 const OPTIONS = { tombstoneGraceMs: 2000, excuseAfterMs: 1000, excuseAboveBytes: 0 };
 const SYNCED_MS = 1100;
-
-export interface Call {
-  readonly rpc: PeerRpc;
-  readonly to: string;
-  readonly request: { readonly task?: string; readonly vouch?: boolean };
-}
 
 /** Holds up those that pass it until it is opened. */
 class Gate {
@@ -185,13 +178,7 @@ export class Script {
   }
 
   #beforeCalls(before: (call: Call) => Promise<void> | undefined): void {
-    const { call } = PeerLink.prototype;
-    this.#patch(PeerLink.prototype, {
-      call<Q, R>(rpc: PeerRpc<Q, R>, request: Q, timeoutMs: number) {
-        const send = () => (call<Q, R>).call(this, rpc, request, timeoutMs);
-        return before({ rpc, to: this.name, request } as Call)?.then(send) ?? send();
-      },
-    });
+    this.#undo.push(beforeCalls(before));
   }
 
   #patch<T extends object>(prototype: T, methods: Partial<T> & ThisType<T>): void {

@@ -2,12 +2,11 @@
  * Keeps one member after another away until the others have collected tombstones without it (`src/docs/outages.md`). Each outage
  * deletes keys that nobody writes again, so the checkers of histories see a value that returns.
  */
-import type { Member } from '../../../src/membership/config/cluster-config.js';
 import type { NodeOptions } from '../../../src/node/options.js';
 import type { Admin } from '../admin.js';
 import type { ConfigWatch } from '../config-watch.js';
 import { pick, type Stage } from '../fault.js';
-import { mayForget, startAgain } from '../forgetting-faults.js';
+import { startAgain } from '../forgetting-faults.js';
 import type { SimulationOptions } from '../options.js';
 import type { Values } from '../values.js';
 import { Client, type WorkloadContext } from '../workload.js';
@@ -172,18 +171,8 @@ export class OutageWorkload {
     await this.#client.setUntilDone(this.#deleted.at(-1)!);
   }
 
-  /** A removal loses a replica, so no other node may lose data until the slots have moved. The admin then joins a new machine. */
   async #remove(name: string): Promise<void> {
-    const { lost } = this.#stage;
-    const member = this.#configs.member(name);
-    if (member?.absence === undefined || !mayForget(this.#stage, name)) return;
-    lost.add(name);
-    if (await this.#admin.remove(name)) void this.#whenGone(member).then(() => lost.delete(name));
-    else lost.delete(name);
-  }
-
-  async #whenGone({ name, identity }: Member): Promise<void> {
-    while (this.#configs.member(name)?.identity === identity && !this.#isOver) await this.#pause(STEP_MS);
+    if (this.#configs.member(name)?.absence !== undefined) await this.#admin.remove(name);
   }
 
   /** The client may be connected to the absent member. */

@@ -61,9 +61,10 @@ function lastVoteMs({ kind, syncsAlways = false, slowMs = SLOW_MS }: SlowCase): 
   return kind === 'disk' && syncsAlways ? 2 * (1 + WRITES_PER_SYNC) * slowMs : 0;
 }
 
-/** The case that ends a run; undefined if its links are slow anyway, or if its keys cannot spare a replica. */
+/** The case that ends a run; undefined for a dense run, if its links are slow anyway, or if its keys cannot spare a replica. */
 export function drawSlowCase(options: SimulationOptions, names: readonly string[]): SlowCase | undefined {
-  const { seed, replicas, latencyMs, delayMs } = options;
+  const { seed, replicas, latencyMs, delayMs, mix } = options;
+  if (mix === 'dense') return undefined;
   if (latencyMs !== undefined || delayMs[1] > DELAY_MS_MAX) return undefined;
   if (replicas < 3) return undefined;
   const random = randomStream(seed, 'slow replica');

@@ -1,0 +1,60 @@
+/** Builds the machines and the network of a run from its options. No node is started yet. */
+import type { NodeOptions } from '../../src/node/options.js';
+import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import { LogDisk } from '../support/log-disk.js';
+import { Regions } from '../support/regions.js';
+import { distancesOf } from './distances.js';
+import { orderedOptionsOf } from './listings/workload.js';
+import { type SimulationOptions, TINY_CACHE_BYTES } from './options.js';
+import { outageOptionsOf } from './outages/workload.js';
+import { pageOptionsOf } from './pages/page-watch.js';
+import { largeOptionsOf } from './transactions/large.js';
+import { watchLimitsOf } from './watches.js';
+
+/** The size of the last node's disk, in runs that fill it. */
+const DISK_BYTES = 1024 * 1024 * 1024;
+
+export function clusterOf(
+  options: SimulationOptions,
+  observers: Pick<ClusterOptions, 'audit' | 'onLog'>,
+): Cluster {
+  const { seed, engine, delayMs, latencyMs } = options;
+  const cluster = new Cluster({
+    ...observers,
+    seed,
+    nodes: [],
+    storage: engine,
+    pageCacheShare: 0.5,
+    coldPeriodMs: 500,
+    options: nodeOptionsOf(options),
+    delayMs,
+  });
+  const regions = latencyMs === undefined ? undefined : new Regions(seed, latencyMs);
+  for (const [i, weight] of options.weights.slice(0, options.nodes).entries())
+    cluster.add(String.fromCharCode(97 + i), { weight, ...(regions && { zone: regions.zoneOf(i) }) });
+  cluster.network.distanceMs = regions && distancesOf(regions, cluster.names, seed);
+  const lastDisk = cluster.disk(cluster.names.at(-1)!);
+  if (options.faults.includes('no-room') && lastDisk instanceof LogDisk) lastDisk.limitTo(DISK_BYTES);
+  if (seed % 5 < 2) cluster.believeOwnClocks();
+  return cluster;
+}
+
+function nodeOptionsOf(options: SimulationOptions): Partial<NodeOptions> {
+  const { replicas, fsync, cacheBytes, tombstoneGraceMs, hintsMax, requestsMax, rememberedMax } = options;
+  return {
+    replicas,
+    fsync,
+    cacheBytes,
+    cachedRecordBytesMax: cacheBytes === TINY_CACHE_BYTES ? cacheBytes / 2 : undefined,
+    tombstoneGraceMs,
+    hintsMax,
+    requestsMax,
+    rememberedMax,
+    watchLimits: watchLimitsOf(options),
+    ...orderedOptionsOf(options),
+    ...pageOptionsOf(options),
+    ...largeOptionsOf(options),
+    ...outageOptionsOf(options),
+    ...options.limits,
+  };
+}

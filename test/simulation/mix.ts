@@ -1,0 +1,138 @@
+/**
+ * Draws which workloads, kinds of fault and limits meet in one run. A few kinds of fault strike often, instead of all kinds rarely
+ * (swarm testing), so that a rare order of two or three of them comes up within a run.
+ */
+import { LATENCY_MS_MAX } from '../../cli/dev/latency.js';
+import type { SeededRandom } from '../../src/base/seeded-random.js';
+import type { NodeOptions } from '../../src/node/options.js';
+import { randomStream } from '../support/random-stream.js';
+import { pick } from './fault.js';
+import { FAULT_NAMES } from './faults.js';
+import type { GivenOptions } from './options.js';
+
+/** `dense`: a small cluster with many short faults. `broad`: any cluster, with long faults and more workloads. */
+export const MIXES = ['dense', 'broad'] as const;
+export type Mix = (typeof MIXES)[number];
+
+export type Limits = Pick<
+  NodeOptions,
+  | 'batchOpsMax'
+  | 'cachedRecordBytesMax'
+  | 'cacheGrowthBytes'
+  | 'firstScrubMs'
+  | 'reopenDelayMsMax'
+  | 'repairKeysMax'
+  | 'uncachedSweepMin'
+  | 'twoPhaseAfterConflictsMs'
+>;
+
+/** The options that each add clients or lower thresholds, and the flag of the same name. */
+export const WORKLOADS = [
+  'transactions',
+  'watch',
+  'ordered',
+  'pages',
+  'queues',
+  'fields',
+  'large',
+  'outages',
+  'colliding',
+] as const;
+
+const MIB = 1024 * 1024;
+const LOSSES = [
+  'power',
+  'late-power',
+  'lost-disk',
+  'damaged-log',
+  'disk-off',
+  'lost-fsync',
+  'lost-fsync',
+  'restore',
+  'restore',
+];
+const DAMAGE = ['bit-flip', 'bit-flip', 'name-flip', 'name-flip', 'lost-fsync', 'failed-reads', 'slow-disk'];
+const FAILED_WRITES = ['failed-write', 'failed-write', 'failed-write', 'full-disk', 'no-room'];
+const ABSENCES = ['crash', 'crash', 'stop', 'isolate', 'cut', 'one-way', 'pause', 'slow-link'];
+/** Most lost writes need a fault of each of these groups. A dense run leaves each group out now and then. */
+const FAULT_GROUPS: readonly (readonly string[])[] = [LOSSES, DAMAGE, FAILED_WRITES, ABSENCES, FAULT_NAMES];
+const GROUP_CHANCE = 0.8;
+
+export function drawMix(seed: number, mix: Mix): GivenOptions {
+  const random = randomStream(seed, 'mix');
+  const chance = (share: number): boolean => random.next() < share;
+  const share = mix === 'dense' ? 0.04 : 0.25;
+  const workloads = WORKLOADS.filter(() => chance(share));
+  const isBusy = workloads.some((name) => name !== 'colliding');
+  const shape = mix === 'dense' ? drawDense(random, isBusy) : drawBroad(random);
+  return {
+    ...Object.fromEntries(workloads.map((name) => [name, true])),
+    ...shape,
+    limits: drawLimits(random, shape.faults!.includes('slow-disk')),
+    retiredKeys: 24,
+    isCrowded: chance(0.6),
+    aims: chance(0.8),
+    flushes: chance(share * 2),
+    evictions: chance(share * 2),
+  };
+}
+
+/** @param isBusy whether further workloads run, which cost several times as much per second. */
+function drawDense(random: SeededRandom, isBusy: boolean): GivenOptions {
+  const groups = FAULT_GROUPS.filter(() => random.next() < GROUP_CHANCE);
+  const changeEveryMs = pick([0, 0, 3000, 8000], random);
+  return {
+    nodes: changeEveryMs === 0 ? 3 : 4,
+    changeEveryMs,
+    replicas: 3,
+    weights: [1, 1, 1, 1, 1, 1, 1],
+    engine: 'log',
+    clients: 3,
+    thinkMs: pick([100, 300], random),
+    delayMs: pick(
+      [
+        [0.1, 1],
+        [0.1, 10],
+      ] as const,
+      random,
+    ),
+    hotKeys: 1 + random.below(3),
+    coldKeys: 6 + random.below(15),
+    stillKeys: 3 + random.below(6),
+    growingKeys: 1 + random.below(4),
+    // Above the size from which the cache holds only a record's header.
+    largeKeys: random.below(8) === 0 ? 1 : 0,
+    largeBytes: 150_000,
+    tombstoneGraceMs: 2000,
+    virtualSeconds: isBusy ? 20 : 45,
+    faults: [...new Set(groups.map((group) => pick(group, random)))],
+    cacheBytes: pick([320, 320, 4096, MIB, MIB], random),
+    faultEveryMs: pick([200, 400, 800], random),
+    faultForMs: pick([100, 400, 1500], random),
+  };
+}
+
+/** A recovery must end before the next loss, so long runs with all kinds of fault stay in the mix. */
+function drawBroad(random: SeededRandom): GivenOptions {
+  const count = pick([4, 8, Infinity], random);
+  return {
+    faults: FAULT_NAMES.filter(() => random.next() * FAULT_NAMES.length < count),
+    ...(random.below(10) === 0 && { latencyMs: LATENCY_MS_MAX }),
+  };
+}
+
+/** Safety must not depend on any of these. Each keeps its default in some runs. */
+function drawLimits(random: SeededRandom, hasSlowDisks: boolean): Limits {
+  const drawn: Record<keyof Limits, number | undefined> = {
+    // A slow disk would commit a few operations per second, which no load can live with.
+    batchOpsMax: pick(hasSlowDisks ? [undefined] : [undefined, undefined, 2, 5], random),
+    cachedRecordBytesMax: pick([undefined, 16], random),
+    cacheGrowthBytes: pick([undefined, undefined, undefined, 4 * MIB], random),
+    firstScrubMs: pick([undefined, 2000, 15_000], random),
+    reopenDelayMsMax: pick([undefined, 250, 250, 500], random),
+    uncachedSweepMin: pick([undefined, 1, 1, 1], random),
+    repairKeysMax: pick([undefined, 1, 3], random),
+    twoPhaseAfterConflictsMs: pick([undefined, undefined, 0], random),
+  };
+  return Object.fromEntries(Object.entries(drawn).filter(([, value]) => value !== undefined));
+}
