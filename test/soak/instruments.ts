@@ -1,5 +1,6 @@
 /** The randomized tests that `npm run soak` runs, and the command line of each for a seed. */
 import { LATENCY_MS_MAX } from '../../cli/dev/latency.js';
+import { WORKLOADS } from '../simulation/mix.js';
 
 export interface Command {
   /** Arguments of `node`, run from the project's root. */
@@ -22,45 +23,28 @@ export interface Instrument {
 }
 
 const SIM = 'dist/test/simulation/main.js';
+/** Most objects of a run die young. */
+const YOUNG_GENERATION = '--max-semi-space-size=64';
 const TORTURE_MAIN = 'dist/test/torture/main.js';
 const TORTURE_SECONDS = 60;
 /** One for each tool. A time limit could end the run before any tool has succeeded, which fails it. */
 const TOOL_TRIALS = 10;
 const REGIONS = ['--latency', `${LATENCY_MS_MAX}ms`];
 
-function simulator(name: string, ...options: string[]): Instrument {
+/** A process needs about five runs until its code is optimized, so a batch takes about a minute. */
+function simulator(name: string, weight: number, batch: number, ...options: string[]): Instrument {
   return {
     name,
-    weight: 2,
-    batch: 4,
-    failingSeed: /^FAIL seed (\d+)/gm,
-    command: (first, last) => ({ args: [SIM, ...seedOptions(first, last), ...options] }),
+    weight,
+    batch,
+    failingSeed: /^FAIL (?:seed|exploration) (\d+)/gm,
+    command: (first, last) => ({ args: [YOUNG_GENERATION, SIM, ...seedOptions(first, last), ...options] }),
   };
 }
 
 function seedOptions(first: number, last: number): string[] {
   return first === last ? ['--seed', `${first}`] : ['--seeds', `${first}..${last}`];
 }
-
-const EXPLORER: Instrument = {
-  name: 'explorer',
-  weight: 4,
-  batch: 40,
-  failingSeed: /^FAIL exploration (\d+)/gm,
-  command: (first, last) => ({ args: [SIM, '--explore', ...seedOptions(first, last)] }),
-};
-
-const EXPLORER_TRANSACTIONS: Instrument = {
-  ...EXPLORER,
-  name: 'explorer-transactions',
-  command: (first, last) => ({ args: [SIM, '--explore', '--transactions', ...seedOptions(first, last)] }),
-};
-
-const EXPLORER_PAGES: Instrument = {
-  ...EXPLORER,
-  name: 'explorer-pages',
-  command: (first, last) => ({ args: [SIM, '--explore', '--pages', ...seedOptions(first, last)] }),
-};
 
 const CLOCKS: Instrument = {
   name: 'clocks',
@@ -115,49 +99,37 @@ export const TORTURE_TOOLS: Instrument = {
   }),
 };
 
+/** The dense mix has the most weight, because it finds the bugs of `simulation/planted/state-bugs.ts` soonest. */
 export const INSTRUMENTS: readonly Instrument[] = [
-  simulator('simulator'),
-  simulator('simulator-all-faults', '--faults', 'all'),
-  simulator('simulator-transactions', '--transactions'),
-  simulator('simulator-transactions-all-faults', '--transactions', '--faults', 'all'),
-  simulator('simulator-watch', '--watch'),
-  simulator('simulator-ordered', '--ordered', '--faults', 'all'),
-  simulator('simulator-ordered-transactions', '--ordered', '--transactions', '--watch'),
-  simulator('simulator-pages', '--pages', '--faults', 'all'),
-  simulator('simulator-pages-watch', '--pages', '--watch', '--ordered'),
-  simulator('simulator-queues', '--queues'),
-  simulator('simulator-queues-pages', '--queues', '--pages', '--faults', 'all'),
-  simulator('simulator-fields', '--fields', '--faults', 'all'),
-  simulator('simulator-fields-pages', '--fields', '--pages'),
-  // Only runs without clock faults judge when a field expires.
-  simulator(
-    'simulator-fields-large',
-    '--fields',
-    '--pages',
-    '--large',
-    '--faults',
-    'crash,cut,pause,slow-link',
-  ),
-  simulator('simulator-large', '--large', '--faults', 'all'),
-  simulator('simulator-large-pages', '--large', '--pages', '--watch', '--faults', 'all'),
-  simulator('simulator-large-queues', '--large', '--queues'),
-  simulator('simulator-outages', '--outages', '--faults', 'all'),
-  simulator('simulator-outages-transactions', '--outages', '--transactions'),
-  simulator('simulator-outages-pages', '--outages', '--pages', '--watch', '--ordered', '--faults', 'all'),
-  simulator('simulator-regions', ...REGIONS),
-  simulator('simulator-regions-transactions', '--transactions', '--watch', ...REGIONS),
-  { ...simulator('simulator-beyond', '--beyond'), weight: 8, batch: 10 },
-  { ...simulator('simulator-aimed', '--aimed'), weight: 8, batch: 10 },
+  simulator('simulator-dense', 30, 20, '--mix', 'dense'),
+  simulator('simulator-aimed', 6, 20, '--aimed'),
+  simulator('simulator-broad', 12, 8, '--mix', 'broad'),
+  simulator('explorer', 3, 60, '--explore'),
+  simulator('simulator-beyond', 4, 20, '--beyond'),
+  simulator('explorer-transactions', 2, 40, '--explore', '--transactions'),
+  simulator('explorer-pages', 2, 40, '--explore', '--pages'),
   CLOCKS,
-  EXPLORER,
-  EXPLORER_TRANSACTIONS,
-  EXPLORER_PAGES,
   DIFFERENTIAL,
   FUZZ,
   TORTURE,
   TORTURE_REGIONS,
   TORTURE_TOOLS,
 ];
+
+/** Also knows fixed mixes, which name the simulator's flags: `simulator-queues-pages`, `simulator-regions`, `simulator-all-faults`. */
+export function instrumentNamed(name: string): Instrument {
+  const listed = INSTRUMENTS.find((each) => each.name === name);
+  if (listed !== undefined) return listed;
+  const [first, ...parts] = name.replace('all-faults', 'faults').split('-');
+  const flags = new Map<string, readonly string[]>([
+    ...WORKLOADS.map((workload) => [workload, [`--${workload}`]] as const),
+    ['regions', REGIONS],
+    ['faults', ['--faults', 'all']],
+  ]);
+  if (first !== 'simulator' || !parts.every((part) => flags.has(part)))
+    throw new Error(`unknown instrument "${name}"`);
+  return simulator(name, 2, 8, ...parts.flatMap((part) => flags.get(part)!));
+}
 
 /** The command as it is typed into a shell. */
 export function commandText({ args, env = {} }: Command): string {

@@ -4,19 +4,23 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../src/base/errors.js';
 import { projectRoot } from '../support/project-root.js';
-import { INSTRUMENTS, type Instrument } from './instruments.js';
+import { COVERED, Coverage } from './coverage.js';
+import { INSTRUMENTS, type Instrument, instrumentNamed } from './instruments.js';
 import { soak } from './soak.js';
 
 const USAGE = `npm run soak -- [options]
   --minutes 30            start no batch of seeds after this long (default: 30)
-  --only explorer,fuzz    some of: ${INSTRUMENTS.map(({ name }) => name).join(', ')}
+  --only explorer,fuzz    some of: ${INSTRUMENTS.map(({ name }) => name).join(', ')};
+                          or the simulator with fixed flags, such as simulator-queues-pages
   --jobs 2                batches at a time (default: one per core); torture always runs alone
+  --coverage              list the functions of ${COVERED.join(', ')} that no run executed
   --full                  first run all tests in their full form, in addition to the minutes`;
 
 function commandLine(): {
   instruments: readonly Instrument[];
   durationMs: number;
   jobs: number;
+  coverage: Coverage | undefined;
   hasFullForm: boolean;
 } {
   const { values } = parseArgs({
@@ -24,6 +28,7 @@ function commandLine(): {
       minutes: { type: 'string' },
       only: { type: 'string' },
       jobs: { type: 'string' },
+      coverage: { type: 'boolean' },
       full: { type: 'boolean' },
       help: { type: 'boolean' },
     },
@@ -40,14 +45,9 @@ function commandLine(): {
     instruments: values.only?.split(',').map(instrumentNamed) ?? INSTRUMENTS,
     durationMs: minutes * 60_000,
     jobs,
+    coverage: values.coverage === true ? new Coverage() : undefined,
     hasFullForm: values.full === true,
   };
-}
-
-function instrumentNamed(name: string): Instrument {
-  const instrument = INSTRUMENTS.find((each) => each.name === name);
-  if (instrument === undefined) throw new Error(`unknown instrument "${name}"`);
-  return instrument;
 }
 
 function commandLineOrExit(): ReturnType<typeof commandLine> {

@@ -2,7 +2,8 @@
 import t from 'tap';
 import { parseSeeds } from '../support/seeds.js';
 import { runBatch } from './batch.js';
-import type { Instrument } from './instruments.js';
+import { Coverage } from './coverage.js';
+import { type Instrument, instrumentNamed } from './instruments.js';
 import { soak } from './soak.js';
 
 /** Runs `script` with the first seed of the batch as its argument. */
@@ -39,8 +40,52 @@ t.test('a failing seed fails the soak, and is printed with its command and its f
 t.test('a batch that crashes or hangs fails as a whole', async (t) => {
   const crashed = await runBatch(scripted('a', 'throw 1'), 7);
   t.matchStrict(crashed, { passed: 0, failures: [{ seeds: '7..9' }] });
-  const hung = await runBatch(scripted('a', 'setInterval(() => {}, 1000)'), 7, 200);
+  const hung = await runBatch(scripted('a', 'setInterval(() => {}, 1000)'), 7, { timeoutMs: 200 });
   t.matchStrict(hung, { passed: 0, failures: [{ seeds: '7..9' }], output: /killed after 0.2 s/ });
+});
+
+t.test('the table counts runs and faults, and tells failures of safety from those of liveness', async (t) => {
+  const output = [
+    'ok   seed 1: a; 5 faults; 0',
+    ...[
+      'FAIL seed 2: a; 7 faults; 0',
+      'seed 2 failed:',
+      '  liveness: slow',
+      '  growth: full',
+      'repeat it with: 2',
+    ],
+    ...['FAIL seed 3: a; 1 fault; 0', '  no healing: stuck', '  lost write: k', '  repeat it with: 3'],
+    ...['FAIL seed 4: a; 1 fault; 0', '  no repair: k', '  repeat it with: 4'],
+  ];
+  const script = `console.log(${JSON.stringify(output.join('\n'))}); process.exitCode = 1`;
+  const { text } = await soaked({ ...scripted('a', script), failingSeed: /^FAIL seed (\d+)/gm });
+  t.matchStrict(
+    text,
+    /\nkind +minutes +runs +faults +safety failures +liveness failures\na +0\.\d +4 +14 +1 +2\n/,
+  );
+});
+
+t.test('a function counts as executed if any batch has run it', async (t) => {
+  const coverage = new Coverage();
+  const script = (path: string, ...counts: number[]) => ({
+    url: `file:///x/dist/${path}.js`,
+    functions: counts.map((count, i) => ({
+      functionName: `f${i}`,
+      ranges: [{ startOffset: 10 * i, count }],
+    })),
+  });
+  coverage.add([script('src/storage/a', 1, 0, 0, 0), script('src/client/b', 0)]);
+  coverage.add([script('src/storage/a', 0, 3, 0, 1)]);
+  t.matchStrict(
+    coverage.report(),
+    /executed:\n {2}storage\/a.ts: f2\n {2}replication.*\n {2}storage: 1 of 4 \(25.0 %\)/,
+  );
+});
+
+t.test('the name of a fixed mix gives the flags of the simulator', async (t) => {
+  const { args } = instrumentNamed('simulator-queues-all-faults').command(1, 1);
+  t.strictSame(args.slice(-3), ['--queues', '--faults', 'all']);
+  t.throws(() => instrumentNamed('simulator-queus'), /unknown instrument/);
 });
 
 t.test('a file of seeds has seeds, ranges and comments, and nothing else', async (t) => {
