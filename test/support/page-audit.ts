@@ -8,6 +8,7 @@ import type { PageRef } from '../../src/collections/tree/page-source.js';
 import { checkPage, childRefs, rootRefs } from '../../src/collections/tree/refs.js';
 import type { EngineBatch, StorageEngine } from '../../src/ports/storage-engine.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
+import { hashedKey } from '../../src/ring/key-ref.js';
 import { isSlot, slotOf } from '../../src/ring/slot.js';
 import {
   engineKey,
@@ -93,6 +94,16 @@ export class PageAudit {
     return [...this.#keys]
       .filter((key) => !this.isComplete(key))
       .map((key) => `${this.#name} lacks pages of ${key}`);
+  }
+
+  /** The pages of such a key would pass for leaked. @returns a sentence for each key whose record is damaged. */
+  findUnreadableRoots(): string[] {
+    const isDamaged = (key: string): boolean => {
+      const { hashHi, hashLo, bytes } = hashedKey(hasher, latin1Bytes(key));
+      const record = this.#disk.get(engineKey(slotOf(hashHi), bytes));
+      return record !== undefined && !checkRecord(record, hashLo);
+    };
+    return [...this.#keys].filter(isDamaged).map((key) => `${this.#name} cannot read the record of ${key}`);
   }
 
   /** @returns a sentence for each key that has readable pages outside its tree. */

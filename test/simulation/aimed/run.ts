@@ -83,7 +83,9 @@ class Run {
   async play(): Promise<void> {
     const phases = [this.#strikeAtStep, this.#withoutOneNode, this.#heal, this.#powerLosses, this.#verify];
     try {
-      for (const phase of phases) if (this.violations.length === 0) await phase.call(this);
+      // After a wrong state, the run goes on to show what a client would see.
+      for (const phase of phases)
+        if (this.violations.every((what) => what.startsWith('audit: '))) await phase.call(this);
     } catch (error) {
       this.onViolation(`the run broke off: ${error instanceof Error ? error.stack : String(error)}`);
     } finally {

@@ -83,7 +83,7 @@ export class PageWatch {
     this.#backedUp = backups
       .flatMap(({ entries }) => entries)
       .filter(([key, value]) => this.#keys.includes(key) && value.length >= TREE_LENGTH).length;
-    await this.#awaitNone((audit) => audit.findIncomplete(), SCRUB_MS);
+    await this.#awaitNone((audit) => [...audit.findIncomplete(), ...audit.findUnreadableRoots()], SCRUB_MS);
     await this.#awaitNone((audit) => audit.findLeaks(), SWEEP_MS);
     return this.#problems;
   }

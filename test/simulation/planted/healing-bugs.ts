@@ -19,7 +19,8 @@ import { readerOutlivesATombstone } from '../scenarios/reader-outlives-a-tombsto
 import { tombstoneLostWithTheLog } from '../scenarios/tombstone-lost-with-the-log.js';
 import { writeOutlivesItsTombstone } from '../scenarios/write-outlives-its-tombstone.js';
 import { explored, playing } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { type PlantedBug, patch, undoAll } from './planted-bug.js';
+import { keepsReportsAfterFailure } from './state-bugs.js';
 import { NOT_COMMITTED } from './violations.js';
 
 const floorsIgnored: PlantedBug = {
@@ -137,11 +138,14 @@ const refusedRecordsCount: PlantedBug = {
   violation: /which votes again, .* found absent/,
   plant() {
     const { apply } = RecordApplier.prototype;
-    return patch(RecordApplier.prototype, {
-      async apply(records, task) {
-        return (await apply.call(this, records, task)).fill(true);
-      },
-    });
+    return undoAll(
+      patch(RecordApplier.prototype, {
+        async apply(records, task) {
+          return (await apply.call(this, records, task)).fill(true);
+        },
+      }),
+      keepsReportsAfterFailure(),
+    );
   },
 };
 

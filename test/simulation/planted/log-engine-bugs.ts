@@ -7,7 +7,6 @@ import { failedFsyncDropsAPage } from '../scenarios/failed-fsync-drops-a-page.js
 import { powerLostEverywhere } from '../scenarios/power-lost-everywhere.js';
 import { explored, playing } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
-import { NOT_COMMITTED } from './violations.js';
 
 const acknowledgedBeforeDisk: PlantedBug = {
   name: 'the log engine acknowledges what is not on the disk yet',
@@ -26,7 +25,7 @@ const acknowledgedBeforeDisk: PlantedBug = {
 const acknowledgedBeforeFile: PlantedBug = {
   name: 'the log engine acknowledges what its file does not have yet',
   run: explored({ engine: 'log', nodes: 4, clients: 3, budgetMs: 2000, weights: ORDER_ONLY }),
-  violation: NOT_COMMITTED,
+  violation: /^audit: cache/,
   plant() {
     const { write } = LogBatch.prototype;
     return patch(LogBatch.prototype, {

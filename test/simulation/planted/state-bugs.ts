@@ -42,6 +42,16 @@ function dense(given: GivenOptions): Finder {
   });
 }
 
+/** Removes a second defence: a recovery repeats its copies after failed storage is reopened. */
+export function keepsReportsAfterFailure(): () => void {
+  const { onReopened } = ReplicaRecovery.prototype;
+  return patch(ReplicaRecovery.prototype, {
+    onReopened(lost) {
+      if (lost !== undefined) onReopened.call(this, lost);
+    },
+  });
+}
+
 const FAILED_WRITES = dense({ faults: ['failed-write'], aims: true });
 const LOST_DISKS = dense({ faults: ['lost-disk'], virtualSeconds: 25 });
 
@@ -108,7 +118,7 @@ export const RELEASED_BUGS: readonly PlantedBug[] = [
     run: dense({ faults: ['restore'], aims: true, retiredKeys: 24, virtualSeconds: 30, faultEveryMs: 1000 }),
     violation: /^audit: (deletion|vote)/,
     plant() {
-      const [{ dropDead }, { onReopened }] = [RecordApplier.prototype, ReplicaRecovery.prototype];
+      const { dropDead } = RecordApplier.prototype;
       return undoAll(
         patch(RecordApplier.prototype, {
           async dropDead(...args) {
@@ -116,12 +126,7 @@ export const RELEASED_BUGS: readonly PlantedBug[] = [
             return new Set();
           },
         }),
-        // A reopening would repeat the copy.
-        patch(ReplicaRecovery.prototype, {
-          onReopened(lost) {
-            if (lost !== undefined) onReopened.call(this, lost);
-          },
-        }),
+        keepsReportsAfterFailure(),
       );
     },
   },
