@@ -3,8 +3,8 @@
 import { CACHE_PACE_LEVEL } from '../membership/config/feature-level.js';
 import { FULL_REACH, MAJORITY_REACH, NO_REACH, type Reach } from '../membership/reach.js';
 import type { ClockVerdict } from '../membership/time/cluster-time.js';
-import { encodeNotice } from '../storage/eviction-notice.js';
-import type { Resource } from '../storage/space.js';
+import { encodeNotice } from '../storage/space/eviction-notice.js';
+import type { Resource } from '../storage/space/space.js';
 import {
   FLAG_CLOCK_RIGHT,
   FLAG_CLOCK_WRONG,

@@ -5,8 +5,8 @@ import type { Clock } from '../ports/clock.js';
 import type { ReplicaPeer } from '../replication/peer.js';
 import type { Replica } from '../replication/replica/replica.js';
 import { ReplyTimes } from '../replication/reply-times.js';
-import type { EvictionNotice } from '../storage/eviction-notice.js';
-import type { Resource } from '../storage/space.js';
+import type { EvictionNotice } from '../storage/space/eviction-notice.js';
+import type { Resource } from '../storage/space/space.js';
 import type { Outbox } from '../wire/outbox.js';
 
 export class SelfPeer implements ReplicaPeer {

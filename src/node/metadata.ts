@@ -2,7 +2,7 @@
 import { readU64, viewOf } from '../base/bytes.js';
 import type { StateStorage } from '../membership/identity.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
-import type { GroupCommitter } from '../storage/group-committer.js';
+import type { GroupCommitter } from '../storage/commit/group-committer.js';
 import { CLUSTER_KEY, IDENTITY_KEY } from '../storage/keyspace.js';
 
 export function metaStorage(engine: StorageEngine, committer: GroupCommitter): StateStorage {

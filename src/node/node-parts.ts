@@ -25,10 +25,10 @@ import type { LogHistory } from '../replication/recovery/log-history.js';
 import type { WitnessedPositions } from '../replication/recovery/witnessed-positions.js';
 import type { HeldVersions } from '../replication/replica/held-versions.js';
 import type { ClusterParts, ClusterPorts } from '../service/cluster/parts.js';
-import type { DiskWatch } from '../storage/disk-watch.js';
-import type { LoggedVersions } from '../storage/logged-versions.js';
-import type { MemoryMonitor } from '../storage/memory-monitor.js';
-import type { RecordCache } from '../storage/record-cache.js';
+import type { LoggedVersions } from '../storage/records/logged-versions.js';
+import type { RecordCache } from '../storage/records/record-cache.js';
+import type { DiskWatch } from '../storage/space/disk-watch.js';
+import type { MemoryMonitor } from '../storage/space/memory-monitor.js';
 import type { Flusher } from '../wire/outbox.js';
 import type { PageCopyParts } from './compose-pages.js';
 

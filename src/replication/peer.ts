@@ -9,8 +9,8 @@ import { type Absence, isBehindIn, isExcusedIn } from '../membership/config/abse
 import { majority } from '../membership/config/cluster-config.js';
 import type { KeyRef } from '../ring/key-ref.js';
 import type { RequestTerms } from '../scheduling/request-terms.js';
-import type { EvictionNotice } from '../storage/eviction-notice.js';
-import type { Resource } from '../storage/space.js';
+import type { EvictionNotice } from '../storage/space/eviction-notice.js';
+import type { Resource } from '../storage/space/space.js';
 import type { Outbox } from '../wire/outbox.js';
 import type { PeerRpc, RpcPeer } from '../wire/peer-rpc.js';
 import type { ReplyTimes } from './reply-times.js';

@@ -5,8 +5,8 @@ import { removeAll } from '../os/data-directory.js';
 import { readText } from '../os/text-file.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
-import { beginMigration, migrateEngine, migrationSource } from '../storage/engine-migration.js';
-import { LevelEngine } from '../storage/level-engine.js';
+import { beginMigration, migrateEngine, migrationSource } from '../storage/level/engine-migration.js';
+import { LevelEngine } from '../storage/level/level-engine.js';
 import type { LogEngine } from '../storage/log/log-engine.js';
 import { lockedDirectory } from './locked-directory.js';
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { definite } from '../base/errors.js';
 import { FileDirectory } from '../os/file-directory.js';
 import { type FileLock, lockFile } from '../os/file-lock.js';
-import { inUseMessage, LevelEngine } from '../storage/level-engine.js';
+import { inUseMessage, LevelEngine } from '../storage/level/level-engine.js';
 
 /** Removing this file could let two processes in. */
 const LOCKED_FILE = 'LOCK';

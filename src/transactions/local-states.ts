@@ -1,7 +1,7 @@
 /** What this node knows of keys without asking another. It may be stale or uncommitted, so it serves only as a prediction. */
 import { latin1Bytes } from '../base/bytes.js';
 import { ABSENT, type FoundKey, foundByRead } from '../ops/key-view.js';
-import { COLD, CORRUPT, MISSING, type RecordStore } from '../storage/record-store.js';
+import { COLD, CORRUPT, MISSING, type RecordStore } from '../storage/records/record-store.js';
 import { NO_VERSION } from '../version/version.js';
 import type { Registers } from './protocol/registers.js';
 import type { RememberedStates } from './protocol/remembered-states.js';

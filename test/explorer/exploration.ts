@@ -4,7 +4,7 @@
  * A schedule that was taken can be taken again, whole or in part.
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { FsyncPolicy } from '../../src/storage/group-committer.js';
+import type { FsyncPolicy } from '../../src/storage/commit/group-committer.js';
 import { findScanProblems } from '../simulation/checkers/scans.js';
 import { pickWeighted } from '../simulation/weighted.js';
 import { findViolation } from '../support/linearizability.js';

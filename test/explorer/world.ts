@@ -6,7 +6,7 @@
 
 import type { NodeOptions } from '../../src/node/options.js';
 import { defaultOptions } from '../../src/options/table.js';
-import type { FsyncPolicy } from '../../src/storage/group-committer.js';
+import type { FsyncPolicy } from '../../src/storage/commit/group-committer.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import { writeBody } from '../../src/wire/body.js';
 import { LENGTH_BYTES } from '../../src/wire/frame.js';

@@ -5,7 +5,7 @@ import { latin1, toBytes } from '../../src/base/bytes.js';
 import { ClientScheduler } from '../../src/gateway/client-scheduler.js';
 import { Lane } from '../../src/replication/coordinator/admission/line.js';
 import type { RemotePeer } from '../../src/replication/peer.js';
-import { PACE } from '../../src/storage/eviction-notice.js';
+import { PACE } from '../../src/storage/space/eviction-notice.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
 import { Resolver } from '../../src/transactions/resolver.js';
 import { CHANGE, COMMAND, EVAL, FLAG_PATIENT } from '../../src/wire/message-type.js';

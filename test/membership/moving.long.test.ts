@@ -1,7 +1,7 @@
 /** The cluster grows, shrinks and changes while it serves: nothing is refused, nothing is lost, and data ends up where it belongs. */
 import t from 'tap';
 import { PARTS } from '../../src/membership/config/move.js';
-import { GroupCommitter } from '../../src/storage/group-committer.js';
+import { GroupCommitter } from '../../src/storage/commit/group-committer.js';
 import { VOTES_KEY } from '../../src/storage/keyspace.js';
 import type { Body } from '../../src/wire/body.js';
 import { OWNERS } from '../../src/wire/message-type.js';

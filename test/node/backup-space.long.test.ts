@@ -1,7 +1,7 @@
 /** Backups of nodes that are short of disk or memory. */
 import t, { type Test } from 'tap';
 import { RETAINED_BYTES_MAX } from '../../src/replication/backup/limits.js';
-import { type Resource, Space, type SpaceLevel } from '../../src/storage/space.js';
+import { type Resource, Space, type SpaceLevel } from '../../src/storage/space/space.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { BackupClient } from '../support/backup-client.js';
 import type { Cluster } from '../support/cluster.js';

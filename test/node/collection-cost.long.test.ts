@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { PeerLink } from '../../src/links/peer-link.js';
 import { COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/replication/tombstones/rpcs.js';
-import { RecordStore } from '../../src/storage/record-store.js';
+import { RecordStore } from '../../src/storage/records/record-store.js';
 import type { PeerRpc, RequestOf } from '../../src/wire/peer-rpc.js';
 import { Cluster } from '../support/cluster.js';
 

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { hashedKey } from '../../src/ring/key-ref.js';
-import { RecordStore } from '../../src/storage/record-store.js';
+import { RecordStore } from '../../src/storage/records/record-store.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';

@@ -1,6 +1,6 @@
 /** Replicas that know the versions of their uncached records, under corruption, storage failure and memory pressure. */
 import t from 'tap';
-import { LoggedVersions } from '../../src/storage/logged-versions.js';
+import { LoggedVersions } from '../../src/storage/records/logged-versions.js';
 import { ColdCluster, VALUE } from '../support/cold-cluster.js';
 
 const MIB = 1024 * 1024;

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { AntiEntropy } from '../../src/replication/anti-entropy/schedule.js';
 import { HintSession } from '../../src/replication/hints/hint-session.js';
-import { Space, type SpaceLevel } from '../../src/storage/space.js';
+import { Space, type SpaceLevel } from '../../src/storage/space/space.js';
 import { Cluster } from '../support/cluster.js';
 
 const KEYS = Array.from({ length: 100 }, (_, i) => `key-${i}`);

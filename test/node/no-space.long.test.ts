@@ -1,7 +1,7 @@
 /** A cluster whose nodes are short of disk or memory: what it refuses, what keeps working, and how it catches up. */
 import t from 'tap';
 import { RecordApplier } from '../../src/replication/anti-entropy/record-applier.js';
-import { type Resource, Space, type SpaceLevel } from '../../src/storage/space.js';
+import { type Resource, Space, type SpaceLevel } from '../../src/storage/space/space.js';
 import { Rig, textsOf } from '../service/blocking/rig.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';

@@ -6,7 +6,7 @@ import { ClusterState } from '../../src/membership/cluster-state.js';
 import { TreeComparison } from '../../src/replication/anti-entropy/tree-comparison.js';
 import { SlotIntake } from '../../src/replication/moving/slot-intake.js';
 import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
-import { TreeBuilder } from '../../src/storage/tree-builder.js';
+import { TreeBuilder } from '../../src/storage/trees/tree-builder.js';
 import type { PeerRpc, ReplyOf, RequestOf } from '../../src/wire/peer-rpc.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { playPurgedSource } from '../simulation/purged-source.js';

@@ -5,7 +5,7 @@ import { COMPARE_KEYS_LEVEL } from '../../src/membership/config/feature-level.js
 import { HeldVersions } from '../../src/replication/replica/held-versions.js';
 import { Votes } from '../../src/replication/replica/votes.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
-import { SlotWatermarks } from '../../src/storage/slot-watermarks.js';
+import { SlotWatermarks } from '../../src/storage/due/slot-watermarks.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import {
   isSame,

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { latin1 } from '../../src/base/bytes.js';
 import { ColdReads } from '../../src/replication/replica/cold-reads.js';
-import { COLD } from '../../src/storage/record-store.js';
+import { COLD } from '../../src/storage/records/record-store.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { keyRef, replicaRig } from './replica-rig.js';
 

@@ -2,8 +2,8 @@
 import t from 'tap';
 import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.js';
 import { SLOT_COUNT, type Slot } from '../../src/ring/slot.js';
+import { SlotWatermarks } from '../../src/storage/due/slot-watermarks.js';
 import { engineKey } from '../../src/storage/keyspace.js';
-import { SlotWatermarks } from '../../src/storage/slot-watermarks.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { type ReplicaRig, replicaRig } from './replica-rig.js';

@@ -5,7 +5,7 @@ import type { PageRef } from '../../src/collections/tree/page-source.js';
 import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
 import { LocalRecords } from '../../src/replication/replica/local-records.js';
 import type { ReplicaOptions } from '../../src/replication/replica/replica-options.js';
-import { CORRUPT, MISSING } from '../../src/storage/record-store.js';
+import { CORRUPT, MISSING } from '../../src/storage/records/record-store.js';
 import { encodeRecord, expiredForm } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../src/wire/message-type.js';

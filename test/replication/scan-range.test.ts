@@ -1,7 +1,7 @@
 /** One scan run of a replica's records, over a stub store. */
 import t from 'tap';
 import { scanRange } from '../../src/replication/replica/scan-range.js';
-import type { RecordStore } from '../../src/storage/record-store.js';
+import type { RecordStore } from '../../src/storage/records/record-store.js';
 
 t.test('corrupt keys count against the size limit of a page', async (t) => {
   const keys = Array.from({ length: 100 }, (_, i) => {

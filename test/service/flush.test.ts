@@ -13,7 +13,7 @@ import { OwnSteps } from '../../src/service/blocking/own-steps.js';
 import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
 import { FLUSH_FENCE } from '../../src/service/flush/rpcs.js';
 import { LeafStore } from '../../src/storage/ordered/leaf-store.js';
-import { Space } from '../../src/storage/space.js';
+import { Space } from '../../src/storage/space/space.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
 import { isSameVersion } from '../../src/version/version.js';
 import { refOf } from '../replication/anti-entropy/anti-entropy-rig.js';

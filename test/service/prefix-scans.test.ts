@@ -8,7 +8,7 @@ import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
 import { decodeCursor, encodeCursor, slotCursor } from '../../src/service/scan/cursor.js';
 import type { ScanRequest } from '../../src/service/scan/scan-order.js';
 import { OrderedKeys } from '../../src/storage/ordered/ordered-keys.js';
-import { RecordStore } from '../../src/storage/record-store.js';
+import { RecordStore } from '../../src/storage/records/record-store.js';
 import { connected } from '../client/on-cluster.js';
 import { HttpRig } from '../gateway/http/rig.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';

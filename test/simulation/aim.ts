@@ -6,7 +6,7 @@ import { latin1 } from '../../src/base/bytes.js';
 import type { NodeParts } from '../../src/node/node-parts.js';
 import { pause } from '../../src/ports/pause.js';
 import { isSlot } from '../../src/ring/slot.js';
-import { GroupCommitter } from '../../src/storage/group-committer.js';
+import { GroupCommitter } from '../../src/storage/commit/group-committer.js';
 import { slotOfEngineKey } from '../../src/storage/keyspace.js';
 import { pick, type Stage } from './fault.js';
 import { beforeCalls } from './peer-calls.js';

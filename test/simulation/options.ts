@@ -3,7 +3,7 @@
  * faults; whatever is given explicitly stays as given, and changes nothing else that is drawn.
  */
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { FsyncPolicy } from '../../src/storage/group-committer.js';
+import type { FsyncPolicy } from '../../src/storage/commit/group-committer.js';
 import { BASIC_FAULT_NAMES } from './faults.js';
 import { drawMix, type Limits, type Mix } from './mix.js';
 

@@ -1,6 +1,6 @@
 /** Runs of the simulator with the seeds of `simulator.txt` and all faults. */
 import t from 'tap';
-import { LoggedVersions } from '../../src/storage/logged-versions.js';
+import { LoggedVersions } from '../../src/storage/records/logged-versions.js';
 import { coveringSeeds } from '../support/covering-seeds.js';
 import { IS_LONG } from '../support/long.js';
 import { longTest } from '../support/long-test.js';

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { viewOf } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { CacheRing } from '../../src/storage/cache-ring.js';
+import { CacheRing } from '../../src/storage/records/cache-ring.js';
 import { RECORD_PREFIX_BYTES } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { fc } from '../support/fast-check.js';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import type { ReportedStatus } from '../../src/base/node-status.js';
 import { warningsOf } from '../../src/monitoring/status-warnings.js';
-import { DiskLatency } from '../../src/storage/disk-latency.js';
+import { DiskLatency } from '../../src/storage/commit/disk-latency.js';
 import { Cluster } from '../support/cluster.js';
 
 interface Batch {

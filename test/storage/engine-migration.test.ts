@@ -8,7 +8,7 @@ import type {
   EngineRange,
   StorageEngine,
 } from '../../src/ports/storage-engine.js';
-import { beginMigration, migrateEngine, migrationSource } from '../../src/storage/engine-migration.js';
+import { beginMigration, migrateEngine, migrationSource } from '../../src/storage/level/engine-migration.js';
 import { LogEngine } from '../../src/storage/log/log-engine.js';
 import { MemoryEngine } from '../../src/storage/memory-engine.js';
 import { VirtualFiles } from '../support/virtual-directory.js';

@@ -1,5 +1,9 @@
 import t from 'tap';
-import { type CommitListener, type FsyncPolicy, GroupCommitter } from '../../src/storage/group-committer.js';
+import {
+  type CommitListener,
+  type FsyncPolicy,
+  GroupCommitter,
+} from '../../src/storage/commit/group-committer.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { RecordedLog } from './fixtures/recorded-log.js';
 import { ScriptedEngine } from './fixtures/scripted-engine.js';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import t from 'tap';
 import type { Slot } from '../../src/ring/slot.js';
 import { engineKey } from '../../src/storage/keyspace.js';
-import { LevelCompactor } from '../../src/storage/level-compactor.js';
-import { LevelEngine } from '../../src/storage/level-engine.js';
+import { LevelCompactor } from '../../src/storage/level/level-compactor.js';
+import { LevelEngine } from '../../src/storage/level/level-engine.js';
 import { until } from '../process/program.js';
 
 const MIB = 1024 * 1024;

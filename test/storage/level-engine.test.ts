@@ -4,7 +4,7 @@ import t from 'tap';
 import { KvError } from '../../src/base/errors.js';
 import { readText } from '../../src/os/text-file.js';
 import { lockedDirectory } from '../../src/server/locked-directory.js';
-import { LevelEngine } from '../../src/storage/level-engine.js';
+import { LevelEngine } from '../../src/storage/level/level-engine.js';
 import { storageEngineContract } from '../contract/storage-engine.js';
 import { damageLog, SILENT_LOG_DAMAGE } from '../support/level-damage.js';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
-import { LoggedVersions } from '../../src/storage/logged-versions.js';
+import { LoggedVersions } from '../../src/storage/records/logged-versions.js';
 import { encodeRecord, headerBytes, RECORD_CRC_BYTES, type RecordFields } from '../../src/version/record.js';
 import { VERSION_TIME_MAX } from '../../src/version/version.js';
 import { longTest } from '../support/long-test.js';

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { viewOf } from '../../src/base/bytes.js';
-import { RecordCache } from '../../src/storage/record-cache.js';
+import { RecordCache } from '../../src/storage/records/record-cache.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 
 const MIB = 1024 * 1024;

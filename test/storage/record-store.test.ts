@@ -2,8 +2,15 @@
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { flushVersion } from '../../src/replication/coordinator/flush-fences.js';
-import { LoggedVersions } from '../../src/storage/logged-versions.js';
-import { COLD, COMMITTED, CORRUPT, MISSING, QUEUED, RecordStore } from '../../src/storage/record-store.js';
+import { LoggedVersions } from '../../src/storage/records/logged-versions.js';
+import {
+  COLD,
+  COMMITTED,
+  CORRUPT,
+  MISSING,
+  QUEUED,
+  RecordStore,
+} from '../../src/storage/records/record-store.js';
 import { encodeRecord, recordTime } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from '../replication/replica-rig.js';

@@ -8,7 +8,7 @@ import {
   PAGE_WORDS,
   SlotTrees,
   type TreeKey,
-} from '../../src/storage/slot-trees.js';
+} from '../../src/storage/trees/slot-trees.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { fc } from '../support/fast-check.js';
 

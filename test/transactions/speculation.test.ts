@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import { foundByRead } from '../../src/ops/key-view.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { pause } from '../../src/ports/pause.js';
-import { COLD, RecordStore } from '../../src/storage/record-store.js';
+import { COLD, RecordStore } from '../../src/storage/records/record-store.js';
 import { LocalStates } from '../../src/transactions/local-states.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
 import { Locks } from '../../src/transactions/sharing/locks.js';

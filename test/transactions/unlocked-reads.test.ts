@@ -6,7 +6,7 @@ import { UNLOCKED_READS_LEVEL } from '../../src/membership/config/feature-level.
 import { pairOf } from '../../src/ops/keys.js';
 import { pause } from '../../src/ports/pause.js';
 import { Replica } from '../../src/replication/replica/replica.js';
-import { SlotWatermarks } from '../../src/storage/slot-watermarks.js';
+import { SlotWatermarks } from '../../src/storage/due/slot-watermarks.js';
 import { Registers } from '../../src/transactions/protocol/registers.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
 import { Locks } from '../../src/transactions/sharing/locks.js';

@@ -70,7 +70,7 @@ import { SENTINEL_STATE } from '../../src/service/routing/common-master.js';
 import { SCRIPTS } from '../../src/service/scripts/shared-scripts.js';
 import { SURVEY_SPACE, VALUE_SIZES } from '../../src/service/space/rpc.js';
 import { RELOAD } from '../../src/service/system/record-sync.js';
-import { SlotTrees } from '../../src/storage/slot-trees.js';
+import { SlotTrees } from '../../src/storage/trees/slot-trees.js';
 import { CONTEND } from '../../src/transactions/contention/rpcs.js';
 import { FORWARD, INQUIRE, OFFER, OPEN_SESSION } from '../../src/transactions/forwarding/rpcs.js';
 import { encodeRecord } from '../../src/version/record.js';

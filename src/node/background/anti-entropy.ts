@@ -7,7 +7,7 @@ import {
 import { RecordApplier } from '../../replication/anti-entropy/record-applier.js';
 import { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import type { Slot } from '../../ring/slot.js';
-import { TreeBuilder } from '../../storage/tree-builder.js';
+import { TreeBuilder } from '../../storage/trees/tree-builder.js';
 import type { NodeParts, NodePorts } from '../node-parts.js';
 
 export interface AntiEntropyParts {

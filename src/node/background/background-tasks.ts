@@ -30,7 +30,7 @@ import { keyOfEngineKey } from '../../storage/keyspace.js';
 import { IndexTask } from '../../storage/ordered/index-task.js';
 import { PageListing } from '../../storage/pages/page-listing.js';
 import { PageSweeper } from '../../storage/pages/page-sweeper.js';
-import { VersionLoader } from '../../storage/version-loader.js';
+import { VersionLoader } from '../../storage/records/version-loader.js';
 import type { NodeParts, RunningPorts } from '../node-parts.js';
 import type { NodeOptions } from '../options.js';
 import { storedLoss } from '../startup/loss-marker.js';

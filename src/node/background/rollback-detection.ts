@@ -15,7 +15,7 @@ import {
   UNSYNCED_STEPS,
 } from '../../replication/recovery/log-history.js';
 import type { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js';
-import type { CommitListener } from '../../storage/group-committer.js';
+import type { CommitListener } from '../../storage/commit/group-committer.js';
 import { HISTORY_KEY } from '../../storage/keyspace.js';
 import type { Body } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';

@@ -4,7 +4,7 @@
  */
 import { definite } from '../../base/errors.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
+import type { GroupCommitter } from '../../storage/commit/group-committer.js';
 import { DUPLICATE_KEY } from '../../storage/keyspace.js';
 import { decodeBody, encodeBody, stringField } from '../../wire/body.js';
 

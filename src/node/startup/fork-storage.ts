@@ -7,7 +7,7 @@ import {
 } from '../../membership/config/cluster-config.js';
 import { forkName, forkOf } from '../../membership/config/fork.js';
 import { readState, type StateStorage, writeState } from '../../membership/identity.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
+import type { GroupCommitter } from '../../storage/commit/group-committer.js';
 import { mapField } from '../../wire/body.js';
 import type { NodePorts } from '../node-parts.js';
 import { disownLastRun } from './last-run.js';

@@ -7,7 +7,7 @@
  * - Power loss. Each run stores a run marker with the machine's boot id, and a graceful shutdown deletes it. A marker from another
  *   boot means that the log tail may be missing.
  * - A detached volume, which leaves the boot id unchanged. After a crash, the store must therefore prove that it has
- *   the last batch that the run committed (`storage/commit-stamp.ts`). A missing commit counter counts as a loss.
+ *   the last batch that the run committed (`storage/commit/commit-stamp.ts`). A missing commit counter counts as a loss.
  *
  * These can lose writes of any age:
  *
@@ -29,8 +29,8 @@ import {
 } from '../../replication/recovery/log-history.js';
 import type { LostSlots } from '../../replication/recovery/recovery-quorum.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { lastStamp } from '../../storage/commit-stamp.js';
-import type { FsyncPolicy, GroupCommitter } from '../../storage/group-committer.js';
+import { lastStamp } from '../../storage/commit/commit-stamp.js';
+import type { FsyncPolicy, GroupCommitter } from '../../storage/commit/group-committer.js';
 import { HISTORY_KEY, IDENTITY_KEY, LOSS_KEY, RUN_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';

@@ -7,7 +7,7 @@ import { type OneShotPorts, requestOnce } from '../../links/request-once.js';
 import { type ClusterConfig, memberNamed, parseConfig } from '../../membership/config/cluster-config.js';
 import { type Address, isWildcard } from '../../ports/network.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
+import type { GroupCommitter } from '../../storage/commit/group-committer.js';
 import { type Body, stringField } from '../../wire/body.js';
 import { RING } from '../../wire/message-type.js';
 import type { NodeOptions } from '../options.js';

@@ -7,7 +7,7 @@ import { assert, definite, messageOf } from '../../base/errors.js';
 import { type Absence, behindSinceOf, isBehindIn } from '../../membership/config/absence.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Slot } from '../../ring/slot.js';
-import type { Exclusion } from '../../storage/slot-watermarks.js';
+import type { Exclusion } from '../../storage/due/slot-watermarks.js';
 import { COPY, causeOfFailure } from '../anti-entropy/exchange.js';
 import type { ResyncOptions as ExchangeRules } from '../anti-entropy/key-comparison.js';
 import type { AntiEntropy } from '../anti-entropy/schedule.js';

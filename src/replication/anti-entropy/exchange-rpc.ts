@@ -5,7 +5,7 @@
 import type { KvError } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
 import type { StopSignal } from '../../scheduling/stop-signal.js';
-import type { Resource } from '../../storage/space.js';
+import type { Resource } from '../../storage/space/space.js';
 import type { Body } from '../../wire/body.js';
 import { malformedResult, type PeerRpc, type ReplyOf, type RpcPeer } from '../../wire/peer-rpc.js';
 import type { Schema } from '../../wire/schema.js';

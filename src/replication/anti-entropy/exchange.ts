@@ -15,9 +15,9 @@
 import { assert, definite, messageOf } from '../../base/errors.js';
 import { BLOCKED_BY_CORRUPTION } from '../../base/node-status.js';
 import type { Slot } from '../../ring/slot.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
-import { GROUP_COUNT, type SlotTrees } from '../../storage/slot-trees.js';
-import { noSpaceMessage, type Space } from '../../storage/space.js';
+import type { GroupCommitter } from '../../storage/commit/group-committer.js';
+import { noSpaceMessage, type Space } from '../../storage/space/space.js';
+import { GROUP_COUNT, type SlotTrees } from '../../storage/trees/slot-trees.js';
 import { type ExchangePeer, ExchangeRpc, type ExchangeRpcPorts } from './exchange-rpc.js';
 import type { ExchangeTask } from './exchange-task.js';
 import { type ExchangeDirection, KeyComparison, type ResyncOptions } from './key-comparison.js';

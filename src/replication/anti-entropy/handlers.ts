@@ -11,7 +11,7 @@ import { equalBytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
 import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import { type SlotTrees, TREE_HASH_BYTES } from '../../storage/slot-trees.js';
+import { type SlotTrees, TREE_HASH_BYTES } from '../../storage/trees/slot-trees.js';
 import { checkRecord } from '../../version/record.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';

@@ -7,7 +7,7 @@ import { compareBytes, copyBytes } from '../../base/bytes.js';
 import type { EngineEntry, EngineIterator, EngineRange } from '../../ports/storage-engine.js';
 import type { Slot } from '../../ring/slot.js';
 import { after, keyOfEngineKey, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import { leafOf } from '../../storage/slot-trees.js';
+import { leafOf } from '../../storage/trees/slot-trees.js';
 import { checkRecord, recordNode, recordTime } from '../../version/record.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { ExchangeTask } from './exchange-task.js';

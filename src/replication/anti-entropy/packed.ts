@@ -7,7 +7,7 @@ import { compareBytes, readU64, viewOf, writeU64 } from '../../base/bytes.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
-import { GROUP_COUNT } from '../../storage/slot-trees.js';
+import { GROUP_COUNT } from '../../storage/trees/slot-trees.js';
 
 /** A slot and a bit mask of its 8 leaf groups. Bit 0 is the first group. */
 export interface SlotGroups {

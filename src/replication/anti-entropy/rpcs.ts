@@ -1,6 +1,6 @@
 /** The peer RPCs of an anti-entropy exchange. Lists travel as the byte strings of `packed.ts`. */
 
-import { TREE_HASH_BYTES } from '../../storage/slot-trees.js';
+import { TREE_HASH_BYTES } from '../../storage/trees/slot-trees.js';
 import { senderEpoch } from '../../wire/epoch.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';

@@ -17,7 +17,7 @@ import type { Log } from '../../ports/log.js';
 import type { Random } from '../../ports/random.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { StopSignal } from '../../scheduling/stop-signal.js';
-import type { TreeBuilder } from '../../storage/tree-builder.js';
+import type { TreeBuilder } from '../../storage/trees/tree-builder.js';
 import type { Coordinator } from '../coordinator.js';
 import { hasSelf, type Placement } from '../peer.js';
 import {

@@ -8,14 +8,14 @@
 import { viewOf } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
+import type { GroupCommitter } from '../../storage/commit/group-committer.js';
 import {
   GROUP_COUNT,
   LEAF_COUNT,
   LEAVES_PER_GROUP,
   type SlotTrees,
   TREE_HASH_BYTES,
-} from '../../storage/slot-trees.js';
+} from '../../storage/trees/slot-trees.js';
 import type { PeerRpc } from '../../wire/peer-rpc.js';
 import type { ExchangeRpc } from './exchange-rpc.js';
 import { SLOTS_MAX } from './limits.js';

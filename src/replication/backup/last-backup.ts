@@ -2,7 +2,7 @@
 
 import { u64At, viewOf, writeU64 } from '../../base/bytes.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
+import type { GroupCommitter } from '../../storage/commit/group-committer.js';
 import { LAST_BACKUP_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
 

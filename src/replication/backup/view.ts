@@ -9,8 +9,8 @@ import { isSystemKey } from '../../base/system-keys.js';
 import type { EngineEntry, EngineIterator } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { after, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
-import type { SystemSnapshot } from '../../storage/system-snapshot.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
+import type { SystemSnapshot } from '../../storage/records/system-snapshot.js';
 import { headerOf } from '../../version/record.js';
 import {
   type RecordCheck,

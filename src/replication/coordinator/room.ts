@@ -10,7 +10,7 @@ import { majority, quorumOf } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { noSpaceMessage } from '../../storage/space.js';
+import { noSpaceMessage } from '../../storage/space/space.js';
 import type { Placement, ReplicaPeer } from '../peer.js';
 
 /** What a write adds: a key or pages, which take memory and disk, or only bytes on disk. */

@@ -6,7 +6,7 @@ import { messageOf } from '../../base/errors.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { Work } from '../../scheduling/scheduler.js';
-import type { HintTarget } from '../../storage/hint-store.js';
+import type { HintTarget } from '../../storage/hints/hint-store.js';
 import { HintSession, type HintSessionOptions } from './hint-session.js';
 import type { Hints } from './hints.js';
 

@@ -12,7 +12,7 @@ import { isExcused } from '../../membership/config/absence.js';
 import type { Member } from '../../membership/config/cluster-config.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Slot } from '../../ring/slot.js';
-import type { HintStore, HintTarget } from '../../storage/hint-store.js';
+import type { HintStore, HintTarget } from '../../storage/hints/hint-store.js';
 import type { ReplicaPeer } from '../peer.js';
 
 export class Hints {

@@ -36,7 +36,7 @@ import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { StopSignal } from '../../scheduling/stop-signal.js';
 import { VOTES_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
-import type { Space } from '../../storage/space.js';
+import type { Space } from '../../storage/space/space.js';
 import { countsField, decodeBody, encodeBody } from '../../wire/body.js';
 import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.js';
 import type { SlotReport } from '../anti-entropy/vouching.js';

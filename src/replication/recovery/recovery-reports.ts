@@ -1,7 +1,7 @@
 /** BARRIER: asks a peer how complete its copy of some slots is, before its records are copied. */
 
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { type Exclusion, NO_EXCLUSION } from '../../storage/slot-watermarks.js';
+import { type Exclusion, NO_EXCLUSION } from '../../storage/due/slot-watermarks.js';
 import type { Body } from '../../wire/body.js';
 import { senderEpoch } from '../../wire/epoch.js';
 import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';

@@ -25,7 +25,7 @@ import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { UNSYNCED_KEY } from '../../storage/keyspace.js';
-import type { Space } from '../../storage/space.js';
+import type { Space } from '../../storage/space/space.js';
 import { requireEpochReached } from '../../wire/epoch.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { causeOfFailure } from '../anti-entropy/exchange.js';

@@ -6,7 +6,7 @@
 
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import { holdsRoot, isTombstone, recordNode, recordTime, recordVersion } from '../../version/record.js';
 import type { RecordBytes, RecordRef } from '../../version/record-ref.js';
 import { COUNTER_LIMIT, chainNode, isInChain, isSameChain, type Version } from '../../version/version.js';

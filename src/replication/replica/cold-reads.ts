@@ -7,7 +7,7 @@
  */
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
-import type { RecordStore, StoredKey } from '../../storage/record-store.js';
+import type { RecordStore, StoredKey } from '../../storage/records/record-store.js';
 
 const SMALL_BYTES_MAX = 64 * 1024;
 /** A step takes no further read once it has this size. Each read of one key counts, because each copies the record. */

@@ -1,5 +1,5 @@
 /**
- * Decides which records a replica still stores while it is short of disk or memory (`storage/space.ts`). A refusal
+ * Decides which records a replica still stores while it is short of disk or memory (`storage/space/space.ts`). A refusal
  * denies nothing, so the quorum protocols treat it like a replica that is down, and anti-entropy repairs it later.
  */
 
@@ -7,7 +7,7 @@ import { isSystemKey } from '../../base/system-keys.js';
 import { lengthOfTree } from '../../collections/tree/root.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import {
   holdsRoot,
   isProvisional,

@@ -6,7 +6,7 @@
 
 import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { COLD, CORRUPT, MISSING } from '../../storage/record-store.js';
+import { COLD, CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import { recordNodeIn, recordTimeIn } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { NO_WATERMARK, SHORT_KEY_BYTES, type VersionList } from '../../wire/comparison-messages.js';

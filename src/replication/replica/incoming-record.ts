@@ -2,7 +2,7 @@
 
 import { KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
-import { COMMITTED, CORRUPT, type FindState, MISSING } from '../../storage/record-store.js';
+import { COMMITTED, CORRUPT, type FindState, MISSING } from '../../storage/records/record-store.js';
 import { isTombstone, recordNodeIn, recordTimeIn } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
 import type { AcceptFacts } from './accept-rule.js';

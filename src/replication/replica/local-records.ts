@@ -8,7 +8,13 @@ import { assert } from '../../base/errors.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { LIVE, REMOVED, TOMBSTONE } from '../../storage/ordered/changes.js';
-import { COMMITTED, CORRUPT, type FindState, MISSING, type RecordStore } from '../../storage/record-store.js';
+import {
+  COMMITTED,
+  CORRUPT,
+  type FindState,
+  MISSING,
+  type RecordStore,
+} from '../../storage/records/record-store.js';
 import {
   hasExpiry,
   holdsRoot,

@@ -2,7 +2,7 @@
 
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { COMMITTED, CORRUPT } from '../../storage/record-store.js';
+import { COMMITTED, CORRUPT } from '../../storage/records/record-store.js';
 import { holdsRoot, isCorruptCopy, isTombstone, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { NO_VERSION } from '../../version/version.js';

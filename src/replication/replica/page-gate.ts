@@ -8,7 +8,7 @@
 import { copyBytes, equalBytes } from '../../base/bytes.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import { recordRoot, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import type { ReplicaPeer } from '../peer.js';

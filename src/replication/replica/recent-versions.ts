@@ -8,7 +8,7 @@
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
-import { HashIndex } from '../../storage/hash-index.js';
+import { HashIndex } from '../../storage/tables/hash-index.js';
 
 /** The fields of an entry. */
 const HASH_HI = 0;

@@ -1,6 +1,6 @@
 /** The receiver of a replica's replies: a peer link, which encodes them as frames, or this node's own coordinator. */
 
-import type { CommitListener } from '../../storage/group-committer.js';
+import type { CommitListener } from '../../storage/commit/group-committer.js';
 import type { ReplicaPeer } from '../peer.js';
 import { Reply } from '../reply.js';
 

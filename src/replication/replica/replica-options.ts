@@ -2,14 +2,14 @@
 
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
+import type { GroupCommitter } from '../../storage/commit/group-committer.js';
 import type { DueIndex } from '../../storage/due/due-index.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
+import type { SlotWatermarks } from '../../storage/due/slot-watermarks.js';
 import type { OrderedKeys } from '../../storage/ordered/ordered-keys.js';
 import type { PageStore } from '../../storage/pages/page-store.js';
-import type { RecordStore } from '../../storage/record-store.js';
-import type { SlotTrees } from '../../storage/slot-trees.js';
-import type { SlotWatermarks } from '../../storage/slot-watermarks.js';
-import type { Space } from '../../storage/space.js';
+import type { RecordStore } from '../../storage/records/record-store.js';
+import type { Space } from '../../storage/space/space.js';
+import type { SlotTrees } from '../../storage/trees/slot-trees.js';
 import type { LegacyTable } from '../legacy-hooks.js';
 import type { AcceptedBound } from './accepted-bound.js';
 import type { KeyPromises } from './acceptor/key-promises.js';

@@ -4,8 +4,8 @@
  */
 import type { ErrorCode } from '../../base/errors.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import { type FindState, QUEUED, type RecordStore } from '../../storage/record-store.js';
-import type { Space } from '../../storage/space.js';
+import { type FindState, QUEUED, type RecordStore } from '../../storage/records/record-store.js';
+import type { Space } from '../../storage/space/space.js';
 import { Reply } from '../reply.js';
 import type { LocalRecords } from './local-records.js';
 import type { ReplicaClient } from './replica-client.js';

@@ -3,7 +3,7 @@
  * do not come here: they wait in the committer.
  */
 import { recycleMemory } from '../../base/spare-memory.js';
-import type { CommitListener, GroupCommitter } from '../../storage/group-committer.js';
+import type { CommitListener, GroupCommitter } from '../../storage/commit/group-committer.js';
 import { Reply } from '../reply.js';
 import type { ReplicaClient } from './replica-client.js';
 

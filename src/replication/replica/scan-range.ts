@@ -7,7 +7,7 @@ import type { EngineIterator } from '../../ports/storage-engine.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
 import { after, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import type { RecordStore } from '../../storage/record-store.js';
+import type { RecordStore } from '../../storage/records/record-store.js';
 import { typedHeaderOf } from '../../version/record.js';
 import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
 import { TargetIndex } from '../watch/target-index.js';

@@ -3,7 +3,7 @@
  * A replica starts without a vote. See `src/docs/repair.md`.
  */
 import { ALL_SLOTS, type Slot, slotOf } from '../../ring/slot.js';
-import type { GroupCommitter } from '../../storage/group-committer.js';
+import type { GroupCommitter } from '../../storage/commit/group-committer.js';
 import type { KeyPromises } from './acceptor/key-promises.js';
 import { NonVotingSlots } from './non-voting-slots.js';
 

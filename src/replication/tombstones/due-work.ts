@@ -7,7 +7,7 @@
 
 import { ChunkSize } from '../../storage/chunk-size.js';
 import type { DueKey } from '../../storage/due/due-queue.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import type { Parts } from '../replica/local-parts.js';
 
 export type DueWorkParts = Parts<'store' | 'committer' | 'replica' | 'dueIndex' | 'scheduler'>;

@@ -13,7 +13,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import { type DueKey, isDueByFields } from '../../storage/due/due-queue.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import { needsExpiry } from '../../version/record.js';
 import type { AtomicOperation } from '../atomic/operation.js';
 import { hasShortage } from '../coordinator/room.js';

@@ -1,6 +1,6 @@
 /**
  * The horizon of tombstone GC: the version time of one grace period ago, rounded down to a step. Replicas can compute
- * their digests for such a time without reading records (`storage/young-hashes.ts`), and the tombstones of one step are
+ * their digests for such a time without reading records (`storage/trees/young-hashes.ts`), and the tombstones of one step are
  * collected together.
  */
 import type { Clock } from '../../ports/clock.js';

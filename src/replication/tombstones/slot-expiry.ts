@@ -6,7 +6,7 @@
  */
 import { type Slot, slotOf } from '../../ring/slot.js';
 import type { DueKey } from '../../storage/due/due-queue.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import { expiredForm, isExpired, isTombstone } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { needsNewOwners, type Placement } from '../peer.js';

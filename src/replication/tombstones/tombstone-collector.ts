@@ -25,7 +25,7 @@ import type { CheckedClock } from '../../membership/time/checked-clock.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { MemoryMonitor } from '../../storage/memory-monitor.js';
+import type { MemoryMonitor } from '../../storage/space/memory-monitor.js';
 import type { HybridClock } from '../../version/hybrid-clock.js';
 import { requireEpoch } from '../../wire/epoch.js';
 import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';

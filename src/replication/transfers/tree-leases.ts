@@ -12,7 +12,7 @@ import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
-import { noSpaceMessage } from '../../storage/space.js';
+import { noSpaceMessage } from '../../storage/space/space.js';
 import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { TRANSFER_LEASE_MS } from '../../wire/requests/parts.js';
 import * as s from '../../wire/schema.js';

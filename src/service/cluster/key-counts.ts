@@ -18,8 +18,12 @@ import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
-import { COUNT_TABLE_BYTES, decodeCountTables, SLOT_COUNTS_BYTES } from '../../storage/database-counts.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
+import {
+  COUNT_TABLE_BYTES,
+  decodeCountTables,
+  SLOT_COUNTS_BYTES,
+} from '../../storage/trees/database-counts.js';
 import { isTombstone } from '../../version/record.js';
 import { requireEpoch, senderEpoch } from '../../wire/epoch.js';
 import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
@@ -52,7 +56,7 @@ export const COUNT_KEYS = peerRpc('COUNT_KEYS', 0x6a, {
   reply: s.map({ counts: s.bytes, databases: s.lenient(s.bytes), quietMs: s.lenient(s.count) }),
 });
 
-/** A member's tables (`storage/database-counts.ts`). */
+/** A member's tables (`storage/trees/database-counts.ts`). */
 interface Report {
   /** For all databases together. Only this table marks the slots that are {@link UNKNOWN}. */
   readonly total: DataView;

@@ -14,7 +14,7 @@ import type { Coordinator } from '../../replication/coordinator.js';
 import type { PageFetcher } from '../../replication/pages/fetcher.js';
 import type { LocalParts } from '../../replication/replica/local-parts.js';
 import type { KeyHasher } from '../../ring/hash.js';
-import type { MemoryMonitor } from '../../storage/memory-monitor.js';
+import type { MemoryMonitor } from '../../storage/space/memory-monitor.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import type { Body } from '../../wire/body.js';
 

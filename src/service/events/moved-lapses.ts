@@ -9,7 +9,7 @@ import type { Coordinator } from '../../replication/coordinator.js';
 import { expiredVersion } from '../../replication/replica/lapses.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
 import { hashedKey } from '../../ring/key-ref.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import { isExpired, recordVersion } from '../../version/record.js';
 import { isSameVersion } from '../../version/version.js';
 import { handle, type RpcMembers } from '../../wire/peer-rpc.js';

@@ -4,7 +4,7 @@ import { EARLY_EXPIRY_LEVEL } from '../../membership/config/feature-level.js';
 import { EARLY_MS } from '../../replication/replica/lapses.js';
 import { Outcomes } from '../../replication/replica/outcomes.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import {
   expiredForm,
   hasTransactionFields,

@@ -12,7 +12,7 @@ import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { collectorsOf, hasSelf } from '../../replication/peer.js';
 import { ALL_SLOTS, slotOf } from '../../ring/slot.js';
-import type { Resource } from '../../storage/space.js';
+import type { Resource } from '../../storage/space/space.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
 import type { ClusterSettings } from '../system/cluster-settings.js';
 import { CACHE_KEYS_SETTING, CacheKeys } from './cache-keys.js';

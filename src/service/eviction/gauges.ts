@@ -1,10 +1,10 @@
 /** Measures the pressure on this node's memory and disk, and the live data that causes it (`capacity.ts`). */
 import type { Hints } from '../../replication/hints/hints.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
-import type { DiskWatch } from '../../storage/disk-watch.js';
-import type { MemoryMonitor } from '../../storage/memory-monitor.js';
 import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
-import type { Resource } from '../../storage/space.js';
+import type { DiskWatch } from '../../storage/space/disk-watch.js';
+import type { MemoryMonitor } from '../../storage/space/memory-monitor.js';
+import type { Resource } from '../../storage/space/space.js';
 import type { Pressure, Reading } from './capacity.js';
 
 /** The live keys' share of the planned capacity. The rest is for the tombstones of evictions. */

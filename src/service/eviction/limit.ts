@@ -1,5 +1,5 @@
 /** One reason to evict: the memory, the disk, or the size of a pattern. Each values keys in its own way, and so has its own candidates. */
-import type { Resource } from '../../storage/space.js';
+import type { Resource } from '../../storage/space/space.js';
 import type { Candidates } from './candidates.js';
 import type { Footprint, Measure } from './gauges.js';
 import type { UsedKey } from './recency.js';

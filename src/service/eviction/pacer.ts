@@ -1,6 +1,6 @@
 /** Chooses the pace of cache writes that this node asks of all coordinators (`src/docs/eviction.md`). */
 import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
-import { type EvictionOutlook, PACE, writesPerSecondAt } from '../../storage/eviction-notice.js';
+import { type EvictionOutlook, PACE, writesPerSecondAt } from '../../storage/space/eviction-notice.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
 import type { CacheKeys } from './cache-keys.js';
 import type { GaugeParts } from './gauges.js';

@@ -2,7 +2,7 @@
 import { isPaged } from '../../collections/collection.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { ChunkSize } from '../../storage/chunk-size.js';
-import { CORRUPT, MISSING } from '../../storage/record-store.js';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import type { Version } from '../../version/version.js';
 import type { ClusterParts } from '../cluster/parts.js';
 import { footprintOf } from './footprints.js';

@@ -17,10 +17,10 @@ import {
   recordNode,
 } from '../../version/record.js';
 import { EXPIRED_BIT } from '../../version/version.js';
-import { ProvisionalIndex } from '../provisional-index.js';
-import type { SlotTrees } from '../slot-trees.js';
+import type { SlotTrees } from '../trees/slot-trees.js';
 import { type DueQueue, isDueByFields, type QueueKind } from './due-queue.js';
 import { type MarkedParts, MarkedQueue } from './marked-queue.js';
+import { ProvisionalIndex } from './provisional-index.js';
 import { TableQueue } from './table-queue.js';
 
 interface DueIndexOptions extends MarkedParts {

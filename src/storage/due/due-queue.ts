@@ -10,7 +10,7 @@ import {
   recordNode,
   recordTime,
 } from '../../version/record.js';
-import type { SlotTrees } from '../slot-trees.js';
+import type { SlotTrees } from '../trees/slot-trees.js';
 
 /** A key whose record was due when it was listed. */
 export class DueKey extends KeyRef {

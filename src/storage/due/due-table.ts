@@ -8,7 +8,7 @@
 
 import { equalLongRanges, KEY_LOOP_BYTES_MAX } from '../../base/bytes.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { MovableTable, TableMemory } from '../table-memory.js';
+import type { MovableTable, TableMemory } from '../tables/table-memory.js';
 import { DueKey } from './due-queue.js';
 
 // An entry, in 32-bit words. The first two are the due time, a float.

@@ -7,7 +7,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { hasDueTime, isTombstone } from '../../version/record.js';
 import { timeToWallMs } from '../../version/version.js';
 import { EngineKey, keyOfEngineKey } from '../keyspace.js';
-import type { SlotTrees } from '../slot-trees.js';
+import type { SlotTrees } from '../trees/slot-trees.js';
 import { DueKey, DueQueue, dueOf, type QueueKind } from './due-queue.js';
 
 export interface MarkedParts {

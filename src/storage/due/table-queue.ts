@@ -3,8 +3,8 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { recordNode } from '../../version/record.js';
 import { EXPIRED_BIT } from '../../version/version.js';
-import type { SlotTrees } from '../slot-trees.js';
-import { TableMemory } from '../table-memory.js';
+import { TableMemory } from '../tables/table-memory.js';
+import type { SlotTrees } from '../trees/slot-trees.js';
 import { type DueKey, DueQueue, dueOf, isDueByFields, type QueueKind } from './due-queue.js';
 import { DueTable } from './due-table.js';
 

@@ -11,7 +11,7 @@ import type { Scheduler, Work } from '../../scheduling/scheduler.js';
 import { isTombstone } from '../../version/record.js';
 import { ChunkSize } from '../chunk-size.js';
 import { keyOfEngineKey, ORDERED_RANGE } from '../keyspace.js';
-import type { Space } from '../space.js';
+import type { Space } from '../space/space.js';
 import { LIVE, TOMBSTONE } from './changes.js';
 import type { IndexBuild } from './index-build.js';
 import type { OrderedKeys } from './ordered-keys.js';

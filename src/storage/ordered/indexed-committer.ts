@@ -1,5 +1,5 @@
 /** Creates a group committer, and an ordered index that follows it through storage failures. */
-import { GroupCommitter, type GroupCommitterOptions } from '../group-committer.js';
+import { GroupCommitter, type GroupCommitterOptions } from '../commit/group-committer.js';
 import { OrderedKeys } from './ordered-keys.js';
 import type { IndexStorage } from './stored-values.js';
 

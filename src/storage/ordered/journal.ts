@@ -4,7 +4,7 @@
  */
 import { copyKey } from '../../base/bytes.js';
 import type { EngineEntry } from '../../ports/storage-engine.js';
-import type { BatchTrailer } from '../group-committer.js';
+import type { BatchTrailer } from '../commit/group-committer.js';
 import { journalKey } from '../keyspace.js';
 import { changeBytesAt, withRoom } from './changes.js';
 import {

@@ -5,7 +5,7 @@
 
 import { latin1, latin1Bytes, setU32At, u32At, u64At, viewOf, writeU64 } from '../../base/bytes.js';
 import { crc32 } from '../../base/crc32.js';
-import type { CommitListener } from '../group-committer.js';
+import type { CommitListener } from '../commit/group-committer.js';
 import { descriptorKey, leafKey } from '../keyspace.js';
 import type { Changes } from './changes.js';
 import { recycleContent } from './leaf-memory.js';

@@ -5,7 +5,7 @@
  * Every method that reads a leaf can throw `UnreadableIndex`.
  */
 import { crc32 } from '../../base/crc32.js';
-import type { GroupCommitter } from '../group-committer.js';
+import type { GroupCommitter } from '../commit/group-committer.js';
 import { Changes, changeBytesAt, positionLengthAt, REMOVED, stateAt } from './changes.js';
 import { indexOfChange, indexOfPosition } from './fences.js';
 import type { Journal } from './journal.js';

@@ -5,7 +5,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { EngineRange, StorageEngine } from '../../ports/storage-engine.js';
 import { ChunkSize } from '../chunk-size.js';
-import type { GroupCommitter } from '../group-committer.js';
+import type { GroupCommitter } from '../commit/group-committer.js';
 
 export interface OrderedLimits {
   /** The size above which a leaf is split; 16 KiB by default. */

@@ -7,7 +7,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { checkRecord, recordRoot } from '../../version/record.js';
 import { engineKey } from '../keyspace.js';
-import type { RecordStore } from '../record-store.js';
+import type { RecordStore } from '../records/record-store.js';
 import { Ledger } from './ledger.js';
 import type { PageSlots } from './page-slots.js';
 

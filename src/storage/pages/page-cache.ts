@@ -5,9 +5,9 @@
 
 import { type ByteSlice, u32At } from '../../base/bytes.js';
 import { PAGE_CACHE_SHARE } from '../../base/memory-plan.js';
-import { CacheRing } from '../cache-ring.js';
-import type { GroupCommitter } from '../group-committer.js';
-import type { RecordCache } from '../record-cache.js';
+import type { GroupCommitter } from '../commit/group-committer.js';
+import { CacheRing } from '../records/cache-ring.js';
+import type { RecordCache } from '../records/record-cache.js';
 
 export class PageCache {
   readonly #records: RecordCache;

@@ -10,7 +10,7 @@ import type { KeyHasher } from '../../ring/hash.js';
 import { hashedKey } from '../../ring/key-ref.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Scheduler } from '../../scheduling/scheduler.js';
-import type { GroupCommitter } from '../group-committer.js';
+import type { GroupCommitter } from '../commit/group-committer.js';
 import { pageRange, parsePageKey } from '../keyspace.js';
 import { TYPICAL_PAGE_BYTES } from './ledger.js';
 import { TRACKED_KEYS_MAX } from './ledgers.js';

@@ -1,7 +1,7 @@
 /** Which slots have ever had pages, and which of them may have pages that no ledger knows. */
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { GroupCommitter } from '../group-committer.js';
+import type { GroupCommitter } from '../commit/group-committer.js';
 import { PAGE_SLOTS_KEY } from '../keyspace.js';
 
 export class PageSlots {

@@ -4,7 +4,7 @@
  */
 import { treeBytes } from '../../collections/tree/refs.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { GroupCommitter } from '../group-committer.js';
+import type { GroupCommitter } from '../commit/group-committer.js';
 import type { Ledgers } from './ledgers.js';
 
 /** Bounds the memory for roots. Beyond it, no page is freed until the snapshot ends. */

@@ -5,7 +5,7 @@ import { checkPage } from '../../collections/tree/refs.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import type { GroupCommitter } from '../group-committer.js';
+import type { GroupCommitter } from '../commit/group-committer.js';
 import { pageKey, setPageName } from '../keyspace.js';
 import { copyPage, type PageCache } from './page-cache.js';
 import { QueuedPages } from './queued-pages.js';

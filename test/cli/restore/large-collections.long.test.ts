@@ -8,7 +8,7 @@ import type { RunningBackup } from '../../../src/client/backup.js';
 import { encodeValue } from '../../../src/collections/collection.js';
 import { parseCollection } from '../../../src/collections/parse.js';
 import { decodePart } from '../../../src/collections/parts.js';
-import { Space } from '../../../src/storage/space.js';
+import { Space } from '../../../src/storage/space/space.js';
 import { isProvisional } from '../../../src/version/record.js';
 import { type BackupRecord, unpackRecords } from '../../../src/wire/backup-records.js';
 import { viewsOf } from '../../node/backup-rig.js';

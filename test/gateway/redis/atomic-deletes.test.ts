@@ -3,7 +3,7 @@
 import t from 'tap';
 import { heldError } from '../../../src/base/errors.js';
 import { LATE_RELEASES_LEVEL, TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
-import { Space } from '../../../src/storage/space.js';
+import { Space } from '../../../src/storage/space/space.js';
 import { HolderWaits } from '../../../src/transactions/contention/holder-waits.js';
 import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { show } from '../../clients/resp-reply.js';

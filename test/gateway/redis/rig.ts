@@ -46,7 +46,7 @@ import type { Forwarding } from '../../../src/service/execution/forwarding.js';
 import { ClientLoad } from '../../../src/service/load/client-load.js';
 import { PubSub } from '../../../src/service/pubsub/pubsub.js';
 import { Service } from '../../../src/service/service.js';
-import { MISSING } from '../../../src/storage/record-store.js';
+import { MISSING } from '../../../src/storage/records/record-store.js';
 import { transactionLimits } from '../../../src/transactions/limits.js';
 import { Transactions } from '../../../src/transactions/transactions.js';
 import { encodeRecord } from '../../../src/version/record.js';

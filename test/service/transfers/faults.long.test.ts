@@ -1,7 +1,7 @@
 /** Transfers that outlast sweeps, leases, moves and failures. */
 import t from 'tap';
 import { pause } from '../../../src/ports/pause.js';
-import { Space } from '../../../src/storage/space.js';
+import { Space } from '../../../src/storage/space/space.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { drain, LONG_MS, partsOf, Rig, sample } from './rig.js';
 

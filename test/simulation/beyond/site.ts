@@ -1,7 +1,7 @@
 /** The machines of a run beyond the tolerated faults, and the evidence that exists of each one's log position. */
 
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { FsyncPolicy } from '../../../src/storage/group-committer.js';
+import type { FsyncPolicy } from '../../../src/storage/commit/group-committer.js';
 import { Audit } from '../../support/audit/audit.js';
 import { Cluster } from '../../support/cluster.js';
 import { pick } from '../fault.js';

@@ -13,7 +13,7 @@ import { BARRIER } from '../../../src/replication/recovery/recovery-reports.js';
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
 import { Votes } from '../../../src/replication/replica/votes.js';
 import { TombstoneCollector } from '../../../src/replication/tombstones/tombstone-collector.js';
-import { SlotWatermarks } from '../../../src/storage/slot-watermarks.js';
+import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
 import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
 import * as scripts from '../outages/scripts.js';
 import { SHORT } from './checked-bugs.js';

@@ -2,7 +2,7 @@
 import { DoubtfulSlots } from '../../../src/replication/recovery/doubtful-slots.js';
 import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
 import { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
-import { SlotTrees } from '../../../src/storage/slot-trees.js';
+import { SlotTrees } from '../../../src/storage/trees/slot-trees.js';
 import { cellsMatching } from '../aimed/cells.js';
 import { runAimed } from '../aimed/run.js';
 import { type Finder, finder } from './finders.js';

@@ -5,7 +5,7 @@ import { View } from '../../../src/replication/backup/view.js';
 import { BackupViews } from '../../../src/replication/backup/views.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
 import { ReplicaScan } from '../../../src/service/cluster/replica-scan.js';
-import { GroupCommitter } from '../../../src/storage/group-committer.js';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
 import { RecordRef } from '../../../src/version/record-ref.js';
 import type { RequestOf } from '../../../src/wire/peer-rpc.js';
 import { backupBesideARecoveringReplica } from '../scenarios/backup-beside-a-recovering-replica.js';

@@ -1,9 +1,9 @@
 /** Rules of the log, of the clock's bound and of expiry: what may be said before it is certain. */
 import { RESPOND, ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
-import { CacheRing } from '../../../src/storage/cache-ring.js';
-import { GroupCommitter } from '../../../src/storage/group-committer.js';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
 import { CLOCK_KEY } from '../../../src/storage/keyspace.js';
-import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/record-store.js';
+import { CacheRing } from '../../../src/storage/records/cache-ring.js';
+import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/records/record-store.js';
 import type { WorkloadOptions } from '../../support/workload.js';
 import { coldReadsBesideAWrite } from '../scenarios/cold-reads-beside-a-write.js';
 import { runFallBack } from './fall-back.js';

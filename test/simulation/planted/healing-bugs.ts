@@ -5,10 +5,10 @@ import { HINT_DONE, HintReceiver } from '../../../src/replication/hints/hint-rec
 import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
 import { SlotCollection } from '../../../src/replication/tombstones/slot-collection.js';
-import { GroupCommitter } from '../../../src/storage/group-committer.js';
-import { HintStore } from '../../../src/storage/hint-store.js';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
+import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
+import { HintStore } from '../../../src/storage/hints/hint-store.js';
 import { TREES_KEY } from '../../../src/storage/keyspace.js';
-import { SlotWatermarks } from '../../../src/storage/slot-watermarks.js';
 import { crashAfterACleanStop } from '../scenarios/crash-after-a-clean-stop.js';
 import { expiredWhileCollecting } from '../scenarios/expired-while-collecting.js';
 import { fullDiskDuringRecovery } from '../scenarios/full-disk-during-recovery.js';

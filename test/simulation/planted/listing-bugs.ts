@@ -4,7 +4,7 @@ import { ListQuorum } from '../../../src/replication/ranges/by-key/list-quorum.j
 import { Listings } from '../../../src/replication/ranges/by-key/listings.js';
 import { KeyVotes, Merge } from '../../../src/replication/ranges/by-key/merge.js';
 import { RunReader } from '../../../src/replication/ranges/by-key/run-reader.js';
-import { GroupCommitter } from '../../../src/storage/group-committer.js';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
 import { journalKey, leafKey, ORDERED_RANGE } from '../../../src/storage/keyspace.js';
 import { IndexTask } from '../../../src/storage/ordered/index-task.js';
 import { Journal } from '../../../src/storage/ordered/journal.js';

@@ -9,7 +9,7 @@ import { Inbox } from '../../../src/replication/replica/inbox.js';
 import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
 import { Reply } from '../../../src/replication/reply.js';
 import { ReplicaScan } from '../../../src/service/cluster/replica-scan.js';
-import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/record-store.js';
+import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/records/record-store.js';
 import { compareVersions, EXPIRED_BIT } from '../../../src/version/version.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
 import { writeOfAnOldEpoch } from '../scenarios/write-of-an-old-epoch.js';

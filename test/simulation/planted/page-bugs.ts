@@ -7,7 +7,7 @@ import { KeySweep } from '../../../src/storage/pages/key-sweep.js';
 import { PageListing } from '../../../src/storage/pages/page-listing.js';
 import { PageStore } from '../../../src/storage/pages/page-store.js';
 import { PageSweeper } from '../../../src/storage/pages/page-sweeper.js';
-import { CORRUPT, MISSING, RecordStore } from '../../../src/storage/record-store.js';
+import { CORRUPT, MISSING, RecordStore } from '../../../src/storage/records/record-store.js';
 import { isProvisional } from '../../../src/version/record.js';
 import { RecordRef } from '../../../src/version/record-ref.js';
 import { explore } from '../../explorer/exploration.js';

@@ -4,7 +4,7 @@ import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js'
 import { WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import { Repairs } from '../../../src/service/cluster/repairs.js';
-import { SlotTrees } from '../../../src/storage/slot-trees.js';
+import { SlotTrees } from '../../../src/storage/trees/slot-trees.js';
 import type { GivenOptions } from '../options.js';
 import { SHORT } from './checked-bugs.js';
 import { simulated } from './finders.js';

@@ -6,10 +6,10 @@ import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promi
 import { Acceptor } from '../../../src/replication/replica/acceptor.js';
 import { LocalRecords } from '../../../src/replication/replica/local-records.js';
 import { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
-import { LoggedVersions } from '../../../src/storage/logged-versions.js';
-import { CORRUPT, MISSING, RecordStore } from '../../../src/storage/record-store.js';
-import { SlotTrees } from '../../../src/storage/slot-trees.js';
-import { SlotWatermarks } from '../../../src/storage/slot-watermarks.js';
+import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
+import { LoggedVersions } from '../../../src/storage/records/logged-versions.js';
+import { CORRUPT, MISSING, RecordStore } from '../../../src/storage/records/record-store.js';
+import { SlotTrees } from '../../../src/storage/trees/slot-trees.js';
 import { type GivenOptions, TINY_CACHE_BYTES } from '../options.js';
 import { playPurgedSource } from '../purged-source.js';
 import { type Finder, finder, simulated } from './finders.js';

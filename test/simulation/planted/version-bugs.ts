@@ -1,5 +1,5 @@
 /** Rules of versions, and of those that a replica keeps for its uncached records. */
-import { LoggedVersions } from '../../../src/storage/logged-versions.js';
+import { LoggedVersions } from '../../../src/storage/records/logged-versions.js';
 import { HybridClock } from '../../../src/version/hybrid-clock.js';
 import { COUNTER_LIMIT } from '../../../src/version/version.js';
 import { type GivenOptions, TINY_CACHE_BYTES } from '../options.js';

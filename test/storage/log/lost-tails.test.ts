@@ -4,7 +4,7 @@ import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { SystemClock } from '../../../src/os/system-clock.js';
 import type { Directory } from '../../../src/ports/directory.js';
-import { GroupCommitter } from '../../../src/storage/group-committer.js';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
 import { IDENTITY_KEY } from '../../../src/storage/keyspace.js';
 import { LogEngine, type LogEngineOptions } from '../../../src/storage/log/log-engine.js';
 import { VirtualFiles } from '../../support/virtual-directory.js';

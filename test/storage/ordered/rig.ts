@@ -14,7 +14,7 @@ import { IndexTask } from '../../../src/storage/ordered/index-task.js';
 import { indexedCommitter } from '../../../src/storage/ordered/indexed-committer.js';
 import type { ReadOptions } from '../../../src/storage/ordered/range-read.js';
 import type { OrderedLimits } from '../../../src/storage/ordered/stored-values.js';
-import { Space } from '../../../src/storage/space.js';
+import { Space } from '../../../src/storage/space/space.js';
 import { encodeRecord, isTombstone } from '../../../src/version/record.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 import { VirtualDisk } from '../../support/virtual-disk.js';

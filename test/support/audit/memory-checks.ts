@@ -2,7 +2,7 @@
 import { equalBytes, readU64, viewOf } from '../../../src/base/bytes.js';
 import type { Slot } from '../../../src/ring/slot.js';
 import { floorKey } from '../../../src/storage/keyspace.js';
-import { SlotTrees } from '../../../src/storage/slot-trees.js';
+import { SlotTrees } from '../../../src/storage/trees/slot-trees.js';
 import { recordVersion } from '../../../src/version/record.js';
 import { formatVersion, isSameVersion } from '../../../src/version/version.js';
 import { type AuditedKey, covers, keyText, type Stored, storedText } from './audited-keys.js';

@@ -3,7 +3,7 @@ import t, { type Test } from 'tap';
 import { definite } from '../../../src/base/errors.js';
 import { CLAIMED_KEYS_MAX } from '../../../src/base/limits.js';
 import { pause } from '../../../src/ports/pause.js';
-import { SlotWatermarks } from '../../../src/storage/slot-watermarks.js';
+import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
 import { LargeClaims } from '../../../src/transactions/contention/large-claims.js';
 import { Claimant } from '../../../src/transactions/large/claimant.js';
 import { LargeLocks } from '../../../src/transactions/large/large-locks.js';

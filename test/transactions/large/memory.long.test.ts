@@ -1,6 +1,6 @@
 /** What bounds the memory of a large transaction. */
 import t from 'tap';
-import { Space } from '../../../src/storage/space.js';
+import { Space } from '../../../src/storage/space/space.js';
 import { Registers, type StepOptions } from '../../../src/transactions/protocol/registers.js';
 import { Steps } from '../../../src/transactions/protocol/steps.js';
 import { patch } from '../../simulation/planted/planted-bug.js';

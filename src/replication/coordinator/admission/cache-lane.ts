@@ -1,7 +1,7 @@
 /** The lane of writes that add to the declared cache, while a member asks for a slower pace (`src/docs/eviction.md`). */
 import type { Clock } from '../../../ports/clock.js';
 import { KeyRef } from '../../../ring/key-ref.js';
-import { PACE, writesPerSecondAt } from '../../../storage/eviction-notice.js';
+import { PACE, writesPerSecondAt } from '../../../storage/space/eviction-notice.js';
 import { type AdmissionLine, CHECK_MS, type Lane, type Room } from './line.js';
 
 /** This many bytes count as one more write. */

@@ -16,7 +16,7 @@ import {
   MISSING,
   QUEUED,
   type StoredKey,
-} from '../../../storage/record-store.js';
+} from '../../../storage/records/record-store.js';
 import { coversSummary, isTombstone } from '../../../version/record.js';
 import { requireEpoch } from '../../../wire/epoch.js';
 import type { Coordinator } from '../../coordinator.js';

@@ -21,7 +21,7 @@ import type { StorageEngine } from '../../../ports/storage-engine.js';
 import type { KeyHasher } from '../../../ring/hash.js';
 import { hashedKey, KeyRef } from '../../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../../ring/slot.js';
-import type { GroupCommitter } from '../../../storage/group-committer.js';
+import type { GroupCommitter } from '../../../storage/commit/group-committer.js';
 import {
   EngineKey,
   engineKey,

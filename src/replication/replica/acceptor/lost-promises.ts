@@ -1,7 +1,7 @@
 /** The stored promises that a start could not read. A replica that voted without them could break them, so it recovers their slots. */
 import type { NamelessEntry } from '../../../ports/storage-engine.js';
 import { ALL_SLOTS, type Slot } from '../../../ring/slot.js';
-import type { GroupCommitter } from '../../../storage/group-committer.js';
+import type { GroupCommitter } from '../../../storage/commit/group-committer.js';
 import { recordKeyOfPromise, slotOfEngineKey } from '../../../storage/keyspace.js';
 
 export class LostPromises {

@@ -1,0 +1,58 @@
+/**
+ * One batch of the group committer: the operations to write, and the waiters to notify. Objects and arrays are reused
+ * between batches, so a waiting write costs three array stores and no allocation.
+ */
+import type { EngineBatch, EngineCallback } from '../../ports/storage-engine.js';
+
+/** Notified once per `wait`. `a` and `b` are the values passed to `wait`, which avoids a closure per write. */
+export interface CommitListener {
+  /** @param ok false if the batch failed. It may or may not be in the log then. */
+  onCommit(a: number, b: number, ok: boolean): void;
+}
+
+export class CommitBatch {
+  seq = 0;
+  operations: EngineBatch | undefined;
+  operationCount = 0;
+  operationBytes = 0;
+  /** Whether the batch must be fsynced before it commits. */
+  sync = false;
+
+  // The arrays never shrink. Only the first `#waiterCount` elements are in use.
+  readonly #listeners: CommitListener[] = [];
+  readonly #a: number[] = [];
+  readonly #b: number[] = [];
+  #waiterCount = 0;
+  readonly #callbacks: EngineCallback[] = [];
+
+  begin(seq: number, operations: EngineBatch): void {
+    this.seq = seq;
+    this.operations = operations;
+    this.operationCount = 0;
+    this.operationBytes = 0;
+    this.sync = false;
+  }
+
+  wait(listener: CommitListener, a: number, b: number): void {
+    const index = this.#waiterCount++;
+    this.#listeners[index] = listener;
+    this.#a[index] = a;
+    this.#b[index] = b;
+  }
+
+  waitCallback(done: EngineCallback): void {
+    this.#callbacks.push(done);
+  }
+
+  /**
+   * Notifies the listeners and then the callbacks, each in order. They may use the committer, but no longer this batch.
+   */
+  complete(error: Error | undefined): void {
+    const ok = error === undefined;
+    const count = this.#waiterCount;
+    this.operations = undefined;
+    for (let i = 0; i < count; i++) this.#listeners[i]!.onCommit(this.#a[i]!, this.#b[i]!, ok);
+    this.#waiterCount = 0;
+    if (this.#callbacks.length > 0) for (const done of this.#callbacks.splice(0)) done(error);
+  }
+}

@@ -1,0 +1,483 @@
+/**
+ * Group commit: the only writer of a node's storage engine. One batch is in flight at a time. Writes that arrive in the
+ * meantime form the next batch, which is submitted at the end of an event-loop turn. Batches therefore grow with load,
+ * and a write costs a position in a batch instead of a promise. See `src/docs/storage.md`.
+ *
+ * States: open → failed → open …, and finally closed. After any error the committer acknowledges nothing until the
+ * engine has been closed, reopened and probed (`engine-reopener.ts`), because on a full disk LevelDB accepts later
+ * writes and loses them.
+ *
+ * A failed batch may or may not be in the log. Sequence numbers continue after a failure, so `committedSeq` passes
+ * numbers that never committed. Any component that tracks queued writes must discard them on `onStateChange('failed')`,
+ * which fires before the waiters are notified.
+ *
+ * The owner opens the engine before creating the committer, and closes the engine at shutdown.
+ */
+import { type ByteSlice, equalBytes } from '../../base/bytes.js';
+import { assert, definite, type KvError, messageOf } from '../../base/errors.js';
+import { Histogram } from '../../base/histogram.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import type { Log } from '../../ports/log.js';
+import type { EngineCallback, EngineEntry, StorageEngine } from '../../ports/storage-engine.js';
+import { SYNC_KEY } from '../keyspace.js';
+import { CommitBatch, type CommitListener } from './commit-batch.js';
+import { lastStamp, stampBatch } from './commit-stamp.js';
+import { DiskLatency } from './disk-latency.js';
+import { EngineReopener } from './engine-reopener.js';
+
+export type { CommitListener } from './commit-batch.js';
+
+/**
+ * - `always`: fsync before the acknowledgement.
+ * - `everysec`: write to the log before the acknowledgement, and fsync about a second later.
+ * - `never`: write to the log before the acknowledgement, and leave flushing to the operating system.
+ */
+export type FsyncPolicy = 'always' | 'everysec' | 'never';
+
+/** How long a write may stay unsynced under `everysec`. */
+export const SYNC_INTERVAL_MS = 1000;
+/** A larger batch would delay the batches behind it for too long. */
+const BATCH_OPS_MAX = 1000;
+/** Values can be large, so batches also have a byte limit: half of LevelDB's write buffer. */
+const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+/** About what an engine stores per operation besides the key and the value. */
+const OPERATION_BYTES = 32;
+const EMPTY = new Uint8Array(0);
+
+/** Supplies the last put of a batch. */
+export interface BatchTrailer {
+  /** Must not use the committer. The entry is copied at once. */
+  takeEntry(): EngineEntry;
+}
+
+export interface GroupCommitterOptions {
+  /** Must be open. From now on only the committer writes to it, and reopens it after a failure. */
+  readonly engine: StorageEngine;
+  readonly clock: Clock;
+  readonly fsync: FsyncPolicy;
+  readonly log: Log;
+  /** Maximum operations per batch. Default: 1000. */
+  readonly batchOpsMax?: number | undefined;
+  /** See {@link EngineReopener}. */
+  readonly reopenDelayMsMax?: number | undefined;
+  /** Uses the reopened engine after a failure, before writes are accepted again. */
+  readonly reload?: () => Promise<void>;
+  /**
+   * `failed` fires before the waiters of the failed batches are notified, and `open` when writes are accepted again.
+   */
+  readonly onStateChange?: (state: 'open' | 'failed') => void;
+}
+
+export class GroupCommitter {
+  readonly #engine: StorageEngine;
+  readonly #clock: Clock;
+  readonly #fsync: FsyncPolicy;
+  readonly #log: Log;
+  readonly #batchOpsMax: number;
+  readonly #onStateChange: (state: 'open' | 'failed') => void;
+  readonly #reopener: EngineReopener;
+  readonly #onWritten: EngineCallback = (error) =>
+    error === undefined ? this.#onCommitted(this.#inFlight!) : this.#onFailed(this.#inFlight!, error);
+  readonly #onDeferred = (): void => this.#flush();
+
+  /** Latency from submitting a batch until it is in the engine's log. */
+  readonly commitTimes = new Histogram();
+  /** The same latency, for fsynced batches only. */
+  readonly syncTimes = new Histogram();
+  readonly latency = new DiskLatency();
+  /** The worst kind of committed batches that the last reopen found missing, by the engine's report or by {@link stampBatches}. */
+  lostCommits: 'unsynced' | 'synced' | undefined;
+  /** An estimate of the disk space that all operations so far take, and the part of it that is no longer queued. */
+  queuedBytes = 0;
+  writtenBytes = 0;
+  /** {@link onAlarm} is called for every operation while {@link queuedBytes} is above this. It must not write. */
+  alarmBytes = Infinity;
+  onAlarm: () => void = () => {};
+  #report: ((seq: number) => void) | undefined;
+  #sentMs = 0;
+  #committedSeq = 0;
+  #syncedSeq = 0;
+  #nextSeq = 1;
+  #inFlight: CommitBatch | undefined;
+  /** Batches to write, numbered without gaps. The last one still accepts operations. */
+  #queue: CommitBatch[] = [];
+  readonly #spare: CommitBatch[] = [];
+  /** Belongs to the last batch of the queue. */
+  #trailer: BatchTrailer | undefined;
+  /** Called after each batch that has committed, before its waiters. */
+  onCommit: (() => void) | undefined;
+  /** The batch that takes operations even if it is full; see {@link together}. */
+  #stretched: CommitBatch | undefined;
+  #isDeferred = false;
+  /** Batches above this number wait; see {@link hold}. */
+  #heldAfterSeq = Infinity;
+  /** Batches have committed since the last fsync. */
+  #isUnsynced = false;
+  #syncTimer: Timer | undefined;
+  #isFailed = false;
+  /** How often storage has failed since the start. */
+  failures = 0;
+  #identifier: { readonly key: Uint8Array; readonly value: Uint8Array } | undefined;
+  #closing: Promise<void> | undefined;
+  #onIdle: (() => void) | undefined;
+
+  constructor(options: GroupCommitterOptions) {
+    const { engine, clock, log } = options;
+    this.#engine = engine;
+    this.#clock = clock;
+    this.#fsync = options.fsync;
+    this.#log = log;
+    this.#batchOpsMax = options.batchOpsMax ?? BATCH_OPS_MAX;
+    this.#onStateChange = options.onStateChange ?? (() => {});
+    this.#reopener = new EngineReopener({
+      engine,
+      clock,
+      log,
+      contentProblem: () => this.#contentProblem(),
+      reload: options.reload,
+      delayMsMax: options.reopenDelayMsMax,
+      onReopen: () => this.#onReopen(),
+    });
+  }
+
+  /** Batches are numbered from 1. All batches up to this number are in the engine's log, except those that failed. */
+  get committedSeq(): number {
+    return this.#committedSeq;
+  }
+
+  /** The number of the newest batch, which may still accept operations. */
+  get newestSeq(): number {
+    return this.#nextSeq - 1;
+  }
+
+  /** While true, writes are refused until the engine has been reopened. */
+  get isFailed(): boolean {
+    return this.#isFailed;
+  }
+
+  get isClosing(): boolean {
+    return this.#closing !== undefined;
+  }
+
+  /** Operations that are not in the log yet. */
+  get queuedOperations(): number {
+    const inFlight = this.#inFlight?.operationCount ?? 0;
+    return this.#queue.reduce((sum, { operationCount }) => sum + operationCount, inFlight);
+  }
+
+  /** Copies a put into the open batch. Returns the batch number, or 0 if the committer has failed or is closed. */
+  put(key: Uint8Array, value: Uint8Array): number {
+    if (this.#isFailed || this.#closing !== undefined) return 0;
+    return this.#put(key, value).seq;
+  }
+
+  /** Like {@link put}, for a value inside a larger buffer. */
+  putWithin(key: Uint8Array, value: ByteSlice): number {
+    if (this.#isFailed || this.#closing !== undefined) return 0;
+    const batch = this.#openBatch(key.length + value.length);
+    const operations = batch.operations!;
+    if (operations.putWithin !== undefined) operations.putWithin(key, value);
+    else operations.put(key, value.bytes.subarray(value.start, value.start + value.length));
+    return batch.seq;
+  }
+
+  /** Queues a delete. Returns the same as {@link put}. */
+  delete(key: Uint8Array): number {
+    if (this.#isFailed || this.#closing !== undefined) return 0;
+    const batch = this.#openBatch(key.length);
+    batch.operations!.delete(key);
+    return batch.seq;
+  }
+
+  /** Puts all operations that `queue` queues into one batch. There must be at least one. */
+  together(queue: () => void): void {
+    if (!this.#isFailed && this.#closing === undefined) this.#stretched = this.#batchWithRoom();
+    try {
+      queue();
+    } finally {
+      this.#stretched = undefined;
+    }
+  }
+
+  /** Has the trailer add an entry to the batch of the operation just queued, once that batch takes no more operations. */
+  endBatchWith(trailer: BatchTrailer): void {
+    assert(this.#queue.length > 0 && this.#trailer === undefined, 'an open batch takes one trailer');
+    this.#trailer = trailer;
+  }
+
+  /**
+   * Calls `listener.onCommit(a, b, ok)` once, when the batch has committed or failed, and never synchronously.
+   * @param seq a number returned by {@link put}, above {@link committedSeq}.
+   */
+  wait(seq: number, listener: CommitListener, a: number, b: number): void {
+    // This runs for every write, so build the message only on failure.
+    if (seq <= this.#committedSeq || seq >= this.#nextSeq)
+      assert(false, `cannot wait for batch ${seq}: the newest batch is ${this.#nextSeq - 1}`);
+    const batch = this.#pending(seq);
+    if (batch !== undefined) batch.wait(listener, a, b);
+    else this.#clock.defer(() => listener.onCommit(a, b, false)); // The batch has already failed.
+  }
+
+  /** Writes with an fsync regardless of the policy, for metadata such as the clock bound and the identity. */
+  putDurable(key: Uint8Array, value: Uint8Array, done: EngineCallback): void {
+    if (this.#isFailed || this.#closing !== undefined) {
+      this.#clock.defer(() => done(writesRefused()));
+      return;
+    }
+    const batch = this.#put(key, value);
+    batch.sync = true;
+    batch.waitCallback(done);
+  }
+
+  /**
+   * Sets the durable key and value that identify this store. After a failure, the committer stays failed until the
+   * reopened engine contains them.
+   */
+  identifyBy(key: Uint8Array, value: Uint8Array): void {
+    this.#identifier = { key, value };
+  }
+
+  /**
+   * Makes every later batch store its own number (`commit-stamp.ts`).
+   * @param report receives the number of each committed batch before its waiters are notified.
+   */
+  stampBatches(report: (seq: number) => void): void {
+    this.#report = report;
+  }
+
+  /** Like {@link putDurable}, for a delete. */
+  deleteDurable(key: Uint8Array, done: EngineCallback): void {
+    if (this.#isFailed || this.#closing !== undefined) {
+      this.#clock.defer(() => done(writesRefused()));
+      return;
+    }
+    const batch = this.#openBatch(key.length);
+    batch.operations!.delete(key);
+    batch.sync = true;
+    batch.waitCallback(done);
+  }
+
+  /** Resolves to true when everything queued so far has committed, or to false if any of it failed. */
+  whenCommitted(): Promise<boolean> {
+    const last = this.#queue.at(-1) ?? this.#inFlight;
+    if (last === undefined) return Promise.resolve(!this.#isFailed);
+    return new Promise((resolve) => last.waitCallback((error) => resolve(error === undefined)));
+  }
+
+  /**
+   * Commits the batches queued so far, and no others until {@link resume}. Later operations are still queued, and
+   * their waiters wait.
+   * @returns the same as {@link whenCommitted}. From then on, the engine's content does not change.
+   */
+  hold(): Promise<boolean> {
+    this.#heldAfterSeq = this.#nextSeq - 1;
+    return this.whenCommitted();
+  }
+
+  resume(): void {
+    this.#heldAfterSeq = Infinity;
+    if (this.#queue.length > 0) this.#deferFlush();
+  }
+
+  /** Resolves when everything queued so far is fsynced, regardless of the policy. @throws KvError `STORAGE_FAILED`. */
+  synced(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.putDurable(SYNC_KEY, EMPTY, (error) =>
+        error === undefined ? resolve() : reject(definite('STORAGE_FAILED', messageOf(error), error)),
+      );
+    });
+  }
+
+  /**
+   * Commits the queued batches, fsyncs them unless the policy is `never`, and refuses further writes.
+   * @param putLast called synchronously to queue the final writes. Not called if storage has failed.
+   */
+  close(putLast?: () => void): Promise<void> {
+    if (this.#closing === undefined && !this.#isFailed) putLast?.();
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  #put(key: Uint8Array, value: Uint8Array): CommitBatch {
+    const batch = this.#openBatch(key.length + value.length);
+    batch.operations!.put(key, value);
+    return batch;
+  }
+
+  /** Returns the batch for the next operation, and starts a new one if the last is full. */
+  #openBatch(bytes: number): CommitBatch {
+    const batch = this.#batchWithRoom();
+    this.#count(batch, bytes);
+    if (this.queuedBytes > this.alarmBytes) this.onAlarm();
+    return batch;
+  }
+
+  #batchWithRoom(): CommitBatch {
+    if (this.#inFlight === undefined) this.#deferFlush();
+    const batch = this.#queue.at(-1);
+    if (batch === undefined) return this.#beginBatch();
+    if (!this.#isFull(batch) || batch === this.#stretched) return batch;
+    this.#putTrailer(batch);
+    return this.#beginBatch();
+  }
+
+  #count(batch: CommitBatch, bytes: number): void {
+    batch.operationCount++;
+    batch.operationBytes += bytes;
+    this.queuedBytes += bytes + OPERATION_BYTES;
+  }
+
+  #putTrailer(batch: CommitBatch): void {
+    if (this.#trailer === undefined) return;
+    const [key, value] = this.#trailer.takeEntry();
+    this.#trailer = undefined;
+    this.#count(batch, key.length + value.length);
+    batch.operations!.put(key, value);
+  }
+
+  #isFull(batch: CommitBatch): boolean {
+    return batch.operationCount >= this.#batchOpsMax || batch.operationBytes >= BATCH_BYTES_MAX;
+  }
+
+  #beginBatch(): CommitBatch {
+    const batch = this.#spare.pop() ?? new CommitBatch();
+    batch.begin(this.#nextSeq++, this.#engine.batch());
+    this.#queue.push(batch);
+    return batch;
+  }
+
+  #pending(seq: number): CommitBatch | undefined {
+    if (this.#inFlight?.seq === seq) return this.#inFlight;
+    const first = this.#queue[0];
+    return first === undefined ? undefined : this.#queue[seq - first.seq];
+  }
+
+  #deferFlush(): void {
+    if (this.#isDeferred) return;
+    this.#isDeferred = true;
+    this.#clock.defer(this.#onDeferred);
+  }
+
+  #flush(): void {
+    this.#isDeferred = false;
+    if (this.#inFlight === undefined) this.#writeNext();
+  }
+
+  #writeNext(): void {
+    const batch = this.#queue[0];
+    if (batch === undefined || batch.seq > this.#heldAfterSeq) return;
+    this.#queue.shift();
+    if (this.#queue.length === 0) this.#putTrailer(batch);
+    this.#inFlight = batch;
+    if (this.#fsync === 'always') batch.sync = true;
+    if (this.#report !== undefined) stampBatch(batch.operations!, batch.seq);
+    this.#sentMs = this.#clock.monotonicMs();
+    batch.operations!.write(batch.sync, this.#onWritten);
+  }
+
+  #onCommitted(batch: CommitBatch): void {
+    this.#inFlight = undefined;
+    this.#committedSeq = batch.seq;
+    this.writtenBytes += batch.operationBytes + batch.operationCount * OPERATION_BYTES;
+    this.#report?.(batch.seq);
+    this.onCommit?.();
+    const nowMs = this.#clock.monotonicMs();
+    const elapsedMs = nowMs - this.#sentMs;
+    this.latency.onBatch(nowMs, elapsedMs, batch.operationBytes, batch.sync);
+    this.commitTimes.record(elapsedMs);
+    if (batch.sync) {
+      this.syncTimes.record(elapsedMs);
+      this.#syncedSeq = batch.seq;
+    }
+    this.#trackSync(batch.sync);
+    this.#complete(batch, undefined);
+    // Wait for the end of the turn, so that more writes join the batch. Fewer batches cost about 10 % less.
+    if (this.#queue.length > 0) this.#deferFlush();
+    if (this.#inFlight === undefined && this.#queue.length === 0) this.#onIdle?.();
+  }
+
+  #complete(batch: CommitBatch, error: Error | undefined): void {
+    batch.complete(error);
+    this.#spare.push(batch);
+  }
+
+  #trackSync(isSynced: boolean): void {
+    this.#isUnsynced = !isSynced;
+    if (isSynced || this.#fsync !== 'everysec' || this.#syncTimer !== undefined) return;
+    this.#syncTimer = this.#clock.setTimer(SYNC_INTERVAL_MS, () => {
+      this.#syncTimer = undefined;
+      if (this.#isUnsynced) this.#syncAll();
+    });
+  }
+
+  /** An fsynced batch flushes LevelDB's whole log, but LevelDB skips empty batches, so write a dummy key. */
+  #syncAll(): void {
+    this.#put(SYNC_KEY, EMPTY).sync = true;
+  }
+
+  #onFailed(batch: CommitBatch, error: Error): void {
+    const lost = [batch, ...this.#queue];
+    for (const queued of this.#queue) queued.operations!.abandon();
+    this.#inFlight = undefined;
+    this.#queue = [];
+    this.#trailer = undefined;
+    this.writtenBytes = this.queuedBytes;
+    this.#isFailed = true;
+    this.failures++;
+    this.#isUnsynced = false;
+    this.#stopSyncTimer();
+    this.#log.error('storage failed: writes are refused until it has been reopened', {
+      event: 'storage',
+      error: messageOf(error),
+    });
+    this.#onStateChange('failed');
+    for (const each of lost) this.#complete(each, error);
+    this.#reopener.start();
+    this.#onIdle?.();
+  }
+
+  #contentProblem(): string | undefined {
+    const identifier = this.#identifier;
+    const found = identifier === undefined ? undefined : this.#engine.getSync(identifier.key);
+    if (identifier === undefined || (found !== undefined && equalBytes(found, identifier.value)))
+      return undefined;
+    // The identifying key may have been in the dropped part of the log. An empty replacement store reports no dropped
+    // writes.
+    if (this.#engine.hasDroppedWrites === true) return undefined;
+    return 'the data directory no longer holds the store that this node started with: restore that store, or stop the node, empty the directory and restart with --join';
+  }
+
+  #onReopen(): void {
+    this.#isFailed = false;
+    const stored = this.#report === undefined ? Infinity : lastStamp(this.#engine);
+    const isBehind = stored < this.#committedSeq || this.#engine.hasLostTail === true;
+    this.lostCommits = stored < this.#syncedSeq ? 'synced' : isBehind ? 'unsynced' : undefined;
+    this.#log.info('storage reopened', { event: 'storage' });
+    this.#onStateChange('open');
+    if (this.#identifier !== undefined && this.#engine.hasDroppedWrites === true)
+      this.putDurable(this.#identifier.key, this.#identifier.value, () => {});
+  }
+
+  async #close(): Promise<void> {
+    if (this.#heldAfterSeq !== Infinity) this.resume();
+    const isPending = this.#inFlight !== undefined || this.#queue.length > 0;
+    const isSyncDue = this.#fsync !== 'never' && (isPending || this.#isUnsynced);
+    this.#stopSyncTimer();
+    if (isSyncDue) this.#syncAll();
+    if (isPending || isSyncDue) await new Promise<void>((resolve) => (this.#onIdle = resolve));
+    this.#stopSyncTimer();
+    await this.#reopener.stop();
+  }
+
+  #stopSyncTimer(): void {
+    if (this.#syncTimer !== undefined) this.#clock.clearTimer(this.#syncTimer);
+    this.#syncTimer = undefined;
+  }
+}
+
+function writesRefused(): KvError {
+  return definite(
+    'STORAGE_FAILED',
+    'storage is not accepting writes: it is being reopened, or the node is shutting down',
+  );
+}

@@ -1,0 +1,207 @@
+/**
+ * Tracks the progress of tombstone GC in each slot, as three version times. All replicas of a slot collect together
+ * (see `replication/tombstones/tombstone-collector.ts` and `src/docs/expiry.md`).
+ *
+ * - *Proposed*: the replica accepts no more writes at or below this time. It is not persisted, because any write that
+ *   was in flight before a restart was lost with its connection.
+ * - *Collected*: all replicas held the same records up to this time, so its tombstones may be removed. From then on the
+ *   replica refuses an older record for a key that it lacks. It is stored, under the `floor-` key, before the
+ *   tombstones are removed.
+ * - The *GC watermark*: the highest time ever collected in the slot, here or at a replica from which this one copied
+ *   the slot. Receipts up to it may be gone, so it never decreases, even when the collected time is reset. The proposed
+ *   time is never below it.
+ *
+ * If an intact or fully recovered replica lacks a key, any version of that key up to its collected time was deleted.
+ * That is how a replica that has lost a tombstone learns to discard the old value underneath. It also holds after a lost
+ * log tail, because the time is logged after the records that it covers.
+ */
+import { encodeU64, readU64, viewOf } from '../../base/bytes.js';
+import { assert } from '../../base/errors.js';
+import type { EngineRange, StorageEngine } from '../../ports/storage-engine.js';
+import { ALL_SLOTS, isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import type { GroupCommitter } from '../commit/group-committer.js';
+import {
+  EXCLUSION_RANGE,
+  exclusionKey,
+  FLOOR_RANGE,
+  floorKey,
+  slotOfFloorKey,
+  WATERMARK_RANGE,
+  watermarkKey,
+} from '../keyspace.js';
+
+/**
+ * A round without an excused member (`src/docs/outages.md`). The replica holds every record up to the horizon that was committed
+ * before the epoch, or a newer one, unless the key was deleted.
+ */
+export interface Exclusion {
+  readonly epoch: number;
+  readonly horizon: number;
+}
+
+export const NO_EXCLUSION: Exclusion = { epoch: 0, horizon: 0 };
+
+export class SlotWatermarks {
+  readonly #committer: GroupCommitter;
+  readonly #proposed = new Float64Array(SLOT_COUNT);
+  #proposedMax = 0;
+  readonly #collected = new Float64Array(SLOT_COUNT);
+  /** Watermarks that exceed the collected time and are therefore stored separately. Otherwise 0. */
+  readonly #retained = new Float64Array(SLOT_COUNT);
+  readonly #exclusions = new Map<number, Exclusion>();
+
+  constructor(committer: GroupCommitter) {
+    this.#committer = committer;
+  }
+
+  /** Writes with a version time up to this one are refused. 0 means none. */
+  proposed(slot: number): number {
+    return this.#proposed[slot]!;
+  }
+
+  /** Whether a write with this version time is refused. A current write is above all slots' times, and so reads none of them. */
+  refuses(slot: number, time: number): boolean {
+    return time <= this.#proposedMax && time <= this.proposed(slot);
+  }
+
+  collected(slot: number): number {
+    return this.#collected[slot]!;
+  }
+
+  watermark(slot: number): number {
+    return Math.max(this.#collected[slot]!, this.#retained[slot]!);
+  }
+
+  exclusion(slot: number): Exclusion {
+    return this.#exclusions.get(slot) ?? NO_EXCLUSION;
+  }
+
+  /** Stores an exclusion, unless the slot has a later one. */
+  exclude(slot: Slot, exclusion: Exclusion): void {
+    const { epoch, horizon } = exclusion;
+    const known = this.exclusion(slot);
+    if (epoch === 0 || (epoch - known.epoch || horizon - known.horizon) < 0) return;
+    this.propose(slot, horizon);
+    assert(this.refuses(slot, horizon), 'a replica accepts no more writes that its exclusion covers');
+    this.#exclusions.set(slot, exclusion);
+    this.#committer.put(exclusionKey(slot), Uint8Array.of(...encodeU64(horizon), ...encodeU64(epoch)));
+  }
+
+  /** Adopts the watermark and the exclusion of a replica from which this one has copied the slot. */
+  inherit(slot: Slot, watermark: number, exclusion = NO_EXCLUSION): void {
+    this.exclude(slot, exclusion);
+    if (watermark > this.watermark(slot)) this.#retain(slot, watermark);
+  }
+
+  propose(slot: number, time: number): void {
+    this.#proposedMax = Math.max(this.#proposedMax, time);
+    this.#proposed[slot] = Math.max(this.#proposed[slot]!, time);
+  }
+
+  /** Raises the collected time and stores it. @returns false if storage is not accepting writes. */
+  collect(slot: Slot, time: number): boolean {
+    if (time <= this.#collected[slot]!) return true;
+    if (this.#committer.put(floorKey(slot), encodeU64(time)) === 0) return false;
+    this.#raise(slot, time);
+    assert(this.refuses(slot, time), 'a replica refuses writes up to its collected time');
+    if (this.#retained[slot] !== 0 && this.#retained[slot]! <= time) {
+      this.#retained[slot] = 0;
+      this.#committer.delete(watermarkKey(slot));
+    }
+    return true;
+  }
+
+  /**
+   * Resets the collected time after this replica has lost data in the slot, so that it accepts old records again during
+   * recovery. Call it only once no request that the collected time had to block can still be in flight.
+   */
+  reopen(slot: Slot): void {
+    if (this.#collected[slot] === 0) return;
+    this.#retain(slot, this.watermark(slot));
+    this.#collected[slot] = 0;
+    assert(this.watermark(slot) > 0, 'a reopened slot keeps its GC watermark');
+    this.#committer.delete(floorKey(slot));
+  }
+
+  /**
+   * Loads the stored times.
+   * @returns the slots whose stored time is corrupt. They have lost their protection against old records and must be
+   *   recovered; see {@link drop}.
+   */
+  async load(engine: StorageEngine): Promise<Slot[]> {
+    const corruptCollected = await loadTimes(engine, FLOOR_RANGE, 1, (slot, time) => this.#raise(slot, time));
+    const corruptWatermarks = await loadTimes(engine, WATERMARK_RANGE, 1, (slot, time) => {
+      this.propose(slot, time);
+      this.#retained[slot] = time;
+    });
+    const corruptExclusions = await loadTimes(engine, EXCLUSION_RANGE, 2, (slot, horizon, epoch) => {
+      this.propose(slot, horizon);
+      this.#exclusions.set(slot, { epoch, horizon });
+    });
+    return [...new Set([...corruptCollected, ...corruptWatermarks, ...corruptExclusions])];
+  }
+
+  /**
+   * Call it when failed storage has been opened again. A time that only memory has would never be written again, or would cover records
+   * that the failure has lost. A slot whose stored times cannot be read keeps those in memory.
+   */
+  async reload(engine: StorageEngine): Promise<void> {
+    const stored = new SlotWatermarks(this.#committer);
+    const unreadable = new Set(await stored.load(engine));
+    for (const slot of ALL_SLOTS) {
+      if (unreadable.has(slot)) continue;
+      this.#collected[slot] = stored.#collected[slot]!;
+      this.#retained[slot] = stored.#retained[slot]!;
+      if (stored.#exclusions.has(slot)) this.#exclusions.set(slot, stored.exclusion(slot));
+      else this.#exclusions.delete(slot);
+    }
+  }
+
+  /** Deletes corrupt times. Call it only after their slots have been recorded as needing recovery. */
+  drop(corrupt: readonly Slot[]): void {
+    for (const slot of corrupt) {
+      if (this.#collected[slot] === 0) this.#committer.delete(floorKey(slot));
+      if (this.#retained[slot] === 0) this.#committer.delete(watermarkKey(slot));
+      if (!this.#exclusions.has(slot)) this.#committer.delete(exclusionKey(slot));
+    }
+  }
+
+  #retain(slot: Slot, watermark: number): void {
+    assert(watermark >= this.watermark(slot), 'the GC watermark never decreases');
+    this.propose(slot, watermark);
+    this.#retained[slot] = watermark;
+    this.#committer.put(watermarkKey(slot), encodeU64(watermark));
+  }
+
+  #raise(slot: number, time: number): void {
+    this.propose(slot, time);
+    this.#collected[slot] = Math.max(this.#collected[slot]!, time);
+  }
+}
+
+const TIME_BYTES = 8;
+
+/** Reads the `count` numbers of each slot that has an entry in `range`. @returns the slots whose entry is corrupt. */
+async function loadTimes(
+  engine: StorageEngine,
+  range: EngineRange,
+  count: number,
+  take: (slot: Slot, ...numbers: number[]) => void,
+): Promise<Slot[]> {
+  const corrupt: Slot[] = [];
+  const iterator = engine.iterate(range);
+  try {
+    for (const [key, value] of await iterator.next(SLOT_COUNT)) {
+      const slot = slotOfFloorKey(key);
+      if (!isSlot(slot)) continue;
+      const read = (_: unknown, i: number): number => readU64(viewOf(value), i * TIME_BYTES);
+      if (value.length === count * TIME_BYTES) take(slot, ...Array.from({ length: count }, read));
+      else corrupt.push(slot);
+    }
+    // An entry whose key is unreadable may be that of any slot.
+    if (iterator.nameless?.length) return [...ALL_SLOTS];
+  } finally {
+    await iterator.close();
+  }
+  return corrupt;
+}

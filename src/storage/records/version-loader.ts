@@ -1,0 +1,135 @@
+/**
+ * Reads the stored records after a start, and after logged versions were dropped. It fills the record cache if the store fits in it, and
+ * otherwise the {@link LoggedVersions}. It skips a small store that fits, whose records are soon read anyway.
+ */
+
+import { messageOf } from '../../base/errors.js';
+import type { Log } from '../../ports/log.js';
+import type { EngineEntry, StorageEngine } from '../../ports/storage-engine.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { KeyRef } from '../../ring/key-ref.js';
+import { type Slot, slotOf } from '../../ring/slot.js';
+import type { Scheduler } from '../../scheduling/scheduler.js';
+import { checkRecord } from '../../version/record.js';
+import { RecordRef } from '../../version/record-ref.js';
+import { ChunkSize } from '../chunk-size.js';
+import type { GroupCommitter } from '../commit/group-committer.js';
+import { SLOT_BYTES, slotRange } from '../keyspace.js';
+import type { SlotTrees } from '../trees/slot-trees.js';
+import type { LoggedVersions, VersionLoad } from './logged-versions.js';
+import type { RecordCache } from './record-cache.js';
+import type { RecordStore } from './record-store.js';
+
+/** Slots per snapshot. */
+const SLOTS_MAX = 64;
+/** Below the size at which a store outgrows the cache's first ring. */
+const SMALL_STORE_BYTES = 32 * 1024 * 1024;
+
+export interface VersionLoaderOptions {
+  readonly versions: LoggedVersions;
+  readonly engine: StorageEngine;
+  readonly committer: GroupCommitter;
+  readonly cache: Pick<RecordCache, 'limitBytes'>;
+  readonly trees: Pick<SlotTrees, 'isBuilt' | 'recordsIn'>;
+  readonly store: Pick<RecordStore, 'adopt'>;
+  readonly scheduler: Pick<Scheduler, 'turn'>;
+  readonly hasher: KeyHasher;
+  readonly log: Log;
+}
+
+export class VersionLoader {
+  readonly #options: VersionLoaderOptions;
+  readonly #chunk = new ChunkSize();
+  #running: Promise<void> | undefined;
+  #isStopped = false;
+
+  constructor(options: VersionLoaderOptions) {
+    this.#options = options;
+  }
+
+  onTick(): void {
+    const { versions, engine, committer, cache, log } = this.#options;
+    if (versions.unloaded.size === 0 || this.#running !== undefined || committer.isFailed) return;
+    if ((engine.use?.liveBytes ?? 0) <= Math.min(cache.limitBytes, SMALL_STORE_BYTES))
+      return versions.unloaded.clear();
+    this.#running = this.#loadAll()
+      .catch((error) => log.debug('cannot load the versions of records', { error: messageOf(error) }))
+      .finally(() => {
+        this.#running = undefined;
+      });
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  get #fitsCache(): boolean {
+    const { engine, cache } = this.#options;
+    return (engine.use?.liveBytes ?? 0) <= cache.limitBytes;
+  }
+
+  get #mayContinue(): boolean {
+    const { versions, committer } = this.#options;
+    return !this.#isStopped && (versions.hasRoom || this.#fitsCache) && !committer.isFailed;
+  }
+
+  async #loadAll(): Promise<void> {
+    const { versions, trees } = this.#options;
+    if (!this.#mayContinue) return;
+    // Building a tree drops the slot's entries.
+    const isDue = (slot: number): boolean => versions.unloaded.has(slot) && trees.isBuilt(slot);
+    for (const first of [...versions.unloaded]) {
+      if (!this.#mayContinue) return;
+      if (!isDue(first)) continue;
+      let end = first + 1;
+      while (end < first + SLOTS_MAX && isDue(end)) end++;
+      const load = versions.beginLoad(first, end);
+      let isComplete = false;
+      try {
+        isComplete = await this.#read(load);
+      } finally {
+        versions.endLoad(load, isComplete);
+      }
+    }
+  }
+
+  /** A corrupt record gets no entry, so the request that meets it reads it, and starts its repair. */
+  async #read(load: VersionLoad): Promise<boolean> {
+    const { engine, committer, scheduler } = this.#options;
+    if (!(await committer.whenCommitted())) return false;
+    const { from } = slotRange(load.first as Slot);
+    const { to } = slotRange((load.end - 1) as Slot);
+    const iterator = engine.iterate({ from, to, isUnordered: true });
+    try {
+      while (this.#mayContinue) {
+        const entries = await iterator.next(this.#chunk.records);
+        if (entries.length === 0) return true;
+        const bytes = this.#keep(load, entries);
+        this.#chunk.onRead(entries.length, bytes);
+        await scheduler.turn('trees', { read: entries.length, bytes });
+      }
+      return false;
+    } finally {
+      await iterator.close();
+    }
+  }
+
+  /** @returns the size of the records. */
+  #keep(load: VersionLoad, entries: readonly EngineEntry[]): number {
+    const { versions, store, trees, hasher } = this.#options;
+    const [key, whole, fitsCache] = [new KeyRef(), new RecordRef(), this.#fitsCache];
+    let bytes = 0;
+    for (let i = 0; i < entries.length; i++) {
+      const [engineKey, record] = entries[i]!;
+      const length = engineKey.length - SLOT_BYTES;
+      hasher.hashRange(engineKey, SLOT_BYTES, length);
+      key.set(engineKey, SLOT_BYTES, length, hasher.hi, hasher.lo);
+      bytes += record.length;
+      if (!checkRecord(record, key.hashLo) || !versions.isUnchanged(load, key)) continue;
+      if (fitsCache) store.adopt(key, whole.setWhole(record));
+      else versions.set(key, record, 0, trees.recordsIn(slotOf(key.hashHi)));
+    }
+    return bytes;
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * Follows the free space on the data disk, reports it to {@link Space}, and lets the engine reclaim space.
+ *
+ * It measures at every tick, because other processes use the disk too. Writes can fill a small disk between two ticks,
+ * so it also subtracts each queued write from the last measurement, and measures more often as the reserve comes near.
+ */
+import type { Disk, DiskSpace } from '../../ports/disk.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
+import type { GroupCommitter } from '../commit/group-committer.js';
+import { ballastOf, isLow, levelOf, reserveOf, roomOf } from './disk-budget.js';
+import type { Space } from './space.js';
+
+/** The share of the remaining room that may be written between two measurements. It leaves some for other nodes on the disk. */
+const STEP_SHARE = 1 / 16;
+
+export interface DiskWatchOptions {
+  /** Undefined if the storage is not on a disk. */
+  readonly disk: Disk | undefined;
+  readonly engine: StorageEngine;
+  readonly committer: GroupCommitter;
+  readonly space: Space;
+}
+
+export interface DiskStatus extends DiskSpace {
+  /** The free space below which the node refuses growth. */
+  readonly reserveBytes: number;
+  readonly state: 'ok' | 'low' | 'full';
+}
+
+export class DiskWatch {
+  /** What merges could free at the last measurement; 0 if the engine cannot tell. */
+  garbageBytes = 0;
+  onMeasured: () => void = () => {};
+  readonly #options: DiskWatchOptions;
+  #measured: DiskSpace | undefined;
+  #reserve = 0;
+  /** The committer's `writtenBytes` when the last measurement began. */
+  #writtenBytes = 0;
+  #measuring: Promise<void> | undefined;
+  #ballastBytes: number | undefined;
+  #settingAside: Promise<void> | undefined;
+  #isStopped = false;
+
+  constructor(options: DiskWatchOptions) {
+    this.#options = options;
+    options.committer.onAlarm = () => {
+      this.#report();
+      void this.measure();
+    };
+  }
+
+  onTick(nowMs: number, ownLagMs: number): void {
+    if (this.#isStopped) return;
+    this.#options.committer.latency.onLag(ownLagMs);
+    this.#options.engine.reclaim?.(nowMs);
+    void this.measure();
+  }
+
+  /** Resolves when the result is in effect. */
+  async measure(): Promise<void> {
+    const { disk } = this.#options;
+    if (disk === undefined || this.#isStopped) return;
+    this.#measuring ??= this.#measure(disk).finally(() => {
+      this.#measuring = undefined;
+    });
+    await this.#measuring;
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#measuring;
+    await this.#settingAside;
+  }
+
+  /** Undefined if the free space is unknown. */
+  status(): DiskStatus | undefined {
+    if (this.#measured === undefined) return undefined;
+    const isFull = this.#options.space.levelOf('disk') !== 'enough';
+    const state = isFull ? 'full' : isLow(this.#measured.freeBytes, this.#reserve) ? 'low' : 'ok';
+    return { ...this.#measured, reserveBytes: this.#reserve, state };
+  }
+
+  async #measure(disk: Disk): Promise<void> {
+    const { engine, committer, space } = this.#options;
+    const { writtenBytes } = committer;
+    const measured = await disk.measure();
+    if (this.#isStopped) return;
+    this.#measured = measured;
+    this.#writtenBytes = writtenBytes;
+    // A disk that can no longer be measured must not refuse writes, or limit merges, forever.
+    if (measured === undefined) {
+      engine.onRoom?.(undefined);
+      return space.report('disk', 'enough');
+    }
+    const { diskBytes = 0, liveBytes = 0 } = engine.use ?? {};
+    this.garbageBytes = diskBytes - liveBytes;
+    this.#reserve = reserveOf(measured.totalBytes, diskBytes);
+    this.#report();
+    const level = space.levelOf('disk');
+    if (level === 'exhausted') this.#setAside(disk, 0);
+    else if (level === 'enough' && !committer.isFailed)
+      this.#setAside(disk, Math.max(this.#ballastBytes ?? 0, ballastOf(measured, this.#reserve)));
+    engine.onRoom?.(roomOf(measured.freeBytes, this.#reserve, space.eviction.outlook === 'working'));
+    this.onMeasured();
+  }
+
+  #report(): void {
+    const { committer, space } = this.#options;
+    committer.alarmBytes = Infinity;
+    if (this.#measured === undefined) return;
+    const reserve = this.#reserve;
+    const freeBytes = this.#measured.freeBytes - (committer.queuedBytes - this.#writtenBytes);
+    space.report('disk', levelOf(freeBytes, reserve, space.levelOf('disk')));
+    committer.alarmBytes = committer.queuedBytes + Math.max(freeBytes - reserve, reserve / 4) * STEP_SHARE;
+  }
+
+  #setAside(disk: Disk, bytes: number): void {
+    if (bytes === this.#ballastBytes || this.#settingAside !== undefined) return;
+    this.#ballastBytes = bytes;
+    this.#settingAside = disk.setAside(bytes).finally(() => {
+      this.#settingAside = undefined;
+    });
+  }
+}
